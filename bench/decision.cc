@@ -142,7 +142,7 @@ int run(int argc, char** argv) {
   host::Clock clock;
   bench::SoloNode solo(clock);
   if (!solo.serve({limit("api", false, 1'000'000'000), limit("users", true, kKeyRate),
-                   limit("quota", true, kSlowRate)})) {
+                   limit("teams", true, kKeyRate), limit("quota", true, kSlowRate)})) {
     fail("the node did not come up");
   }
   node::Node& node = solo.node();
@@ -155,10 +155,9 @@ int run(int argc, char** argv) {
   const std::string commands = throttle_commands();
   const node::AcquireRequest shared{.limit = "api"};
   const node::AcquireRequest keyed{.limit = "users", .key = "alice"};
+  const node::AcquireRequest other{.limit = "teams", .key = "alice"};
   const node::AcquireRequest slow{.limit = "quota", .key = "alice"};
   const node::ThrottleRequest throttled{.key = "hot", .max_burst = 900'000'000, .count = kKeyRate};
-  const node::AcquireRequest half{
-      .limit = "users", .key = "alice", .cost = base::Tokens::whole(500'000'000)};
   node::ThrottleRequest half_throttled = throttled;
   half_throttled.quantity = 450'000'000;
   std::vector<Contender> contenders{
@@ -170,6 +169,12 @@ int run(int argc, char** argv) {
       {"keyed",
        [&](int n) {
          decide(clock, n, [&](auto ticket, auto now) { return node.acquire(keyed, ticket, now); });
+       }},
+      {"in_turn",  // no table finds the limit that it found last
+       [&](int n) {
+         decide(clock, n, [&](auto ticket, auto now) {
+           return node.acquire(ticket % 2 == 0 ? keyed : other, ticket, now);
+         });
        }},
       {"slow",
        [&](int n) {
@@ -186,6 +191,7 @@ int run(int argc, char** argv) {
   const auto warm_until = clock.now() + base::milliseconds(300);
   while (clock.now() < warm_until) {
     (void)node.acquire(keyed, 1, clock.now());
+    (void)node.acquire(other, 1, clock.now());
     (void)node.acquire(slow, 1, clock.now());
     (void)node.throttle(throttled, 1, clock.now());
     solo.turn();
@@ -194,7 +200,10 @@ int run(int argc, char** argv) {
 
   // A full key is forgotten at the next sweep, and its next decision makes a bucket again.
   const auto turn = [&] {
-    (void)node.acquire(half, 1, clock.now());
+    for (node::AcquireRequest half : {keyed, other}) {
+      half.cost = base::Tokens::whole(500'000'000);
+      (void)node.acquire(half, 1, clock.now());
+    }
     (void)node.throttle(half_throttled, 1, clock.now());
     solo.turn();
   };

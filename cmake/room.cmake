@@ -3,15 +3,26 @@ function(brigade_together target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${BRIGADE_UNITY} UNITY_BUILD_BATCH_SIZE 0)
 endfunction()
 
-# brigade_room(NAME SOURCES ... [DEPS rooms and libraries ...]): one static library per folder of src/.
+# brigade_room(NAME SOURCES ... [HOT sources ...] [DEPS rooms and libraries ...]): one static library per folder of src/.
+# HOT: sources that every request or every turn passes through. A release compiles them with -O2, together and apart from the others;
+# not vectorized, because a load of two fields that were just stored one by one stalls the processor.
 function(brigade_room name)
-  cmake_parse_arguments(ROOM "" "" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
-  add_library(brigade_${name} STATIC ${ROOM_SOURCES})
-  target_include_directories(brigade_${name} PUBLIC ${CMAKE_SOURCE_DIR}/src)
-  target_link_libraries(brigade_${name}
-    PUBLIC ${ROOM_DEPS}
-    PRIVATE brigade_warnings ${ROOM_PRIVATE_DEPS})
-  brigade_together(brigade_${name})
+  cmake_parse_arguments(ROOM "" "" "SOURCES;HOT;DEPS;PRIVATE_DEPS" ${ARGN})
+  set(parts brigade_${name})
+  if(ROOM_HOT AND CMAKE_BUILD_TYPE STREQUAL Release)
+    add_library(brigade_${name}_hot OBJECT ${ROOM_HOT})
+    target_compile_options(brigade_${name}_hot PRIVATE -O2 -fno-tree-slp-vectorize)
+    list(APPEND parts brigade_${name}_hot)
+    set(ROOM_HOT $<TARGET_OBJECTS:brigade_${name}_hot>)
+  endif()
+  add_library(brigade_${name} STATIC ${ROOM_SOURCES} ${ROOM_HOT})
+  foreach(part ${parts})
+    target_include_directories(${part} PUBLIC ${CMAKE_SOURCE_DIR}/src)
+    target_link_libraries(${part}
+      PUBLIC ${ROOM_DEPS}
+      PRIVATE brigade_warnings ${ROOM_PRIVATE_DEPS})
+    brigade_together(${part})
+  endforeach()
 endfunction()
 
 # brigade_test(ROOM SOURCES ... DEPS ...): one doctest executable per folder of tests/.

@@ -32,8 +32,12 @@ endif()
 
 # The same arithmetic on every compiler: simulator hashes must agree.
 add_compile_options(-ffp-contract=off -fno-omit-frame-pointer)
-# -O2 compiles twice as long, and decides no faster (bench/run 3). Line numbers take a fifth more: only what is
-# released has them, in a file of their own.
+# GCC clears a struct of 100 bytes with `rep stos`, which takes as long to start as a bucket takes to decide.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_compile_options(-mstringop-strategy=libcall)
+endif()
+# -O2 compiles twice as long: only the acquire path has it (HOT in room.cmake). Line numbers take a fifth more: only
+# what is released has them, in a file of their own.
 set(CMAKE_CXX_FLAGS_RELEASE "-O1")
 if(BRIGADE_STATIC)
   string(APPEND CMAKE_CXX_FLAGS_RELEASE " -g1")

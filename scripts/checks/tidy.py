@@ -28,8 +28,8 @@ def compile_commands():
         for entry in entries:
             together = entry["file"]
             included = re.findall(r'^#include "(.*)"$', open(together).read(), re.M) if "/Unity/" in together else [together]
-            commands += [{**entry, "file": source, "command": entry["command"].replace(together, source)}
-                         for source in included]
+            command = re.sub(r" -mstringop-strategy=\w+", "", entry["command"])  # only GCC knows it
+            commands += [{**entry, "file": source, "command": command.replace(together, source)} for source in included]
         return commands
     return None
 

@@ -9,7 +9,6 @@ configure_file(dashboard/assets.cc.in dashboard_assets.cc @ONLY)
 
 brigade_room(api
   SOURCES
-    client_socket.cc
     cluster_history.cc
     connection_limiter.cc
     dashboard.cc
@@ -32,16 +31,18 @@ brigade_room(api
     limit_changes.cc
     limits_file.cc
     listener.cc
-    decision_metrics.cc
-    metrics_histogram.cc
     metrics_text.cc
-    redis_arguments.cc
     redis_connection_commands.cc
-    redis_limit_commands.cc
-    redis_server.cc
-    redis_session.cc
     users_file.cc
     yaml_error.cc
     yaml_fields.cc
+  HOT
+    client_socket.cc
+    decision_metrics.cc
+    metrics_histogram.cc
+    redis_arguments.cc
+    redis_limit_commands.cc
+    redis_server.cc
+    redis_session.cc
   DEPS brigade_access brigade_secure brigade_node brigade_base brigade_asio nlohmann_json::nlohmann_json
   PRIVATE_DEPS brigade_http_parser brigade_yaml)

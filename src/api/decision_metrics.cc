@@ -37,17 +37,14 @@ std::size_t result_of(node::Verdict verdict) {
 DecisionMetrics::DecisionMetrics(std::size_t limits_max) : limits_max_(limits_max) {}
 
 DecisionMetrics::Counters& DecisionMetrics::of(std::string_view limit) {
-  if (last_ != nullptr && last_->first == limit) {
-    return last_->second;
-  }
   if (const auto found = counters_.find(limit); found != counters_.end()) {
-    last_ = &*found;
     return found->second;
   }
   // "" and "other" are beside the cap.
-  const std::size_t beside = counters_.count(std::string_view()) + counters_.count(kOther);
+  const std::size_t beside =
+      counters_.map().count(std::string_view()) + counters_.map().count(kOther);
   const bool room = limit.empty() || counters_.size() < limits_max_ + beside;
-  return counters_[std::string(room ? limit : kOther)];
+  return counters_.edit()[std::string(room ? limit : kOther)];
 }
 
 void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
@@ -90,8 +87,7 @@ void DecisionMetrics::denied(Protocol protocol, Denial reason) {
 }
 
 void DecisionMetrics::forget(const std::function<bool(std::string_view limit)>& gone) {
-  last_ = nullptr;
-  std::erase_if(counters_, [&](const auto& one) {
+  std::erase_if(counters_.edit(), [&](const auto& one) {
     return !one.first.empty() && one.first != kOther && gone(one.first);
   });
 }

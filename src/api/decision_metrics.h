@@ -11,13 +11,13 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "api/decision_service.h"
 #include "api/metrics_histogram.h"
 #include "api/metrics_text.h"
+#include "base/hashed_name.h"
 #include "bucket/limit_spec.h"
 
 namespace brigade::api {
@@ -92,12 +92,6 @@ class DecisionMetrics {
     std::array<std::array<bool, kSources>, kResults> expected{};  // told even if it is 0
     std::array<double, kOutcomes> tokens{};
   };
-  struct Hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view text) const {
-      return std::hash<std::string_view>{}(text);
-    }
-  };
 
   Counters& of(std::string_view limit);
   [[nodiscard]] std::vector<std::string_view> limits() const;
@@ -107,8 +101,7 @@ class DecisionMetrics {
   void write_denials(MetricsText& out) const;
 
   std::size_t limits_max_;
-  std::unordered_map<std::string, Counters, Hash, std::equal_to<>> counters_;
-  std::pair<const std::string, Counters>* last_ = nullptr;  // in counters_: mostly asked for again
+  base::NameMap<Counters> counters_;
   std::array<Histogram, kDoors> latency_;
   std::array<Histogram, kDoors> recent_;
   std::array<std::array<std::uint64_t, kDenials>, kDoors> denials_{};

@@ -62,13 +62,20 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
 
 }  // namespace
 
-bool same(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(), [](char x, char y) {
-           return (x >= 'a' && x <= 'z' ? x - 'a' + 'A' : x) == y;
-         });
-}
-
 bool to_integer(std::string_view text, std::int64_t& out) {
+  // std::from_chars looks for an overflow at every digit, which takes three times as long.
+  constexpr std::size_t kDigitsThatFit = 18;
+  std::uint64_t value = 0;
+  bool plain = !text.empty() && text.size() <= kDigitsThatFit;
+  for (std::size_t i = 0; plain && i < text.size(); ++i) {
+    const auto digit = static_cast<unsigned>(text[i] - '0');
+    plain = digit <= 9;
+    value = value * 10 + digit;
+  }
+  if (plain) [[likely]] {
+    out = static_cast<std::int64_t>(value);
+    return true;
+  }
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
   return error == std::errc{} && end == text.data() + text.size() && !text.empty();
 }

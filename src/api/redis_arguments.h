@@ -1,6 +1,7 @@
 // The words of Redis commands: names in any case, numbers, and the options of an acquire.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -12,7 +13,10 @@
 namespace brigade::api {
 
 // Whether `a` is `b` in any case. Requires: `b` is in capitals.
-[[nodiscard]] bool same(std::string_view a, std::string_view b);
+[[nodiscard]] inline bool same(std::string_view a, std::string_view b) {
+  const auto alike = [](char x, char y) { return (x >= 'a' && x <= 'z' ? x - 'a' + 'A' : x) == y; };
+  return a == b || (a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(), alike));
+}
 [[nodiscard]] bool to_integer(std::string_view text, std::int64_t& out);
 // "12" or "0.25"; at most six decimals, at least zero.
 [[nodiscard]] bool to_tokens(std::string_view text, base::Tokens& out);

@@ -16,9 +16,13 @@ namespace {
 constexpr std::size_t kLineMax = 24;
 
 // A line of a whole number; returns its end.
-char* put_line(char* at, char kind, std::int64_t value) {
+inline char* put_line(char* at, char kind, std::int64_t value) {
   *at++ = kind;
-  at = std::to_chars(at, at + kLineMax - 3, value).ptr;
+  if (value >= 0 && value <= 9) {
+    *at++ = static_cast<char>('0' + value);
+  } else {
+    at = std::to_chars(at, at + kLineMax - 3, value).ptr;
+  }
   *at++ = '\r';
   *at++ = '\n';
   return at;

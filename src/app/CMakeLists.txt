@@ -3,7 +3,6 @@ brigade_room(app
     client_certificate.cc
     client_listeners.cc
     exposure.cc
-    gateway.cc
     log_format.cc
     node_metrics.cc
     options.cc
@@ -74,6 +73,8 @@ brigade_room(app
     replay/report.cc
     replay/target.cc
     replay/trace.cc
+  HOT
+    gateway.cc
   DEPS brigade_api brigade_envoy brigade_forecast brigade_gossip brigade_node brigade_wire brigade_storage brigade_host
        brigade_access brigade_secure brigade_net brigade_asio CLI11::CLI11 nlohmann_json::nlohmann_json
        spdlog::spdlog_header_only fmt::fmt-header-only)

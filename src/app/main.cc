@@ -3,6 +3,11 @@
 #include "app/program.h"
 #include "build_commit.h"
 
+// Settings of jemalloc. Free memory goes back to the system after 1 s, not 10 s. That happens only
+// in an arena that is in use: with one for all threads, also after RocksDB's have gone to sleep.
+extern "C" const char* malloc_conf;
+const char* malloc_conf = "dirty_decay_ms:1000,narenas:1";
+
 int main(int argc, char** argv) {
   return brigade::app::run_program(
       argc, argv, "brigade " BRIGADE_VERSION " (" BRIGADE_COMMIT ", " BRIGADE_PROCESSOR ")");

@@ -378,9 +378,8 @@ void Runtime::perform() {
     turn.version = node_->version();
     peers_->need_version(turn.version);
     for (node::GroupWrite& write : actions_.writes) {
-      storage::add(write, codec_, turn);
-      write.records.clear();  // only what Raft waits for comes back
-      write.state.clear();
+      storage::add(write, turn);
+      write.state.clear();  // only what Raft waits for comes back
     }
     std::erase_if(actions_.writes, [](const auto& write) { return write.persists.empty(); });
     storage_->submit(std::move(turn), [this, writes = std::move(actions_.writes)]() mutable {

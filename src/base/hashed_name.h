@@ -3,8 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <unordered_map>
 
+#include "base/cached_map.h"
 #include "base/key_hash.h"
 
 namespace brigade::base {
@@ -30,5 +33,7 @@ struct NameEqual {
   using is_transparent = void;
   bool operator()(std::string_view a, std::string_view b) const { return a == b; }
 };
+template <class Value>
+using NameMap = CachedMap<std::unordered_map<std::string, Value, NameHash, NameEqual>, NameEqual>;
 
 }  // namespace brigade::base

@@ -45,6 +45,9 @@ class Tokens {
   // this * numerator / denominator, rounded down. Requires: denominator > 0.
   [[nodiscard]] constexpr Tokens scaled(std::int64_t numerator, std::int64_t denominator) const {
     const Wide product = static_cast<Wide>(micro_) * numerator;
+    if (product >= 0 && product <= INT64_MAX) [[likely]] {
+      return Tokens(static_cast<std::int64_t>(product) / denominator);  // no library call
+    }
     Wide quotient = product / denominator;
     if (product % denominator != 0 && product < 0) {
       --quotient;
@@ -55,6 +58,28 @@ class Tokens {
  private:
   constexpr explicit Tokens(std::int64_t value) : micro_(value) {}
   std::int64_t micro_ = 0;
+};
+
+// What a rate mints, exactly: nano-tokens/s x ns are 1e-12 of a micro-token.
+struct Minted {
+  static constexpr std::int64_t kFractions = 1'000'000'000'000;
+
+  Wide micro = 0;
+  std::int64_t fraction = 0;  // 0 .. kFractions - 1
+
+  // Requires: fractions >= 0.
+  [[nodiscard]] static constexpr Minted of(Wide fractions) {
+    // To divide 64 bits by a constant is a multiplication; 128 bits are a library call that takes
+    // longer than the rest of a decision. kFractions is a multiple of 2^12: up to 75,000 tokens
+    // fit.
+    constexpr int kTwos = 12;
+    constexpr auto kOdd = static_cast<std::uint64_t>(kFractions >> kTwos);
+    const Wide micro =
+        (fractions >> kTwos) <= UINT64_MAX
+            ? static_cast<Wide>(static_cast<std::uint64_t>(fractions >> kTwos) / kOdd)
+            : fractions / kFractions;
+    return {.micro = micro, .fraction = static_cast<std::int64_t>(fractions - micro * kFractions)};
+  }
 };
 
 // A rate in nano-tokens per second and parts of one: of a token a year a nano-token is 3 %. What is

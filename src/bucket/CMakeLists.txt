@@ -1,5 +1,4 @@
 brigade_room(bucket
-  SOURCES demand.cc fairness.cc heavy_hitters.cc key_buckets.cc lending_policy.cc
-          limit_spec.cc sizing.cc token_bucket.cc
-          token_lease.cc waiting.cc window.cc
+  SOURCES fairness.cc heavy_hitters.cc lending_policy.cc sizing.cc waiting.cc window.cc
+  HOT demand.cc key_buckets.cc limit_spec.cc token_bucket.cc token_lease.cc
   DEPS brigade_base)

@@ -9,8 +9,6 @@
 namespace brigade::bucket {
 namespace {
 
-// nano-tokens/s x ns = 1e-12 micro-tokens
-constexpr std::int64_t kUnits = 1'000'000'000'000;
 // The meter starts over before readings could overflow: after 53 days at a million tokens per
 // second and key.
 constexpr std::int64_t kMeterMax = std::int64_t{1} << 62;
@@ -46,7 +44,7 @@ bool KeyBuckets::consistent(const Base& base) {
   };
   return base.terms.rate >= Rate{} && within(base.terms.size.micro(), Tokens::kMaxMicro) &&
          within(base.meter.whole, kMeterMax + kSpentMax) &&
-         within(base.meter.fraction, kUnits - 1) &&
+         within(base.meter.fraction, base::Minted::kFractions - 1) &&
          within(base.fresh.full_at, base.meter.whole + kSpentMax) &&
          within(base.fresh.owed, kSpentMax) && within(base.most_spent, kSpentMax);
 }
@@ -64,15 +62,11 @@ KeyBuckets::Meter KeyBuckets::meter_at(TimePoint now) const {
   if (rate.parts() != 0) {
     units += (static_cast<base::Wide>(rate.parts()) * elapsed) >> Rate::kPartBits;
   }
-  // The common case in 64 bits: a 128-bit division costs more than the rest of a take.
-  if (units <= INT64_MAX) {
-    const auto narrow = static_cast<std::int64_t>(units);
-    return {.whole = meter.whole + narrow / kUnits, .fraction = narrow % kUnits, .at = now};
-  }
+  const auto minted = base::Minted::of(units);
   // Beyond this every bucket is full whatever it had.
   const base::Wide most = kMeterMax + kSpentMax - std::min(meter.whole, kMeterMax + kSpentMax);
-  return {.whole = meter.whole + static_cast<std::int64_t>(std::min(units / kUnits, most)),
-          .fraction = static_cast<std::int64_t>(units % kUnits),
+  return {.whole = meter.whole + static_cast<std::int64_t>(std::min(minted.micro, most)),
+          .fraction = minted.fraction,
           .at = now};
 }
 
@@ -85,7 +79,7 @@ void KeyBuckets::advance(TimePoint now) {
   }
 }
 
-void KeyBuckets::restart() {
+[[gnu::noinline]] void KeyBuckets::restart() {
   COVERED("key meter starts over");
   restarted_ = true;
   const std::int64_t start = base_.meter.whole;
@@ -181,20 +175,18 @@ KeyBuckets::Outcome KeyBuckets::judge(std::int64_t raw, Tokens cost, Tokens floo
   return {Verdict::kTaken, level - cost, Duration::zero()};
 }
 
-KeyBuckets::Outcome KeyBuckets::take(const KeyHash& key, Tokens cost, Tokens floor, TimePoint now) {
+[[gnu::flatten]] KeyBuckets::Outcome KeyBuckets::take(const KeyHash& key, Tokens cost, Tokens floor,
+                                                      TimePoint now) {
   advance(now);
   Bucket* bucket = buckets_.find(key);
   const std::int64_t full_at = bucket == nullptr ? base_.fresh.full_at : bucket->full_at;
   Outcome outcome = judge(raw_level(full_at, base_.meter), cost, floor);
-  if (outcome.verdict != Verdict::kTaken || cost == Tokens{}) {
-    return outcome;
-  }
-  if (bucket != nullptr && owed_.empty()) {
+  const bool spends = outcome.verdict == Verdict::kTaken && cost != Tokens{};
+  if (spends && bucket != nullptr && owed_.empty()) {
     bucket->full_at = std::max(full_at, base_.meter.whole) + cost.micro();
-    return outcome;
-  }
-  if (!spend(key, cost, now)) {
-    return {Verdict::kTooManyKeys, outcome.level + cost, Duration::zero()};
+  } else if (spends && !spend(key, cost, now)) {
+    outcome.verdict = Verdict::kTooManyKeys;
+    outcome.level += cost;
   }
   return outcome;
 }
@@ -214,7 +206,7 @@ KeyBuckets::Outcome KeyBuckets::peek(const KeyHash& key, Tokens cost, Tokens flo
   return outcome;
 }
 
-bool KeyBuckets::spend(const KeyHash& key, Tokens amount, TimePoint now) {
+[[gnu::noinline]] bool KeyBuckets::spend(const KeyHash& key, Tokens amount, TimePoint now) {
   advance(now);
   Balance after = settled(balance(key), base_.meter);
   after.full_at += amount.micro();
@@ -337,7 +329,7 @@ std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoi
 
 // ---- views ----
 
-Tokens KeyBuckets::level(const KeyHash& key, TimePoint now) const {
+[[gnu::flatten]] Tokens KeyBuckets::level(const KeyHash& key, TimePoint now) const {
   return Tokens::micro(raw_level(balance(key).full_at, meter_at(now)));
 }
 

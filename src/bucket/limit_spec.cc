@@ -123,19 +123,6 @@ Status validate_shares(const LimitSpec& spec) {
 
 }  // namespace
 
-std::size_t LimitSpec::class_of(std::string_view priority) const {
-  for (std::size_t i = 0; i < priorities.size(); ++i) {
-    if (priorities[i].name == priority) {
-      return i + 1;
-    }
-  }
-  return 0;
-}
-
-Tokens LimitSpec::largest_cost(std::string_view priority) const {
-  return priority.empty() ? burst : burst.scaled(kOne - reserved(priority), kOne);
-}
-
 // In a second a rate of n nano-tokens per second mints n/1000 micro-tokens. No division: this is
 // asked with every decision about a key.
 bool LimitSpec::fills_slowly() const {

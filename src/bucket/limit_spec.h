@@ -117,7 +117,14 @@ struct LimitSpec {
     rate = base::Rate::of(to.amount, to.period);
   }
   // Its position among the classes, from 1; 0: the empty or an unknown class.
-  [[nodiscard]] std::size_t class_of(std::string_view priority) const;
+  [[nodiscard]] std::size_t class_of(std::string_view priority) const {
+    for (std::size_t i = 0; i < priorities.size(); ++i) {
+      if (priorities[i].name == priority) {
+        return i + 1;
+      }
+    }
+    return 0;
+  }
   // The reserved fraction of a class; class 0 reserves nothing.
   [[nodiscard]] Permille reserved(std::string_view priority) const {
     const std::size_t index = class_of(priority);
@@ -128,7 +135,9 @@ struct LimitSpec {
     return priority.empty() ? base::Tokens{} : size.scaled(reserved(priority), kOne);
   }
   // The largest cost that a class can ever be admitted with: burst x (1 - its reserve).
-  [[nodiscard]] base::Tokens largest_cost(std::string_view priority) const;
+  [[nodiscard]] base::Tokens largest_cost(std::string_view priority) const {
+    return priority.empty() ? burst : burst.scaled(kOne - reserved(priority), kOne);
+  }
 
   // How far below zero a bucket may fall (protocol 6.12): a burst, but no more than can be counted.
   [[nodiscard]] base::Tokens debt() const {

@@ -16,31 +16,12 @@ void TokenBucket::mint(TimePoint now) {
   if (now <= minted_until_) {
     return;
   }
-  // nano-tokens/s x ns = 1e-12 micro-tokens
-  constexpr std::int64_t kPerMicroToken = 1'000'000'000'000;
-  const base::Wide units =
-      static_cast<base::Wide>(rate_.nano_per_second()) * (now - minted_until_).count() + fraction_;
+  const auto minted = base::Minted::of(
+      static_cast<base::Wide>(rate_.nano_per_second()) * (now - minted_until_).count() + fraction_);
   minted_until_ = now;
-  if (units <= INT64_MAX) [[likely]] {
-    // Dividing 64 bits by a constant is a multiplication; 128 bits would be a library call.
-    const auto narrow = static_cast<std::int64_t>(units);
-    credit(narrow / kPerMicroToken, narrow % kPerMicroToken);
-  } else {
-    const base::Wide micro = units / kPerMicroToken;
-    credit(micro > Tokens::kMaxMicro ? Tokens::kMaxMicro : static_cast<std::int64_t>(micro),
-           static_cast<std::int64_t>(units % kPerMicroToken));
-  }
-}
-
-void TokenBucket::credit(std::int64_t micro, std::int64_t fraction) {
-  const Tokens space = room();
-  if (micro >= space.micro()) {
-    level_ += space;
-    fraction_ = 0;
-  } else {
-    level_ += Tokens::micro(micro);
-    fraction_ = fraction;
-  }
+  const bool fills = minted.micro >= room().micro();
+  level_ += fills ? room() : Tokens::micro(static_cast<std::int64_t>(minted.micro));
+  fraction_ = fills ? 0 : minted.fraction;
 }
 
 bool TokenBucket::take(Tokens cost, Tokens floor) {

@@ -56,8 +56,6 @@ class TokenBucket {
   void check_invariants() const;
 
  private:
-  void credit(std::int64_t micro, std::int64_t fraction);
-
   Rate rate_;
   Tokens size_;
   Tokens level_;

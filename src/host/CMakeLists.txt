@@ -1,3 +1,4 @@
 brigade_room(host
-  SOURCES clock.cc entropy.cc file_limit.cc load.cc proc_text.cc
+  SOURCES entropy.cc file_limit.cc load.cc proc_text.cc
+  HOT clock.cc
   DEPS brigade_base)

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include <asio/post.hpp>
-#include <asio/write.hpp>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
@@ -15,7 +14,7 @@ namespace {
 
 constexpr std::size_t kOwnChunk = std::size_t{16} << 10;     // payloads from here on are not copied
 constexpr std::size_t kSharedChunk = std::size_t{64} << 10;  // a shared chunk's size limit
-constexpr std::size_t kSealedAtOnce = std::size_t{256} << 10;  // takes 0.2 ms
+constexpr std::size_t kWrittenAtOnce = std::size_t{256} << 10;  // takes 0.2 ms to seal
 constexpr std::size_t kOpenedAtOnce = std::size_t{16} << 10;
 constexpr auto kLinger = std::chrono::seconds(1);
 constexpr const char* kClosedThere = "closed by the other side";
@@ -32,6 +31,7 @@ asio::socket_base::wait_type wait_for(secure::TlsSession::Result result) {
 // ever longer pauses, and the peer would hear nothing for as long again as the network was cut.
 void tune(asio::ip::tcp::socket& socket) {
   asio::error_code ignored;
+  socket.non_blocking(true, ignored);
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
   const int fd = socket.native_handle();
@@ -201,20 +201,9 @@ void FrameStream::flush() {
   }
   writing_ = true;
   std::swap(waiting_, leaving_);
-  if (socket_.tls) {
-    chunk_ = 0;
-    chunk_written_ = 0;
-    write_sealed();
-    return;
-  }
-  gathered_.clear();
-  for (const std::string& chunk : leaving_.chunks) {
-    gathered_.push_back(asio::buffer(chunk));
-  }
-  asio::async_write(socket_.tcp, std::span<const asio::const_buffer>(gathered_),
-                    [self = shared_from_this()](const asio::error_code& error, std::size_t) {
-                      self->written(error);
-                    });
+  chunk_ = 0;
+  chunk_written_ = 0;
+  write();
 }
 
 void FrameStream::written(const asio::error_code& error) {
@@ -227,40 +216,62 @@ void FrameStream::written(const asio::error_code& error) {
   }
 }
 
+// As much as the socket takes now.
+secure::TlsSession::Progress FrameStream::write_some(std::string_view bytes,
+                                                     asio::error_code& error) {
+  using Result = secure::TlsSession::Result;
+  if (socket_.tls) {
+    const auto progress = socket_.tls->write(bytes);
+    if (progress.result == Result::kClosed || progress.result == Result::kFailed) {
+      error = asio::error::connection_reset;
+    }
+    return progress;
+  }
+  const std::size_t sent = socket_.tcp.write_some(asio::buffer(bytes), error);
+  if (error == asio::error::would_block) {
+    error.clear();
+    return {.result = Result::kWaitsToWrite};
+  }
+  return {.result = error ? Result::kClosed : Result::kDone, .bytes = sent};
+}
+
 // Goes on until everything is written, the socket takes no more, or others must have their turn.
-void FrameStream::write_sealed() {
+void FrameStream::write() {
   using Result = secure::TlsSession::Result;
   if (!socket_.tcp.is_open()) {
     written(asio::error::operation_aborted);
     return;
   }
   Result result = Result::kDone;
-  for (std::size_t sealed = 0; chunk_ < leaving_.chunks.size() && sealed < kSealedAtOnce;) {
+  asio::error_code failure;
+  for (std::size_t sent = 0; chunk_ < leaving_.chunks.size() && sent < kWrittenAtOnce;) {
     const std::string_view rest = std::string_view(leaving_.chunks[chunk_]).substr(chunk_written_);
     if (rest.empty()) {
       ++chunk_;
       chunk_written_ = 0;
       continue;
     }
-    const auto progress = socket_.tls->write(rest);
+    const auto progress = write_some(rest, failure);
     result = progress.result;
     if (result != Result::kDone) {
       break;
     }
     chunk_written_ += progress.bytes;
-    sealed += progress.bytes;
+    sent += progress.bytes;
   }
-  if (chunk_ == leaving_.chunks.size()) {
+  if (failure) {
+    // The kernel tells once why a connection ended. A read that has heard it goes first.
+    asio::post(socket_.tcp.get_executor(),
+               [self = shared_from_this(), failure] { self->written(failure); });
+  } else if (chunk_ == leaving_.chunks.size()) {
     written({});
-  } else if (result == Result::kClosed || result == Result::kFailed) {
-    written(asio::error::connection_reset);
   } else {
     const auto what = result == Result::kDone ? asio::socket_base::wait_write : wait_for(result);
     socket_.tcp.async_wait(what, [self = shared_from_this()](const asio::error_code& error) {
       if (error) {
         self->written(error);
       } else {
-        self->write_sealed();
+        self->write();
       }
     });
   }

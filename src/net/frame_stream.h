@@ -36,7 +36,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   // Begins to read.
   void start();
-  // Queues a frame. Everything queued in one turn of the loop leaves in one write.
+  // Queues a frame. The small frames of one turn of the loop leave in one write.
   void send(FrameKind kind, std::string payload);
   // Sends what is queued, then ends the connection such that the other side can read it all.
   void finish();
@@ -72,7 +72,8 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void on_read(std::size_t n);
   void post_flush();
   void flush();
-  void write_sealed();
+  void write();
+  secure::TlsSession::Progress write_some(std::string_view bytes, asio::error_code& error);
   void written(const asio::error_code& error);
   // Ends the connection and tells the listener, if it still listens.
   void fail(const std::string& reason);
@@ -83,10 +84,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   Listener* listener_;  // nullptr once closed
   FrameCutter cutter_;
   Outbox waiting_;
-  Outbox leaving_;                            // being written
-  std::vector<asio::const_buffer> gathered_;  // leaving_, in the clear
-  std::size_t chunk_ = 0;                     // of leaving_: the one that is being sealed
-  std::size_t chunk_written_ = 0;             // so much of it
+  Outbox leaving_;                 // being written
+  std::size_t chunk_ = 0;          // of leaving_: the one that is being written
+  std::size_t chunk_written_ = 0;  // so much of it
   bool flush_posted_ = false;
   bool writing_ = false;
   bool finishing_ = false;

@@ -7,29 +7,21 @@ brigade_room(node
     allocator/share_allocator.cc
     allocator/share_division.cc
     allocator/token_index.cc
-    lease/key_borrower.cc
     lease/peer_table.cc
     lease/quota_share.cc
     lease/session_client.cc
-    lease/share_bucket.cc
-    lease/shared_limit.cc
     lease/shared_limit_leases.cc
     lease/token_borrower.cc
     owner/key_lender.cc
-    owner/owned_buckets.cc
     owner/owned_buckets_changes.cc
-    owner/prepaid_buckets.cc
     service/admin_operations.cc
     service/admin_outcomes.cc
     service/cluster_status.cc
-    service/decision_client.cc
     service/key_commands.cc
     service/lifecycle.cc
     service/limit_copies.cc
-    service/local_limits.cc
     service/members.cc
     service/multi_acquires.cc
-    service/node.cc
     service/outbox.cc
     service/overload_detector.cc
     service/override_checks.cc
@@ -39,7 +31,6 @@ brigade_room(node
     service/reservation_client.cc
     service/sessions.cc
     service/shard_recovery.cc
-    service/throttle_limits.cc
     shard/recovered_shard.cc
     shard/replica.cc
     shard/replica_checks.cc
@@ -53,10 +44,8 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/key_limits.cc
-    store/logged_buckets.cc
     store/request_ids.cc
     store/token_store.cc
-    store/token_store_buckets.cc
     store/token_store_image.cc
     store/token_store_keys.cc
     store/token_store_strict.cc
@@ -64,4 +53,16 @@ brigade_room(node
     types/ledger.cc
     types/records.cc
     types/reservations.cc
+  HOT
+    lease/key_borrower.cc
+    lease/share_bucket.cc
+    lease/shared_limit.cc
+    owner/owned_buckets.cc
+    owner/prepaid_buckets.cc
+    service/decision_client.cc
+    service/local_limits.cc
+    service/node.cc
+    service/throttle_limits.cc
+    store/logged_buckets.cc
+    store/token_store_buckets.cc
   DEPS brigade_base brigade_bucket brigade_forecast brigade_raft brigade_gossip)

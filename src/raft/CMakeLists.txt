@@ -1,12 +1,13 @@
 brigade_room(raft
   SOURCES
-    core.cc
     election.cc
     follower.cc
     leader.cc
-    log.cc
     membership.cc
     progress.cc
     quorum.cc
     reads.cc
+  HOT
+    core.cc
+    log.cc
   DEPS brigade_base)

@@ -56,7 +56,11 @@ bool may_go_on(ssize_t moved) {
 
 // The memory goes with the last byte: most connections are idle.
 void drop_front(std::string& bytes, std::size_t count) {
-  bytes.substr(count).swap(bytes);
+  if (count == bytes.size()) {
+    std::string().swap(bytes);
+  } else {
+    bytes.substr(count).swap(bytes);
+  }
 }
 
 }  // namespace
@@ -68,6 +72,12 @@ struct TlsCallbacks {
   static int receive(BIO* bio, char* to, int size) {
     auto& self = *static_cast<TlsSession*>(BIO_get_data(bio));
     BIO_clear_retry_flags(bio);
+    if (!self.arrived_.empty()) {
+      // What OpenSSL opens goes where these bytes are: the rest must leave that place now.
+      const std::size_t count = self.arrived_.copy(to, static_cast<std::size_t>(size));
+      self.taken_.append(std::exchange(self.arrived_, {}).substr(count));
+      return static_cast<int>(count);
+    }
     if (!self.taken_.empty()) {
       const std::size_t count = self.taken_.copy(to, static_cast<std::size_t>(size));
       drop_front(self.taken_, count);
@@ -260,12 +270,19 @@ TlsSession::Result TlsSession::handshake() {
 }
 
 TlsSession::Progress TlsSession::read(std::span<char> room, std::size_t taken) {
-  taken_.append(room.data(), taken);
-  if (unsent_.size() > kMaxUnsent && flush() != Result::kDone) {
+  const bool stalled = unsent_.size() > kMaxUnsent && flush() != Result::kDone;
+  // With nothing at hand OpenSSL asks for bytes before it writes any: they need no copy until then.
+  if (stalled || !taken_.empty() || has_pending()) {
+    taken_.append(room.data(), taken);
+  } else {
+    arrived_ = {room.data(), taken};
+  }
+  if (stalled) {
     return {.result = Result::kWaitsToWrite};
   }
   std::size_t size = 0;
   const int returned = SSL_read_ex(session_.get(), room.data(), room.size(), &size);
+  arrived_ = {};  // it has ended, if it did not ask
   const Result result = result_of(returned);
   needs_more_ = result == Result::kWaitsToRead;
   return {.result = result, .bytes = size};

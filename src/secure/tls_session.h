@@ -113,10 +113,11 @@ class TlsSession {
   };
   std::unique_ptr<ssl_st, Free> session_;
   int socket_ = -1;
-  bool needs_more_ = false;  // of the socket, before anything can be read
-  std::string taken_;        // from the socket; OpenSSL has not asked for it yet
-  std::string unsent_;       // records for the socket
-  std::size_t sealed_ = 0;   // bytes that write() has not reported yet
+  bool needs_more_ = false;   // of the socket, before anything can be read
+  std::string taken_;         // from the socket; OpenSSL has not asked for it yet
+  std::string_view arrived_;  // the same within read(), still in the caller's room
+  std::string unsent_;        // records for the socket
+  std::size_t sealed_ = 0;    // bytes that write() has not reported yet
   std::unique_ptr<Dialled> dialled_;
   std::shared_ptr<const KeyRing> ring_;  // of a node that accepted the connection of another
   std::optional<KeyId> offered_;

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "node/types/records.h"
 #include "node/types/versions.h"
 #include "raft/core.h"
 #include "raft/messages.h"
@@ -22,11 +23,7 @@ struct Record {
   std::string value;
   friend bool operator==(const Record&, const Record&) = default;
 };
-// Puts a record, or erases it when there is no value.
-struct RecordWrite {
-  std::string key;
-  std::optional<std::string> value;
-};
+using node::RecordWrite;
 
 // The last entry that the log has forgotten, and the configuration in force right after it. A
 // restarted core starts its log behind it.

@@ -35,7 +35,7 @@ GroupBatch turn_of(const node::GroupWrite& write, const raft::Persist& persist) 
 
 }  // namespace
 
-void add(const node::GroupWrite& write, const node::Codec& codec, CommitBatch& turn) {
+void add(node::GroupWrite& write, CommitBatch& turn) {
   if (write.ground) {
     turn.identity.push_back(fact_of(write.shard, *write.ground));
     GroupBatch fresh;
@@ -50,13 +50,7 @@ void add(const node::GroupWrite& write, const node::Codec& codec, CommitBatch& t
   rest.group = write.shard;
   // The log that this follows from was durable before, or is with a part of this turn.
   rest.must_last = false;
-  for (const node::RecordWrite& record : write.records) {
-    RecordWrite one{.key = record.key, .value = std::nullopt};
-    if (!record.dropped) {
-      one.value = codec.encode(record.record);
-    }
-    rest.records.push_back(std::move(one));
-  }
+  rest.records = std::exchange(write.records, {});
   if (write.applied != 0) {
     rest.applied = raft::Index(write.applied);
   }

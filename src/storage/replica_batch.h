@@ -12,8 +12,8 @@
 
 namespace brigade::storage {
 
-// Adds one replica's writes to a turn.
-void add(const node::GroupWrite& write, const node::Codec& codec, CommitBatch& turn);
+// Adds one replica's writes to a turn. Its records are moved there.
+void add(node::GroupWrite& write, CommitBatch& turn);
 
 // What a restarted replica is given. Error: a record that this version cannot read; `raft` is
 // complete but for the snapshot's state, which the records are.

@@ -119,6 +119,7 @@ std::string to_bytes(capnp::MessageBuilder& message, Packing packing) {
   StringStream stream(bytes);
   if (packing == Packing::kPacked) {
     capnp::writePackedMessage(stream, message);
+    bytes.shrink_to_fit();  // an entry stays in the log's memory
   } else {
     bytes.reserve(capnp::computeSerializedSizeInWords(message) * kWordBytes);
     capnp::writeMessage(stream, message);

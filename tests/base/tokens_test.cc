@@ -14,6 +14,23 @@ TEST_SUITE("base/tokens") {
     CHECK(rate.over(rate.time_for(Tokens::whole(1))) >= Tokens::whole(1));
   }
 
+  TEST_CASE("what is minted is split exactly, on both sides of what 64 bits hold") {
+    for (const int bits : {0, 12, 40, 63, 64, 75, 76, 77, 120}) {
+      for (const int beside : {-1, 0, 1, 4095, 4096}) {
+        const Wide fractions = (Wide{1} << bits) + beside;
+        const Minted minted = Minted::of(fractions);
+        CHECK((minted.micro == fractions / Minted::kFractions));
+        CHECK((minted.fraction == fractions % Minted::kFractions));
+      }
+    }
+  }
+
+  TEST_CASE("a part of an amount is exact where the product needs more than 64 bits") {
+    const Tokens most = Tokens::micro(Tokens::kMaxMicro);
+    CHECK(most.scaled(7, 7) == most);
+    CHECK(most.scaled(8, 8) == most);
+  }
+
   TEST_CASE("slow rates keep their precision") {
     const Rate daily = Rate::of(Tokens::whole(100'000), std::chrono::hours(24));
     CHECK(daily.over(std::chrono::hours(24)) == Tokens::whole(100'000) - Tokens::micro(1));

@@ -111,6 +111,26 @@ TEST_CASE("what somebody else took from the socket is read, however it was cut")
   CHECK_FALSE(accepter.has_pending());
 }
 
+TEST_CASE("more records at once than OpenSSL takes are not overwritten by what it opens") {
+  Wire wire;
+  TlsSession dialler(wire.ends[0], sample_key(0));
+  TlsSession accepter(wire.ends[1], ring_of({sample_key(0)}));
+  REQUIRE(shake_hands(dialler, accepter) == std::pair(Result::kDone, Result::kDone));
+  std::string sent;
+  for (char letter = 'a'; letter <= 'z'; ++letter) {
+    const std::string record(2000, letter);
+    REQUIRE(dialler.write(record).result == Result::kDone);
+    sent += record;
+  }
+  std::string room(2 * sent.size(), '\0');
+  const ssize_t taken = ::read(wire.ends[1], room.data(), room.size());
+  REQUIRE(taken > static_cast<ssize_t>(sent.size()));
+  const auto first = accepter.read(room, static_cast<std::size_t>(taken));
+  const std::string opened = room.substr(0, first.bytes);
+  room.assign(room.size(), '\0');  // it is the caller's again
+  CHECK(opened + read_all(accepter) == sent);
+}
+
 TEST_CASE("what was sealed before is written once") {
   Wire wire;
   TlsSession dialler(wire.ends[0], sample_key(0));

@@ -25,7 +25,7 @@ node::StateRecord session(std::uint64_t account) {
 }
 
 node::RecordWrite put(const node::StateRecord& record) {
-  return {.key = node::record_key(record), .dropped = false, .record = record};
+  return node::write_of(record, wire::StoreCodec());
 }
 
 raft::Persist persist(std::uint64_t term, std::uint64_t commit, std::vector<raft::Entry> entries) {
@@ -59,7 +59,7 @@ TEST_SUITE("storage/replica_turn") {
       write.applied = 2;
       write.compacted = node::Compaction{.last = mark(1, 1).last, .conf = mark(1, 1).conf};
       CommitBatch turn;
-      add(write, codec, turn);
+      add(write, turn);
       committed(*disk, turn);
       CHECK(disk->turn() == 1);
     }
@@ -80,14 +80,14 @@ TEST_SUITE("storage/replica_turn") {
     write.persists.push_back(persist(1, 2, {}));
     SUBCASE("a commit index and records") {
       CommitBatch turn;
-      add(write, codec, turn);
+      add(write, turn);
       CHECK(std::none_of(turn.groups.begin(), turn.groups.end(),
                          [](const GroupBatch& group) { return group.must_last; }));
     }
     SUBCASE("entries, a term or a vote among them") {
       write.persists.front().sync = true;
       CommitBatch turn;
-      add(write, codec, turn);
+      add(write, turn);
       CHECK(turn.groups.front().must_last);
     }
   }
@@ -104,7 +104,7 @@ TEST_SUITE("storage/replica_turn") {
       write.records = {put(session(5))};
       write.applied = 1;
       CommitBatch turn;
-      add(write, codec, turn);
+      add(write, turn);
       committed(*disk, turn);
 
       write = {};
@@ -120,7 +120,7 @@ TEST_SUITE("storage/replica_turn") {
       write.applied = 30;
       write.compacted = node::Compaction{.last = snapshot->last, .conf = snapshot->conf};
       turn = {};
-      add(write, codec, turn);
+      add(write, turn);
       committed(*disk, turn);
     }
     const node::ReplicaState state = restarted(scratch.path("data"), codec);
@@ -151,7 +151,7 @@ TEST_SUITE("storage/replica_turn") {
       write.ground = {.id = first};
       write.persists.push_back(persist(3, 0, {}));
       CommitBatch turn;
-      add(write, codec, turn);
+      add(write, turn);
       committed(*disk, turn);
     }
     {
@@ -164,7 +164,7 @@ TEST_SUITE("storage/replica_turn") {
       end.shard = kShard;
       end.ground = {.id = first, .removed = true};
       CommitBatch turn;
-      add(end, codec, turn);
+      add(end, turn);
       committed(*disk, turn);
     }
     {
@@ -176,7 +176,7 @@ TEST_SUITE("storage/replica_turn") {
       again.shard = kShard;
       again.ground = {.id = second};
       CommitBatch turn;
-      add(again, codec, turn);
+      add(again, turn);
       committed(*disk, turn);
     }
     const auto disk = opened(scratch.path("data"));

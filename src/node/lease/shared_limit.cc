@@ -170,8 +170,8 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
                                borrower_.hopeful(lacks, recent_.rate(now.slow), now.slow));
 }
 
-bool SharedLimit::park(const AcquireRequest& request, Ticket ticket, const PeerTable& peers,
-                       Instant now, Decision& out) {
+[[gnu::noinline]] bool SharedLimit::park(const AcquireRequest& request, Ticket ticket,
+                                         const PeerTable& peers, Instant now, Decision& out) {
   const base::Duration wait =
       std::clamp(request.wait, base::Duration::zero(), config_.spec.queue.max_wait);
   // What peers mint is lent to who waits: it comes at the limit's rate, not at this node's share.

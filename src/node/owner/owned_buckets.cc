@@ -70,11 +70,12 @@ void OwnedBuckets::inherit(const Handover& handover, Instant now) {
     }
     const bucket::LimitSpec unlisted;
     const bucket::LimitSpec& spec = declared ? config->spec : unlisted;
-    owned_.emplace(one.limit, Owned{.keys = bucket::KeyBuckets(
-                                        declared ? terms_of(spec, drift_) : one.terms, one.buckets,
-                                        static_cast<std::size_t>(spec.max_keys), now.slow),
-                                    .implicit = !declared,
-                                    .spec = spec});
+    owned_.edit().emplace(
+        one.limit,
+        Owned{.keys = bucket::KeyBuckets(declared ? terms_of(spec, drift_) : one.terms, one.buckets,
+                                         static_cast<std::size_t>(spec.max_keys), now.slow),
+              .implicit = !declared,
+              .spec = spec});
   }
   for (const Reservation& one : handover.reservations) {
     if (consistent(one)) {
@@ -167,8 +168,9 @@ bucket::Spent OwnedBuckets::implicit_spent(const bucket::LimitSpec& spec, Instan
   return {.spent = std::max(Tokens{}, spec.burst - minted), .owed = {}};
 }
 
-OwnedBuckets::Owned* OwnedBuckets::owned_of(std::string_view limit, const bucket::LimitSpec& spec,
-                                            Instant now) {
+[[gnu::noinline]] OwnedBuckets::Owned* OwnedBuckets::owned_of(std::string_view limit,
+                                                              const bucket::LimitSpec& spec,
+                                                              Instant now) {
   const auto known = owned_.find(limit);
   if (known != owned_.end()) {
     return &known->second;
@@ -178,7 +180,8 @@ OwnedBuckets::Owned* OwnedBuckets::owned_of(std::string_view limit, const bucket
   }
   bucket::KeyBuckets keys(terms_of(spec, drift_), implicit_spent(spec, now), now.slow);
   keys.allow(static_cast<std::size_t>(spec.max_keys));
-  return &owned_.emplace(std::string(limit), Owned{.keys = std::move(keys), .implicit = true})
+  return &owned_.edit()
+              .emplace(std::string(limit), Owned{.keys = std::move(keys), .implicit = true})
               .first->second;
 }
 
@@ -228,7 +231,7 @@ void OwnedBuckets::follow_limit(const ConfigRecord& config, bool known, Instant 
   const auto owned = owned_.find(name);
   if (owned == owned_.end()) {
     bucket::KeyBuckets keys = logged(config.spec, known, now);
-    owned_.emplace(name, Owned{.keys = std::move(keys)});
+    owned_.edit().emplace(name, Owned{.keys = std::move(keys)});
   } else if (!TokenStore::keeps_buckets(owned->second.spec, config.spec)) {
     cut(owned->second, name, now);
     owned->second.keys = logged(config.spec, known, now);
@@ -242,6 +245,7 @@ void OwnedBuckets::follow_limit(const ConfigRecord& config, bool known, Instant 
 void OwnedBuckets::sweep(Instant now) {
   settle_leases(now);
   lender_.sweep(now.slow);
+  charged_.expire(now.slow);
   auto it = owned_.find(swept_limit_);
   for (std::size_t left = std::min(owned_.size(), kSweptLimits); left > 0; --left) {
     it = it == owned_.end() ? owned_.begin() : it;
@@ -270,23 +274,28 @@ void OwnedBuckets::make_room(std::size_t more_keys) {
 
 std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instant now) {
   want(now);
-  if (changing(take.limit, take.key)) {
-    return std::nullopt;
-  }
+  std::optional<DecisionReply> told(std::in_place);  // written once, as Node::acquire's decision
   const ConfigRecord* own = store_.key_limits().find(take.key);
-  if (own == nullptr) {
-    return decide_here(take, now);
-  }
-  KeyRequest renamed = take;
-  renamed.limit = base::HashedName(own->spec.name);
-  auto told = decide_here(renamed, now);
-  if (told) {
+  bool decided = !changing(take.limit, take.key);
+  if (decided && own == nullptr) {
+    decided = decide_here(take, now, *told);
+  } else if (decided) {
+    KeyRequest renamed = take;
+    renamed.limit = base::HashedName(own->spec.name);
     told->own = {.rate = own->spec.rate, .size = own->spec.burst};
+    decided = decide_here(renamed, now, *told);
+  }
+  if (!decided) {
+    told.reset();
   }
   return told;
 }
 
-std::optional<DecisionReply> OwnedBuckets::decide_here(const KeyRequest& take, Instant now) {
+bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionReply& told) {
+  const auto answer = [&](Verdict verdict) {
+    told.verdict = verdict;
+    return true;
+  };
   const auto known = owned_.find(take.limit);
   Owned* owned = known == owned_.end() ? nullptr : &known->second;
   const ConfigRecord* config =
@@ -297,54 +306,50 @@ std::optional<DecisionReply> OwnedBuckets::decide_here(const KeyRequest& take, I
       (spec->per_key || (config != nullptr && take.key == KeySpace::whole(take.limit)));
   if (!ours) {
     // Whoever asks for another kind of limit than this one is now will soon know better.
-    return DecisionReply{.verdict = spec == nullptr ? Verdict::kUnknownLimit : Verdict::kNoRights};
+    return answer(spec == nullptr ? Verdict::kUnknownLimit : Verdict::kNoRights);
   }
   if (config != nullptr && spec->blocked()) {
-    return DecisionReply{.verdict = Verdict::kRefused, .retry_after = base::Duration::max()};
+    told.retry_after = base::Duration::max();
+    return answer(Verdict::kRefused);
   }
   if (awaiting_shares_.contains(take.limit.text)) {
     COVERED("a limit of few tokens waits until its parts are back");
-    return DecisionReply{.verdict = Verdict::kNoRights};
+    return answer(Verdict::kNoRights);
   }
-  const bool slow = logs_ahead(*spec);
+  const bool slow = spec->fills_slowly();
   if (!slow && owned == nullptr) {
     owned = owned_of(take.limit, *spec, now);
     if (owned == nullptr) {
-      return DecisionReply{.verdict = Verdict::kTooManyKeys};
+      return answer(Verdict::kTooManyKeys);
     }
   }
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     // One that was called off is not charged any more.
-    return DecisionReply{
-        .verdict = made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused,
-        .remaining = made->remaining};
+    told.remaining = made->remaining;
+    return answer(made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused);
   }
-  const auto decide_one = [&](const KeyRequest& one) {
-    std::optional<DecisionReply> told;
-    if (slow) {
-      cut_ahead(one.limit, one.key, now);
-      told = ahead_.decide(one, *spec, now);
-    } else {
-      told = this->take(*owned, *spec, one, now);
-    }
-    if (told) {
-      note_reservation(one, *told, now);
-    }
-    return told;
-  };
-  if (!spec->charges || take.cost > Tokens{}) {
-    return decide_one(take);
+  std::optional<KeyRequest> look;
+  if (spec->charges && take.cost <= Tokens{}) {
+    look = take;
+    look->cost = spec->needed({});
+    look->peek = true;
+    look->reserve = false;
   }
-  KeyRequest look = take;
-  look.cost = spec->needed({});
-  look.peek = true;
-  look.reserve = false;
-  return decide_one(look);
+  const KeyRequest& one = look ? *look : take;
+  if (slow) {
+    cut_ahead(one.limit, one.key, now);
+    if (!ahead_.decide(one, *spec, now, told)) {
+      return false;
+    }
+  } else {
+    this->take(*owned, *spec, one, now, told);
+  }
+  note_reservation(one, told, now);
+  return true;
 }
 
-DecisionReply OwnedBuckets::take(Owned& owned, const bucket::LimitSpec& spec,
-                                 const KeyRequest& take, Instant now) {
-  DecisionReply told;
+void OwnedBuckets::take(Owned& owned, const bucket::LimitSpec& spec, const KeyRequest& take,
+                        Instant now, DecisionReply& told) {
   bucket::KeyBuckets& keys = owned.keys;
   cut(owned, take.limit, take.key, now);
   const Tokens floor = spec.kept_from(take.priority, spec.burst);
@@ -388,7 +393,6 @@ DecisionReply OwnedBuckets::take(Owned& owned, const bucket::LimitSpec& spec,
       told.verdict = Verdict::kTooManyKeys;
       break;
   }
-  return told;
 }
 
 void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& told,

@@ -162,8 +162,8 @@ class OwnedBuckets {
   // The same for a slow key, whose level and credit the prepaid buckets know.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
   void note_reservation(const KeyRequest& take, const DecisionReply& told, Instant now);
-  DecisionReply take(Owned& owned, const bucket::LimitSpec& spec, const KeyRequest& take,
-                     Instant now);
+  void take(Owned& owned, const bucket::LimitSpec& spec, const KeyRequest& take, Instant now,
+            DecisionReply& told);
   // Null: there is no room for another limit.
   Owned* owned_of(std::string_view limit, const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] bucket::Spent implicit_spent(const bucket::LimitSpec& spec, Instant now) const;
@@ -179,7 +179,8 @@ class OwnedBuckets {
   // Keys with terms of their own, or that get them.
   void say_key(const LedgerId& id, Configure& entry, Instant now);
   void follow_key(const LedgerId& id, Instant now);
-  std::optional<DecisionReply> decide_here(const KeyRequest& take, Instant now);
+  // False: it waits for the log.
+  bool decide_here(const KeyRequest& take, Instant now, DecisionReply& told);
   [[nodiscard]] base::Duration unbroken(Instant now) const;
   [[nodiscard]] KeyLender::Offer offer(const bucket::LimitSpec& spec, const KeyHash& key,
                                        Instant now) const;
@@ -193,7 +194,7 @@ class OwnedBuckets {
   base::TimePoint resumed_at_ = base::TimePoint::min();  // fast line
   base::TimePoint unbroken_since_{};  // slow line: leaders have handed over ever since
   base::TimePoint wanted_until_{};    // slow line
-  std::unordered_map<std::string, Owned, base::NameHash, base::NameEqual> owned_;
+  base::NameMap<Owned> owned_;
   std::string swept_limit_;  // where the next sweep goes on
   Reservations reservations_;
   RecentAnswers<DecisionReply> charged_{base::seconds(2)};  // without those that reserve

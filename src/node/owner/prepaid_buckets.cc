@@ -97,16 +97,15 @@ bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::
 
 // ---- decisions ----
 
-std::optional<DecisionReply> PrepaidBuckets::decide(const KeyRequest& take,
-                                                    const bucket::LimitSpec& spec, Instant now) {
+bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
+                            DecisionReply& told) {
   if (!beginning_.empty() && beginning_.contains(take.limit.text)) {
-    return std::nullopt;  // what is left of the last window ends with it, however long it takes
+    return false;  // what is left of the last window ends with it, however long it takes
   }
-  DecisionReply told;
   const auto view = look(take.limit, take.key, implicit_terms(take.implicit), now);
   if (!view) {
     told.verdict = Verdict::kUnknownLimit;
-    return told;
+    return true;
   }
   if (!limits_.contains(take.limit.text)) {
     limits_.emplace(take.limit.text);
@@ -125,7 +124,9 @@ std::optional<DecisionReply> PrepaidBuckets::decide(const KeyRequest& take,
   }
   const Tokens total = std::min(size, view->level + ours);
   const Tokens floor = spec.kept_from(take.priority, size);
-  const Rate rate = view->terms.rate.derated(drift_);
+  const auto wait_for = [&](Tokens tokens) {
+    return view->terms.rate.derated(drift_).time_for(tokens);
+  };
   const bool looks = take.peek || take.cost == Tokens{};
   const bool over = take.cost > Tokens{} && total - take.cost < floor;
   // It may be deeper in debt than the limit allows now.
@@ -135,23 +136,23 @@ std::optional<DecisionReply> PrepaidBuckets::decide(const KeyRequest& take,
   if (over && !take.charge) {
     told.verdict = Verdict::kRefused;
     told.retry_after =
-        take.cost + floor > size ? Duration::max() : rate.time_for(take.cost + floor - total);
+        take.cost + floor > size ? Duration::max() : wait_for(take.cost + floor - total);
     after = total;
   } else if (!view->room ||
              (spec.per_key && view->credit == nullptr && store_.buckets().keys() >= keys_max_)) {
     told.verdict = Verdict::kTooManyKeys;
     after = total;
   } else if (!looks && !pay(take, cost, *view)) {
-    return std::nullopt;
+    return false;
   } else if (over) {
     told.overdraft = take.cost - cost;
-    told.retry_after = rate.time_for(spec.needed({}) + floor - after);
+    told.retry_after = wait_for(spec.needed({}) + floor - after);
   } else {
     told.verdict = Verdict::kAdmitted;
   }
   const Tokens left = take.peek ? total : after;
   told.remaining = spec.charges ? left : std::max(Tokens{}, left);
-  return told;
+  return true;
 }
 
 void PrepaidBuckets::refund(const LedgerId& id, Tokens amount, Instant now) {

@@ -61,10 +61,10 @@ class PrepaidBuckets {
 
   // ---- decisions ----
 
-  // Nothing: it must wait for the log. Requires: home authority; `spec` is the limit's, declared or
-  // implicit, and is logged ahead.
-  std::optional<DecisionReply> decide(const KeyRequest& take, const bucket::LimitSpec& spec,
-                                      Instant now);
+  // Decides into `told`. False: it must wait for the log. Requires: home authority; `spec` is the
+  // limit's, declared or implicit, and is logged ahead.
+  bool decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
+              DecisionReply& told);
   // A settled reservation gives this back; what is far more than a chunk goes into the bucket.
   void refund(const LedgerId& id, Tokens amount, Instant now);
 

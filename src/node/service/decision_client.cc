@@ -21,37 +21,46 @@ Source source_of(const bucket::LimitSpec& spec) {
   return spec.mode == bucket::Mode::kStrict ? Source::kStrict : Source::kHome;
 }
 
-Decision decision_of(const PendingDecision::Terms& terms, const DecisionReply& told) {
-  Decision decision{.verdict = told.verdict, .source = terms.source, .remaining = told.remaining};
+// Requires: `out` is new.
+void fill(Decision& out, const PendingDecision::Terms& terms, const DecisionReply& told) {
+  out.verdict = told.verdict;
+  out.source = terms.source;
+  out.remaining = told.remaining;
   const bool own = told.own.size > Tokens{};  // of the key
-  decision.burst = own ? told.own.size : terms.burst;
-  decision.rate = own ? told.own.rate : terms.rate;
+  out.burst = own ? told.own.size : terms.burst;
+  out.rate = own ? told.own.rate : terms.rate;
+  out.window_left = terms.window_left;
+  if (told.verdict == Verdict::kAdmitted && !terms.never && !terms.charge) [[likely]] {
+    return;
+  }
   const Tokens missing = terms.charge ? Tokens{} : terms.cost;
-  const Tokens needed = missing + decision.burst.scaled(terms.reserved, 1000);
-  decision.window_left = terms.window_left;
+  const Tokens needed = missing + out.burst.scaled(terms.reserved, 1000);
   // Between windows nothing is minted: their end helps.
   const bool next_window =
-      terms.window_left > Duration::zero() && decision.rate > Rate{} && needed <= decision.burst;
+      terms.window_left > Duration::zero() && out.rate > Rate{} && needed <= out.burst;
   const bool hopeless =
       told.verdict == Verdict::kRefused && told.retry_after == Duration::max() && !next_window;
   if (terms.never || hopeless) {
-    decision.verdict = Verdict::kNever;
-    return decision;
+    out.verdict = Verdict::kNever;
+    return;
   }
   if (told.verdict == Verdict::kTooManyKeys) {
-    decision.retry_after = kRoomForKeys;
-    return decision;
+    out.retry_after = kRoomForKeys;
+    return;
   }
   if (terms.charge && (told.verdict == Verdict::kAdmitted || told.verdict == Verdict::kRefused)) {
-    decision.overdraft = told.overdraft;
+    out.overdraft = told.overdraft;
   }
   // Whoever decided knows when its clock, which may be slow, has minted it, or that it never will.
-  decision.retry_after =
-      std::min(told.retry_after, decision.rate.time_for(needed - told.remaining));
-  if (next_window && told.verdict == Verdict::kRefused) {
-    decision.retry_after = terms.window_left;
-  }
-  return decision;
+  out.retry_after = next_window && told.verdict == Verdict::kRefused
+                        ? terms.window_left
+                        : std::min(told.retry_after, out.rate.time_for(needed - told.remaining));
+}
+
+// No time helps. A key may have terms of its own, which only its leader knows.
+bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
+  return !spec.per_key && (spec.blocked() ||
+                           (!request.charge && request.cost > spec.largest_cost(request.priority)));
 }
 
 // An ask that nobody answered may have been charged, or may be still: its leader can have logged it
@@ -93,9 +102,7 @@ DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, Key
 
 std::optional<Decision> DecisionClient::never(const bucket::LimitSpec& spec,
                                               const AcquireRequest& request) {
-  // A key may have terms of its own, which only its leader knows.
-  if (spec.per_key || (!spec.blocked() &&
-                       (request.charge || request.cost <= spec.largest_cost(request.priority)))) {
+  if (!never_fits(spec, request)) {
     return std::nullopt;
   }
   return Decision{.verdict = Verdict::kNever,
@@ -104,51 +111,60 @@ std::optional<Decision> DecisionClient::never(const bucket::LimitSpec& spec,
                   .rate = spec.rate};
 }
 
-std::optional<Decision> DecisionClient::resolve(const Question& question, Ticket ticket,
-                                                Instant now) {
-  std::optional<Decision> decision = decide_as_owner(question, now);
-  if (!decision) {
-    decision = decide_from_leases(question, now);
-  }
-  if (!decision) {
-    PendingDecision pending = pending_for(question, now);
-    pending.client = ticket;
-    decision = begin(std::move(pending), now);
-  }
-  return decision;
+bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant now, Decision& out) {
+  return decide_as_owner(question, now, out) || decide_elsewhere(question, ticket, now, out);
 }
 
-std::optional<Decision> DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
-                                                Ticket ticket, Instant now) {
-  const bucket::LimitSpec& spec = served.config.spec;
-  std::optional<Decision> decision = never(spec, request);
-  if (decision && !spec.shadow && !spec.blocked()) {
-    // The refusal is certain: what is left is a courtesy.
-    const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
-    const auto told = resolve(
-        {.spec = spec, .keys = served.keys, .request = look, .never = true, .patience = kAskAgain},
-        ticket, now);
-    return told && told->verdict != Verdict::kNever ? decision : told;
+[[gnu::noinline]] bool DecisionClient::decide_elsewhere(const Question& question, Ticket ticket,
+                                                        Instant now, Decision& out) {
+  if (decide_from_leases(question, now, out)) {
+    return true;
   }
-  if (!decision) {
+  PendingDecision pending = pending_for(question, now);
+  pending.client = ticket;
+  if (begin(std::move(pending), now)) {
+    return false;
+  }
+  out.verdict = Verdict::kTooManyWaiting;
+  return true;
+}
+
+bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
+                             Instant now, Decision& out) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (!never_fits(spec, request)) [[likely]] {
     if (!request.peek) {
       served.demand->offer(request.cost, now.slow);
     }
-    decision = resolve({.spec = spec, .keys = served.keys, .request = request}, ticket, now);
+    if (!resolve({.spec = spec, .keys = served.keys, .request = request}, ticket, now, out)) {
+      return false;
+    }
+  } else if (spec.shadow || spec.blocked()) {
+    out = *never(spec, request);
+  } else {
+    // The refusal is certain: what is left is a courtesy.
+    const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
+    const bool decided = resolve(
+        {.spec = spec, .keys = served.keys, .request = look, .never = true, .patience = kAskAgain},
+        ticket, now, out);
+    if (decided && out.verdict != Verdict::kNever) {
+      out = *never(spec, request);
+    }
+    return decided;
   }
-  if (decision && spec.shadow && cast_shadow(*decision) && request.reserve && !request.peek) {
-    decision->reservation =
+  if (spec.shadow && cast_shadow(out) && request.reserve && !request.peek) {
+    out.reservation =
         reservations_.give_out({.bucket = {}, .ask = {}, .reserved = request.cost}, now);
   }
-  if (decision && !request.peek) {
-    served.count(*decision, request.cost);
-    note_refused(served, *decision, request.key, now);
+  if (!request.peek) {
+    served.count(out, request.cost);
+    note_refused(served, out, request.key, now);
   }
-  return decision;
+  return true;
 }
 
-std::optional<Decision> DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket,
-                                                 Instant now) {
+bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Instant now,
+                              Decision& out) {
   const ThrottleLimit& implicit = implicit_.of(request);
   const bucket::LimitSpec& spec = *implicit.spec;
   const Tokens cost = Tokens::whole(request.quantity);
@@ -163,7 +179,7 @@ std::optional<Decision> DecisionClient::throttle(const ThrottleRequest& request,
                   .request = asked,
                   .implicit = &implicit,
                   .never = never},
-                 ticket, now);
+                 ticket, now, out);
 }
 
 std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
@@ -176,7 +192,9 @@ std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
   PendingDecision pending =
       pending_for({.spec = spec, .keys = served.keys, .request = request}, now);
   pending.multi = multi;
-  return begin(std::move(pending), now);
+  return begin(std::move(pending), now)
+             ? std::nullopt
+             : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
 }
 
 void DecisionClient::abandon(Ticket ticket, Instant now) {
@@ -220,16 +238,16 @@ PendingDecision::Terms DecisionClient::terms_of(const Question& question, Instan
 
 // ---- decided here ----
 
-std::optional<Decision> DecisionClient::decide_as_owner(const Question& question, Instant now) {
+bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out) {
   const auto& [spec, keys, request, implicit, never, patience] = question;
   if (spec.mode == bucket::Mode::kStrict) {
-    return std::nullopt;
+    return false;
   }
   const KeyHash key = keys.hash(request.key);
   const auto replica = node_.replicas.find(keys.home(key, node_.config.shards));
   if (replica == node_.replicas.end() || !replica->second->serves() ||
       !replica->second->owned()->in_authority(now)) {
-    return std::nullopt;
+    return false;
   }
   const bool reserve = request.reserve && !request.peek;
   const KeyHash id = reserve ? KeyHash{node_.dice.next(), node_.dice.next()} : KeyHash{};
@@ -246,27 +264,27 @@ std::optional<Decision> DecisionClient::decide_as_owner(const Question& question
   const bool wait = told && told->verdict == Verdict::kRefused && request.wait > Duration::zero() &&
                     told->retry_after <= std::min(request.wait, spec.queue.max_wait);
   if (!told || wait) {
-    return std::nullopt;  // worth waiting for
+    return false;  // worth waiting for
   }
-  Decision decision = decision_of(terms_of(question, now), *told);
-  decision.valid_until = replica->second->owned()->until();
-  if (reserve && decision.admitted()) {
+  fill(out, terms_of(question, now), *told);
+  out.valid_until = replica->second->owned()->until();
+  if (reserve && out.admitted()) {
     const SettlementRequest ask{
         .shard = replica->first, .ledger = {.limit = spec.name, .key = key}, .id = id};
-    decision.reservation =
+    out.reservation =
         reservations_.give_out({.bucket = {}, .ask = ask, .reserved = request.cost}, now);
   }
-  return decision;
+  return true;
 }
 
-std::optional<Decision> DecisionClient::decide_from_leases(const Question& question, Instant now) {
+bool DecisionClient::decide_from_leases(const Question& question, Instant now, Decision& out) {
   const auto& [spec, keys, request, implicit, never, patience] = question;
   // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
   // may come back to a bucket must have been taken from it.
   if (spec.mode != bucket::Mode::kShared || spec.has_windows() || request.cost <= Tokens{} ||
       request.peek || request.reserve || request.charge || request.cost > spec.burst ||
       spec.reserved(request.priority) != 0) {
-    return std::nullopt;
+    return false;
   }
   const KeyHash key = keys.hash(request.key);
   const auto decided = keys_.decide({.spec = spec,
@@ -277,24 +295,18 @@ std::optional<Decision> DecisionClient::decide_from_leases(const Question& quest
                                      .implicit = implicit != nullptr},
                                     now);
   if (!decided) {
-    return std::nullopt;
+    return false;
   }
-  Decision decision{.verdict = decided->taken ? Verdict::kAdmitted : Verdict::kRefused,
-                    .source = decided->taken ? Source::kBorrowed : Source::kHome,
-                    .remaining = decided->remaining,
-                    .retry_after = decided->retry_after,
-                    .burst = spec.burst,
-                    .rate = spec.rate};
-  if (decided->own.size > Tokens{}) {
-    decision.burst = decided->own.size;
-    decision.rate = decided->own.rate;
-  }
-  if (decided->retry_after == Duration::max()) {  // it is blocked
-    decision.verdict = Verdict::kNever;
-    decision.retry_after = Duration::zero();
-  }
-  decision.valid_until = decided->valid_until;
-  return decision;
+  const bool blocked = decided->retry_after == Duration::max();
+  out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
+  out.source = decided->taken ? Source::kBorrowed : Source::kHome;
+  out.remaining = decided->remaining;
+  out.retry_after = blocked ? Duration::zero() : decided->retry_after;
+  const bool own = decided->own.size > Tokens{};  // of the key
+  out.burst = own ? decided->own.size : spec.burst;
+  out.rate = own ? decided->own.rate : spec.rate;
+  out.valid_until = decided->valid_until;
+  return true;
 }
 
 void DecisionClient::run_keys(Instant now) {
@@ -345,18 +357,18 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
   return pending;
 }
 
-std::optional<Decision> DecisionClient::begin(PendingDecision pending, Instant now) {
+bool DecisionClient::begin(PendingDecision pending, Instant now) {
   // What may have to be called off needs room to remember that.
   const bool full = refundable(pending) && reservations_.full();
   if (pending_.size() >= kPendingMax || full) {
-    return Decision{.verdict = Verdict::kTooManyWaiting};
+    return false;
   }
   const Ticket ticket = node_.outbox.new_ticket();
   pending.ask.ticket = ticket;
   pending.asked = now.fast;
   pending_of_[pending.client != 0 ? pending.client : pending.multi] = ticket;
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
-  return std::nullopt;
+  return true;
 }
 
 void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant now) {
@@ -370,7 +382,7 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
   pending.ask.ledger = used.ask.ledger;
   pending.client = node_.outbox.new_ticket();
   pending.settles = used;
-  if (begin(std::move(pending), now)) {
+  if (!begin(std::move(pending), now)) {
     reservations_.charged(used, used.reply, now);
   }
 }
@@ -414,7 +426,8 @@ void DecisionClient::on(NodeId from, const DecisionReply& told, Instant now) {
     ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
     return;
   }
-  Decision decision = decision_of(pending.terms, told);
+  Decision decision;
+  fill(decision, pending.terms, told);
   if (pending.terms.source == Source::kHome &&
       (told.verdict == Verdict::kAdmitted || told.verdict == Verdict::kRefused)) {
     keys_.heard(pending.ask.ledger.key,

@@ -62,12 +62,13 @@ class DecisionClient {
   DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
                  ReservationClient& reservations);
 
-  // ---- requests; nothing: the answer comes later ----
+  // ---- requests ----
 
-  std::optional<Decision> acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
-                                  Instant now);
-  std::optional<Decision> throttle(const ThrottleRequest& request, Ticket ticket, Instant now);
-  // For an acquire of several limits: a part that can be called off. It ends at on_part().
+  // These decide into `out`, which is new. False: the answer comes later, and `out` is unchanged.
+  bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
+               Decision& out);
+  bool throttle(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
+  // For an acquire of several limits: a part that can be called off. Nullopt: it ends at on_part().
   std::optional<Decision> acquire_part(ServedLimit& served, const AcquireRequest& request,
                                        Ticket multi, Instant now);
   // `ours`: it was charged for this acquire, not for another one with the same id.
@@ -114,14 +115,16 @@ class DecisionClient {
   [[nodiscard]] PendingDecision::Terms terms_of(const Question& question, Instant now) const;
   // What was used above a reservation.
   void charge(const ReservationClient::Overdraft& used, Instant now);
-  // Decides here, or asks the leader.
-  std::optional<Decision> resolve(const Question& question, Ticket ticket, Instant now);
-  // At once, or nothing: the leader must be asked.
-  std::optional<Decision> decide_as_owner(const Question& question, Instant now);
-  std::optional<Decision> decide_from_leases(const Question& question, Instant now);
+  // Decides here. False: the leader was asked.
+  bool resolve(const Question& question, Ticket ticket, Instant now, Decision& out);
+  // The same where this node is not the owner, or the owner cannot decide at once.
+  bool decide_elsewhere(const Question& question, Ticket ticket, Instant now, Decision& out);
+  // At once. False: the leader must be asked.
+  bool decide_as_owner(const Question& question, Instant now, Decision& out);
+  bool decide_from_leases(const Question& question, Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
-  // Asks the leader; a decision when it cannot.
-  std::optional<Decision> begin(PendingDecision pending, Instant now);
+  // Asks the leader. False: too many wait already.
+  bool begin(PendingDecision pending, Instant now);
   void ask(PendingDecision& pending, Instant now);
   void ask_at(PendingDecision& pending, TimePoint at);
   void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now);

@@ -26,49 +26,47 @@ ServedLimit* LocalLimits::find(std::string_view limit) {
   return found == served_.end() ? nullptr : &found->second;
 }
 
-std::optional<Decision> LocalLimits::refusal(const ServedLimit* served,
-                                             const AcquireRequest& request) const {
-  const auto because = [](Verdict verdict) { return Decision{.verdict = verdict}; };
+std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
+                                            const AcquireRequest& request) const {
   if (served == nullptr) {
     // Before its shard's leader has spoken once, this node does not know which limits there are.
     const bool told = sessions_.of(home_of(request.limit)).answered_at() != TimePoint::min();
-    return because(told ? Verdict::kUnknownLimit : Verdict::kNoRights);
+    return told ? Verdict::kUnknownLimit : Verdict::kNoRights;
   }
   const bucket::LimitSpec& spec = served->config.spec;
   if (served->dropped) {
-    return because(Verdict::kUnknownLimit);
+    return Verdict::kUnknownLimit;
   }
   if (draining_) {
-    return because(Verdict::kDraining);
+    return Verdict::kDraining;
   }
   if (spec.per_key == request.key.empty()) {
-    return because(spec.per_key ? Verdict::kKeyMissing : Verdict::kKeyUnwanted);
+    return spec.per_key ? Verdict::kKeyMissing : Verdict::kKeyUnwanted;
   }
   if (!request.priority.empty() && spec.class_of(request.priority) == 0) {
-    return because(Verdict::kUnknownPriority);
+    return Verdict::kUnknownPriority;
   }
   if (!request.id.empty() && spec.mode != bucket::Mode::kStrict) {
-    return because(Verdict::kIdUnwanted);  // who sends an id relies on it
+    return Verdict::kIdUnwanted;  // who sends an id relies on it
   }
   if (request.charge && !spec.charges) {
-    return because(Verdict::kChargeUnwanted);
+    return Verdict::kChargeUnwanted;
   }
   if (request.cost < Tokens{}) {
-    return because(Verdict::kBadRequest);
+    return Verdict::kBadRequest;
   }
   return std::nullopt;
 }
 
-std::optional<Decision> LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request,
-                                             Ticket ticket, Instant now) {
+bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
+                          Instant now, Decision& out) {
   SharedLimit& limit = *served.shared;
-  Decision decision;
-  if (limit.acquire(request, now, decision) == SharedLimit::Fate::kShort &&
-      limit.park(request, ticket, peers_, now, decision)) {
+  if (limit.acquire(request, now, out) == SharedLimit::Fate::kShort &&
+      limit.park(request, ticket, peers_, now, out)) {
     parked_[ticket] = {.ledger = limit.ledger(), .cost = request.cost, .reserve = request.reserve};
-    return std::nullopt;
+    return false;
   }
-  return decision;
+  return true;
 }
 
 std::optional<LocalLimits::Parked> LocalLimits::unpark(Ticket ticket) {
@@ -173,7 +171,7 @@ void LocalLimits::left(NodeId peer) {
 void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   const std::string& name = config.spec.name;
   configs_[name] = config;
-  ServedLimit& served = served_[name];
+  ServedLimit& served = served_.edit()[name];
   served.config = config;
   served.keys = KeySpace(name, node_.config.key_seed);
   served.dropped = false;

@@ -56,11 +56,11 @@ class LocalLimits {
   // Null: this node knows no such limit.
   [[nodiscard]] ServedLimit* find(std::string_view limit);
   // Why the request is refused whatever tokens there are; nullopt: it is not. Null: find() was.
-  [[nodiscard]] std::optional<Decision> refusal(const ServedLimit* served,
-                                                const AcquireRequest& request) const;
-  // Decides of a spread limit, or parks the request.
-  std::optional<Decision> acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
-                                  Instant now);
+  [[nodiscard]] std::optional<Verdict> refusal(const ServedLimit* served,
+                                               const AcquireRequest& request) const;
+  // Decides of a spread limit into `out`. False: the request is parked.
+  bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
+               Decision& out);
   // A parked request has its answer: what it was. Nothing: it was not parked.
   struct Parked {
     LedgerId ledger;
@@ -136,7 +136,7 @@ class LocalLimits {
   Sessions& sessions_;
   PeerTable peers_;
   ConfigsByName configs_;
-  std::unordered_map<std::string, ServedLimit, base::NameHash, base::NameEqual> served_;
+  base::NameMap<ServedLimit> served_;
   std::vector<Bucket> buckets_;                              // in order of ledgers
   std::unordered_map<std::uint64_t, SharedLimit*> by_hash_;  // as digests name them
   std::vector<std::size_t> awake_;  // positions in buckets_: those with something to do in turns

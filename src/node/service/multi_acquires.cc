@@ -27,9 +27,8 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   multi.texts.reserve(requests.size() * kTexts);
   for (std::size_t i = 0; i < requests.size(); ++i) {
     const ServedLimit* const served = limits_.find(requests[i].limit);
-    if (auto refusal = limits_.refusal(served, requests[i])) {
-      refusal->refused_by = static_cast<std::uint32_t>(i);
-      return refusal;
+    if (const auto refusal = limits_.refusal(served, requests[i])) {
+      return Decision{.verdict = *refusal, .refused_by = static_cast<std::uint32_t>(i)};
     }
     AcquireRequest copy = requests[i];
     copy.limit = multi.texts.emplace_back(copy.limit);
@@ -159,7 +158,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
     const AcquireRequest& request = multi.requests[short_at];
     if (auto refusal = limits_.refusal(limits_.find(request.limit), request)) {
       COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
-      multi.decisions[short_at] = *std::move(refusal);
+      multi.decisions[short_at] = {.verdict = *refusal};
       return refuse(multi, short_at);
     }
     const Decision& decision = multi.decisions[short_at];
@@ -211,7 +210,7 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
     ServedLimit* const served = limits_.find(request.limit);
     if (served == nullptr) {
       COVERED("one of several limits is deleted while the others are asked");
-      multi.decisions[at] = *limits_.refusal(nullptr, request);
+      multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
       give_back(multi, now);
       return refuse(multi, at);
     }

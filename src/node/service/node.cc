@@ -41,25 +41,34 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng dice, Instant now)
 
 // ---- the data path ----
 
-std::optional<Decision> Node::acquire(const AcquireRequest& request, Ticket ticket, Instant now) {
+// The decision is written once, in the place where the caller gets it: a copy of it takes as long
+// as the bucket's arithmetic. All that it calls is inlined, except what is marked noinline: the
+// ways of requests that must wait.
+[[gnu::flatten]] std::optional<Decision> Node::acquire(const AcquireRequest& request, Ticket ticket,
+                                                       Instant now) {
+  std::optional<Decision> decision(std::in_place);
   ServedLimit* const served = limits_.find(request.limit);
-  if (auto refusal = limits_.refusal(served, request)) {
-    return refusal;
-  }
-  if (served->has_owner) {
-    return decisions_.acquire(*served, request, ticket, now);
-  }
-  auto decision = limits_.acquire(*served, request, ticket, now);
-  if (decision && request.reserve && decision->admitted() && !request.peek) {
+  if (const auto refusal = limits_.refusal(served, request)) {
+    decision->verdict = *refusal;
+  } else if (!(served->has_owner ? decisions_.acquire(*served, request, ticket, now, *decision)
+                                 : limits_.acquire(*served, request, ticket, now, *decision))) {
+    decision.reset();
+  } else if (request.reserve && !served->has_owner && decision->admitted() && !request.peek) {
     decision->reservation =
         reservations_.reserve(served->shared->ledger(), *decision, request.cost, now);
   }
   return decision;
 }
 
-std::optional<Decision> Node::throttle(const ThrottleRequest& request, Ticket ticket, Instant now) {
-  return draining() ? Decision{.verdict = Verdict::kDraining}
-                    : decisions_.throttle(request, ticket, now);
+[[gnu::flatten]] std::optional<Decision> Node::throttle(const ThrottleRequest& request,
+                                                        Ticket ticket, Instant now) {
+  std::optional<Decision> decision(std::in_place);
+  if (draining()) {
+    decision->verdict = Verdict::kDraining;
+  } else if (!decisions_.throttle(request, ticket, now, *decision)) {
+    decision.reset();
+  }
+  return decision;
 }
 
 void Node::abandon(Ticket ticket, Instant now) {

@@ -8,7 +8,7 @@
 namespace brigade::node {
 namespace {
 
-ThrottleLimit make(const ThrottleRequest& request, std::uint64_t key_seed) {
+[[gnu::noinline]] ThrottleLimit make(const ThrottleRequest& request, std::uint64_t key_seed) {
   bucket::LimitSpec spec;
   spec.name = std::string(bucket::kImplicitNames) + std::to_string(request.max_burst) + "/" +
               std::to_string(request.count) + "/" + std::to_string(request.period_s);
@@ -35,9 +35,9 @@ const ThrottleLimit& ThrottleLimits::of(const ThrottleRequest& request) {
   }
   if (known_.size() >= kRemembered) {
     COVERED("implicit limits are forgotten");
-    known_.clear();
+    known_.edit().clear();
   }
-  return known_.emplace(terms, make(request, key_seed_)).first->second;
+  return known_.edit().emplace(terms, make(request, key_seed_)).first->second;
 }
 
 }  // namespace brigade::node

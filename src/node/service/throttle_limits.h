@@ -10,6 +10,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "base/cached_map.h"
 #include "bucket/limit_spec.h"
 #include "node/types/decision.h"
 #include "node/types/key_space.h"
@@ -43,7 +44,7 @@ class ThrottleLimits {
   };
 
   std::uint64_t key_seed_;
-  std::unordered_map<Terms, ThrottleLimit, Hash> known_;
+  base::CachedMap<std::unordered_map<Terms, ThrottleLimit, Hash>> known_;
 };
 
 }  // namespace brigade::node

@@ -356,7 +356,7 @@ void Replica::apply(const std::vector<raft::Entry>& entries, Instant now, Action
   }
   core_.step(raft::Applied{.index = last}, now.slow);
   GroupWrite& group = write(out);
-  auto records = store_.take_writes();
+  auto records = store_.take_writes(codec_);
   group.records.insert(group.records.end(), std::make_move_iterator(records.begin()),
                        std::make_move_iterator(records.end()));
   group.applied = last.value();

@@ -28,9 +28,7 @@ void LoggedBuckets::touch(Limits::value_type& named, const Act& act) {
   act(limit.keys);
   keys_ += limit.keys.size() - before;
   keys_ahead_ += limit.ahead ? limit.keys.size() - before : 0;
-  if (!std::exchange(limit.changed, true)) {
-    changed_.push_back(named.first);
-  }
+  changed_.try_emplace(named.first);
   if (limit.keys.take_restarted()) {
     limit.keys.for_each([&](const KeyHash& key) { write(named, key); });
   }
@@ -42,7 +40,7 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, Stamp no
     if (terms.implicit && implicit_ >= kMaxImplicit) {
       return false;
     }
-    found = limits_
+    found = limits_.edit()
                 .try_emplace(Name(limit, terms.per_key),
                              Limit{.keys = bucket::KeyBuckets(terms.bucket, {}, at(now))})
                 .first;
@@ -99,10 +97,8 @@ void LoggedBuckets::erase(Limits::iterator limit) {
   keys_ -= limit->second.keys.size();
   keys_ahead_ -= limit->second.ahead ? limit->second.keys.size() : 0;
   implicit_ -= limit->second.implicit ? 1 : 0;
-  limit->second.keys.for_each(
-      [&](const KeyHash& key) { write_dropped({.limit = limit->first.first, .key = key}); });
-  const BucketsRecord record = record_of(*limit);
-  writes_.push_back({.key = record_key(record), .dropped = true, .record = record});
+  changed_.try_emplace(limit->first);
+  limit->second.keys.for_each([&](const KeyHash& key) { write(*limit, key); });
   limits_.erase(limit);
 }
 
@@ -119,8 +115,7 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
     return;
   }
   touch(*found, [&](bucket::KeyBuckets& keys) {
-    keys.for_each(
-        [&](const KeyHash& key) { write_dropped({.limit = found->first.first, .key = key}); });
+    keys.for_each([&](const KeyHash& key) { write(*found, key); });
     keys = bucket::KeyBuckets(keys.terms(), listing, SIZE_MAX, at(now));
     keys.for_each([&](const KeyHash& key) { write(*found, key); });
   });
@@ -177,7 +172,7 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, S
   std::size_t most = std::min(kLookedAt + kLookedAtPerSpend * spends, keys_ + limits_.size());
   for (std::size_t visits = std::min(limits_.size(), kLimitsLookedAt + spends);
        visits > 0 && most > 0; --visits) {
-    auto limit = limits_.lower_bound(View(next.limit, next.key != KeyHash{}));
+    auto limit = limits_.edit().lower_bound(View(next.limit, next.key != KeyHash{}));
     if (limit == limits_.end()) {
       next = {};
       limit = limits_.begin();
@@ -189,7 +184,7 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, S
       --keys_;
       keys_ahead_ -= limit->second.ahead ? 1 : 0;
       dropped.push_back({.limit = name, .key = key});
-      write_dropped(dropped.back());
+      write(*limit, key);
     }
     const auto following = std::next(limit);
     if (from != KeyHash{}) {
@@ -226,38 +221,29 @@ BucketsRecord LoggedBuckets::record_of(const Limits::value_type& named) {
           .base = named.second.keys.base()};
 }
 
-void LoggedBuckets::write(const Limits::value_type& named, const KeyHash& key) {
-  // Where there was no room for it, the fresh bucket has changed.
-  if (named.second.keys.contains(key)) {
-    BucketRecord record{.id = {.limit = named.first.first, .key = key},
-                        .balance = named.second.keys.balance(key)};
-    std::string name = record_key(record);
-    writes_.push_back({.key = std::move(name), .dropped = false, .record = std::move(record)});
-  }
-}
-
-void LoggedBuckets::write_dropped(const LedgerId& id) {
-  const BucketRecord record{.id = id, .balance = {}};
-  writes_.push_back({.key = record_key(record), .dropped = true, .record = record});
-}
-
-void LoggedBuckets::take_writes(std::vector<RecordWrite>& writes) {
-  std::move(writes_.begin(), writes_.end(), std::back_inserter(writes));
-  writes_.clear();
-  for (const Name& name : changed_) {
-    if (const auto found = limits_.find(name); found != limits_.end() && found->second.changed) {
-      found->second.changed = false;
-      BucketsRecord record = record_of(*found);
-      std::string key = record_key(record);
-      writes.push_back({.key = std::move(key), .dropped = false, .record = std::move(record)});
+void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& writes) {
+  const auto add = [&](const StateRecord& record, bool there) {
+    writes.push_back(there ? write_of(record, codec) : RecordWrite{.key = record_key(record)});
+  };
+  for (auto& [name, keys] : std::exchange(changed_, {})) {
+    const auto found = limits_.find(name);
+    const bool known = found != limits_.end();
+    add(known ? record_of(*found) : BucketsRecord{.limit = name.first, .per_key = name.second},
+        known);
+    std::sort(keys.begin(), keys.end());
+    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+    for (const KeyHash& key : keys) {
+      BucketRecord record{.id = {.limit = name.first, .key = key}, .balance = {}};
+      const bool there = known && found->second.keys.contains(key);
+      record.balance = there ? found->second.keys.balance(key) : record.balance;
+      add(std::move(record), there);
     }
   }
-  changed_.clear();
 }
 
 bool LoggedBuckets::visit_records(Position& from, std::size_t most,
                                   const RecordVisit& visit) const {
-  auto named = limits_.lower_bound(View(from.limit, from.per_key));
+  auto named = limits_.map().lower_bound(View(from.limit, from.per_key));
   for (bool begun = from.begun; named != limits_.end(); ++named, begun = false, from.key = {}) {
     const auto& [limit, per_key] = named->first;
     const bucket::KeyBuckets& keys = named->second.keys;
@@ -287,7 +273,7 @@ bool LoggedBuckets::visit_records(Position& from, std::size_t most,
 
 bool LoggedBuckets::restore(const BucketsRecord& record) {
   if (!bucket::KeyBuckets::consistent(record.base) ||
-      !limits_
+      !limits_.edit()
            .try_emplace(Name(record.limit, record.per_key),
                         Limit{.implicit = record.implicit,
                               .ahead = record.ahead,

@@ -29,6 +29,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/cached_map.h"
 #include "bucket/key_buckets.h"
 #include "node/types/records.h"
 
@@ -56,7 +57,6 @@ class LoggedBuckets {
   struct Limit {
     bool implicit = false;
     bool ahead = false;
-    bool changed = false;  // its record is to be written
     Tokens unseen_owed;
     std::int64_t window = 0;  // which one has begun; 0: not known
     bucket::KeyBuckets keys;
@@ -122,7 +122,8 @@ class LoggedBuckets {
   // False: it contradicts what was restored before. A limit comes before its keys.
   bool restore(const BucketsRecord& record);
   bool restore(const BucketRecord& record);
-  void take_writes(std::vector<RecordWrite>& writes);
+  // Adds what changed since the last call, as it is now: each record once.
+  void take_writes(const Codec& codec, std::vector<RecordWrite>& writes);
 
   void check_invariants() const;
 
@@ -136,13 +137,18 @@ class LoggedBuckets {
       return View(a) < View(b);
     }
   };
-  using Limits = std::map<Name, Limit, ByName>;
+  struct SameName {
+    bool operator()(const View& a, const View& b) const { return a == b; }
+  };
+  using Limits = base::CachedMap<std::map<Name, Limit, ByName>, SameName>;
 
   // Does something with a limit's keys, and sees to it that it is written.
   template <class Act>
   void touch(Limits::value_type& named, const Act& act);
-  void write(const Limits::value_type& named, const KeyHash& key);
-  void write_dropped(const LedgerId& id);
+  // The key's bucket changed, or was dropped.
+  void write(const Limits::value_type& named, const KeyHash& key) {
+    changed_[named.first].push_back(key);
+  }
   void erase(Limits::iterator limit);
   [[nodiscard]] static BucketsRecord record_of(const Limits::value_type& named);
 
@@ -150,8 +156,7 @@ class LoggedBuckets {
   std::size_t keys_ = 0;
   std::size_t keys_ahead_ = 0;
   std::size_t implicit_ = 0;
-  std::vector<Name> changed_;
-  std::vector<RecordWrite> writes_;
+  std::map<Name, std::vector<KeyHash>> changed_;  // limits, and their keys
 };
 
 }  // namespace brigade::node

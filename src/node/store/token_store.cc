@@ -227,7 +227,7 @@ std::optional<std::string> TokenStore::mistake_in(const Configure& command) cons
 std::vector<std::string> TokenStore::deleted_by(const Configure& command) const {
   std::vector<std::string> names = command.dropped;
   if (command.prune) {
-    for (const std::string& name : unlisted(limits_, command.limits)) {
+    for (const std::string& name : unlisted(limits(), command.limits)) {
       if (is_home(name)) {
         names.push_back(name);
       }
@@ -296,7 +296,7 @@ void TokenStore::set_limit(const ConfigRecord& config) {
       drop_overrides(spec.name);
     }
   }
-  limits_.insert_or_assign(spec.name, config);
+  limits_.edit().insert_or_assign(spec.name, config);
   touch(config);
   follow_limit(config);
 }
@@ -415,23 +415,21 @@ Outcome TokenStore::apply_one(std::uint64_t, const RemoveNode& command) {
 
 void TokenStore::touch(StateRecord record) {
   std::string key = record_key(record);
-  writes_.insert_or_assign(key,
-                           RecordWrite{.key = key, .dropped = false, .record = std::move(record)});
+  writes_.insert_or_assign(std::move(key), std::move(record));
 }
 
 void TokenStore::drop(const StateRecord& record) {
-  std::string key = record_key(record);
-  writes_.insert_or_assign(key, RecordWrite{.key = key, .dropped = true, .record = record});
+  writes_.insert_or_assign(record_key(record), std::nullopt);
 }
 
-std::vector<RecordWrite> TokenStore::take_writes() {
+std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
   std::vector<RecordWrite> taken;
   taken.reserve(writes_.size());
-  for (auto& [key, write] : writes_) {
-    taken.push_back(std::move(write));
+  for (const auto& [key, record] : std::exchange(writes_, {})) {
+    taken.push_back(
+        {.key = key, .value = record ? std::optional(codec.encode(*record)) : std::nullopt});
   }
-  writes_.clear();
-  buckets_.take_writes(taken);
+  buckets_.take_writes(codec, taken);
   return taken;
 }
 

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/cached_map.h"
 #include "node/store/key_limits.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/request_ids.h"
@@ -54,7 +55,7 @@ class TokenStore {
   // others follow. Requires: nothing was applied since the walk began.
   bool visit_records(RecordPosition& from, std::size_t most, const RecordVisit& visit) const;
   // Records changed since the last call, for storage to write in one batch with the applied index.
-  std::vector<RecordWrite> take_writes();
+  std::vector<RecordWrite> take_writes(const Codec& codec);
 
   // This shard keeps the limit's ledger and tells nodes its configuration.
   [[nodiscard]] bool is_home(std::string_view limit) const {
@@ -62,7 +63,7 @@ class TokenStore {
   }
 
   [[nodiscard]] const MetaRecord& meta() const { return meta_; }
-  [[nodiscard]] const ConfigsByName& limits() const { return limits_; }
+  [[nodiscard]] const ConfigsByName& limits() const { return limits_.map(); }
   // Also of a key with terms of its own, by its policy's name.
   [[nodiscard]] const ConfigRecord* limit(std::string_view name) const;
   // The limits that the command deletes, if there are such.
@@ -198,7 +199,7 @@ class TokenStore {
   std::uint32_t shards_;
   Bug bug_;
   MetaRecord meta_;
-  ConfigsByName limits_;
+  base::CachedMap<ConfigsByName> limits_;
   std::map<Account, SessionRecord> sessions_;
   std::map<LedgerId, Ledger> ledgers_;
   KeyLimits key_limits_;
@@ -208,7 +209,7 @@ class TokenStore {
   Reservations reservations_;
   std::map<std::pair<std::string, NodeId>, SetOverride> overrides_;
   std::map<NodeId, NodeRecord> nodes_;
-  std::map<std::string, RecordWrite> writes_;  // by key: the last write wins
+  std::map<std::string, std::optional<StateRecord>> writes_;  // by key; nullopt: dropped
 };
 
 }  // namespace brigade::node

@@ -78,7 +78,7 @@ bool TokenStore::restore(const StateRecord& record) {
   if (const auto* meta = std::get_if<MetaRecord>(&record)) {
     meta_ = *meta;
   } else if (const auto* config = std::get_if<ConfigRecord>(&record)) {
-    return limits_.emplace(config->spec.name, *config).second &&
+    return limits_.edit().emplace(config->spec.name, *config).second &&
            bucket::validate(config->spec).has_value();
   } else if (const auto* session = std::get_if<SessionRecord>(&record)) {
     return sessions_.emplace(session->account, *session).second;

@@ -1,7 +1,6 @@
 // Which shard keeps a limit, and each of its keys: the same at all nodes for ever.
 #pragma once
 
-#include <bit>
 #include <cstdint>
 #include <string_view>
 
@@ -21,7 +20,7 @@ struct ShardMap {
                                        std::uint32_t shards) {
     // The division would take longer than what comes of it; most clusters have 2^n shards.
     const std::uint64_t at = placement ^ key.high;
-    const bool simple = std::has_single_bit(shards);
+    const bool simple = (shards & (shards - 1)) == 0;
     return ShardId(static_cast<std::uint32_t>(simple ? at & (shards - 1) : at % shards));
   }
   // Of a limit: every shard knows every limit, one keeps its ledger.

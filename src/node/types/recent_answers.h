@@ -22,11 +22,15 @@ class RecentAnswers {
   // `kept`: longer than nodes repeat an unanswered ask, every 200 ms.
   explicit RecentAnswers(base::Duration kept) : kept_(kept) {}
 
-  void add(const Reply& told, base::TimePoint now) {
+  // Forgets what is too old, and makes room for one more.
+  void expire(base::TimePoint now) {
     while (!order_.empty() && (order_.front().at + kept_ < now || order_.size() >= kMost)) {
       answers_.erase(order_.front().ticket);
       order_.pop_front();
     }
+  }
+  void add(const Reply& told, base::TimePoint now) {
+    expire(now);
     if (answers_.emplace(told.ticket, told).second) {
       order_.push_back({.at = now, .ticket = told.ticket});
     }

@@ -79,6 +79,10 @@ std::string record_key(const StateRecord& record) {
   return std::visit(KeyOf{}, record);
 }
 
+RecordWrite write_of(const StateRecord& record, const Codec& codec) {
+  return {.key = record_key(record), .value = codec.encode(record)};
+}
+
 void pack_record(const StateRecord& record, const Codec& codec, std::string& bytes) {
   base::append_pair(bytes, record_key(record), codec.encode(record));
 }

@@ -118,11 +118,10 @@ std::string record_key(const StateRecord& record);
 
 using RecordVisit = std::function<void(const StateRecord&)>;
 
-// A changed record, or a dropped one (`dropped` names it and `record` is not looked at).
+// A record as it is stored, under its record_key(). Without a value it is erased.
 struct RecordWrite {
   std::string key;
-  bool dropped = false;
-  StateRecord record;
+  std::optional<std::string> value;
 };
 
 // Turns commands and records into bytes and back. Stateless; implemented by the wire room. Decoding
@@ -136,6 +135,7 @@ class Codec {
   [[nodiscard]] virtual bool decode(std::string_view bytes, StateRecord& out) const = 0;
 };
 
+RecordWrite write_of(const StateRecord& record, const Codec& codec);
 // Adds a record to the bytes of a snapshot (base/packed_pairs.h).
 void pack_record(const StateRecord& record, const Codec& codec, std::string& bytes);
 

@@ -23,12 +23,12 @@ struct World::Disk {
     raft::Snapshot snapshot;
     std::vector<raft::Entry> entries;
     std::uint64_t applied = 0;
-    std::map<std::string, node::StateRecord> records;
+    std::map<std::string, std::string> records;
   };
   std::map<node::ShardId, Group> groups;
   std::map<node::ShardId, node::ReplicaGround> grounds;
 
-  void write(const node::GroupWrite& turn, const node::Codec& codec) {
+  void write(const node::GroupWrite& turn) {
     if (turn.ground) {
       groups.erase(turn.shard);
       grounds[turn.shard] = *turn.ground;
@@ -57,14 +57,15 @@ struct World::Disk {
     base::PairReader reader;
     for (const base::Bytes& part : turn.state) {
       BRIGADE_CHECK(reader.read(part.view(), [&](std::string_view key, std::string_view value) {
-        return codec.decode(value, group.records[std::string(key)]);
+        group.records[std::string(key)] = value;
+        return true;
       }));
     }
     for (const node::RecordWrite& record : turn.records) {
-      if (record.dropped) {
-        group.records.erase(record.key);
+      if (record.value) {
+        group.records[record.key] = *record.value;
       } else {
-        group.records[record.key] = record.record;
+        group.records.erase(record.key);
       }
     }
     group.applied = std::max(group.applied, turn.applied);

@@ -277,7 +277,7 @@ void World::commit(Machine& machine) {
          commit(machine);
        }
        for (const node::GroupWrite& write : writes) {
-         machine.disk.write(write, codec_);
+         machine.disk.write(write);
          if (!write.persists.empty()) {
            machine.node->persisted(write, clock(machine));
          }

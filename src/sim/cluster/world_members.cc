@@ -43,7 +43,7 @@ void World::found(Machine& machine) {
       group.snapshot.last = {.term = raft::Term(1), .index = raft::Index(1)};
       group.snapshot.conf = conf;
       const node::StateRecord meta = node::MetaRecord{.version = node::kNewestVersion};
-      group.records[node::record_key(meta)] = meta;
+      group.records[node::record_key(meta)] = codec_.encode(meta);
     }
   }
 }
@@ -65,7 +65,7 @@ void World::boot_replicas(Machine& machine, Instant now) {
                                       .entries = group.entries,
                                       .applied = raft::Index(group.applied)}};
     for (const auto& [key, record] : group.records) {
-      state.records.push_back(record);
+      BRIGADE_CHECK(codec_.decode(record, state.records.emplace_back()));
     }
     machine.node->add_replica(machine.node->replica_config(shard, self), std::move(state), now);
   }

@@ -43,12 +43,14 @@ class Office {
 
   std::optional<DecisionReply> take(std::int64_t cost, bool peek = false,
                                     std::string_view priority = {}) {
-    return desk_->decide({.limit = base::HashedName(spec_.name),
-                          .key = kAlice,
-                          .cost = Tokens::whole(cost),
-                          .priority = priority,
-                          .peek = peek},
-                         spec_, now());
+    DecisionReply reply;
+    const bool decided = desk_->decide({.limit = base::HashedName(spec_.name),
+                                        .key = kAlice,
+                                        .cost = Tokens::whole(cost),
+                                        .priority = priority,
+                                        .peek = peek},
+                                       spec_, now(), reply);
+    return decided ? std::optional(reply) : std::nullopt;
   }
   void wait(Ticket ticket, std::int64_t cost, const KeyHash& key = kAlice) {
     waiting_.insert_or_assign({NodeId(1), ticket},

@@ -126,7 +126,7 @@ TEST_SUITE("node/snapshots") {
       SnapshotReceiver::State state = link.learner->take();
       CHECK(state.store.records() == records);
       state.store.check_invariants();
-      CHECK(state.store.take_writes().empty());
+      CHECK(state.store.take_writes(wire::StoreCodec()).empty());
       // What storage is given says the same.
       std::vector<StateRecord> stored;
       base::PairReader pairs;

@@ -59,7 +59,7 @@ TEST_CASE("a replica stands still at an entry that it cannot read, and goes on f
     REQUIRE(out.writes.size() == 1);
     CHECK(out.writes[0].applied == 2);
     for (const RecordWrite& write : out.writes[0].records) {
-      state.records.push_back(write.record);
+      REQUIRE(wire::StoreCodec().decode(write.value.value(), state.records.emplace_back()));
     }
     state.raft.applied = raft::Index(2);
     out.clear();

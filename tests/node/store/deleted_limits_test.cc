@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/node/alone.h"
+#include "wire/store_codec.h"
 
 namespace brigade::node::deleted_limits_test {
 
@@ -31,8 +32,8 @@ TEST_CASE("thousands of names that were created and deleted leave nothing behind
   CHECK(store.records().size() == 1);  // of the shard itself
   // What storage and other replicas were told comes to the same.
   std::set<std::string> stored;
-  for (const RecordWrite& write : store.take_writes()) {
-    write.dropped ? (void)stored.erase(write.key) : (void)stored.insert(write.key);
+  for (const RecordWrite& write : store.take_writes(wire::StoreCodec())) {
+    write.value ? (void)stored.insert(write.key) : (void)stored.erase(write.key);
   }
   CHECK(stored.size() == 1);
 }

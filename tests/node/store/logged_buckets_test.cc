@@ -8,6 +8,7 @@
 
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
+#include "wire/store_codec.h"
 
 namespace brigade::node::logged_buckets_test {
 
@@ -129,20 +130,39 @@ TEST_SUITE("node/logged_buckets") {
     SlowShard shard;
     CHECK(shard.spend(kSlowAlice, 10, 0));
     CHECK(shard.spend(kSlowBob, 20, 0));
-    (void)shard.store().take_writes();
+    (void)shard.store().take_writes(wire::StoreCodec());
     shard.stamp(9);
     CHECK(shard.store().buckets().keys() == 2);
     shard.stamp(10);
     CHECK(shard.store().buckets().keys() == 1);
     CHECK(shard.store().buckets().find("slow", kBob)->keys.contains(kBob));
     std::size_t dropped = 0;
-    for (const RecordWrite& write : shard.store().take_writes()) {
-      dropped += write.dropped ? 1 : 0;
+    for (const RecordWrite& write : shard.store().take_writes(wire::StoreCodec())) {
+      dropped += write.value ? 0 : 1;
     }
     CHECK(dropped == 1);
     shard.stamp(20);
     CHECK(shard.store().buckets().keys() == 0);
     CHECK(shard.level(kSlowAlice, 20) == 100);
+  }
+
+  TEST_CASE("a key that changes many times between two writes is written once, as it is then") {
+    SlowShard shard;
+    CHECK(shard.spend(kSlowAlice, 10, 0));
+    CHECK(shard.spend(kSlowAlice, 20, 0));
+    const wire::StoreCodec codec;
+    const std::string key = record_key(BucketRecord{.id = kSlowAlice, .balance = {}});
+    TokenStore copy(ShardId(0), 1);
+    std::map<std::string, StateRecord> stored;
+    for (const RecordWrite& write : shard.store().take_writes(codec)) {
+      CHECK_FALSE(stored.contains(write.key));
+      REQUIRE(codec.decode(write.value.value(), stored[write.key]));
+    }
+    REQUIRE(stored.contains(key));
+    for (const auto& [name, record] : stored) {
+      REQUIRE(copy.restore(record));
+    }
+    CHECK(copy.records() == shard.store().records());
   }
 
   TEST_CASE("one command looks at a bounded number of keys, the rest follows, in a copy alike") {

@@ -6,6 +6,7 @@
 
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
+#include "wire/store_codec.h"
 
 namespace brigade::node::token_store_commands_test {
 
@@ -311,11 +312,11 @@ TEST_CASE("storage forgets a strict id with the store, so that a later use of it
   Shard shard;
   std::map<std::string, StateRecord> stored;
   const auto store_changes = [&] {
-    for (const RecordWrite& write : shard.store.take_writes()) {
-      if (write.dropped) {
-        stored.erase(write.key);
+    for (const RecordWrite& write : shard.store.take_writes(wire::StoreCodec())) {
+      if (write.value) {
+        REQUIRE(wire::StoreCodec().decode(*write.value, stored[write.key]));
       } else {
-        stored.insert_or_assign(write.key, write.record);
+        stored.erase(write.key);
       }
     }
   };
@@ -444,8 +445,8 @@ TEST_CASE("records bring another store to the same state, and what changed is wr
   copy.check_invariants();
   CHECK(copy.records() == shard.store.records());
   CHECK(copy.ledger(kApi)->shares() == shard.store.ledger(kApi)->shares());
-  CHECK_FALSE(shard.store.take_writes().empty());
-  CHECK(shard.store.take_writes().empty());
+  CHECK_FALSE(shard.store.take_writes(wire::StoreCodec()).empty());
+  CHECK(shard.store.take_writes(wire::StoreCodec()).empty());
 }
 
 TEST_CASE("records of a ledger whose sums are wrong are refused") {

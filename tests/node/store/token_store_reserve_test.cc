@@ -3,6 +3,7 @@
 
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
+#include "wire/store_codec.h"
 
 namespace brigade::node::token_store_reserve_test {
 
@@ -138,11 +139,11 @@ TEST_CASE("reservations survive as records, and expire with their window") {
   TokenStore copy(ShardId(0), 1);
   REQUIRE(copy.restore(shard.store.records()));
   CHECK(copy.records() == shard.store.records());
-  const auto writes = shard.store.take_writes();
-  std::map<std::string, StateRecord> disk;
+  const auto writes = shard.store.take_writes(wire::StoreCodec());
+  std::map<std::string, std::string> disk;
   for (const RecordWrite& write : writes) {
-    if (!write.dropped) {
-      disk.emplace(write.key, write.record);
+    if (write.value) {
+      disk.emplace(write.key, *write.value);
     }
   }
   CHECK(disk.size() == shard.store.records().size());
