@@ -87,7 +87,7 @@ class End : public net::MeshEvents {
   void connected(base::NodeId) override {}
   void disconnected(base::NodeId, const std::string&) override {}
   void asked(const net::Handshake&, std::string_view, net::Answer answer) override { answer({}); }
-  void doubled(const std::string&, net::Twin) override {}
+  void duplicate_id(const std::string&, net::DuplicateEvidence) override {}
   void distrusted(const std::string&) override {}
   std::optional<std::string> turn_away(const net::Handshake&) override { return std::nullopt; }
 

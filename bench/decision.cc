@@ -146,12 +146,12 @@ int run(int argc, char** argv) {
     fail("the node did not come up");
   }
   node::Node& node = solo.node();
-  app::Gateway desk(clock, {.touch = [] {},
-                            .glance = [](base::TimePoint) {},
-                            .sampled = [] { return std::vector<api::SampledFamily>(); }});
-  desk.serve(node, {});
+  app::Gateway gateway(clock, {.touch = [] {},
+                               .schedule_turn = [](base::TimePoint) {},
+                               .sampled = [] { return std::vector<api::SampledFamily>(); }});
+  gateway.serve(node, {});
   const std::string info;
-  api::RedisSession session(desk, info);
+  api::RedisSession session(gateway, info);
   const std::string commands = throttle_commands();
   const node::AcquireRequest shared{.limit = "api"};
   const node::AcquireRequest keyed{.limit = "users", .key = "alice"};
@@ -160,26 +160,20 @@ int run(int argc, char** argv) {
   const node::ThrottleRequest throttled{.key = "hot", .max_burst = 900'000'000, .count = kKeyRate};
   node::ThrottleRequest half_throttled = throttled;
   half_throttled.quantity = 450'000'000;
+  // Requests take turns if there are two: no table finds the limit then that it found last.
+  const auto acquires = [&](const node::AcquireRequest& even, const node::AcquireRequest& odd) {
+    return [&](int n) {
+      decide(clock, n, [&](auto ticket, auto now) {
+        return node.acquire(ticket % 2 == 0 ? even : odd, ticket, now);
+      });
+    };
+  };
   std::vector<Contender> contenders{
       {"cas", [](int n) { compare_and_swap(n); }},
-      {"acquire",
-       [&](int n) {
-         decide(clock, n, [&](auto ticket, auto now) { return node.acquire(shared, ticket, now); });
-       }},
-      {"keyed",
-       [&](int n) {
-         decide(clock, n, [&](auto ticket, auto now) { return node.acquire(keyed, ticket, now); });
-       }},
-      {"in_turn",  // no table finds the limit that it found last
-       [&](int n) {
-         decide(clock, n, [&](auto ticket, auto now) {
-           return node.acquire(ticket % 2 == 0 ? keyed : other, ticket, now);
-         });
-       }},
-      {"slow",
-       [&](int n) {
-         decide(clock, n, [&](auto ticket, auto now) { return node.acquire(slow, ticket, now); });
-       }},
+      {"acquire", acquires(shared, shared)},
+      {"keyed", acquires(keyed, keyed)},
+      {"in_turn", acquires(keyed, other)},
+      {"slow", acquires(slow, slow)},
       {"throttle",
        [&](int n) {
          decide(clock, n,
@@ -190,9 +184,9 @@ int run(int argc, char** argv) {
   // The first decisions on a key wait for its leader's authority; buffers grow to their size.
   const auto warm_until = clock.now() + base::milliseconds(300);
   while (clock.now() < warm_until) {
-    (void)node.acquire(keyed, 1, clock.now());
-    (void)node.acquire(other, 1, clock.now());
-    (void)node.acquire(slow, 1, clock.now());
+    for (const node::AcquireRequest& request : {keyed, other, slow}) {
+      (void)node.acquire(request, 1, clock.now());
+    }
     (void)node.throttle(throttled, 1, clock.now());
     solo.turn();
   }
@@ -207,9 +201,7 @@ int run(int argc, char** argv) {
     (void)node.throttle(half_throttled, 1, clock.now());
     solo.turn();
   };
-  if (!only.empty()) {
-    std::erase_if(contenders, [&](const Contender& one) { return one.name != only; });
-  }
+  std::erase_if(contenders, [&](const auto& one) { return !only.empty() && one.name != only; });
   measure(contenders, rounds, times, turn);
   return 0;
 }

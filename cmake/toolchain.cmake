@@ -61,6 +61,8 @@ if(NOT BRIGADE_UNITY OR CMAKE_CXX_COMPILER_ID STREQUAL Clang)
     -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror
     # Designated initializers leave the rest at their defaults on purpose.
     -Wno-missing-field-initializers
+    # Clang 19 reports what libstdc++ 12 itself uses for std::stable_sort.
+    $<$<CXX_COMPILER_ID:Clang>:-Wno-error=deprecated-declarations>
     # GCC 12 reports moved-from alternatives of std::variant (GCC bug 105562).
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 else()

@@ -1,12 +1,12 @@
-// What strangers may send before anybody knows them: greetings, datagrams, founding and sync.
+// What strangers may send before anybody knows them: greetings, datagrams, bootstrap and sync.
 #include <cstring>
 
 #include "base/bytes.h"
 #include "fuzz/bytes.h"
-#include "gossip/founding_messages.h"
+#include "gossip/bootstrap_messages.h"
 #include "net/frame.h"
 #include "net/handshake.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
 #include "wire/publish_codec.h"
 
@@ -51,9 +51,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 1:
       return decode_again(bytes, wire::decode_stream), 0;
     case 2:
-      return decode_again(bytes, wire::decode_founding), 0;
+      return decode_again(bytes, wire::decode_bootstrap), 0;
     case 3:
-      return decode_again(bytes, wire::decode_charter), 0;
+      return decode_again(bytes, wire::decode_initial_cluster), 0;
     case 4:
       return static_cast<void>(wire::decode_meta(bytes)), 0;
     case 5:

@@ -12,7 +12,7 @@
 #include "storage/layout.h"
 #include "tests/envoy/grpc_client.h"
 #include "tests/wire/samples.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
 #include "wire/peer_codec.h"
 #include "wire/store_codec.h"
@@ -71,8 +71,8 @@ void memberships(Corpus corpus) {
         seed % std::variant_size_v<decltype(datagram.body)>);
     corpus.add('\0' + wire::encode(datagram));
     corpus.add('\1' + wire::encode(sampler.make<gossip::StreamMessage>()));
-    corpus.add('\2' + wire::encode(sampler.make<gossip::FoundingMessage>()));
-    corpus.add('\3' + wire::encode(sampler.make<gossip::Charter>()));
+    corpus.add('\2' + wire::encode(sampler.make<gossip::BootstrapMessage>()));
+    corpus.add('\3' + wire::encode(sampler.make<gossip::InitialCluster>()));
   }
 }
 

@@ -1,7 +1,7 @@
 // What a damaged disk may hold under a checksum that fits: entries, marks, commands, records.
 #include "fuzz/bytes.h"
 #include "storage/layout.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 #include "wire/store_codec.h"
 
 using namespace brigade;

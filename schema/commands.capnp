@@ -38,10 +38,10 @@ struct ReturnSession {
   account @0 :UInt64;
   bootHigh @1 :UInt64;
   bootLow @2 :UInt64;
-  surrendered @3 :List(Surrender);
+  returned @3 :List(ReturnedTokens);
   stamp @4 :Int64;
 
-  struct Surrender {
+  struct ReturnedTokens {
     ledger @0 :Common.LedgerId;
     tokens @1 :Int64;
     granted @2 :Int64 = 1152921504606846976;

@@ -1,5 +1,5 @@
 @0xfda2eb95f4823e24;
-# Membership: datagrams, stream exchanges, and the founding of a cluster.
+# Membership: datagrams, stream exchanges, and the bootstrap of a cluster.
 
 using Cxx = import "/capnp/c++.capnp";
 using Common = import "common.capnp";
@@ -90,7 +90,7 @@ struct StreamMessage {
   }
 }
 
-# ---- founding ----
+# ---- bootstrap ----
 
 struct Ballot {
   round @0 :UInt64;
@@ -103,7 +103,7 @@ struct Founder {
   address @2 :Text;
 }
 
-struct Charter {
+struct InitialCluster {
   clusterHigh @0 :UInt64;
   clusterLow @1 :UInt64;
   clusterName @2 :Text;
@@ -113,10 +113,10 @@ struct Charter {
 
 struct Vote {
   ballot @0 :Ballot;
-  charter @1 :Charter;
+  initialCluster @1 :InitialCluster;
 }
 
-struct FoundingMessage {
+struct BootstrapMessage {
   from @0 :Founder;
   clusterName @1 :Text;
   union {
@@ -134,7 +134,7 @@ struct FoundingMessage {
     stage @0 :Stage;
     clusterHigh @1 :UInt64;
     clusterLow @2 :UInt64;
-    charter @3 :Charter;  # null: none
+    initialCluster @3 :InitialCluster;  # null: none
   }
   enum Stage {
     joining @0;

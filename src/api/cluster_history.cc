@@ -67,7 +67,7 @@ void ClusterHistory::saw(const node::MemberInfo& self,
 void ClusterHistory::saw(node::NodeId id, const node::MemberInfo& member, std::int64_t wall_ms) {
   const bool settled = wall_ms - started_ms_ > kSettlesInMs;
   const auto [known, fresh] = members_.try_emplace(id);
-  Sighting& sighting = known->second;
+  SeenMember& sighting = known->second;
   if (!fresh && sighting.state == member.state) {
     return;
   }

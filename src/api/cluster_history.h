@@ -41,7 +41,7 @@ class ClusterHistory {
   static constexpr std::size_t kEventsKept = 100;
   static constexpr std::size_t kLimitsMost = 5000;
 
-  struct Sighting {
+  struct SeenMember {
     std::string name;
     std::string state;
     std::optional<std::int64_t> since_ms;  // nullopt: it was so when this node started
@@ -60,7 +60,7 @@ class ClusterHistory {
   // No status came for as long as a point lasts: one must be asked for.
   [[nodiscard]] bool wants_status(std::int64_t wall_ms) const;
 
-  [[nodiscard]] const std::map<node::NodeId, Sighting>& members() const { return members_; }
+  [[nodiscard]] const std::map<node::NodeId, SeenMember>& members() const { return members_; }
   [[nodiscard]] const std::deque<ClusterEvent>& events() const { return events_; }  // oldest first
   // Those that were asked for in the last hour.
   [[nodiscard]] std::map<std::string, LimitTotals> last_hour() const;
@@ -89,7 +89,7 @@ class ClusterHistory {
 
   std::int64_t started_ms_ = 0;  // 0: nothing was seen yet
   std::string self_;             // this node
-  std::map<node::NodeId, Sighting> members_;
+  std::map<node::NodeId, SeenMember> members_;
   std::vector<std::string> leaders_;  // of shards; empty: not known yet
   std::deque<ClusterEvent> events_;
   std::array<Span, kPoints + 1> spans_{};

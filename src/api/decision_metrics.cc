@@ -9,7 +9,7 @@ constexpr std::string_view kOther = "other";
 constexpr std::array<std::string_view, 10> kResultNames{
     "admitted",      "refused",          "never",     "unknown_limit", "bad_request", "no_rights",
     "too_many_keys", "too_many_waiting", "uncertain", "draining"};
-constexpr std::array<std::string_view, 3> kDoorNames{"redis", "http", "envoy"};
+constexpr std::array<std::string_view, 3> kProtocolNames{"redis", "http", "envoy"};
 constexpr std::array<std::string_view, 3> kDenialNames{"no_token", "wrong_token", "not_allowed"};
 
 constexpr std::string_view kWouldRefuse = "would_refuse";
@@ -153,9 +153,9 @@ void DecisionMetrics::write_tokens(MetricsText& out) const {
 void DecisionMetrics::write_latency(MetricsText& out) const {
   out.family("brigade_decision_seconds", "histogram",
              "Time from a whole request to its answer, waiting included, by protocol.");
-  for (std::size_t protocol = 0; protocol < kDoors; ++protocol) {
+  for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
     const Histogram& histogram = latency_.at(protocol);
-    const std::string_view name = kDoorNames.at(protocol);
+    const std::string_view name = kProtocolNames.at(protocol);
     if (protocol == index(Protocol::kEnvoy) && histogram.count() == 0) {
       continue;  // few nodes have it
     }
@@ -174,9 +174,9 @@ void DecisionMetrics::write_latency(MetricsText& out) const {
 void DecisionMetrics::write_denials(MetricsText& out) const {
   out.family("brigade_auth_failures_total", "counter",
              "Requests that were not carried out for want of a token or of a permission.");
-  for (std::size_t protocol = 0; protocol < kDoors; ++protocol) {
+  for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
     for (std::size_t reason = 0; reason < kDenials; ++reason) {
-      out.sample({{"door", kDoorNames.at(protocol)}, {"reason", kDenialNames.at(reason)}},
+      out.sample({{"door", kProtocolNames.at(protocol)}, {"reason", kDenialNames.at(reason)}},
                  static_cast<double>(denials_.at(protocol).at(reason)));
     }
   }

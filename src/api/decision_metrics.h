@@ -81,7 +81,7 @@ class DecisionMetrics {
  private:
   static constexpr std::size_t kResults = 10;
   static constexpr std::size_t kSources = 5;
-  static constexpr std::size_t kDoors = 3;
+  static constexpr std::size_t kProtocols = 3;
   static constexpr std::size_t kDenials = 3;
 
   // Admitted, refused, and what a limit in shadow would have refused.
@@ -102,9 +102,9 @@ class DecisionMetrics {
 
   std::size_t limits_max_;
   base::NameMap<Counters> counters_;
-  std::array<Histogram, kDoors> latency_;
-  std::array<Histogram, kDoors> recent_;
-  std::array<std::array<std::uint64_t, kDenials>, kDoors> denials_{};
+  std::array<Histogram, kProtocols> latency_;
+  std::array<Histogram, kProtocols> recent_;
+  std::array<std::array<std::uint64_t, kDenials>, kProtocols> denials_{};
   std::uint64_t undecided_ = 0;
 };
 

@@ -7,12 +7,12 @@
 namespace brigade::api {
 namespace {
 
-struct Saying {
+struct ErrorText {
   std::string_view complaint;  // how yaml-cpp's begins (yaml-cpp/exceptions.h, ErrorMsg)
   std::string_view words;
 };
 
-constexpr std::array<Saying, 15> kSayings{{
+constexpr std::array<ErrorText, 15> kSayings{{
     {"end of sequence flow not found", "expected `,` or `]`: a list in [ ] is not closed"},
     {"end of map flow not found", "expected `,` or `}`: fields in { } are not closed"},
     {"end of sequence not found",
@@ -32,7 +32,7 @@ constexpr std::array<Saying, 15> kSayings{{
 }};
 
 std::string words_for(std::string_view complaint) {
-  const auto known = std::find_if(kSayings.begin(), kSayings.end(), [&](const Saying& one) {
+  const auto known = std::find_if(kSayings.begin(), kSayings.end(), [&](const ErrorText& one) {
     return complaint.starts_with(one.complaint);
   });
   if (known != kSayings.end()) {

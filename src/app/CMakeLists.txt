@@ -44,7 +44,7 @@ brigade_room(app
     cli/usage_errors.cc
     cli/user_commands.cc
     cli/users_edit.cc
-    cluster/founder.cc
+    cluster/bootstrap_driver.cc
     cluster/keys_file.cc
     cluster/membership.cc
     cluster/node_facts.cc

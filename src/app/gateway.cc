@@ -50,8 +50,8 @@ void Gateway::begin_batch() {
   batch_arrived_ = last_.slow;
 }
 
-Gateway::Visit Gateway::visit(api::Protocol protocol, api::DecisionReceiver& receiver,
-                              std::uint64_t token) {
+Gateway::RequestContext Gateway::context(api::Protocol protocol, api::DecisionReceiver& receiver,
+                                         std::uint64_t token) {
   if (!in_batch_) {
     last_ = clock_.now();
   }
@@ -79,32 +79,32 @@ void Gateway::count(api::Protocol protocol, const node::Decision& decision, base
 }
 
 template <class Parts>
-void Gateway::park(const Visit& visit, std::size_t parts, const Parts& part) {
-  Waiting waiting{.receiver = &visit.receiver,
-                  .token = visit.token,
-                  .protocol = visit.protocol,
+void Gateway::park(const RequestContext& context, std::size_t parts, const Parts& part) {
+  Waiting waiting{.receiver = &context.receiver,
+                  .token = context.token,
+                  .protocol = context.protocol,
                   .parts = {},
-                  .arrived = visit.arrived};
+                  .arrived = context.arrived};
   for (std::size_t i = 0; i < parts; ++i) {
     const Part one = part(i);
     waiting.parts.emplace_back(one.first, one.second);
   }
-  waiting_.emplace(visit.ticket, std::move(waiting));
-  tickets_[&visit.receiver].insert(visit.ticket);
+  waiting_.emplace(context.ticket, std::move(waiting));
+  tickets_[&context.receiver].insert(context.ticket);
   calls_.touch();
 }
 
 template <class Decide, class Parts>
-std::optional<node::Decision> Gateway::decide(const Visit& visit, std::size_t parts,
+std::optional<node::Decision> Gateway::decide(const RequestContext& context, std::size_t parts,
                                               const Parts& part, const Decide& by) {
-  std::optional<node::Decision> decision = by(visit);
+  std::optional<node::Decision> decision = by(context);
   if (decision) {
     last_ = clock_.now();
-    calls_.glance(last_.slow);
+    calls_.schedule_turn(last_.slow);
     check_still_valid(*decision, last_.fast);
-    count(visit.protocol, *decision, last_.slow - visit.arrived, parts, part);
+    count(context.protocol, *decision, last_.slow - context.arrived, parts, part);
   } else {
-    park(visit, parts, part);
+    park(context, parts, part);
   }
   return decision;
 }
@@ -117,8 +117,8 @@ std::optional<node::Decision> Gateway::acquire(api::Protocol protocol,
     return no_node();
   }
   return decide(
-      visit(protocol, receiver, token), 1, [&](std::size_t) { return part_of(request); },
-      [&](const Visit& one) { return node_->acquire(request, one.ticket, one.now); });
+      context(protocol, receiver, token), 1, [&](std::size_t) { return part_of(request); },
+      [&](const RequestContext& one) { return node_->acquire(request, one.ticket, one.now); });
 }
 
 std::optional<node::Decision> Gateway::acquire_all(api::Protocol protocol,
@@ -129,9 +129,9 @@ std::optional<node::Decision> Gateway::acquire_all(api::Protocol protocol,
     return no_node();
   }
   return decide(
-      visit(protocol, receiver, token), requests.size(),
+      context(protocol, receiver, token), requests.size(),
       [&](std::size_t i) { return part_of(requests[i]); },
-      [&](const Visit& one) { return node_->acquire_all(requests, one.ticket, one.now); });
+      [&](const RequestContext& one) { return node_->acquire_all(requests, one.ticket, one.now); });
 }
 
 std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
@@ -142,9 +142,9 @@ std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
     return no_node();
   }
   return decide(
-      visit(protocol, receiver, token), 1,
+      context(protocol, receiver, token), 1,
       [&](std::size_t) { return Part(kThrottleLimit, node::Tokens::whole(request.quantity)); },
-      [&](const Visit& one) { return node_->throttle(request, one.ticket, one.now); });
+      [&](const RequestContext& one) { return node_->throttle(request, one.ticket, one.now); });
 }
 
 std::optional<node::SettleReply> Gateway::settle(const node::ReservationId& id, node::Tokens actual,

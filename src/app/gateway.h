@@ -32,8 +32,9 @@ struct ProcessFacts {
 
 // What the gateway asks of the loop around it.
 struct GatewayCalls {
-  std::function<void()> touch;                      // the node has something to settle now
-  std::function<void(base::TimePoint now)> glance;  // levels moved: a turn before long is enough
+  std::function<void()> touch;  // the node has something to settle now
+  std::function<void(base::TimePoint now)>
+      schedule_turn;  // levels moved: a turn before long is enough
   std::function<std::vector<api::SampledFamily>()> sampled;  // what only others can count
   std::function<std::vector<api::KeyHolder>()> key_holders;
 };
@@ -115,7 +116,7 @@ class Gateway final : public api::DecisionService {
     return {request.limit, request.peek ? node::Tokens() : request.cost};
   }
   // A request on its way through: where it came from and when.
-  struct Visit {
+  struct RequestContext {
     api::Protocol protocol;
     api::DecisionReceiver& receiver;
     std::uint64_t token;
@@ -135,13 +136,14 @@ class Gateway final : public api::DecisionService {
 
   // The wait for this answer is over; nothing when nobody waits.
   std::optional<Waiting> end_wait(node::Ticket ticket);
-  Visit visit(api::Protocol protocol, api::DecisionReceiver& receiver, std::uint64_t token);
+  RequestContext context(api::Protocol protocol, api::DecisionReceiver& receiver,
+                         std::uint64_t token);
   // Has the node decide, and parks the request unless it did. `part` yields a Part by its position.
   template <class Decide, class Parts>
-  std::optional<node::Decision> decide(const Visit& visit, std::size_t parts, const Parts& part,
-                                       const Decide& by);
+  std::optional<node::Decision> decide(const RequestContext& context, std::size_t parts,
+                                       const Parts& part, const Decide& by);
   template <class Parts>
-  void park(const Visit& visit, std::size_t parts, const Parts& part);
+  void park(const RequestContext& context, std::size_t parts, const Parts& part);
   template <class Parts>
   void count(api::Protocol protocol, const node::Decision& decision, base::Duration took,
              std::size_t parts, const Parts& part);

@@ -66,7 +66,7 @@ api::SampledFamily lend_peers(const node::Node& node) {
             "last came to know it as alive.",
             {});
   for (const auto& [id, peer] : node.peers()) {
-    const node::PeerTable::Traded traded = node.peer_table().traded(id);
+    const node::PeerTable::LeaseTotals traded = node.peer_table().traded(id);
     const auto add = [&](const char* kind, base::Tokens amount) {
       family.samples.push_back(
           {.labels = {{"peer", peer.name}, {"kind", kind}}, .value = amount.as_double()});

@@ -174,7 +174,7 @@ base::Status check_envoy(const EnvoyOptions& options) {
 }
 
 // The listening addresses: each one well-formed, no two the same.
-base::Status check_doors(const NodeOptions& options) {
+base::Status check_listeners(const NodeOptions& options) {
   std::map<std::string, const char*> taken{{options.peer, "--peer"}};
   std::vector<std::pair<const char*, std::string>> all{{"--redis", options.redis},
                                                        {"--http", options.http}};
@@ -223,7 +223,7 @@ void add_identity_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--zone", options.zone, "zone of this node");
 }
 
-void add_door_flags(CLI::App& node, NodeOptions& options) {
+void add_listener_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--peer", options.peer, "address for peers, TCP and UDP")->capture_default_str();
   node.add_option("--advertise", options.advertise, "peer address that others are told");
   node.add_option("--redis", options.redis, "Redis protocol address, or off")
@@ -321,7 +321,7 @@ void add_log_flags(CLI::App& node, NodeOptions& options) {
 
 void add_node_flags(CLI::App& node, NodeOptions& options) {
   add_identity_flags(node, options);
-  add_door_flags(node, options);
+  add_listener_flags(node, options);
   add_protection_flags(node, options);
   add_cluster_flags(node, options);
   add_log_flags(node, options);
@@ -376,7 +376,7 @@ base::Status check(const NodeOptions& options) {
   if (auto status = check_tls(options.tls); !status) {
     return status;
   }
-  return check_doors(options);
+  return check_listeners(options);
 }
 
 CLI::Validator duration_validator() {

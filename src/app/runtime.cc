@@ -23,14 +23,14 @@ constexpr base::Duration kDrainPatience = base::seconds(3);
 constexpr base::Duration kLeavePatience = base::milliseconds(2500);
 // While decisions need nobody, the node looks at demand and levels this often: below the 2 ms ahead
 // that it borrows for (protocol 5.4). When no further request comes, there is no hurry.
-constexpr base::Duration kGlance = base::milliseconds(1);
+constexpr base::Duration kTurnEveryUnderLoad = base::milliseconds(1);
 constexpr base::Duration kTrailing = base::milliseconds(10);
 // How often a node measures its load and publishes its digest.
 constexpr base::Duration kPublishEvery = base::seconds(1);
 
 // Longer than net::MeshLimits::silence: by then nobody takes this node's last process for alive.
-constexpr base::Duration kDoubledFor = base::seconds(4);
-constexpr base::Duration kDoubledAgain = base::seconds(60);
+constexpr base::Duration kDuplicateFor = base::seconds(4);
+constexpr base::Duration kDuplicateLoggedEvery = base::seconds(60);
 
 double in_ms(base::Duration duration) {
   return std::chrono::duration<double, std::milli>(duration).count();
@@ -42,7 +42,7 @@ Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
       keys_file_(io_, options_.keys),
       gateway_(clock_, {.touch = [this] { touch(); },
-                        .glance = [this](base::TimePoint now) { glance(now); },
+                        .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
                         .sampled = [this] { return sampled(); },
                         .key_holders =
                             [this] {
@@ -55,7 +55,7 @@ Runtime::~Runtime() {
   closed_ = true;
   client_listeners_.close();
   membership_.reset();
-  founder_.reset();
+  bootstrap_.reset();
   storage_.reset();
   peers_.reset();
   // Handlers of what was closed end while everything they may touch is still there.
@@ -226,9 +226,9 @@ void Runtime::received(base::ShardId shard, const raft::Message& message) {
   }
 }
 
-void Runtime::received(const gossip::FoundingMessage& message) {
-  if (founder_) {
-    founder_->received(message);
+void Runtime::received(const gossip::BootstrapMessage& message) {
+  if (bootstrap_) {
+    bootstrap_->received(message);
   }
 }
 
@@ -248,27 +248,27 @@ void Runtime::requested(gossip::StreamMessage message, net::Answer answer) {
   if (membership_) {
     membership_->requested(std::move(message), std::move(answer));
   } else {
-    answer({});  // else it keeps others from being answered until the asker gives up
+    answer({});  // else it keeps others from being answered until the requester gives up
   }
 }
 
 // Nobody may end a node that is at work, or any by just saying that he is the same one. The one
 // that comes second ends; if only others say so, it gives them time to notice that its own last
 // process is dead.
-void Runtime::doubled(const std::string& problem, net::Twin twin) {
+void Runtime::duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) {
   const base::TimePoint now = clock_.now().slow;
-  if (announced_ || twin == net::Twin::kClaimed) {
-    if (now >= doubled_told_at_) {
-      doubled_told_at_ = now + kDoubledAgain;
+  if (announced_ || evidence == net::DuplicateEvidence::kClaimed) {
+    if (now >= duplicate_logged_at_) {
+      duplicate_logged_at_ = now + kDuplicateLoggedEvery;
       spdlog::error("{}", problem);
     }
     return;
   }
-  if (!doubled_since_) {
-    doubled_since_ = now;
+  if (!duplicate_since_) {
+    duplicate_since_ = now;
     spdlog::warn("{}", problem);
   }
-  if (twin == net::Twin::kMet || now - *doubled_since_ >= kDoubledFor) {
+  if (evidence == net::DuplicateEvidence::kMet || now - *duplicate_since_ >= kDuplicateFor) {
     fail(problem);
   }
 }
@@ -282,11 +282,11 @@ void Runtime::touch() {
   }
 }
 
-void Runtime::glance(base::TimePoint now) {
+void Runtime::schedule_turn(base::TimePoint now) {
   if (turn_posted_) {
     return;
   }
-  if (now - turned_at_ >= kGlance) {
+  if (now - turned_at_ >= kTurnEveryUnderLoad) {
     touch();
   } else if (!trailing_) {
     trailing_ = true;
@@ -327,8 +327,8 @@ void Runtime::turn() {
 }
 
 void Runtime::wake_parts() {
-  if (founder_) {
-    founder_->wake();
+  if (bootstrap_) {
+    bootstrap_->wake();
   }
   if (membership_) {
     membership_->wake();
@@ -337,8 +337,8 @@ void Runtime::wake_parts() {
 
 base::TimePoint Runtime::next_deadline(base::Instant now) const {
   base::TimePoint next = std::min(stop_deadline_, grace_ends_);
-  if (founder_) {
-    next = std::min(next, founder_->next_deadline());
+  if (bootstrap_) {
+    next = std::min(next, bootstrap_->next_deadline());
   }
   if (membership_) {
     next = std::min({next, membership_->next_deadline(), publish_at_});

@@ -1,8 +1,8 @@
-// The composition root of `brigade node`: one loop, one storage thread; sockets, founding,
+// The composition root of `brigade node`: one loop, one storage thread; sockets, bootstrap,
 // membership, the node and its listeners.
 //
-// A new data directory finds or founds its cluster first (Founder); only a member has a node.
-// Threads: single-threaded but for the storage thread (storage_thread.h).
+// A new data directory finds or founds its cluster first (BootstrapDriver); only a member has a
+// node. Threads: single-threaded but for the storage thread (storage_thread.h).
 #pragma once
 
 #include <map>
@@ -16,7 +16,7 @@
 
 #include "app/client_certificate.h"
 #include "app/client_listeners.h"
-#include "app/cluster/founder.h"
+#include "app/cluster/bootstrap_driver.h"
 #include "app/cluster/keys_file.h"
 #include "app/cluster/membership.h"
 #include "app/cluster/node_facts.h"
@@ -56,12 +56,13 @@ class Runtime final : public PeerInbox {
   base::Status open_peers();
   [[nodiscard]] ClusterSettings wished_settings() const;
   void compare_settings(const ClusterSettings& founded) const;
-  void begin_founding();
+  void begin_bootstrap();
   // Stores that this node is a member, then starts the node; `groups` are its shards' first states.
-  void become_member(const gossip::Charter& charter, std::vector<storage::GroupBatch> groups);
-  void start_node(const gossip::Charter& charter,
+  void become_member(const gossip::InitialCluster& initial_cluster,
+                     std::vector<storage::GroupBatch> groups);
+  void start_node(const gossip::InitialCluster& initial_cluster,
                   std::map<base::ShardId, storage::GroupContents> groups);
-  void start_membership(const gossip::Charter& charter);
+  void start_membership(const gossip::InitialCluster& initial_cluster);
   // What this node tells others of itself for good.
   [[nodiscard]] base::Result<base::Bytes> description() const;
   void use_keys(const secure::KeyRing& keys);
@@ -76,15 +77,17 @@ class Runtime final : public PeerInbox {
   // ---- PeerInbox ----
   void received(base::NodeId from, const node::PeerMessage& message) override;
   void received(base::ShardId shard, const raft::Message& message) override;
-  void received(const gossip::FoundingMessage& message) override;
+  void received(const gossip::BootstrapMessage& message) override;
   void received(const std::string& from, gossip::Datagram datagram) override;
   void reached(base::NodeId peer) override;
   void requested(gossip::StreamMessage message, net::Answer answer) override;
-  void doubled(const std::string& problem, net::Twin twin) override;
-  std::optional<gossip::Charter> charter() override { return facts_.charter; }
+  void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) override;
+  std::optional<gossip::InitialCluster> initial_cluster() override {
+    return facts_.initial_cluster;
+  }
 
   void touch();
-  void glance(base::TimePoint now);
+  void schedule_turn(base::TimePoint now);
   void turn();
   void wake_parts();
   void publish(base::Instant now);
@@ -111,7 +114,7 @@ class Runtime final : public PeerInbox {
   host::LoadSampler load_;
   base::Boot boot_;
   NodeFacts facts_;
-  std::map<base::ShardId, node::ReplicaGround> grounds_;  // as found at the start
+  std::map<base::ShardId, node::ReplicaSlot> slots_;  // as found at the start
   std::string advertised_;
   std::vector<std::string> seeds_;  // of --seed; this node's own as advertised_, once it is known
   std::size_t files_ = 0;           // that this process may have open
@@ -122,7 +125,7 @@ class Runtime final : public PeerInbox {
   ClientListeners client_listeners_;
   std::unique_ptr<StorageThread> storage_;
   std::unique_ptr<Peers> peers_;
-  std::unique_ptr<Founder> founder_;
+  std::unique_ptr<BootstrapDriver> bootstrap_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<net::DeadlineTimer> timer_;
@@ -148,8 +151,9 @@ class Runtime final : public PeerInbox {
   static constexpr int kCannotWork = 2;  // as it was started; a supervisor need not try again
   static constexpr int kMayWorkLater = 3;
   int exit_code_ = 0;
-  std::optional<base::TimePoint> doubled_since_;  // another process has this node's id, others say
-  base::TimePoint doubled_told_at_{};             // that is logged again
+  std::optional<base::TimePoint>
+      duplicate_since_;                    // another process has this node's id, others say
+  base::TimePoint duplicate_logged_at_{};  // that is logged again
 };
 
 }  // namespace brigade::app

@@ -119,13 +119,13 @@ base::Status Runtime::identify(storage::Disk& disk, const storage::StoredState& 
     return base::Error{"--data " + options_.data + ": " + facts.error().message};
   }
   facts_ = std::move(facts).value();
-  auto grounds = storage::replica_grounds(contents);
-  if (!grounds) {
+  auto slots = storage::replica_slots(contents);
+  if (!slots) {
     return base::Error{"--data " + options_.data +
                        ": a fact about its replicas is malformed: it is damaged, or of another "
                        "version of brigade"};
   }
-  grounds_ = *std::move(grounds);
+  slots_ = *std::move(slots);
   if (facts_.left) {
     return base::Error{"--data " + options_.data +
                        ": its node left the cluster for good; start with an empty directory to "
@@ -134,10 +134,10 @@ base::Status Runtime::identify(storage::Disk& disk, const storage::StoredState& 
   if (!facts_.id) {
     facts_.id = host::draw_node_id();
   }
-  if (facts_.charter && facts_.charter->cluster_name != options_.cluster) {
+  if (facts_.initial_cluster && facts_.initial_cluster->cluster_name != options_.cluster) {
     return base::Error{"--data " + options_.data + " belongs to the cluster \"" +
-                       facts_.charter->cluster_name + "\", not to --cluster " + options_.cluster +
-                       ": name that one, or another directory"};
+                       facts_.initial_cluster->cluster_name + "\", not to --cluster " +
+                       options_.cluster + ": name that one, or another directory"};
   }
   storage::CommitBatch turn;
   turn.identity = started(facts_.id, ++facts_.starts);
@@ -172,9 +172,9 @@ base::Status Runtime::open_peers() {
                                  .advertised = advertised_},
                         .seed = host::draw_seed(),
                         .keys = std::make_shared<net::PeerKeys>(keys_file_.keys())};
-  mesh.limits.inlets = std::min(mesh.limits.inlets, connections_max(files_));
-  if (facts_.charter) {
-    mesh.self.cluster = facts_.charter->cluster;
+  mesh.limits.inbounds = std::min(mesh.limits.inbounds, connections_max(files_));
+  if (facts_.initial_cluster) {
+    mesh.self.cluster = facts_.initial_cluster->cluster;
   }
   peers_ = std::make_unique<Peers>(io_, std::move(sockets).value(), mesh, *this);
   keys_file_.watch([this](const secure::KeyRing& changed) { use_keys(changed); });
@@ -240,11 +240,11 @@ base::Status Runtime::open() {
   canonical_seeds(io_, advertised_, options_.seeds, [this](std::vector<std::string> seeds) {
     if (!closed_) {
       seeds_ = std::move(seeds);
-      begin_founding();
+      begin_bootstrap();
     }
   });
-  if (facts_.charter) {
-    start_node(*facts_.charter, std::move(contents->groups));
+  if (facts_.initial_cluster) {
+    start_node(*facts_.initial_cluster, std::move(contents->groups));
   }
   return base::ok();
 }
@@ -272,56 +272,57 @@ void Runtime::compare_settings(const ClusterSettings& founded) const {
   compare("--replicas", options_.replicas, founded.replicas);
 }
 
-void Runtime::begin_founding() {
-  gossip::FoundingConfig config{
+void Runtime::begin_bootstrap() {
+  gossip::BootstrapConfig config{
       .self = {.id = facts_.id, .name = options_.name, .address = advertised_},
       .cluster_name = options_.cluster,
       .seeds = seeds_,
       .expect = options_.expect.value_or(0),
       .settings = encode(wished_settings())};
-  founder_ = std::make_unique<Founder>(
-      Founder::Outside{
+  bootstrap_ = std::make_unique<BootstrapDriver>(
+      BootstrapDriver::Dependencies{
           .peers = *peers_,
           .storage = *storage_,
           .clock = clock_,
           .touch = [this] { touch(); },
           .founded =
-              [this](const gossip::Charter& charter) {
-                if (!facts_.charter) {
-                  const std::size_t nodes = charter.founders.size();
-                  spdlog::info("cluster {} founded with {} node{}", base::text(charter.cluster),
-                               nodes, nodes == 1 ? "" : "s");
-                  const auto settings = decode_settings(charter.settings.view());
-                  become_member(charter, settings ? first_groups(charter, *settings, facts_.id)
-                                                  : std::vector<storage::GroupBatch>());
+              [this](const gossip::InitialCluster& initial_cluster) {
+                if (!facts_.initial_cluster) {
+                  const std::size_t nodes = initial_cluster.founders.size();
+                  spdlog::info("cluster {} founded with {} node{}",
+                               base::text(initial_cluster.cluster), nodes, nodes == 1 ? "" : "s");
+                  const auto settings = decode_settings(initial_cluster.settings.view());
+                  become_member(initial_cluster,
+                                settings ? first_groups(initial_cluster, *settings, facts_.id)
+                                         : std::vector<storage::GroupBatch>());
                 }
               },
           .joined =
-              [this](const gossip::Charter& charter) {
-                if (!facts_.charter) {
-                  spdlog::info("joining cluster {}", base::text(charter.cluster));
-                  become_member(charter, {});
+              [this](const gossip::InitialCluster& initial_cluster) {
+                if (!facts_.initial_cluster) {
+                  spdlog::info("joining cluster {}", base::text(initial_cluster.cluster));
+                  become_member(initial_cluster, {});
                 }
               },
           .refused =
               [this](const std::string& problem, bool fatal) {
-                if (fatal && !facts_.charter) {
+                if (fatal && !facts_.initial_cluster) {
                   fail(problem);
                 } else {
                   spdlog::warn("{}", problem);
                 }
               }},
-      std::move(config), facts_.founding, base::Prng(host::draw_seed()));
+      std::move(config), facts_.bootstrap, base::Prng(host::draw_seed()));
   if (membership_) {
     join_members();
   }
   touch();
 }
 
-void Runtime::become_member(const gossip::Charter& charter,
+void Runtime::become_member(const gossip::InitialCluster& initial_cluster,
                             std::vector<storage::GroupBatch> groups) {
-  facts_.charter = charter;
-  peers_->join(charter.cluster);
+  facts_.initial_cluster = initial_cluster;
+  peers_->join(initial_cluster.cluster);
   std::map<base::ShardId, storage::GroupContents> contents;
   for (const storage::GroupBatch& group : groups) {
     raft::Restored& raft = contents[group.group].raft;
@@ -329,15 +330,16 @@ void Runtime::become_member(const gossip::Charter& charter,
     raft.snapshot.last = group.install->mark.last;
     raft.snapshot.conf = group.install->mark.conf;
   }
-  storage::CommitBatch turn{.identity = app::became_member(charter), .groups = std::move(groups)};
-  storage_->submit(std::move(turn), [this, charter, contents = std::move(contents)] {
-    start_node(charter, contents);
+  storage::CommitBatch turn{.identity = app::became_member(initial_cluster),
+                            .groups = std::move(groups)};
+  storage_->submit(std::move(turn), [this, initial_cluster, contents = std::move(contents)] {
+    start_node(initial_cluster, contents);
   });
 }
 
-void Runtime::start_node(const gossip::Charter& charter,
+void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
                          std::map<base::ShardId, storage::GroupContents> groups) {
-  const auto settings = decode_settings(charter.settings.view());
+  const auto settings = decode_settings(initial_cluster.settings.view());
   if (!settings) {
     return fail("the cluster's settings are of another version of brigade");
   }
@@ -357,13 +359,13 @@ void Runtime::start_node(const gossip::Charter& charter,
                           .version = known_version(),
                           .bms_term = options_.bms_term,
                           .start = facts_.starts,
-                          .key_seed = charter.cluster.low,
+                          .key_seed = initial_cluster.cluster.low,
                           .keys_max = keys_max(options_.memory_max)};
   node_ =
       std::make_unique<node::Node>(std::move(config), codec_, base::Prng(host::draw_seed()), now);
-  for (const auto& [shard, ground] : grounds_) {
-    if (ground.removed) {
-      node_->had_replica(shard, ground.id);
+  for (const auto& [shard, slot] : slots_) {
+    if (slot.removed) {
+      node_->had_replica(shard, slot.id);
     } else {
       groups.try_emplace(shard);  // begun, and nothing came yet
     }
@@ -373,14 +375,14 @@ void Runtime::start_node(const gossip::Charter& charter,
     if (!state) {
       return fail("shard " + std::to_string(shard.value()) + ": " + state.error().message);
     }
-    const auto ground = grounds_.find(shard);
-    const auto self = ground == grounds_.end() ? node::replica_id(facts_.id, 0) : ground->second.id;
+    const auto slot = slots_.find(shard);
+    const auto self = slot == slots_.end() ? node::replica_id(facts_.id, 0) : slot->second.id;
     node_->add_replica(node_->replica_config(shard, self), std::move(state).value(), now);
   }
   gateway_.serve(*node_, {.version = BRIGADE_VERSION,
-                          .cluster = charter.cluster,
-                          .cluster_name = charter.cluster_name});
-  start_membership(charter);
+                          .cluster = initial_cluster.cluster,
+                          .cluster_name = initial_cluster.cluster_name});
+  start_membership(initial_cluster);
   touch();
 }
 
@@ -418,9 +420,9 @@ void Runtime::use_keys(const secure::KeyRing& keys) {
   }
 }
 
-void Runtime::start_membership(const gossip::Charter& charter) {
-  gossip::Identity self{.cluster = charter.cluster,
-                        .cluster_name = charter.cluster_name,
+void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
+  gossip::Identity self{.cluster = initial_cluster.cluster,
+                        .cluster_name = initial_cluster.cluster_name,
                         .id = facts_.id,
                         .name = options_.name,
                         .address = advertised_,
@@ -432,19 +434,19 @@ void Runtime::start_membership(const gossip::Charter& charter) {
   }
   self.meta = std::move(meta).value();
   membership_ = std::make_unique<Membership>(
-      Membership::Outside{.peers = *peers_,
-                          .node = *node_,
-                          .clock = clock_,
-                          .touch = [this] { touch(); },
-                          .members_changed = [this] { remember_members(); },
-                          .refused =
-                              [this](const std::string& problem) {
-                                if (announced_) {
-                                  spdlog::error("{}", problem);
-                                } else {
-                                  fail(problem);
-                                }
-                              }},
+      Membership::Dependencies{.peers = *peers_,
+                               .node = *node_,
+                               .clock = clock_,
+                               .touch = [this] { touch(); },
+                               .members_changed = [this] { remember_members(); },
+                               .refused =
+                                   [this](const std::string& problem) {
+                                     if (announced_) {
+                                       spdlog::error("{}", problem);
+                                     } else {
+                                       fail(problem);
+                                     }
+                                   }},
       std::move(self), base::Prng(host::draw_seed()));
   join_members();
 }
@@ -452,7 +454,7 @@ void Runtime::start_membership(const gossip::Charter& charter) {
 // A restart needs no seed list, and finds members that moved since the cluster was founded.
 void Runtime::join_members() {
   std::vector<std::string> seeds = seeds_;
-  for (const gossip::Founder& founder : facts_.charter->founders) {
+  for (const gossip::Founder& founder : facts_.initial_cluster->founders) {
     seeds.push_back(founder.address);
   }
   seeds.insert(seeds.end(), facts_.addresses.begin(), facts_.addresses.end());
@@ -479,7 +481,7 @@ void Runtime::fail(const std::string& problem) {
 
 std::string Runtime::waiting_for(base::Instant now) const {
   if (!node_) {
-    return founder_ ? founder_->waiting_for() : "looking up the names of the seeds";
+    return bootstrap_ ? bootstrap_->waiting_for() : "looking up the names of the seeds";
   }
   const std::string reason = node_->not_ready_because(now);
   const auto silent =

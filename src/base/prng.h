@@ -1,5 +1,5 @@
-// The dice. Every core owns one, seeded by its owner: the same seed gives the same run on every
-// compiler. Integers only. Source: xoshiro256** and splitmix64 (Blackman, Vigna 2018).
+// Random numbers. Every core owns one, seeded by its owner: the same seed gives the same run on
+// every compiler. Integers only. Source: xoshiro256** and splitmix64 (Blackman, Vigna 2018).
 #pragma once
 
 #include <array>

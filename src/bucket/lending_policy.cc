@@ -48,7 +48,7 @@ Tokens borrow_want(const BorrowInput& borrower) {
   return lacking + beyond.over(borrower.ahead + borrower.rtt);
 }
 
-std::vector<Enquiry> whom_to_ask(std::span<const Candidate> candidates, const Wanted& wanted) {
+std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, const Wanted& wanted) {
   std::vector<Candidate> order;
   const Tokens useful = std::max(
       {wanted.unit, wanted.want.scaled(1, 2 * std::int64_t{kLendersMost}), Tokens::micro(1)});
@@ -75,7 +75,7 @@ std::vector<Enquiry> whom_to_ask(std::span<const Candidate> candidates, const Wa
     };
     return rank(a) < rank(b);
   });
-  std::vector<Enquiry> chosen;
+  std::vector<LenderChoice> chosen;
   Tokens sum;
   for (const Candidate& one : order) {
     const bool covered = sum >= wanted.want.scaled(11, 10);
@@ -85,7 +85,7 @@ std::vector<Enquiry> whom_to_ask(std::span<const Candidate> candidates, const Wa
     chosen.push_back({.id = one.id, .want = one.expected, .part = one.expected < wanted.first});
     sum += one.expected;
   }
-  for (Enquiry& one : chosen) {
+  for (LenderChoice& one : chosen) {
     // In proportion when they have enough; else more than is expected of them, which may be old.
     one.want =
         sum >= wanted.want

@@ -54,7 +54,7 @@ struct Candidate {
   bool same_region = true;  // others are asked only if these do not suffice
   bool overloaded = false;  // it should lend before others: its tokens are served sooner elsewhere
 };
-struct Enquiry {
+struct LenderChoice {
   base::NodeId id;
   base::Tokens want;
   // It is not expected to have enough for the request in front, which several together can serve:
@@ -70,7 +70,7 @@ struct Wanted {
   base::Tokens first;  // what the request in front lacks; zero: none waits
   base::Tokens unit;   // the usual cost of a request
 };
-std::vector<Enquiry> whom_to_ask(std::span<const Candidate> candidates, const Wanted& wanted);
+std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, const Wanted& wanted);
 
 // A lender's bucket when it is asked.
 struct LendInput {

@@ -318,7 +318,7 @@ class RulesReader {
 
  private:
   // What a rule says besides its place in the tree.
-  struct Said {
+  struct RuleBody {
     std::unique_ptr<RuleLimit> limit;
     Metadata ours;
     YAML::Node below;
@@ -332,7 +332,7 @@ class RulesReader {
 
   void read_rule(const YAML::Node& node, Rule& above, Path path) {
     auto rule = std::make_unique<Rule>();
-    Said said = read_fields(node, *rule);
+    RuleBody said = read_fields(node, *rule);
     check(node, *rule, above, path.size());
     if (in_.mistake()) {
       return;
@@ -349,11 +349,11 @@ class RulesReader {
     above.add(std::move(rule));
   }
 
-  Said read_fields(const YAML::Node& node, Rule& rule) {
+  RuleBody read_fields(const YAML::Node& node, Rule& rule) {
     static const std::vector<std::string> kKnown{
         "key",        "value",           "rate_limit",      "descriptors",     "shadow_mode",
         "quota_mode", "detailed_metric", "value_to_metric", "share_threshold", "metadata"};
-    Said said;
+    RuleBody said;
     in_.fields(node, kKnown, [&](const std::string& name, const YAML::Node& value) {
       if (name == "key") {
         rule.key = in_.text(value, "a key");
@@ -393,7 +393,7 @@ class RulesReader {
     }
   }
 
-  RuleLimit& keep(const YAML::Node& node, Said& said, const Path& path) {
+  RuleLimit& keep(const YAML::Node& node, RuleBody& said, const Path& path) {
     RuleLimit& limit = rules_.add_limit(std::move(said.limit));
     limit.domain = domain_;
     limit.shadow = said.shadow;

@@ -11,10 +11,12 @@ Field quick_field() {
   Field field;
   field.push_back(std::make_unique<Ewma>(0.5));
   field.push_back(std::make_unique<Ewma>(0.2));
-  field.push_back(std::make_unique<DampedHolt>(DampedHolt::Gains{.level = 0.5, .trend = 0.1}));
   field.push_back(
-      std::make_unique<DampedHolt>(DampedHolt::Gains{.level = 0.8, .trend = 0.2, .damping = 0.5}));
-  field.push_back(std::make_unique<DampedHolt>(DampedHolt::Gains{.level = 0.8, .trend = 0.3}));
+      std::make_unique<DampedHolt>(DampedHolt::SmoothingFactors{.level = 0.5, .trend = 0.1}));
+  field.push_back(std::make_unique<DampedHolt>(
+      DampedHolt::SmoothingFactors{.level = 0.8, .trend = 0.2, .damping = 0.5}));
+  field.push_back(
+      std::make_unique<DampedHolt>(DampedHolt::SmoothingFactors{.level = 0.8, .trend = 0.3}));
   return field;
 }
 

@@ -25,7 +25,7 @@ void Ewma::observe(double sample) {
   begun_ = true;
 }
 
-DampedHolt::DampedHolt(Gains gains)
+DampedHolt::DampedHolt(SmoothingFactors gains)
     : name_("holt-" + percent(gains.level) + "-" + percent(gains.trend) + "-" +
             percent(gains.damping)),
       gains_(gains) {

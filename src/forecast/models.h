@@ -45,12 +45,12 @@ class Ewma final : public Predictor {
 class DampedHolt final : public Predictor {
  public:
   // Each in (0, 1].
-  struct Gains {
+  struct SmoothingFactors {
     double level = 0.5;
     double trend = 0.1;
     double damping = 0.9;
   };
-  explicit DampedHolt(Gains gains);
+  explicit DampedHolt(SmoothingFactors gains);
 
   [[nodiscard]] std::string_view name() const override { return name_; }
   void observe(double sample) override;
@@ -58,7 +58,7 @@ class DampedHolt final : public Predictor {
 
  private:
   std::string name_;
-  Gains gains_;
+  SmoothingFactors gains_;
   double level_ = 0;
   double trend_ = 0;
   bool begun_ = false;

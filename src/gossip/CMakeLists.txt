@@ -2,12 +2,12 @@ brigade_room(gossip
   SOURCES
     core.cc
     digest_table.cc
-    founding.cc
-    founding_ballot.cc
-    founding_messages.cc
+    bootstrap.cc
+    bootstrap_paxos.cc
+    bootstrap_messages.cc
     messages.cc
     member_update.cc
-    probing.cc
+    failure_detector.cc
     member_table.cc
     merge_rules.cc
     broadcast_queue.cc

@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/note.h"
+#include "base/trace_event.h"
 #include "gossip/messages.h"
 
 namespace brigade::gossip {
@@ -118,15 +118,16 @@ struct JoinRefused {
 // Enough members heard the goodbye, or time is up.
 struct LeaveDone {};
 
-using Action = std::variant<SendDatagram, SendStream, AnswerStream, MemberChanged, MemberForgotten,
-                            DigestChanged, Conflict, Joined, JoinRefused, LeaveDone, base::Note>;
+using Action =
+    std::variant<SendDatagram, SendStream, AnswerStream, MemberChanged, MemberForgotten,
+                 DigestChanged, Conflict, Joined, JoinRefused, LeaveDone, base::TraceEvent>;
 
 // What one step wants done, in order. Reused: the owner clears it between steps.
 class Actions {
  public:
   void add(Action action) { items_.push_back(std::move(action)); }
   void note(const char* event, std::uint64_t a = 0, std::uint64_t b = 0, std::uint64_t c = 0) {
-    items_.emplace_back(base::Note{event, a, b, c});
+    items_.emplace_back(base::TraceEvent{event, a, b, c});
   }
   void clear() { items_.clear(); }
 

@@ -12,7 +12,7 @@ namespace brigade::gossip {
 Core::State::State(const Config& c, Identity who, base::Prng d, TimePoint t)
     : config(c),
       identity(std::move(who)),
-      dice(d),
+      rng(d),
       now(t),
       self{identity.id,   identity.name,        identity.address,
            identity.meta, identity.incarnation, MemberState::kAlive},
@@ -22,7 +22,7 @@ Core::State::State(const Config& c, Identity who, base::Prng d, TimePoint t)
   BRIGADE_CHECK(!identity.address.empty() && identity.address.size() <= kAddressMax);
   BRIGADE_CHECK(identity.meta.size() <= kMetaMax);
   // A late answer to a former life must not match a probe of this one.
-  last_seq = dice.below(std::uint64_t{1} << 62U);
+  last_seq = rng.below(std::uint64_t{1} << 62U);
   broadcasts.add(self.id);
 }
 
@@ -301,10 +301,10 @@ void Core::State::drop(const char* why, NodeId who) {
   out->note(why, who.value());
 }
 
-// ---- the doors ----
+// ---- the inputs ----
 
-Core::Core(const Config& config, Identity self, base::Prng dice, TimePoint now)
-    : state_(std::make_unique<State>(config, std::move(self), dice, now)) {}
+Core::Core(const Config& config, Identity self, base::Prng rng, TimePoint now)
+    : state_(std::make_unique<State>(config, std::move(self), rng, now)) {}
 
 Core::~Core() = default;
 

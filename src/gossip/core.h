@@ -63,7 +63,7 @@ struct Stats {
 
 class Core {
  public:
-  Core(const Config& config, Identity self, base::Prng dice, TimePoint now);
+  Core(const Config& config, Identity self, base::Prng rng, TimePoint now);
   ~Core();
   Core(const Core&) = delete;
   Core& operator=(const Core&) = delete;

@@ -1,4 +1,4 @@
-// The core's inside, shared by core.cc (doors and timers), member_update.cc (what is heard),
+// The core's inside, shared by core.cc (inputs and timers), member_update.cc (what is heard),
 // verifying.cc (whether it is true), probing.cc, dissemination.cc (gossip and piggyback) and
 // push_pull.cc (exchanges, seeds).
 #pragma once
@@ -183,7 +183,7 @@ struct Core::State {
 
   const Config config;
   Identity identity;
-  base::Prng dice;
+  base::Prng rng;
   TimePoint now;
   Actions* out = nullptr;  // of the running step
 

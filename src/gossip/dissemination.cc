@@ -25,7 +25,7 @@ void Core::State::gossip_turn() {
   gossiped_at = now;
   gossip_at = base::kNever;
   const std::vector<NodeId> listeners =
-      members.pick_listeners(config.fanout, now - config.gossip_to_dead, dice);
+      members.pick_listeners(config.fanout, now - config.gossip_to_dead, rng);
   for (const NodeId id : listeners) {
     if (broadcasts.empty() && !digests.waiting()) {
       break;

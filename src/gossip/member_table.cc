@@ -19,10 +19,10 @@ std::uint64_t fingerprint(const Member& member) {
 }
 
 // The first `count` of a random order of `pool`.
-std::vector<NodeId> sample(std::vector<NodeId> pool, std::size_t count, base::Prng& dice) {
+std::vector<NodeId> sample(std::vector<NodeId> pool, std::size_t count, base::Prng& rng) {
   const std::size_t wanted = std::min(count, pool.size());
   for (std::size_t i = 0; i < wanted; ++i) {
-    std::swap(pool[i], pool[i + static_cast<std::size_t>(dice.below(pool.size() - i))]);
+    std::swap(pool[i], pool[i + static_cast<std::size_t>(rng.below(pool.size() - i))]);
   }
   pool.resize(wanted);
   return pool;
@@ -95,18 +95,18 @@ void MemberTable::erase(NodeId id) {
 }
 
 std::vector<NodeId> MemberTable::pick_alive(std::size_t count, NodeId except,
-                                            base::Prng& dice) const {
+                                            base::Prng& rng) const {
   std::vector<NodeId> pool;
   for (const NodeId id : live_) {
     if (id != except && !suspects_.contains(id)) {
       pool.push_back(id);
     }
   }
-  return sample(std::move(pool), count, dice);
+  return sample(std::move(pool), count, rng);
 }
 
 std::vector<NodeId> MemberTable::pick_listeners(std::size_t count, TimePoint dead_since,
-                                                base::Prng& dice) const {
+                                                base::Prng& rng) const {
   std::vector<NodeId> pool = live_;
   if (pool.size() < peers_.size()) {
     for (const auto& [id, peer] : peers_) {
@@ -115,7 +115,7 @@ std::vector<NodeId> MemberTable::pick_listeners(std::size_t count, TimePoint dea
       }
     }
   }
-  return sample(std::move(pool), count, dice);
+  return sample(std::move(pool), count, rng);
 }
 
 NodeId MemberTable::namesake(const std::string& name, NodeId id) const {

@@ -48,11 +48,11 @@ class MemberTable {
 
   // Up to `count` distinct live peers other than `except`, alive only, in random order.
   [[nodiscard]] std::vector<NodeId> pick_alive(std::size_t count, NodeId except,
-                                               base::Prng& dice) const;
+                                               base::Prng& rng) const;
   // Up to `count` distinct peers to talk to: the live ones, and those dead since after
   // `dead_since`.
   [[nodiscard]] std::vector<NodeId> pick_listeners(std::size_t count, TimePoint dead_since,
-                                                   base::Prng& dice) const;
+                                                   base::Prng& rng) const;
   // A live peer with this name and another id; zero if there is none.
   [[nodiscard]] NodeId namesake(const std::string& name, NodeId id) const;
   // Earliest suspicion to end; base::kNever without suspects.

@@ -195,7 +195,7 @@ void Core::State::meet(Peer& peer) {
   if (stage != Stage::kStaying) {
     return;
   }
-  const TimePoint sync_due = now + dice.between(Duration{1}, sync_interval());
+  const TimePoint sync_due = now + rng.between(Duration{1}, sync_interval());
   sync_at = std::min(sync_at, sync_due);
   if (seek_at == base::kNever) {
     seek_at = now + config.reconnect_interval;

@@ -64,7 +64,7 @@ void Core::State::sync_turn() {
     return;
   }
   sync_at = base::kNever;
-  const std::vector<NodeId> partner = members.pick_alive(1, self.id, dice);
+  const std::vector<NodeId> partner = members.pick_alive(1, self.id, rng);
   if (!partner.empty()) {
     ++stats.syncs;
     exchange(Purpose::kSync, members.find(partner.front())->member.address, sync_request());
@@ -119,7 +119,7 @@ void Core::State::seek_turn() {
     }
   }
   if (!lost.empty()) {
-    const auto& [purpose, address] = lost[static_cast<std::size_t>(dice.below(lost.size()))];
+    const auto& [purpose, address] = lost[static_cast<std::size_t>(rng.below(lost.size()))];
     exchange(purpose, address, sync_request());
   }
   if (!seeds.empty() || !members.peers().empty()) {

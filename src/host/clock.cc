@@ -63,8 +63,8 @@ Clock::Clock() : lines_(read_all()) {}
 
 base::Instant Clock::now() {
   const Duration boot = read(CLOCK_BOOTTIME);
-  if (lines_.glance_suffices(boot)) [[likely]] {
-    return lines_.glance(boot);
+  if (lines_.can_estimate(boot)) [[likely]] {
+    return lines_.estimate(boot);
   }
   return lines_.advance(read_all());
 }

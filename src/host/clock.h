@@ -33,11 +33,11 @@ class ClockLines {
   explicit ClockLines(const ClockReading& first);
 
   // True while a reading of BOOTTIME alone is enough.
-  [[nodiscard]] bool glance_suffices(base::Duration boot) const {
+  [[nodiscard]] bool can_estimate(base::Duration boot) const {
     return boot >= anchor_.boot && boot - anchor_.boot < kWindow;
   }
-  // Requires: glance_suffices(boot).
-  base::Instant glance(base::Duration boot) {
+  // Requires: can_estimate(boot).
+  base::Instant estimate(base::Duration boot) {
     const base::Duration elapsed = boot - anchor_.boot;
     const base::Duration doubt = elapsed / 8;
     return forward({lines_.slow + (elapsed - doubt), lines_.fast + (elapsed + doubt)});

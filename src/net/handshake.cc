@@ -101,7 +101,7 @@ std::optional<Refused> decode_refused(std::string_view bytes) {
   return refused;
 }
 
-std::string doubled(const Handshake& one, const Handshake& other) {
+std::string duplicate_id(const Handshake& one, const Handshake& other) {
   return one.name + " (" + one.advertised + ") and " + other.name + " (" + other.advertised +
          ") have the same node id " + base::text(one.node) +
          ": was a data directory copied? Then stop the node that has the copy, and start it with "
@@ -127,7 +127,7 @@ std::optional<Refused> judge(const Handshake& mine, const Handshake& theirs,
     return Refused{Refusal::kItself, mine.name + " reached itself"};
   }
   if (theirs.node == mine.node) {
-    return Refused{Refusal::kSameNode, doubled(theirs, mine)};
+    return Refused{Refusal::kSameNode, duplicate_id(theirs, mine)};
   }
   if (expected && theirs.node != expected) {
     return Refused{Refusal::kOtherNode, theirs.name + " (" + base::text(theirs.node) +

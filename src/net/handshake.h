@@ -75,7 +75,7 @@ std::optional<Handshake> decode_hello(std::string_view bytes);
 std::optional<Refused> decode_refused(std::string_view bytes);
 
 // What is said of two processes with one node id.
-std::string doubled(const Handshake& one, const Handshake& other);
+std::string duplicate_id(const Handshake& one, const Handshake& other);
 
 // Whether `mine` goes on with `theirs`. `expected`: the node that was dialled, zero: anyone.
 std::optional<Refused> judge(const Handshake& mine, const Handshake& theirs, base::NodeId expected);

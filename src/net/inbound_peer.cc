@@ -28,7 +28,7 @@ void InboundPeer::start() {
 void InboundPeer::opened(std::optional<PeerAcceptor::Accepted> accepted) {
   acceptor_.reset();
   if (!accepted) {
-    owner_.inlet_closed(*this);
+    owner_.inbound_closed(*this);
     return;
   }
   stream_ = std::make_shared<FrameStream>(std::move(accepted->socket), kMaxGreetingBytes, *this);
@@ -68,7 +68,7 @@ void InboundPeer::greeting(const Frame& frame) {
   }
   if (const auto refused = judge(context_.self, *hello, base::NodeId())) {
     if (refused->code == Refusal::kSameNode) {
-      context_.doubled(refused->reason, Twin::kClaimed);
+      context_.duplicate_id(refused->reason, DuplicateEvidence::kClaimed);
     }
     refuse(*refused);
     return;
@@ -78,12 +78,12 @@ void InboundPeer::greeting(const Frame& frame) {
     go_on();
   } else {
     stream_->expect_within(context_.limits.confirm_patience, "not confirmed in time");
-    owner_.inlet_claimed(*this);
+    owner_.inbound_claimed(*this);
   }
 }
 
 void InboundPeer::go_on() {
-  if (const auto refused = owner_.inlet_greeted(*this, *claim_)) {
+  if (const auto refused = owner_.inbound_greeted(*this, *claim_)) {
     refuse(*refused);
     return;
   }
@@ -115,12 +115,12 @@ void InboundPeer::on_frame(const Frame& frame) {
     ++context_.counters.frames_in;
     context_.counters.bytes_in += frame.payload.size();
     spoke_ = std::chrono::steady_clock::now();
-    owner_.inlet_message(*this, frame.payload);
+    owner_.inbound_message(*this, frame.payload);
   } else if (frame.kind == FrameKind::kQuestion && peer_->purpose == Purpose::kExchange &&
              !asked_) {
     asked_ = true;
     stream_->expect_within(context_.limits.answer_patience, "no answer in time");
-    owner_.inlet_question(*this, frame.payload);
+    owner_.inbound_question(*this, frame.payload);
   } else {
     ++context_.counters.broken;
     close();
@@ -134,7 +134,7 @@ bool InboundPeer::spoke_within(base::Duration time) const {
 void InboundPeer::on_closed(const std::string&) {
   const auto keep = shared_from_this();
   context_.counters.broken += stream_->malformed() ? 1 : 0;
-  owner_.inlet_closed(*this);
+  owner_.inbound_closed(*this);
 }
 
 void InboundPeer::answer(std::string text) {
@@ -147,7 +147,7 @@ void InboundPeer::answer(std::string text) {
   }
   stream_->send(FrameKind::kAnswer, std::move(text));
   stream_->finish();
-  owner_.inlet_closed(*this);
+  owner_.inbound_closed(*this);
 }
 
 void InboundPeer::refuse(const Refused& refused) {
@@ -160,17 +160,17 @@ void InboundPeer::refuse(const Refused& refused) {
   }
   stream_->send(FrameKind::kRefusal, encode(refused));
   stream_->finish();
-  owner_.inlet_closed(*this);
+  owner_.inbound_closed(*this);
 }
 
 void InboundPeer::close() {
   if (acceptor_) {
     acceptor_->cancel();
     acceptor_.reset();
-    owner_.inlet_closed(*this);
+    owner_.inbound_closed(*this);
   } else if (stream_ && stream_->is_open()) {
     stream_->close();
-    owner_.inlet_closed(*this);
+    owner_.inbound_closed(*this);
   }
 }
 

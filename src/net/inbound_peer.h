@@ -20,13 +20,15 @@ class InboundPeer final : public FrameStream::Listener,
    public:
     // Somebody says that it is this peer, which is known as claim() from now on. Followed by
     // confirm() or refuse(), or closed after MeshLimits::confirm_patience.
-    virtual void inlet_claimed(InboundPeer& inlet) = 0;
-    // Whether this node goes on with them; called once per inlet, of a lane when it is confirmed.
-    virtual std::optional<Refused> inlet_greeted(InboundPeer& inlet, const Handshake& theirs) = 0;
-    virtual void inlet_message(const InboundPeer& inlet, std::string_view message) = 0;
+    virtual void inbound_claimed(InboundPeer& inbound) = 0;
+    // Whether this node goes on with them; called once per inbound connection, of a lane when it is
+    // confirmed.
+    virtual std::optional<Refused> inbound_greeted(InboundPeer& inbound,
+                                                   const Handshake& theirs) = 0;
+    virtual void inbound_message(const InboundPeer& inbound, std::string_view message) = 0;
     // Answered by answer(), now or later.
-    virtual void inlet_question(InboundPeer& inlet, std::string_view question) = 0;
-    virtual void inlet_closed(InboundPeer& inlet) = 0;
+    virtual void inbound_question(InboundPeer& inbound, std::string_view question) = 0;
+    virtual void inbound_closed(InboundPeer& inbound) = 0;
 
    protected:
     ~Owner() = default;

@@ -23,7 +23,9 @@ Mesh::Mesh(asio::io_context& io, const MeshOptions& options, MeshEvents& events)
                base::Prng(options.seed),
                options.limits,
                {},
-               [this](const std::string& reason, Twin twin) { events_.doubled(reason, twin); },
+               [this](const std::string& reason, DuplicateEvidence duplicate) {
+                 events_.duplicate_id(reason, duplicate);
+               },
                [this](const std::string& reason) { events_.distrusted(reason); },
                options.keys,
                secure::HandshakeQueue(
@@ -70,25 +72,25 @@ void Mesh::accept() {
 }
 
 void Mesh::accepted(asio::ip::tcp::socket socket) {
-  if (inlets_.size() >= context_.limits.inlets) {
+  if (inbounds_.size() >= context_.limits.inbounds) {
     ++context_.counters.refused_here;
     return;  // closes it; too many to be polite
   }
   make_room();
-  const auto inlet = std::make_shared<InboundPeer>(context_, std::move(socket),
-                                                   static_cast<InboundPeer::Owner&>(*this));
-  inlets_.emplace(inlet.get(), inlet);
-  arrivals_.push_back(inlet);
-  ++unknown_inlets_;
-  inlet->start();
+  const auto inbound = std::make_shared<InboundPeer>(context_, std::move(socket),
+                                                     static_cast<InboundPeer::Owner&>(*this));
+  inbounds_.emplace(inbound.get(), inbound);
+  arrivals_.push_back(inbound);
+  ++unknown_inbounds_;
+  inbound->start();
 }
 
 // Who connects and says nothing must not keep out those who do: a peer greets at once.
 void Mesh::make_room() {
   while (!arrivals_.empty()) {
     const auto oldest = arrivals_.front().lock();
-    const bool waits = oldest && !oldest->peer() && inlets_.contains(oldest.get());
-    if (waits && unknown_inlets_ < context_.limits.unknown_inlets) {
+    const bool waits = oldest && !oldest->peer() && inbounds_.contains(oldest.get());
+    if (waits && unknown_inbounds_ < context_.limits.unknown_inbounds) {
       return;
     }
     arrivals_.pop_front();
@@ -101,7 +103,7 @@ void Mesh::make_room() {
 
 // A process that died leaves connections behind, and says nothing more on them, except that what it
 // said last may arrive late. Whoever answers at its address has taken its place.
-const InboundPeer* Mesh::speaking_twin(const Handshake& theirs) const {
+const InboundPeer* Mesh::active_duplicate(const Handshake& theirs) const {
   for (const Purpose lane : {Purpose::kUrgent, Purpose::kBulk}) {
     const auto found = lanes_in_.find({theirs.node, lane});
     if (found != lanes_in_.end() && found->second->peer()->boot != theirs.boot &&
@@ -113,7 +115,7 @@ const InboundPeer* Mesh::speaking_twin(const Handshake& theirs) const {
   return nullptr;
 }
 
-std::optional<Refused> Mesh::unwelcome(const Handshake& theirs) {
+std::optional<Refused> Mesh::refusal_of(const Handshake& theirs) {
   if (auto reason = events_.turn_away(theirs)) {
     return Refused{Refusal::kTurnedAway, std::move(*reason)};
   }
@@ -125,20 +127,20 @@ std::optional<Refused> Mesh::unwelcome(const Handshake& theirs) {
   return std::nullopt;
 }
 
-void Mesh::inlet_claimed(InboundPeer& inlet) {
-  if (const auto refused = unwelcome(*inlet.claim())) {
-    inlet.refuse(*refused);
+void Mesh::inbound_claimed(InboundPeer& inbound) {
+  if (const auto refused = refusal_of(*inbound.claim())) {
+    inbound.refuse(*refused);
     return;
   }
-  const auto peer = peers_.find(inlet.claim()->node);
+  const auto peer = peers_.find(inbound.claim()->node);
   if (peer != peers_.end()) {
-    check_peer(inlet, peer->second.urgent->target().address);
+    check_peer(inbound, peer->second.urgent->target().address);
   }  // else it waits for know()
 }
 
-void Mesh::check_peer(InboundPeer& inlet, const std::string& address) {
-  check(*inlet.claim(), address, context_.limits.confirm_patience,
-        [weak = inlet.weak_from_this()](const std::optional<Refused>& refused) {
+void Mesh::check_peer(InboundPeer& inbound, const std::string& address) {
+  check(*inbound.claim(), address, context_.limits.confirm_patience,
+        [weak = inbound.weak_from_this()](const std::optional<Refused>& refused) {
           const auto checked = weak.lock();
           if (checked && refused) {
             checked->refuse(*refused);
@@ -164,14 +166,14 @@ void Mesh::check(const Handshake& claim, const std::string& address, base::Durat
         } else if (answer->answer.empty()) {
           done(std::nullopt);
         } else if (answer->peer.boot != claim.boot) {
-          done(Refused{Refusal::kDoubled, doubled(claim, answer->peer)});
+          done(Refused{Refusal::kDoubled, duplicate_id(claim, answer->peer)});
         } else {
           done(Refused{Refusal::kOtherNode, answer->answer});
         }
       });
 }
 
-// Why the connection that `asker` means is not one of this node's to it; empty if it is.
+// Why the connection that `requester` means is not one of this node's to it; empty if it is.
 std::string Mesh::disown(const Handshake& asker, std::string_view connection) const {
   const std::uint64_t number =
       connection.size() == sizeof(number) ? base::load_le<std::uint64_t>(connection) : 0;
@@ -191,8 +193,8 @@ std::string Mesh::disown(const Handshake& asker, std::string_view connection) co
   return context_.self.name + " did not open this connection";
 }
 
-std::optional<Refused> Mesh::inlet_greeted(InboundPeer& inlet, const Handshake& theirs) {
-  if (auto refused = unwelcome(theirs)) {
+std::optional<Refused> Mesh::inbound_greeted(InboundPeer& inbound, const Handshake& theirs) {
+  if (auto refused = refusal_of(theirs)) {
     return refused;
   }
   if (theirs.purpose == Purpose::kExchange) {
@@ -200,58 +202,58 @@ std::optional<Refused> Mesh::inlet_greeted(InboundPeer& inlet, const Handshake& 
       return Refused{Refusal::kBusy, context_.self.name + " has too many questions to answer"};
     }
     ++pending_answers_;
-    --unknown_inlets_;
+    --unknown_inbounds_;
     return std::nullopt;
   }
   const auto peer = peers_.find(theirs.node);
   if (peer == peers_.end()) {
     return Refused{Refusal::kBusy, context_.self.name + " does not know " + theirs.name};
   }
-  if (const InboundPeer* const twin = speaking_twin(theirs)) {
-    return Refused{Refusal::kDoubled, doubled(theirs, *twin->peer())};
+  if (const InboundPeer* const duplicate = active_duplicate(theirs)) {
+    return Refused{Refusal::kDoubled, duplicate_id(theirs, *duplicate->peer())};
   }
-  --unknown_inlets_;
+  --unknown_inbounds_;
   InboundPeer*& slot = lanes_in_[{theirs.node, theirs.purpose}];
-  if (InboundPeer* const older = std::exchange(slot, &inlet)) {
+  if (InboundPeer* const older = std::exchange(slot, &inbound)) {
     older->close();
   }
   peer->second.urgent->hurry();
   return std::nullopt;
 }
 
-void Mesh::inlet_message(const InboundPeer& inlet, std::string_view message) {
-  events_.received(inlet.peer()->node, message);
+void Mesh::inbound_message(const InboundPeer& inbound, std::string_view message) {
+  events_.received(inbound.peer()->node, message);
 }
 
-void Mesh::inlet_question(InboundPeer& inlet, std::string_view question) {
+void Mesh::inbound_question(InboundPeer& inbound, std::string_view question) {
   if (question.starts_with(kWhoseConnection)) {
-    inlet.answer(disown(*inlet.peer(), question.substr(1)));
+    inbound.answer(disown(*inbound.peer(), question.substr(1)));
     return;
   }
-  events_.asked(*inlet.peer(), question, [weak = inlet.weak_from_this()](std::string text) {
+  events_.asked(*inbound.peer(), question, [weak = inbound.weak_from_this()](std::string text) {
     if (const auto asker = weak.lock()) {
       asker->answer(std::move(text));
     }
   });
 }
 
-void Mesh::inlet_closed(InboundPeer& inlet) {
-  const auto entry = inlets_.find(&inlet);
-  if (entry == inlets_.end()) {
+void Mesh::inbound_closed(InboundPeer& inbound) {
+  const auto entry = inbounds_.find(&inbound);
+  if (entry == inbounds_.end()) {
     return;
   }
-  const auto& peer = inlet.peer();
+  const auto& peer = inbound.peer();
   if (!peer) {
-    --unknown_inlets_;
+    --unknown_inbounds_;
   } else if (peer->purpose == Purpose::kExchange) {
     --pending_answers_;
   } else {
     const auto lane = lanes_in_.find({peer->node, peer->purpose});
-    if (lane != lanes_in_.end() && lane->second == &inlet) {
+    if (lane != lanes_in_.end() && lane->second == &inbound) {
       lanes_in_.erase(lane);
     }
   }
-  inlets_.erase(entry);
+  inbounds_.erase(entry);
 }
 
 void Mesh::know(base::NodeId peer, const std::string& address) {
@@ -267,9 +269,9 @@ void Mesh::know(base::NodeId peer, const std::string& address) {
   };
   entry->second = {link(Purpose::kUrgent), link(Purpose::kBulk)};
   entry->second.urgent->open();
-  for (const auto& [key, inlet] : inlets_) {
-    if (inlet->claim() && !inlet->peer() && inlet->claim()->node == peer) {
-      check_peer(*inlet, address);
+  for (const auto& [key, inbound] : inbounds_) {
+    if (inbound->claim() && !inbound->peer() && inbound->claim()->node == peer) {
+      check_peer(*inbound, address);
     }
   }
 }
@@ -279,9 +281,9 @@ void Mesh::keys_changed() {
     peer.urgent->keys_changed();
     peer.bulk->keys_changed();
   }
-  for (const auto& [key, inlet] : std::map(inlets_)) {
-    if (inlet->key() && !context_.keys->accepts(*inlet->key())) {
-      inlet->close();
+  for (const auto& [key, inbound] : std::map(inbounds_)) {
+    if (inbound->key() && !context_.keys->accepts(*inbound->key())) {
+      inbound->close();
     }
   }
 }
@@ -293,8 +295,8 @@ std::size_t Mesh::plain_connections() const {
       plain += link->is_up() && !link->key() ? 1 : 0;
     }
   }
-  for (const auto& [lane, inlet] : lanes_in_) {
-    plain += inlet->key() == secure::KeyId() ? 1 : 0;
+  for (const auto& [lane, inbound] : lanes_in_) {
+    plain += inbound->key() == secure::KeyId() ? 1 : 0;
   }
   return plain;
 }
@@ -309,9 +311,9 @@ std::optional<secure::KeyId> Mesh::key_of(base::NodeId peer) const {
 void Mesh::forget(base::NodeId peer) {
   peers_.erase(peer);
   for (const Purpose lane : {Purpose::kUrgent, Purpose::kBulk}) {
-    const auto inlet = lanes_in_.find({peer, lane});
-    if (inlet != lanes_in_.end()) {
-      inlet->second->close();
+    const auto inbound = lanes_in_.find({peer, lane});
+    if (inbound != lanes_in_.end()) {
+      inbound->second->close();
     }
   }
 }
@@ -348,10 +350,10 @@ void Mesh::ask(const std::string& address, std::string question, base::Duration 
 
 void Mesh::join_cluster(base::ClusterId cluster) {
   context_.self.cluster = cluster;
-  for (const auto& [key, inlet] : std::map(inlets_)) {
-    const auto& hello = inlet->peer();
+  for (const auto& [key, inbound] : std::map(inbounds_)) {
+    const auto& hello = inbound->peer();
     if (hello && hello->cluster && *hello->cluster != cluster) {
-      inlet->close();
+      inbound->close();
     }
   }
 }

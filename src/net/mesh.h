@@ -38,7 +38,7 @@ enum class Lane : std::uint8_t {
   kBulk,    // snapshots and large appends
 };
 
-// What an exchange's answerer calls once, now or later; without effect when the asker has gone.
+// What an exchange's answerer calls once, now or later; without effect when the requester has gone.
 using Answer = std::function<void(std::string)>;
 
 class MeshEvents {
@@ -52,7 +52,7 @@ class MeshEvents {
   virtual void disconnected(base::NodeId peer, const std::string& reason) = 0;
   virtual void asked(const Handshake& from, std::string_view question, Answer answer) = 0;
   // Another process has this node's id.
-  virtual void doubled(const std::string& reason, Twin twin) = 0;
+  virtual void duplicate_id(const std::string& reason, DuplicateEvidence twin) = 0;
   // This node and another one do not have a key in common, one of them speaks in the clear, or has
   // too old a program: what to do about it. Said at both of them, and again at every attempt.
   virtual void distrusted(const std::string& reason) = 0;
@@ -97,7 +97,8 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
            SingleRequest::Done done);
 
   // Asks the node that `claim` names, at `address`, whether it opened the connection that was
-  // greeted so. Requires that this is still open. `done` is called as that of ask(), with why not.
+  // greeted so. Requires that this is still open. `done` is called as that of request(), with why
+  // not.
   void check(const Handshake& claim, const std::string& address, base::Duration patience,
              std::function<void(const std::optional<Refused>&)> done);
 
@@ -117,30 +118,31 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
   void accept();
   void accepted(asio::ip::tcp::socket socket);
   void make_room();
-  [[nodiscard]] const InboundPeer* speaking_twin(const Handshake& theirs) const;
-  [[nodiscard]] std::optional<Refused> unwelcome(const Handshake& theirs);
-  void check_peer(InboundPeer& inlet, const std::string& address);
+  [[nodiscard]] const InboundPeer* active_duplicate(const Handshake& theirs) const;
+  [[nodiscard]] std::optional<Refused> refusal_of(const Handshake& theirs);
+  void check_peer(InboundPeer& inbound, const std::string& address);
   [[nodiscard]] std::string disown(const Handshake& asker, std::string_view connection) const;
 
   void link_up(const OutboundPeer& link) override;
   void link_down(const OutboundPeer& link, const std::string& reason) override;
-  void inlet_claimed(InboundPeer& inlet) override;
-  std::optional<Refused> inlet_greeted(InboundPeer& inlet, const Handshake& theirs) override;
-  void inlet_message(const InboundPeer& inlet, std::string_view message) override;
-  void inlet_question(InboundPeer& inlet, std::string_view question) override;
-  void inlet_closed(InboundPeer& inlet) override;
+  void inbound_claimed(InboundPeer& inbound) override;
+  std::optional<Refused> inbound_greeted(InboundPeer& inbound, const Handshake& theirs) override;
+  void inbound_message(const InboundPeer& inbound, std::string_view message) override;
+  void inbound_question(InboundPeer& inbound, std::string_view question) override;
+  void inbound_closed(InboundPeer& inbound) override;
 
   MeshContext context_;
   MeshEvents& events_;
   std::optional<asio::ip::tcp::acceptor> acceptor_;
   asio::steady_timer accept_again_;
   std::map<base::NodeId, Peer> peers_;
-  std::map<const InboundPeer*, std::shared_ptr<InboundPeer>> inlets_;
+  std::map<const InboundPeer*, std::shared_ptr<InboundPeer>> inbounds_;
   std::deque<std::weak_ptr<InboundPeer>> arrivals_;  // those not greeted yet are among them
-  // At most one inlet per peer and lane: a newer one replaces what a dead process left behind.
+  // At most one inbound connection per peer and lane: a newer one replaces what a dead process left
+  // behind.
   std::map<std::pair<base::NodeId, Purpose>, InboundPeer*> lanes_in_;
   std::map<const SingleRequest*, std::shared_ptr<SingleRequest>> exchanges_;
-  std::size_t unknown_inlets_ = 0;
+  std::size_t unknown_inbounds_ = 0;
   std::size_t pending_answers_ = 0;
   // Handlers that are queued already when this object dies see that it did.
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);

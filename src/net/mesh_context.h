@@ -1,4 +1,5 @@
-// What the connections of one mesh share: who this node is, its bounds, its counters, its dice.
+// What the connections of one mesh share: who this node is, its bounds, its counters, its random
+// numbers.
 #pragma once
 
 #include <cstddef>
@@ -24,9 +25,9 @@ struct MeshLimits {
   std::size_t bulk_bytes = std::size_t{128} << 20;
   std::size_t frames = 65'536;
 
-  std::size_t unknown_inlets = 256;  // accepted, who it is not confirmed; the oldest makes room
-  std::size_t inlets = 4096;         // accepted altogether
-  std::size_t pending_answers = 32;  // questions that wait for their answer here
+  std::size_t unknown_inbounds = 256;  // accepted, who it is not confirmed; the oldest makes room
+  std::size_t inbounds = 4096;         // accepted altogether
+  std::size_t pending_answers = 32;    // questions that wait for their answer here
   std::size_t question_bytes = std::size_t{2} << 20;
 
   base::Duration dial_patience = base::seconds(3);
@@ -56,7 +57,7 @@ struct MeshCounters {
 };
 
 // How sure it is that another process has this node's id.
-enum class Twin : std::uint8_t {
+enum class DuplicateEvidence : std::uint8_t {
   kClaimed,   // somebody connected and said so: it may be anybody
   kReported,  // a peer refused this node for the other one's sake
   kMet,       // it answered here and now
@@ -65,11 +66,12 @@ enum class Twin : std::uint8_t {
 struct MeshContext {
   asio::io_context& io;
   Handshake self;
-  base::Prng dice;
+  base::Prng rng;
   MeshLimits limits;
   MeshCounters counters;
-  std::function<void(const std::string& reason, Twin twin)> doubled;  // MeshEvents::doubled
-  std::function<void(const std::string& reason)> distrusted;          // MeshEvents::distrusted
+  std::function<void(const std::string& reason, DuplicateEvidence evidence)>
+      duplicate_id;                                           // MeshEvents::duplicate_id
+  std::function<void(const std::string& reason)> distrusted;  // MeshEvents::distrusted
   std::shared_ptr<PeerKeys> keys;
   secure::HandshakeQueue handshakes;
 
@@ -80,7 +82,9 @@ struct MeshContext {
       distrusted(refused.reason);
     }
     if (refused.code == Refusal::kSameNode || refused.code == Refusal::kDoubled) {
-      doubled(refused.reason, refused.code == Refusal::kSameNode ? Twin::kMet : Twin::kReported);
+      duplicate_id(refused.reason, refused.code == Refusal::kSameNode
+                                       ? DuplicateEvidence::kMet
+                                       : DuplicateEvidence::kReported);
     }
   }
   [[nodiscard]] Handshake hello(Purpose purpose) const {

@@ -41,7 +41,7 @@ void OutboundPeer::greet(PeerSocket socket) {
   stream_->expect_within(context_.limits.greeting_patience, "no greeting in time");
   stream_->start();
   Handshake mine = context_.hello(target_.lane);
-  mine.connection = connection_ = context_.dice.next();
+  mine.connection = connection_ = context_.rng.next();
   stream_->send(FrameKind::kHello, encode(mine));
 }
 
@@ -145,7 +145,7 @@ void OutboundPeer::down(const std::string& reason) {
 void OutboundPeer::retry_later() {
   const base::Duration step = context_.limits.retry_every;
   retrying_ = true;
-  retry_.expires_at(dialled_ + context_.dice.between(step / 2, step + step / 2));
+  retry_.expires_at(dialled_ + context_.rng.between(step / 2, step + step / 2));
   retry_.async_wait([weak = weak_from_this()](const asio::error_code& error) {
     const auto self = weak.lock();
     if (error || !self || !self->retrying_) {

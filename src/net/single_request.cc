@@ -41,7 +41,7 @@ void SingleRequest::greet(PeerSocket socket) {
   stream_->expect_within(patience_, "no answer in time");
   stream_->start();
   Handshake mine = context_.hello(Purpose::kExchange);
-  mine.connection = connection_ = context_.dice.next();
+  mine.connection = connection_ = context_.rng.next();
   stream_->send(FrameKind::kHello, encode(mine));
   stream_->send(FrameKind::kQuestion, std::move(question_));
 }

@@ -20,9 +20,9 @@ void Actions::clear() {
   notes.clear();
 }
 
-Core::Core(Config config, base::Prng dice, const Restored& restored, TimePoint now)
+Core::Core(Config config, base::Prng rng, const Restored& restored, TimePoint now)
     : config_(config),
-      dice_(dice),
+      rng_(rng),
       now_(now),
       hard_(restored.hard),
       log_(restored.snapshot, restored.entries, restored.hard.commit, restored.applied),

@@ -2,7 +2,7 @@
 //
 // Source: Ongaro and Ousterhout 2014 ("paper"), Ongaro's dissertation 2014 ("thesis"). Divergences:
 // pre-vote and check-quorum together (thesis 9.6 leaves them apart); configurations take effect
-// when committed, not when appended; read rounds are numbered by the leader, never by the asker
+// when committed, not when appended; read rounds are numbered by the leader, never by the requester
 // (etcd 20418). Threads: single-threaded (owner: node). Time: handed in, monotone. Contract of a
 // driver, every turn: step() any inputs, then flush() once and perform the actions:
 //   Persist  write the records, all or nothing, in order; when durable, deliver `then` (messages to
@@ -20,9 +20,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/note.h"
 #include "base/prng.h"
 #include "base/time.h"
+#include "base/trace_event.h"
 #include "raft/config.h"
 #include "raft/log.h"
 #include "raft/membership.h"
@@ -126,7 +126,7 @@ struct Actions {
   std::vector<ReadReady> reads;
   std::vector<ReadRefused> reads_refused;
   std::optional<RoleChange> role;
-  std::vector<base::Note> notes;
+  std::vector<base::TraceEvent> notes;
 
   void clear();
 };
@@ -141,7 +141,7 @@ struct Restored {
 
 class Core {
  public:
-  Core(Config config, base::Prng dice, const Restored& restored, TimePoint now);
+  Core(Config config, base::Prng rng, const Restored& restored, TimePoint now);
 
   void step(const Input& input, TimePoint now);
   // Whether flush() would have anything to do.
@@ -164,7 +164,7 @@ class Core {
   [[nodiscard]] const Membership& membership() const { return members_; }
   [[nodiscard]] bool transferring() const { return static_cast<bool>(transferee_); }
   // To whom; zero: to nobody.
-  [[nodiscard]] ReplicaId heir() const { return transferee_; }
+  [[nodiscard]] ReplicaId transfer_target() const { return transferee_; }
   // A configuration change is under way: no other may begin.
   [[nodiscard]] bool changing_conf() const {
     return pending_conf_ > log_.applied() || members_.voters.joint();
@@ -254,7 +254,7 @@ class Core {
   void refuse_reads();
 
   Config config_;
-  base::Prng dice_;
+  base::Prng rng_;
   TimePoint now_;
   HardState hard_;       // term and vote now; commit lives in the log
   HardState persisted_;  // as last handed to storage

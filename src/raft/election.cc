@@ -62,7 +62,7 @@ void Core::reset(Term term) {
   leader_ = ReplicaId();
   elapsed_since_ = now_;
   heartbeat_since_ = now_;
-  election_timeout_ = dice_.between(config_.election_min, config_.election_max);
+  election_timeout_ = rng_.between(config_.election_min, config_.election_max);
   abort_transfer();
   votes_.clear();
   for (auto& [id, progress] : members_.progress) {
@@ -168,7 +168,7 @@ void Core::on_vote_request(const Message& message, const VoteRequest& request) {
   const bool may_vote = hard_.vote == message.from || (!hard_.vote && !leader_) ||
                         (request.pre && message.term > hard_.term);
   if (may_vote && log_.up_to_date(request.last)) {
-    // The answer carries the term asked for: the asker of a pre-vote ignores lower ones.
+    // The answer carries the term asked for: the requester of a pre-vote ignores lower ones.
     send_at(message.from, message.term, VoteReply{.pre = request.pre});
     if (!request.pre) {
       elapsed_since_ = now_;

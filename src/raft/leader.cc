@@ -243,8 +243,8 @@ void Core::check_quorum() {
 }
 
 void Core::on(const TransferTo& input) {
-  const Progress* const heir = followed(input.replica);
-  if (heir == nullptr || heir->learner() || transferee_ == input.replica) {
+  const Progress* const target = followed(input.replica);
+  if (target == nullptr || target->learner() || transferee_ == input.replica) {
     return;
   }
   abort_transfer();
@@ -253,7 +253,7 @@ void Core::on(const TransferTo& input) {
   }
   elapsed_since_ = transfer_since_ = now_;
   transferee_ = input.replica;
-  if (heir->match() == log_.last()) {
+  if (target->match() == log_.last()) {
     send(input.replica, TimeoutNow{.last = log_.last()});
   } else {
     send_append(input.replica, true);

@@ -18,7 +18,7 @@
 
 namespace {
 
-using brigade::sim::Trial;
+using brigade::sim::SeedRun;
 
 struct ClusterOptions {
   std::uint64_t first = 1;
@@ -70,18 +70,18 @@ std::string flags_of(const ClusterOptions& options) {
 }
 
 int run_cluster(const ClusterOptions& options) {
-  Trial trial{.faults = !options.calm,
-              .members = options.members,
-              .reserve = options.reserve,
-              .slow = options.slow,
-              .changes = options.changes,
-              .keys = options.keys,
-              .classes = options.classes,
-              .windows = options.windows,
-              .charges = options.charges,
-              .quotas = options.quotas,
-              .stops = options.stops,
-              .lasts = brigade::base::seconds(options.seconds)};
+  SeedRun seed_run{.faults = !options.calm,
+                   .members = options.members,
+                   .reserve = options.reserve,
+                   .slow = options.slow,
+                   .changes = options.changes,
+                   .keys = options.keys,
+                   .classes = options.classes,
+                   .windows = options.windows,
+                   .charges = options.charges,
+                   .quotas = options.quotas,
+                   .stops = options.stops,
+                   .lasts = brigade::base::seconds(options.seconds)};
   if (!options.bug.empty()) {
     const auto bug = brigade::sim::bug_named(options.bug);
     if (!bug) {
@@ -89,11 +89,11 @@ int run_cluster(const ClusterOptions& options) {
                    brigade::sim::bug_names().c_str());
       return 2;
     }
-    trial.bug = *bug;
+    seed_run.bug = *bug;
   }
   for (std::uint64_t seed = options.first; seed < options.first + options.seeds; ++seed) {
-    trial.seed = seed;
-    const auto verdict = brigade::sim::try_cluster(trial);
+    seed_run.seed = seed;
+    const auto verdict = brigade::sim::try_cluster(seed_run);
     const auto& totals = verdict.totals;
     brigade::sim::Counted keyed;
     for (const char* limit : {"users", "busy"}) {
@@ -126,7 +126,7 @@ int run_cluster(const ClusterOptions& options) {
                   flags_of(options).c_str());
       return verdict.held ? 11 : 10;
     }
-    if (seed == options.first && brigade::sim::try_cluster(trial).totals.hash != totals.hash) {
+    if (seed == options.first && brigade::sim::try_cluster(seed_run).totals.hash != totals.hash) {
       std::printf("seed %llu ran differently the second time\n",
                   static_cast<unsigned long long>(seed));
       return 12;

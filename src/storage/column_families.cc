@@ -73,18 +73,18 @@ rocksdb::Status open_families(const std::string& path, bool create, rocksdb::Env
   return status;
 }
 
-base::Error advise(const rocksdb::Status& status, const std::string& directory) {
+base::Error error_with_hint(const rocksdb::Status& status, const std::string& directory) {
   if (status.IsNoSpace()) {
-    return advise_full(directory);
+    return disk_full_error(directory);
   }
   const std::string text = status.ToString();
   if (status.IsIOError() && text.find("While lock file") != std::string::npos) {
-    return advise_in_use(directory);
+    return in_use_error(directory);
   }
   if (status.IsCorruption() || status.IsInvalidArgument() || status.IsPathNotFound()) {
-    return advise_damaged(directory, text);
+    return damaged_error(directory, text);
   }
-  return advise_failed(directory, text);
+  return write_failed_error(directory, text);
 }
 
 }  // namespace brigade::storage

@@ -40,7 +40,7 @@ rocksdb::Status open_families(const std::string& path, bool create, rocksdb::Env
                               ColumnFamilies& out);
 
 // What a failed operation on the store of this data directory means.
-base::Error advise(const rocksdb::Status& status, const std::string& directory);
+base::Error error_with_hint(const rocksdb::Status& status, const std::string& directory);
 
 // Reads and checks everything. `directory` is for the errors.
 base::Result<StoredState> read_contents(const ColumnFamilies& store, const std::string& directory);

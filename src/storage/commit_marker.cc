@@ -32,12 +32,12 @@ std::string encode(std::uint64_t turn, node::ClusterVersion version) {
 base::Status sync_directory(const std::string& directory) {
   const int descriptor = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (descriptor < 0) {
-    return advise(errno, directory);
+    return error_with_hint(errno, directory);
   }
   const int code = ::fsync(descriptor) == 0 ? 0 : errno;
   ::close(descriptor);
   if (code != 0) {
-    return advise(code, directory);
+    return error_with_hint(code, directory);
   }
   return base::ok();
 }
@@ -49,19 +49,19 @@ base::Result<CommitMarker> CommitMarker::open(const std::string& directory,
   const std::string path = directory + "/promise";
   const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (descriptor < 0) {
-    return advise(errno, errno == EISDIR ? path : directory);
+    return error_with_hint(errno, errno == EISDIR ? path : directory);
   }
-  CommitMarker promise(descriptor, path);
+  CommitMarker marker(descriptor, path);
   if (::flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
-    return errno == EWOULDBLOCK ? advise_in_use(directory) : advise(errno, path);
+    return errno == EWOULDBLOCK ? in_use_error(directory) : error_with_hint(errno, path);
   }
-  if (const base::Status status = promise.read(known); !status) {
+  if (const base::Status status = marker.read(known); !status) {
     return status.error();
   }
   if (const base::Status status = sync_directory(directory); !status) {
     return status.error();
   }
-  return promise;
+  return marker;
 }
 
 CommitMarker::CommitMarker(CommitMarker&& other) noexcept
@@ -90,14 +90,14 @@ base::Status CommitMarker::read(node::ClusterVersion known) {
   std::array<char, kFileBytes + 1> buffer{};
   const ssize_t size = ::pread(descriptor_, buffer.data(), buffer.size(), 0);
   if (size < 0) {
-    return advise(errno, path_);
+    return error_with_hint(errno, path_);
   }
   const std::string_view bytes(buffer.data(), static_cast<std::size_t>(size));
   if (bytes.empty()) {
     return base::ok();
   }
   if (!bytes.starts_with(kMagic) || bytes.size() < kMagic.size() + sizeof(kLayout)) {
-    return advise_damaged(path_, "not what a node writes there");
+    return damaged_error(path_, "not what a node writes there");
   }
   // Another format may have another checksum, so the format speaks first.
   const auto format = base::load_le<std::uint32_t>(bytes, kMagic.size());
@@ -116,20 +116,20 @@ base::Status CommitMarker::read(node::ClusterVersion known) {
                         ? base::load_le<std::uint64_t>(bytes, kMagic.size() + sizeof(kLayout))
                         : 0;
   if (bytes != encode(turn, version_)) {
-    return advise_damaged(path_, "wrong checksum");
+    return damaged_error(path_, "wrong checksum");
   }
   blank_ = false;
   turn_ = turn;
   return base::ok();
 }
 
-base::Status CommitMarker::note(std::uint64_t turn) {
+base::Status CommitMarker::write(std::uint64_t turn) {
   const std::string bytes = encode(turn, version_);
   const ssize_t size = ::pwrite(descriptor_, bytes.data(), bytes.size(), 0);
   if (size != static_cast<ssize_t>(bytes.size())) {
-    const base::Error error = advise(size < 0 ? errno : ENOSPC, path_);
+    const base::Error error = error_with_hint(size < 0 ? errno : ENOSPC, path_);
     if (blank_ && ::ftruncate(descriptor_, 0) != 0) {
-      return advise(errno, path_);  // else the next start would find a damaged file
+      return error_with_hint(errno, path_);  // else the next start would find a damaged file
     }
     return error;
   }
@@ -143,15 +143,15 @@ base::Status CommitMarker::need(node::ClusterVersion version) {
     return base::ok();
   }
   version_ = version;
-  return engrave(turn_);
+  return write_synced(turn_);
 }
 
-base::Status CommitMarker::engrave(std::uint64_t turn) {
-  if (const base::Status status = note(turn); !status) {
+base::Status CommitMarker::write_synced(std::uint64_t turn) {
+  if (const base::Status status = write(turn); !status) {
     return status;
   }
   if (::fsync(descriptor_) != 0) {
-    return advise(errno, path_);
+    return error_with_hint(errno, path_);
   }
   return base::ok();
 }

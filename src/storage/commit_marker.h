@@ -45,9 +45,9 @@ class CommitMarker {
   [[nodiscard]] node::ClusterVersion version() const { return version_; }
 
   // Makes this number durable.
-  base::Status engrave(std::uint64_t turn);
+  base::Status write_synced(std::uint64_t turn);
   // Writes this number, to be durable whenever the kernel sees fit.
-  base::Status note(std::uint64_t turn);
+  base::Status write(std::uint64_t turn);
 
  private:
   CommitMarker(int descriptor, std::string path)

@@ -180,40 +180,40 @@ base::Result<std::unique_ptr<Disk>> Disk::open(const std::string& directory,
   std::error_code code;
   fs::create_directories(directory, code);
   if (code) {
-    return advise(code.value(), directory);
+    return error_with_hint(code.value(), directory);
   }
-  auto promise = CommitMarker::open(directory, options.known);
-  if (!promise) {
-    return promise.error();
+  auto marker = CommitMarker::open(directory, options.known);
+  if (!marker) {
+    return marker.error();
   }
   const std::string store = directory + "/store";
   const bool present = fs::exists(store + "/CURRENT", code);
   // A directory without a store is a new one only if no turn was ever promised in it.
-  if (!present && promise->turn() > 0) {
-    return advise_damaged(directory, "the store is missing");
+  if (!present && marker->turn() > 0) {
+    return damaged_error(directory, "the store is missing");
   }
-  if (promise->blank() && fs::exists(store, code)) {
-    return advise_damaged(directory, "the promise file is missing");
+  if (marker->blank() && fs::exists(store, code)) {
+    return damaged_error(directory, "the promise file is missing");
   }
-  if (promise->blank()) {
-    if (const base::Status status = promise->engrave(0); !status) {
+  if (marker->blank()) {
+    if (const base::Status status = marker->write_synced(0); !status) {
       return status.error();
     }
   }
   // No turn was promised, so that a creation that was cut short may be done again or completed.
-  const bool create = promise->turn() == 0;
+  const bool create = marker->turn() == 0;
   if (create && !present) {
     fs::remove_all(store, code);
   }
-  std::unique_ptr<Disk> disk(new Disk(directory, std::move(promise).value(), options.flush_bytes));
+  std::unique_ptr<Disk> disk(new Disk(directory, std::move(marker).value(), options.flush_bytes));
   if (const base::Status status = disk->open_store(create, options.env); !status) {
     return status.error();
   }
   return disk;
 }
 
-Disk::Disk(std::string directory, CommitMarker promise, std::size_t flush_bytes)
-    : directory_(std::move(directory)), promise_(std::move(promise)), flush_bytes_(flush_bytes) {}
+Disk::Disk(std::string directory, CommitMarker marker, std::size_t flush_bytes)
+    : directory_(std::move(directory)), marker_(std::move(marker)), flush_bytes_(flush_bytes) {}
 
 Disk::~Disk() = default;
 
@@ -221,7 +221,7 @@ base::Status Disk::open_store(bool create, rocksdb::Env* env) {
   store_ = std::make_unique<ColumnFamilies>();
   if (const auto status = open_families(directory_ + "/store", create, env, *store_);
       !status.ok()) {
-    return advise(status, directory_);
+    return error_with_hint(status, directory_);
   }
   return check_turns();
 }
@@ -236,12 +236,12 @@ base::Result<TurnRanges> Disk::read_ranges(rocksdb::ColumnFamilyHandle* family) 
       continue;
     }
     if (!status.ok()) {
-      return advise(status, directory_);
+      return error_with_hint(status, directory_);
     }
     const auto value = unseal(key, sealed);
     const auto range = value ? decode_range(*value) : std::nullopt;
     if (!range) {
-      return advise_damaged(directory_, "wrong checksum of a range of turns");
+      return damaged_error(directory_, "wrong checksum of a range of turns");
     }
     ranges.at(slot) = *range;
   }
@@ -255,12 +255,12 @@ base::Status Disk::check_turns() {
   }
   slot_ = newest_slot(*ranges);
   turn_ = ranges->at(slot_).last;
-  if (turn_ < promise_.turn()) {
-    return advise_damaged(directory_, "it ends at turn " + std::to_string(turn_) + ", but turn " +
-                                          std::to_string(promise_.turn()) + " was durable");
+  if (turn_ < marker_.turn()) {
+    return damaged_error(directory_, "it ends at turn " + std::to_string(turn_) + ", but turn " +
+                                         std::to_string(marker_.turn()) + " was durable");
   }
   if (const auto missing = missing_turn(*ranges)) {
-    return advise_damaged(directory_, "turn " + std::to_string(*missing) + " is missing");
+    return damaged_error(directory_, "turn " + std::to_string(*missing) + " is missing");
   }
   for (rocksdb::ColumnFamilyHandle* family : {store_->log, store_->state}) {
     const auto others = read_ranges(family);
@@ -268,11 +268,11 @@ base::Status Disk::check_turns() {
       return others.error();
     }
     if (*others != *ranges) {
-      return advise_damaged(directory_, "turns are missing in its " + family->GetName());
+      return damaged_error(directory_, "turns are missing in its " + family->GetName());
     }
   }
   begin_range();  // opening has flushed
-  return promise_.engrave(turn_);
+  return marker_.write_synced(turn_);
 }
 
 void Disk::begin_range() {
@@ -301,9 +301,9 @@ base::Status Disk::flush_if_large() {
   }
   // Nothing of the next range may outlive a power failure that undoes a part of this one.
   if (const auto status = store_->db->SyncWAL(); !status.ok()) {
-    return advise(status, directory_);
+    return error_with_hint(status, directory_);
   }
-  if (const base::Status status = promise_.engrave(turn_); !status) {
+  if (const base::Status status = marker_.write_synced(turn_); !status) {
     return status;
   }
   rocksdb::FlushOptions options;
@@ -312,7 +312,7 @@ base::Status Disk::flush_if_large() {
   options.wait = sum(Properties::kNumImmutableMemTable) + sum(Properties::kIsWriteStopped) > 0;
   for (rocksdb::ColumnFamilyHandle* family : store_->all()) {
     if (const auto status = store_->db->Flush(options, family); !status.ok()) {
-      return advise(status, directory_);
+      return error_with_hint(status, directory_);
     }
   }
   begin_range();
@@ -325,7 +325,7 @@ base::Result<StoredState> Disk::load() {
     return contents;
   }
   if (turn_ == 0 && !(contents->identity.empty() && contents->groups.empty())) {
-    return advise_damaged(directory_, "contents without a turn");
+    return damaged_error(directory_, "contents without a turn");
   }
   extents_.emplace();
   for (const auto& [id, group] : contents->groups) {
@@ -340,7 +340,7 @@ base::Status Disk::commit(const CommitBatch& turn) {
     return *failure_;
   }
   BRIGADE_CHECK(extents_.has_value());
-  if (const base::Status needed = promise_.need(turn.version); !needed) {
+  if (const base::Status needed = marker_.need(turn.version); !needed) {
     return fail(needed.error());
   }
   if (turn.identity.empty() && turn.groups.empty()) {
@@ -358,17 +358,17 @@ base::Status Disk::commit(const CommitBatch& turn) {
     batch.put(family, range_key(slot_), encode(range_));
   }
   if (!batch.status().ok()) {
-    return fail(advise(batch.status(), directory_));
+    return fail(error_with_hint(batch.status(), directory_));
   }
   rocksdb::WriteOptions options;
   options.sync = must_last(turn);
   if (const auto status = store_->db->Write(options, &batch.content()); !status.ok()) {
-    return fail(advise(status, directory_));
+    return fail(error_with_hint(status, directory_));
   }
   ++turn_;
   if (options.sync) {  // else nothing is promised: the next turn that lasts makes this one last too
     // The first turn holds the node's identity: from then on an empty store is a lost one.
-    const base::Status promised = turn_ == 1 ? promise_.engrave(turn_) : promise_.note(turn_);
+    const base::Status promised = turn_ == 1 ? marker_.write_synced(turn_) : marker_.write(turn_);
     if (!promised) {
       return fail(promised.error());
     }

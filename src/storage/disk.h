@@ -71,7 +71,7 @@ class Disk {
   };
   class Batch;
 
-  Disk(std::string directory, CommitMarker promise, std::size_t flush_bytes);
+  Disk(std::string directory, CommitMarker marker, std::size_t flush_bytes);
   base::Status open_store(bool create, rocksdb::Env* env);
   base::Result<TurnRanges> read_ranges(rocksdb::ColumnFamilyHandle* family) const;
   base::Status check_turns();
@@ -80,7 +80,7 @@ class Disk {
   base::Status fail(base::Error error);
 
   std::string directory_;
-  CommitMarker promise_;
+  CommitMarker marker_;
   std::unique_ptr<ColumnFamilies> store_;
   std::optional<std::map<base::ShardId, Extent>> extents_;  // after load()
   std::uint64_t turn_ = 0;

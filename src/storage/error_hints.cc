@@ -17,15 +17,15 @@ constexpr std::string_view kFailed =
 
 }  // namespace
 
-base::Error advise_full(const std::string& path) {
+base::Error disk_full_error(const std::string& path) {
   return {"the disk of " + path + std::string(kFull)};
 }
 
-base::Error advise_in_use(const std::string& path) {
+base::Error in_use_error(const std::string& path) {
   return {path + std::string(kInUse)};
 }
 
-base::Error advise_failed(const std::string& path, const std::string& what) {
+base::Error write_failed_error(const std::string& path, const std::string& what) {
   return {path + ": " + what + std::string(kFailed)};
 }
 
@@ -35,20 +35,20 @@ bool may_pass(const base::Error& error) {
          error.message.ends_with(kFailed);
 }
 
-base::Error advise_damaged(const std::string& path, const std::string& what) {
+base::Error damaged_error(const std::string& path, const std::string& what) {
   return {path + " is damaged (" + what +
           "): this node cannot prove that it kept what it promised. Keep the directory for "
           "diagnosis, start the node with an empty one, so that it joins as a new node, and forget "
           "the old one with `brigade remove`"};
 }
 
-base::Error advise(int code, const std::string& path) {
+base::Error error_with_hint(int code, const std::string& path) {
   switch (code) {
     case ENOSPC:
     case EDQUOT:
-      return advise_full(path);
+      return disk_full_error(path);
     case EIO:
-      return advise_failed(path, "input/output error");
+      return write_failed_error(path, "input/output error");
     case EACCES:
     case EPERM:
       return {path +

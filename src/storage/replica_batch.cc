@@ -10,13 +10,13 @@ namespace brigade::storage {
 namespace {
 
 // "replica.<shard>" -> replica id: u64 le, removed: u8.
-constexpr std::string_view kGround = "replica.";
+constexpr std::string_view kSlotPrefix = "replica.";
 
-IdentityWrite fact_of(base::ShardId shard, const node::ReplicaGround& ground) {
+IdentityWrite fact_of(base::ShardId shard, const node::ReplicaSlot& slot) {
   std::string value;
-  base::append_le(value, ground.id.value());
-  value.push_back(ground.removed ? 1 : 0);
-  return {.name = std::string(kGround) + std::to_string(shard.value()),
+  base::append_le(value, slot.id.value());
+  value.push_back(slot.removed ? 1 : 0);
+  return {.name = std::string(kSlotPrefix) + std::to_string(shard.value()),
           .value = base::Bytes(std::move(value))};
 }
 
@@ -36,8 +36,8 @@ GroupBatch turn_of(const node::GroupWrite& write, const raft::Persist& persist) 
 }  // namespace
 
 void add(node::GroupWrite& write, CommitBatch& turn) {
-  if (write.ground) {
-    turn.identity.push_back(fact_of(write.shard, *write.ground));
+  if (write.slot) {
+    turn.identity.push_back(fact_of(write.shard, *write.slot));
     GroupBatch fresh;
     fresh.group = write.shard;
     fresh.drop = true;
@@ -60,14 +60,14 @@ void add(node::GroupWrite& write, CommitBatch& turn) {
   turn.groups.push_back(std::move(rest));
 }
 
-std::optional<std::map<base::ShardId, node::ReplicaGround>> replica_grounds(
+std::optional<std::map<base::ShardId, node::ReplicaSlot>> replica_slots(
     const StoredState& contents) {
-  std::map<base::ShardId, node::ReplicaGround> grounds;
-  for (auto it = contents.identity.lower_bound(std::string(kGround));
-       it != contents.identity.end() && it->first.starts_with(kGround); ++it) {
+  std::map<base::ShardId, node::ReplicaSlot> slots;
+  for (auto it = contents.identity.lower_bound(std::string(kSlotPrefix));
+       it != contents.identity.end() && it->first.starts_with(kSlotPrefix); ++it) {
     const char* const end = it->first.data() + it->first.size();
     std::uint32_t shard = 0;
-    const auto parsed = std::from_chars(it->first.data() + kGround.size(), end, shard);
+    const auto parsed = std::from_chars(it->first.data() + kSlotPrefix.size(), end, shard);
     base::FieldReader reader(it->second.view());
     const raft::ReplicaId id(reader.le<std::uint64_t>());
     const auto removed = reader.le<std::uint8_t>();
@@ -75,9 +75,9 @@ std::optional<std::map<base::ShardId, node::ReplicaGround>> replica_grounds(
         removed > 1) {
       return std::nullopt;
     }
-    grounds[base::ShardId(shard)] = {.id = id, .removed = removed == 1};
+    slots[base::ShardId(shard)] = {.id = id, .removed = removed == 1};
   }
-  return grounds;
+  return slots;
 }
 
 base::Result<node::ReplicaState> replica_state(GroupContents contents, const node::Codec& codec) {

@@ -21,7 +21,7 @@ base::Result<node::ReplicaState> replica_state(GroupContents contents, const nod
 
 // Which replicas a node has or had, by its identity facts; a group without one is a founder's
 // first. Nullopt: a fact makes no sense.
-std::optional<std::map<base::ShardId, node::ReplicaGround>> replica_grounds(
+std::optional<std::map<base::ShardId, node::ReplicaSlot>> replica_slots(
     const StoredState& contents);
 
 }  // namespace brigade::storage

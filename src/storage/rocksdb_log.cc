@@ -11,17 +11,17 @@
 namespace brigade::storage {
 namespace {
 
-class Notes final : public rocksdb::Logger {
+class RocksLogger final : public rocksdb::Logger {
  public:
-  explicit Notes(const std::string& path)
+  explicit RocksLogger(const std::string& path)
       : Logger(rocksdb::InfoLogLevel::WARN_LEVEL), file_(std::fopen(path.c_str(), "we")) {}
-  ~Notes() override {
+  ~RocksLogger() override {
     if (file_ != nullptr) {
       std::fclose(file_);
     }
   }
-  Notes(const Notes&) = delete;
-  Notes& operator=(const Notes&) = delete;
+  RocksLogger(const RocksLogger&) = delete;
+  RocksLogger& operator=(const RocksLogger&) = delete;
 
   using Logger::Logv;
   // Called by RocksDB's threads as well: one line is one write.
@@ -50,7 +50,7 @@ std::shared_ptr<rocksdb::Logger> open_rocksdb_log(const std::string& folder) {
   std::error_code ignored;
   fs::create_directories(folder, ignored);
   fs::rename(folder + "/LOG", folder + "/LOG.old", ignored);
-  return std::make_shared<Notes>(folder + "/LOG");
+  return std::make_shared<RocksLogger>(folder + "/LOG");
 }
 
 }  // namespace brigade::storage

@@ -172,10 +172,10 @@ base::Result<StoredState> read_contents(const ColumnFamilies& store, const std::
   for (auto step :
        {&Reading::read_facts, &Reading::read_log, &Reading::read_state, &Reading::check_groups}) {
     if (const std::string wrong = (reading.*step)(); !wrong.empty()) {
-      return advise_damaged(directory, wrong);
+      return damaged_error(directory, wrong);
     }
     if (!reading.status.ok()) {
-      return advise(reading.status, directory);
+      return error_with_hint(reading.status, directory);
     }
   }
   return std::move(reading.contents);

@@ -13,7 +13,8 @@ namespace brigade::wire {
 // Every ask copies its limit's name: no name may be long.
 constexpr std::size_t kAskedNameMax = 256;
 
-// Which entry of `limits` (asks that were the first of their limit) this ask's limit is, if any.
+// Which entry of `limits` (asks that were the first of their limit) this request's limit is, if
+// any.
 inline std::size_t find_limit(const std::vector<const node::DecisionRequest*>& limits,
                               const node::DecisionRequest& ask) {
   constexpr std::ptrdiff_t kLooked = 8;
@@ -25,7 +26,7 @@ inline std::size_t find_limit(const std::vector<const node::DecisionRequest*>& l
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::DecisionRequests& message) {
+void put(EncodeOptions options, Builder to, const node::DecisionRequests& message) {
   std::vector<const node::DecisionRequest*> limits;
   auto asks = to.initAsks(size_of(message.all));
   for (unsigned i = 0; i < asks.size(); ++i) {
@@ -53,7 +54,7 @@ void put(EncodeOptions pen, Builder to, const node::DecisionRequests& message) {
   for (unsigned i = 0; i < list.size(); ++i) {
     auto limit = list[i];
     limit.setName(text(limits[i]->ledger.limit));
-    put_implicit(pen, limit, limits[i]->implicit);
+    put_implicit(options, limit, limits[i]->implicit);
   }
 }
 
@@ -94,8 +95,8 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::DecisionReplies& message) {
-  put_each(pen, to.initTolds(size_of(message.all)), message.all);
+void put(EncodeOptions options, Builder to, const node::DecisionReplies& message) {
+  put_each(options, to.initTolds(size_of(message.all)), message.all);
 }
 template <class Reader>
 void get(Reader from, node::DecisionReplies& message, Checks& checks) {

@@ -28,35 +28,35 @@ void get(Reader from, node::OpenSession& command, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Surrender& surrender) {
-  put(pen, to.initLedger(), surrender.ledger);
-  to.setTokens(surrender.tokens.micro());
-  to.setGranted(surrender.granted.micro());
-  to.setEpoch(surrender.epoch.value());
-  to.setSurplus(surrender.surplus.micro());
+void put(EncodeOptions options, Builder to, const node::ReturnedTokens& returned) {
+  put(options, to.initLedger(), returned.ledger);
+  to.setTokens(returned.tokens.micro());
+  to.setGranted(returned.granted.micro());
+  to.setEpoch(returned.epoch.value());
+  to.setSurplus(returned.surplus.micro());
 }
 template <class Reader>
-void get(Reader from, node::Surrender& surrender, Checks& checks) {
-  get(from.getLedger(), surrender.ledger, checks);
-  surrender.tokens = checks.tokens(from.getTokens());
-  surrender.granted = checks.held(from.getGranted());
-  surrender.epoch = node::Epoch(from.getEpoch());
-  surrender.surplus = checks.held(from.getSurplus());
+void get(Reader from, node::ReturnedTokens& returned, Checks& checks) {
+  get(from.getLedger(), returned.ledger, checks);
+  returned.tokens = checks.tokens(from.getTokens());
+  returned.granted = checks.held(from.getGranted());
+  returned.epoch = node::Epoch(from.getEpoch());
+  returned.surplus = checks.held(from.getSurplus());
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ReturnSession& command) {
+void put(EncodeOptions options, Builder to, const node::ReturnSession& command) {
   to.setStamp(command.stamp.count());
   to.setAccount(command.account.value());
   put_boot(to, command.boot);
-  put_each(pen, to.initSurrendered(size_of(command.surrendered)), command.surrendered);
+  put_each(options, to.initReturned(size_of(command.returned)), command.returned);
 }
 template <class Reader>
 void get(Reader from, node::ReturnSession& command, Checks& checks) {
   command.stamp = checks.span(from.getStamp());
   command.account = node::Account(from.getAccount());
   command.boot = get_boot(from);
-  get_each(from.getSurrendered(), command.surrendered, checks);
+  get_each(from.getReturned(), command.returned, checks);
 }
 
 template <class Builder>
@@ -93,10 +93,10 @@ void put_change(Builder to, const node::GrowShare& change) {
   grow.setTokens(change.tokens.micro());
 }
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ShareChange& change) {
+void put(EncodeOptions options, Builder to, const node::ShareChange& change) {
   std::visit(
       [&](const auto& one) {
-        put(pen, to.initLedger(), one.ledger);
+        put(options, to.initLedger(), one.ledger);
         to.setAccount(one.account.value());
         put_change(to, one);
       },
@@ -135,9 +135,9 @@ void get(Reader from, node::ShareChange& change, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ChangeShares& command) {
+void put(EncodeOptions options, Builder to, const node::ChangeShares& command) {
   to.setStamp(command.stamp.count());
-  put_each(pen, to.initChanges(size_of(command.changes)), command.changes);
+  put_each(options, to.initChanges(size_of(command.changes)), command.changes);
 }
 template <class Reader>
 void get(Reader from, node::ChangeShares& command, Checks& checks) {
@@ -160,7 +160,7 @@ void get(Reader from, bucket::KeyListing::Key& key, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LimitBuckets& limit) {
+void put(EncodeOptions options, Builder to, const node::LimitBuckets& limit) {
   to.setLimit(text(limit.limit));
   to.setPerKey(limit.per_key);
   to.setImplicit(limit.implicit);
@@ -168,7 +168,7 @@ void put(EncodeOptions pen, Builder to, const node::LimitBuckets& limit) {
   to.setSize(limit.terms.size.micro());
   to.setFreshSpent(limit.buckets.fresh.spent.micro());
   to.setFreshOwed(limit.buckets.fresh.owed.micro());
-  put_each(pen, to.initKeys(size_of(limit.buckets.keys)), limit.buckets.keys);
+  put_each(options, to.initKeys(size_of(limit.buckets.keys)), limit.buckets.keys);
   to.setPart(limit.part);
 }
 template <class Reader>
@@ -197,9 +197,9 @@ void get(Reader from, node::KeyCredit& credit, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LimitCredits& credits) {
+void put(EncodeOptions options, Builder to, const node::LimitCredits& credits) {
   to.setLimit(text(credits.limit));
-  put_each(pen, to.initKeys(size_of(credits.keys)), credits.keys);
+  put_each(options, to.initKeys(size_of(credits.keys)), credits.keys);
 }
 template <class Reader>
 void get(Reader from, node::LimitCredits& credits, Checks& checks) {
@@ -223,7 +223,7 @@ void get(Reader from, bucket::KeyTerms& terms, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::OverrideRule& rule) {
+void put(EncodeOptions options, Builder to, const node::OverrideRule& rule) {
   to.setHasPin(rule.pin.has_value());
   to.setHasMin(rule.min.has_value());
   to.setHasMax(rule.max.has_value());
@@ -233,7 +233,7 @@ void put(EncodeOptions pen, Builder to, const node::OverrideRule& rule) {
   to.setFreeze(rule.freeze);
   to.setNoLend(rule.no_lend);
   if (rule.terms) {
-    put(pen, to.initTerms(), *rule.terms);
+    put(options, to.initTerms(), *rule.terms);
   }
   to.setAuthor(text(rule.author));
   to.setReason(text(rule.reason));
@@ -258,11 +258,11 @@ void get(Reader from, node::OverrideRule& rule, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::KeyChange& change) {
+void put(EncodeOptions options, Builder to, const node::KeyChange& change) {
   to.setAct(static_cast<decltype(to.getAct())>(change.act));
-  put(pen, to.initId(), change.id);
+  put(options, to.initId(), change.id);
   to.setKey(text(change.key));
-  put(pen, to.initRule(), change.rule);
+  put(options, to.initRule(), change.rule);
   put_hash(to, change.request);
 }
 template <class Reader>
@@ -276,15 +276,15 @@ void get(Reader from, node::KeyChange& change, Checks& checks) {
 
 // ---- limits ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Configure& command) {
+void put(EncodeOptions options, Builder to, const node::Configure& command) {
   to.setStamp(command.stamp.count());
-  put_each(pen, to.initLimits(size_of(command.limits)), command.limits);
+  put_each(options, to.initLimits(size_of(command.limits)), command.limits);
   put_ids(to.initVersions(size_of(command.versions)), command.versions);
   put_texts(to.initDropped(size_of(command.dropped)), command.dropped);
   to.setPrune(command.prune);
-  put_each(pen, to.initBuckets(size_of(command.buckets)), command.buckets);
-  put_each(pen, to.initCredits(size_of(command.credits)), command.credits);
-  put_each(pen, to.initKeys(size_of(command.keys)), command.keys);
+  put_each(options, to.initBuckets(size_of(command.buckets)), command.buckets);
+  put_each(options, to.initCredits(size_of(command.credits)), command.credits);
+  put_each(options, to.initKeys(size_of(command.keys)), command.keys);
   put_texts(to.initKeysOf(size_of(command.keys_of)), command.keys_of);
 }
 template <class Reader>
@@ -302,8 +302,8 @@ void get(Reader from, node::Configure& command, Checks& checks) {
 
 // ---- strict takes ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::StrictTake& take) {
-  put(pen, to.initLedger(), take.ledger);
+void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
+  put(options, to.initLedger(), take.ledger);
   put_hash(to, take.id);
   to.setCost(take.cost.micro());
   to.setFloor(take.floor.micro());
@@ -326,8 +326,8 @@ void get(Reader from, node::StrictTake& take, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::StrictSettle& settle) {
-  put(pen, to.initLedger(), settle.ledger);
+void put(EncodeOptions options, Builder to, const node::StrictSettle& settle) {
+  put(options, to.initLedger(), settle.ledger);
   put_hash(to, settle.id);
   to.setActual(settle.actual.micro());
   to.setHolder(settle.holder);
@@ -343,10 +343,10 @@ void get(Reader from, node::StrictSettle& settle, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::StrictBatch& command) {
+void put(EncodeOptions options, Builder to, const node::StrictBatch& command) {
   to.setStamp(command.stamp.count());
-  put_each(pen, to.initTakes(size_of(command.takes)), command.takes);
-  put_each(pen, to.initSettles(size_of(command.settles)), command.settles);
+  put_each(options, to.initTakes(size_of(command.takes)), command.takes);
+  put_each(options, to.initSettles(size_of(command.settles)), command.settles);
 }
 template <class Reader>
 void get(Reader from, node::StrictBatch& command, Checks& checks) {
@@ -357,9 +357,9 @@ void get(Reader from, node::StrictBatch& command, Checks& checks) {
 
 // ---- reservations ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Reservation& one) {
+void put(EncodeOptions options, Builder to, const node::Reservation& one) {
   put_hash(to, one.id);
-  put(pen, to.initBucket(), one.bucket);
+  put(options, to.initBucket(), one.bucket);
   to.setSince(one.since.count());
   to.setReserved(one.reserved.micro());
   to.setRemaining(one.remaining.micro());
@@ -399,10 +399,10 @@ void get(Reader from, node::Settled& settled, Checks& checks) {
 
 // ---- overrides ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SetOverride& command) {
+void put(EncodeOptions options, Builder to, const node::SetOverride& command) {
   to.setLimit(text(command.limit));
   to.setNode(command.node.value());
-  put(pen, to, command.rule);
+  put(options, to, command.rule);
 }
 template <class Reader>
 void get(Reader from, node::SetOverride& command, Checks& checks) {
@@ -426,8 +426,8 @@ void get(Reader from, node::ClearOverride& command, Checks&) {
 
 // ---- slow keys ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::AheadSpend& spend) {
-  put(pen, to.initLedger(), spend.ledger);
+void put(EncodeOptions options, Builder to, const node::AheadSpend& spend) {
+  put(options, to.initLedger(), spend.ledger);
   to.setImplicitRate(spend.implicit.rate.nano_per_second());
   to.setImplicitRateParts(spend.implicit.rate.parts());
   to.setImplicitSize(spend.implicit.size.micro());
@@ -444,9 +444,9 @@ void get(Reader from, node::AheadSpend& spend, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SpendAhead& command) {
+void put(EncodeOptions options, Builder to, const node::SpendAhead& command) {
   to.setStamp(command.stamp.count());
-  put_each(pen, to.initSpends(size_of(command.spends)), command.spends);
+  put_each(options, to.initSpends(size_of(command.spends)), command.spends);
 }
 template <class Reader>
 void get(Reader from, node::SpendAhead& command, Checks& checks) {
@@ -467,13 +467,13 @@ void get(Reader from, node::HandoverSession& session, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Handover& command) {
+void put(EncodeOptions options, Builder to, const node::Handover& command) {
   to.setStamp(command.stamp.count());
-  put_each(pen, to.initSessions(size_of(command.sessions)), command.sessions);
-  put_each(pen, to.initLimits(size_of(command.limits)), command.limits);
+  put_each(options, to.initSessions(size_of(command.sessions)), command.sessions);
+  put_each(options, to.initLimits(size_of(command.limits)), command.limits);
   to.setUnbroken(command.unbroken.count());
-  put_each(pen, to.initReservations(size_of(command.reservations)), command.reservations);
-  put_each(pen, to.initCredits(size_of(command.credits)), command.credits);
+  put_each(options, to.initReservations(size_of(command.reservations)), command.reservations);
+  put_each(options, to.initCredits(size_of(command.credits)), command.credits);
 }
 template <class Reader>
 void get(Reader from, node::Handover& command, Checks& checks) {
@@ -488,31 +488,31 @@ void get(Reader from, node::Handover& command, Checks& checks) {
 // ---- Command ----
 template <class Builder>
 struct CommandPut {
-  EncodeOptions pen;
+  EncodeOptions options;
   Builder to;
-  void operator()(const node::OpenSession& c) { put(pen, to.initOpenSession(), c); }
-  void operator()(const node::ReturnSession& c) { put(pen, to.initReturnSession(), c); }
-  void operator()(const node::ReclaimSession& c) { put(pen, to.initReclaimSession(), c); }
-  void operator()(const node::ChangeShares& c) { put(pen, to.initChangeShares(), c); }
-  void operator()(const node::Configure& c) { put(pen, to.initConfigure(), c); }
-  void operator()(const node::StrictBatch& c) { put(pen, to.initStrictBatch(), c); }
-  void operator()(const node::SetOverride& c) { put(pen, to.initSetOverride(), c); }
-  void operator()(const node::ClearOverride& c) { put(pen, to.initClearOverride(), c); }
-  void operator()(const node::Handover& c) { put(pen, to.initHandover(), c); }
+  void operator()(const node::OpenSession& c) { put(options, to.initOpenSession(), c); }
+  void operator()(const node::ReturnSession& c) { put(options, to.initReturnSession(), c); }
+  void operator()(const node::ReclaimSession& c) { put(options, to.initReclaimSession(), c); }
+  void operator()(const node::ChangeShares& c) { put(options, to.initChangeShares(), c); }
+  void operator()(const node::Configure& c) { put(options, to.initConfigure(), c); }
+  void operator()(const node::StrictBatch& c) { put(options, to.initStrictBatch(), c); }
+  void operator()(const node::SetOverride& c) { put(options, to.initSetOverride(), c); }
+  void operator()(const node::ClearOverride& c) { put(options, to.initClearOverride(), c); }
+  void operator()(const node::Handover& c) { put(options, to.initHandover(), c); }
   void operator()(const node::CancelHandover&) { to.setCancelHandover(); }
   void operator()(const node::RemoveNode& c) {
     auto remove = to.initRemoveNode();
     remove.setStamp(c.stamp.count());
     remove.setNode(c.node.value());
   }
-  void operator()(const node::SpendAhead& c) { put(pen, to.initSpendAhead(), c); }
+  void operator()(const node::SpendAhead& c) { put(options, to.initSpendAhead(), c); }
   void operator()(const node::RaiseVersion& c) { to.setRaiseVersion(c.version); }
-  void operator()(const node::CheckState& c) { put(pen, to.initCheckState(), c); }
-  void operator()(const node::StateChecked& c) { put(pen, to.initStateChecked(), c); }
+  void operator()(const node::CheckState& c) { put(options, to.initCheckState(), c); }
+  void operator()(const node::StateChecked& c) { put(options, to.initStateChecked(), c); }
 };
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Command& command) {
-  std::visit(CommandPut<Builder>{pen, to}, command);
+void put(EncodeOptions options, Builder to, const node::Command& command) {
+  std::visit(CommandPut<Builder>{options, to}, command);
 }
 template <class Reader>
 void get(Reader from, node::Command& command, Checks& checks) {

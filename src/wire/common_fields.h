@@ -56,8 +56,8 @@ void get(Reader from, node::LedgerId& id, Checks&) {
 
 // ---- Rights ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Rights& rights) {
-  put(pen, to.initLedger(), rights.ledger);
+void put(EncodeOptions options, Builder to, const node::Rights& rights) {
+  put(options, to.initLedger(), rights.ledger);
   to.setRate(rights.rate.nano_per_second());
   to.setSize(rights.size.micro());
   to.setGranted(rights.granted.micro());
@@ -129,7 +129,7 @@ void get(Reader from, bucket::PrioritySpec& priority, Checks&) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const bucket::LimitSpec& spec) {
+void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setName(text(spec.name));
   to.setRate(spec.rate.nano_per_second());
   to.setRateAmount(spec.declared.amount.micro());
@@ -138,10 +138,10 @@ void put(EncodeOptions pen, Builder to, const bucket::LimitSpec& spec) {
   to.setPerKey(spec.per_key);
   to.setMode(static_cast<decltype(to.getMode())>(spec.mode));
   to.setSpread(static_cast<decltype(to.getSpread())>(spec.spread));
-  put(pen, to.initSizing(), spec.sizing);
-  put(pen, to.initLend(), spec.lend);
+  put(options, to.initSizing(), spec.sizing);
+  put(options, to.initLend(), spec.lend);
   to.setFairness(static_cast<decltype(to.getFairness())>(spec.fairness));
-  put_each(pen, to.initPriorities(size_of(spec.priorities)), spec.priorities);
+  put_each(options, to.initPriorities(size_of(spec.priorities)), spec.priorities);
   to.setMaxWait(spec.queue.max_wait.count());
   to.setMaxWaiting(spec.queue.max_waiting);
   to.setShadow(spec.shadow);

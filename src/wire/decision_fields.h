@@ -13,10 +13,10 @@ namespace brigade::wire {
 // ---- decisions taken elsewhere ----
 // The limit that CL.THROTTLE's name stands for, if any.
 template <class Builder>
-void put_implicit(EncodeOptions pen, Builder to,
+void put_implicit(EncodeOptions options, Builder to,
                   const std::shared_ptr<const bucket::LimitSpec>& implicit) {
   if (implicit) {
-    put(pen, to.initImplicit(), *implicit);
+    put(options, to.initImplicit(), *implicit);
   }
 }
 template <class Reader>
@@ -66,10 +66,10 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SettlementRequest& message) {
+void put(EncodeOptions options, Builder to, const node::SettlementRequest& message) {
   to.setShard(message.shard.value());
   to.setTicket(message.ticket);
-  put(pen, to.initLedger(), message.ledger);
+  put(options, to.initLedger(), message.ledger);
   put_hash(to, message.id);
   to.setActual(message.actual.micro());
   to.setHolder(message.holder);
@@ -87,9 +87,9 @@ void get(Reader from, node::SettlementRequest& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SettlementReply& message) {
+void put(EncodeOptions options, Builder to, const node::SettlementReply& message) {
   put_redirection(to, message);
-  put(pen, to.initSettled(), message.settled);
+  put(options, to.initSettled(), message.settled);
 }
 template <class Reader>
 void get(Reader from, node::SettlementReply& message, Checks& checks) {
@@ -136,10 +136,10 @@ void get(Reader from, node::ForwardedSettleReply& message, Checks& checks) {
 
 // ---- control plane ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ProposeRequest& message) {
+void put(EncodeOptions options, Builder to, const node::ProposeRequest& message) {
   to.setShard(message.shard.value());
   to.setTicket(message.ticket);
-  put(pen, to.initCommand(), message.command);
+  put(options, to.initCommand(), message.command);
 }
 template <class Reader>
 void get(Reader from, node::ProposeRequest& message, Checks& checks) {
@@ -149,9 +149,9 @@ void get(Reader from, node::ProposeRequest& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ProposeReply& message) {
+void put(EncodeOptions options, Builder to, const node::ProposeReply& message) {
   put_redirection(to, message);
-  put(pen, to.initOutcome(), message.outcome);
+  put(options, to.initOutcome(), message.outcome);
 }
 template <class Reader>
 void get(Reader from, node::ProposeReply& message, Checks& checks) {
@@ -189,10 +189,10 @@ void get(Reader from, node::TransferReply& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SurveyRequest& message) {
+void put(EncodeOptions options, Builder to, const node::SurveyRequest& message) {
   to.setTicket(message.ticket);
   to.setKeys(message.keys);
-  put(pen, to.initOnly(), message.only);
+  put(options, to.initOnly(), message.only);
   to.setRefused(text(message.refused));
 }
 template <class Reader>
@@ -204,8 +204,8 @@ void get(Reader from, node::SurveyRequest& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::BucketReport& report) {
-  put(pen, to.initLedger(), report.ledger);
+void put(EncodeOptions options, Builder to, const node::BucketReport& report) {
+  put(options, to.initLedger(), report.ledger);
   to.setRate(report.rate.nano_per_second());
   to.setSize(report.size.micro());
   to.setLevel(report.level.micro());
@@ -258,8 +258,8 @@ void get(Reader from, node::ReplicaReport& report, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::PoolReport& report) {
-  put(pen, to.initLedger(), report.ledger);
+void put(EncodeOptions options, Builder to, const node::PoolReport& report) {
+  put(options, to.initLedger(), report.ledger);
   to.setRate(report.rate.nano_per_second());
   to.setSize(report.size.micro());
   to.setLevel(report.level.micro());
@@ -315,15 +315,15 @@ void get(Reader from, node::RefusedKey& one, Checks&) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SurveyReply& message) {
+void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   to.setTicket(message.ticket);
-  put_each(pen, to.initBuckets(size_of(message.buckets)), message.buckets);
-  put_each(pen, to.initReplicas(size_of(message.replicas)), message.replicas);
-  put_each(pen, to.initPools(size_of(message.pools)), message.pools);
-  put_each(pen, to.initOverrides(size_of(message.overrides)), message.overrides);
-  put_each(pen, to.initChanges(size_of(message.changes)), message.changes);
-  put_each(pen, to.initKeys(size_of(message.keys)), message.keys);
-  put_each(pen, to.initRefused(size_of(message.refused.keys)), message.refused.keys);
+  put_each(options, to.initBuckets(size_of(message.buckets)), message.buckets);
+  put_each(options, to.initReplicas(size_of(message.replicas)), message.replicas);
+  put_each(options, to.initPools(size_of(message.pools)), message.pools);
+  put_each(options, to.initOverrides(size_of(message.overrides)), message.overrides);
+  put_each(options, to.initChanges(size_of(message.changes)), message.changes);
+  put_each(options, to.initKeys(size_of(message.keys)), message.keys);
+  put_each(options, to.initRefused(size_of(message.refused.keys)), message.refused.keys);
   to.setRefusedOthers(message.refused.others);
 }
 template <class Reader>

@@ -57,10 +57,10 @@ std::string to_blob(DataReader value) {
 struct EncodeOptions {};
 
 template <class List, class Items>
-void put_each(EncodeOptions pen, List list, const Items& items) {
+void put_each(EncodeOptions options, List list, const Items& items) {
   unsigned i = 0;
   for (const auto& item : items) {
-    put(pen, list[i++], item);
+    put(options, list[i++], item);
   }
 }
 template <class List, class Items>

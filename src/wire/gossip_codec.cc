@@ -20,7 +20,7 @@ static void put_alive(schema::Update::Builder to, const gossip::Alive& news) {
   }
 }
 
-struct NewsPut {
+struct UpdatePut {
   schema::Update::Builder to;
   void operator()(const gossip::Alive& news) { put_alive(to, news); }
   void operator()(const gossip::Suspect& news) {
@@ -39,7 +39,7 @@ static void put(EncodeOptions, schema::Update::Builder to, const gossip::Update&
       [&to](const auto& news) {
         to.setId(news.id.value());
         to.setIncarnation(news.incarnation.value());
-        NewsPut{to}(news);
+        UpdatePut{to}(news);
       },
       update);
 }
@@ -108,16 +108,17 @@ struct DatagramBodyPut {
   }
 };
 
-static void put(EncodeOptions pen, schema::Datagram::Builder to, const gossip::Datagram& datagram) {
+static void put(EncodeOptions options, schema::Datagram::Builder to,
+                const gossip::Datagram& datagram) {
   put_cluster(to, datagram.cluster);
   to.setFrom(datagram.from.value());
   to.setIncarnation(datagram.incarnation.value());
   std::visit(DatagramBodyPut{to}, datagram.body);
   if (!datagram.updates.empty()) {
-    put_each(pen, to.initUpdates(size_of(datagram.updates)), datagram.updates);
+    put_each(options, to.initUpdates(size_of(datagram.updates)), datagram.updates);
   }
   if (!datagram.digests.empty()) {
-    put_each(pen, to.initDigests(size_of(datagram.digests)), datagram.digests);
+    put_each(options, to.initDigests(size_of(datagram.digests)), datagram.digests);
   }
 }
 

@@ -7,9 +7,9 @@
 namespace brigade::wire {
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::PeerBucket& peer) {
+void put(EncodeOptions options, Builder to, const node::PeerBucket& peer) {
   to.setNode(peer.node.value());
-  put(pen, to.initState(), peer.state);
+  put(options, to.initState(), peer.state);
   to.setAge(peer.age.count());
 }
 template <class Reader>
@@ -33,8 +33,8 @@ void get(Reader from, bucket::LeaseReport& report, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LeaseRequest& message) {
-  put(pen, to.initLedger(), message.ledger);
+void put(EncodeOptions options, Builder to, const node::LeaseRequest& message) {
+  put(options, to.initLedger(), message.ledger);
   to.setVersion(message.version.value());
   to.setNumber(message.number);
   to.setAccount(message.account.value());
@@ -45,9 +45,9 @@ void put(EncodeOptions pen, Builder to, const node::LeaseRequest& message) {
   to.setByHand(message.by_hand);
   to.setWaits(message.waits);
   to.setLoadMoved(message.load_moved);
-  put(pen, to.initOwn(), message.own);
-  put_each(pen, to.initReports(size_of(message.reports)), message.reports);
-  put_implicit(pen, to, message.implicit);
+  put(options, to.initOwn(), message.own);
+  put_each(options, to.initReports(size_of(message.reports)), message.reports);
+  put_implicit(options, to, message.implicit);
 }
 template <class Reader>
 void get(Reader from, node::LeaseRequest& message, Checks& checks) {
@@ -68,16 +68,16 @@ void get(Reader from, node::LeaseRequest& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LeaseReply& message) {
-  put(pen, to.initLedger(), message.ledger);
+void put(EncodeOptions options, Builder to, const node::LeaseReply& message) {
+  put(options, to.initLedger(), message.ledger);
   to.setNumber(message.number);
   to.setLease(message.lease);
   to.setAmount(message.amount.micro());
   to.setLasts(message.lasts.count());
   to.setUrgent(message.urgent);
-  put(pen, to.initOwn(), message.own);
+  put(options, to.initOwn(), message.own);
   to.setDry(message.dry);
-  put_each(pen, to.initOthers(size_of(message.others)), message.others);
+  put_each(options, to.initOthers(size_of(message.others)), message.others);
 }
 template <class Reader>
 void get(Reader from, node::LeaseReply& message, Checks& checks) {
@@ -93,9 +93,9 @@ void get(Reader from, node::LeaseReply& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LeaseReturn& message) {
-  put(pen, to.initLedger(), message.ledger);
-  put_each(pen, to.initReports(size_of(message.reports)), message.reports);
+void put(EncodeOptions options, Builder to, const node::LeaseReturn& message) {
+  put(options, to.initLedger(), message.ledger);
+  put_each(options, to.initReports(size_of(message.reports)), message.reports);
 }
 template <class Reader>
 void get(Reader from, node::LeaseReturn& message, Checks& checks) {
@@ -104,9 +104,9 @@ void get(Reader from, node::LeaseReturn& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LoadNotice& message) {
+void put(EncodeOptions options, Builder to, const node::LoadNotice& message) {
   to.setAccount(message.account.value());
-  put(pen, to.initReport(), message.report);
+  put(options, to.initReport(), message.report);
 }
 template <class Reader>
 void get(Reader from, node::LoadNotice& message, Checks& checks) {
@@ -115,9 +115,9 @@ void get(Reader from, node::LoadNotice& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::TokensFound& message) {
-  put(pen, to.initLedger(), message.ledger);
-  put(pen, to.initPeer(), message.peer);
+void put(EncodeOptions options, Builder to, const node::TokensFound& message) {
+  put(options, to.initLedger(), message.ledger);
+  put(options, to.initPeer(), message.peer);
 }
 template <class Reader>
 void get(Reader from, node::TokensFound& message, Checks& checks) {

@@ -24,7 +24,7 @@ void get(Reader from, node::StrictAnswer& answer, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Outcome& outcome) {
+void put(EncodeOptions options, Builder to, const node::Outcome& outcome) {
   using Applied = decltype(to.getApplied());
   to.setApplied(static_cast<Applied>(outcome.applied));
   to.setAccount(outcome.account.value());
@@ -32,8 +32,8 @@ void put(EncodeOptions pen, Builder to, const node::Outcome& outcome) {
   for (unsigned i = 0; i < changes.size(); ++i) {
     changes.set(i, static_cast<Applied>(outcome.changes[i]));
   }
-  put_each(pen, to.initAnswers(size_of(outcome.answers)), outcome.answers);
-  put_each(pen, to.initSettled(size_of(outcome.settled)), outcome.settled);
+  put_each(options, to.initAnswers(size_of(outcome.answers)), outcome.answers);
+  put_each(options, to.initSettled(size_of(outcome.settled)), outcome.settled);
   to.setReason(text(outcome.reason));
   to.setVersion(outcome.version.value());
 }

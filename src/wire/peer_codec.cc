@@ -12,50 +12,52 @@ namespace brigade::wire {
 namespace {
 
 struct PeerPut {
-  EncodeOptions pen;
+  EncodeOptions options;
   schema::Frame::Builder to;
-  void operator()(const node::OpenSessionRequest& m) { put(pen, to.initOpenSessionRequest(), m); }
-  void operator()(const node::OpenSessionReply& m) { put(pen, to.initOpenSessionReply(), m); }
-  void operator()(const node::RenewRequest& m) { put(pen, to.initRenewRequest(), m); }
-  void operator()(const node::RenewReply& m) { put(pen, to.initRenewReply(), m); }
-  void operator()(const node::ConfigHint& m) { put(pen, to.initConfigHint(), m); }
-  void operator()(const node::LeaderHint& m) { put(pen, to.initLeaderHint(), m); }
-  void operator()(const node::RightsNotice& m) { put(pen, to.initRightsNotice(), m); }
-  void operator()(const node::ShrunkNotice& m) { put(pen, to.initShrunkNotice(), m); }
-  void operator()(const node::LeaseRequest& m) { put(pen, to.initLeaseRequest(), m); }
-  void operator()(const node::LeaseReply& m) { put(pen, to.initLeaseReply(), m); }
-  void operator()(const node::LeaseReturn& m) { put(pen, to.initLeaseReturn(), m); }
-  void operator()(const node::LoadNotice& m) { put(pen, to.initLoadNotice(), m); }
-  void operator()(const node::TokensFound& m) { put(pen, to.initTokensFound(), m); }
-  void operator()(const node::ProposeRequest& m) { put(pen, to.initProposeRequest(), m); }
-  void operator()(const node::ProposeReply& m) { put(pen, to.initProposeReply(), m); }
-  void operator()(const node::TransferRequest& m) { put(pen, to.initTransferRequest(), m); }
-  void operator()(const node::TransferReply& m) { put(pen, to.initTransferReply(), m); }
-  void operator()(const node::SurveyRequest& m) { put(pen, to.initSurveyRequest(), m); }
-  void operator()(const node::SurveyReply& m) { put(pen, to.initSurveyReply(), m); }
-  void operator()(const node::ReplicaGone& m) { put(pen, to.initReplicaGone(), m); }
-  void operator()(const node::SnapshotPart& m) { put(pen, to.initSnapshotPart(), m); }
-  void operator()(const node::SnapshotHave& m) { put(pen, to.initSnapshotHave(), m); }
-  void operator()(const node::SettlementRequest& m) { put(pen, to.initSettlementRequest(), m); }
-  void operator()(const node::SettlementReply& m) { put(pen, to.initSettlementReply(), m); }
+  void operator()(const node::OpenSessionRequest& m) {
+    put(options, to.initOpenSessionRequest(), m);
+  }
+  void operator()(const node::OpenSessionReply& m) { put(options, to.initOpenSessionReply(), m); }
+  void operator()(const node::RenewRequest& m) { put(options, to.initRenewRequest(), m); }
+  void operator()(const node::RenewReply& m) { put(options, to.initRenewReply(), m); }
+  void operator()(const node::ConfigHint& m) { put(options, to.initConfigHint(), m); }
+  void operator()(const node::LeaderHint& m) { put(options, to.initLeaderHint(), m); }
+  void operator()(const node::RightsNotice& m) { put(options, to.initRightsNotice(), m); }
+  void operator()(const node::ShrunkNotice& m) { put(options, to.initShrunkNotice(), m); }
+  void operator()(const node::LeaseRequest& m) { put(options, to.initLeaseRequest(), m); }
+  void operator()(const node::LeaseReply& m) { put(options, to.initLeaseReply(), m); }
+  void operator()(const node::LeaseReturn& m) { put(options, to.initLeaseReturn(), m); }
+  void operator()(const node::LoadNotice& m) { put(options, to.initLoadNotice(), m); }
+  void operator()(const node::TokensFound& m) { put(options, to.initTokensFound(), m); }
+  void operator()(const node::ProposeRequest& m) { put(options, to.initProposeRequest(), m); }
+  void operator()(const node::ProposeReply& m) { put(options, to.initProposeReply(), m); }
+  void operator()(const node::TransferRequest& m) { put(options, to.initTransferRequest(), m); }
+  void operator()(const node::TransferReply& m) { put(options, to.initTransferReply(), m); }
+  void operator()(const node::SurveyRequest& m) { put(options, to.initSurveyRequest(), m); }
+  void operator()(const node::SurveyReply& m) { put(options, to.initSurveyReply(), m); }
+  void operator()(const node::ReplicaGone& m) { put(options, to.initReplicaGone(), m); }
+  void operator()(const node::SnapshotPart& m) { put(options, to.initSnapshotPart(), m); }
+  void operator()(const node::SnapshotHave& m) { put(options, to.initSnapshotHave(), m); }
+  void operator()(const node::SettlementRequest& m) { put(options, to.initSettlementRequest(), m); }
+  void operator()(const node::SettlementReply& m) { put(options, to.initSettlementReply(), m); }
   void operator()(const node::ForwardedSettleRequest& m) {
-    put(pen, to.initForwardedSettleRequest(), m);
+    put(options, to.initForwardedSettleRequest(), m);
   }
   void operator()(const node::ForwardedSettleReply& m) {
-    put(pen, to.initForwardedSettleReply(), m);
+    put(options, to.initForwardedSettleReply(), m);
   }
-  void operator()(const node::DecisionRequests& m) { put(pen, to.initDecisionRequests(), m); }
-  void operator()(const node::DecisionReplies& m) { put(pen, to.initDecisionReplies(), m); }
+  void operator()(const node::DecisionRequests& m) { put(options, to.initDecisionRequests(), m); }
+  void operator()(const node::DecisionReplies& m) { put(options, to.initDecisionReplies(), m); }
 };
 
-void put(EncodeOptions pen, schema::Frame::Builder to, const node::PeerMessage& message) {
-  std::visit(PeerPut{pen, to}, message);
+void put(EncodeOptions options, schema::Frame::Builder to, const node::PeerMessage& message) {
+  std::visit(PeerPut{options, to}, message);
 }
 
-void put(EncodeOptions pen, schema::Frame::Builder to, const ShardMessage& message) {
+void put(EncodeOptions options, schema::Frame::Builder to, const ShardMessage& message) {
   auto raft = to.initRaft();
   raft.setShard(message.shard.value());
-  put(pen, raft.initMessage(), message.message);
+  put(options, raft.initMessage(), message.message);
 }
 
 // Reads what `from` is into a frame that holds a T.

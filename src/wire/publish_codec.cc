@@ -50,10 +50,10 @@ static void get(schema::NodeDigest::Lead::Reader from, node::LeadReport& lead, C
   lead = {.shard = base::ShardId(from.getShard()), .term = from.getTerm()};
 }
 
-static void put(EncodeOptions pen, schema::NodeDigest::Free::Builder to,
+static void put(EncodeOptions options, schema::NodeDigest::Free::Builder to,
                 const node::FreeReport& free) {
   to.setLimit(free.limit);
-  put(pen, to.initOwn(), free.own);
+  put(options, to.initOwn(), free.own);
 }
 static void get(schema::NodeDigest::Free::Reader from, node::FreeReport& free, Checks& checks) {
   free.limit = from.getLimit();
@@ -94,20 +94,21 @@ static void get(schema::NodeDigest::Load::Reader from, node::LoadReport& load, C
           .pressed = from.getPressed()};
 }
 
-static void put(EncodeOptions pen, schema::NodeDigest::Builder to, const node::NodeDigest& digest) {
-  put(pen, to.initLoad(), digest.load);
+static void put(EncodeOptions options, schema::NodeDigest::Builder to,
+                const node::NodeDigest& digest) {
+  put(options, to.initLoad(), digest.load);
   to.setDraining(digest.draining);
   to.setLeaving(digest.leaving);
   to.setReplicas(digest.replicas);
   to.setLeading(digest.leading);
   if (!digest.leads.empty()) {
-    put_each(pen, to.initLeads(size_of(digest.leads)), digest.leads);
+    put_each(options, to.initLeads(size_of(digest.leads)), digest.leads);
   }
   if (!digest.configs.empty()) {
     put_ids(to.initConfigs(size_of(digest.configs)), digest.configs);
   }
   if (!digest.free.empty()) {
-    put_each(pen, to.initFree(size_of(digest.free)), digest.free);
+    put_each(options, to.initFree(size_of(digest.free)), digest.free);
   }
 }
 static void get(schema::NodeDigest::Reader from, node::NodeDigest& digest, Checks& checks) {

@@ -27,9 +27,9 @@ void get(Reader from, raft::SingleChange& change, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const raft::ConfChange& change) {
+void put(EncodeOptions options, Builder to, const raft::ConfChange& change) {
   to.setTransition(static_cast<decltype(to.getTransition())>(change.transition));
-  put_each(pen, to.initChanges(size_of(change.changes)), change.changes);
+  put_each(options, to.initChanges(size_of(change.changes)), change.changes);
 }
 template <class Reader>
 void get(Reader from, raft::ConfChange& change, Checks& checks) {
@@ -39,7 +39,7 @@ void get(Reader from, raft::ConfChange& change, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const raft::Entry& entry) {
+void put(EncodeOptions options, Builder to, const raft::Entry& entry) {
   to.setTerm(entry.id.term.value());
   to.setIndex(entry.id.index.value());
   switch (entry.kind) {
@@ -47,9 +47,9 @@ void put(EncodeOptions pen, Builder to, const raft::Entry& entry) {
       to.setCommand(blob(entry.data.view()));
       return;
     case raft::EntryKind::kChangeOne:
-      return put(pen, to.initChangeOne(), entry.change);
+      return put(options, to.initChangeOne(), entry.change);
     case raft::EntryKind::kChange:
-      return put(pen, to.initChange(), entry.change);
+      return put(options, to.initChange(), entry.change);
   }
 }
 template <class Reader>
@@ -90,11 +90,11 @@ void get(Reader from, raft::ConfState& conf, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const raft::Snapshot& snapshot) {
+void put(EncodeOptions options, Builder to, const raft::Snapshot& snapshot) {
   auto last = to.initLast();
   last.setTerm(snapshot.last.term.value());
   last.setIndex(snapshot.last.index.value());
-  put(pen, to.initConf(), snapshot.conf);
+  put(options, to.initConf(), snapshot.conf);
   to.setState(blob(snapshot.state.view()));
 }
 template <class Reader>
@@ -107,7 +107,7 @@ void get(Reader from, raft::Snapshot& snapshot, Checks& checks) {
 // ---- bodies ----
 template <class Builder>
 struct BodyPut {
-  EncodeOptions pen;
+  EncodeOptions options;
   Builder to;
 
   void operator()(const raft::VoteRequest& body) {
@@ -129,7 +129,7 @@ struct BodyPut {
     out.setPrevTerm(body.prev.term.value());
     out.setPrevIndex(body.prev.index.value());
     out.setCommit(body.commit.value());
-    put_each(pen, out.initEntries(size_of(body.entries)), body.entries);
+    put_each(options, out.initEntries(size_of(body.entries)), body.entries);
   }
   void operator()(const raft::AppendReply& body) {
     auto out = to.initAppendReply();
@@ -146,7 +146,7 @@ struct BodyPut {
   void operator()(const raft::HeartbeatReply& body) { to.initHeartbeatReply().setRead(body.read); }
   // Requires: a snapshot.
   void operator()(const raft::InstallSnapshot& body) {
-    put(pen, to.initInstallSnapshot(), *body.snapshot);
+    put(options, to.initInstallSnapshot(), *body.snapshot);
   }
   void operator()(const raft::TimeoutNow& body) { to.setTimeoutNow(body.last.value()); }
 };
@@ -225,11 +225,11 @@ void get_body(Reader from, raft::Body& body, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const raft::Message& message) {
+void put(EncodeOptions options, Builder to, const raft::Message& message) {
   to.setFrom(message.from.value());
   to.setTo(message.to.value());
   to.setTerm(message.term.value());
-  std::visit(BodyPut<Builder>{pen, to}, message.body);
+  std::visit(BodyPut<Builder>{options, to}, message.body);
 }
 template <class Reader>
 void get(Reader from, raft::Message& message, Checks& checks) {

@@ -10,10 +10,10 @@
 namespace brigade::wire {
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::MetaRecord& record) {
+void put(EncodeOptions options, Builder to, const node::MetaRecord& record) {
   to.setStamp(record.stamp.count());
   to.setConfigVersion(record.config_version.value());
-  put(pen, to.initSwept(), record.swept);
+  put(options, to.initSwept(), record.swept);
   to.setLastDeletion(record.last_deletion.value());
   to.setVersion(record.version);
 }
@@ -27,8 +27,8 @@ void get(Reader from, node::MetaRecord& record, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ConfigRecord& record) {
-  put(pen, to.initSpec(), record.spec);
+void put(EncodeOptions options, Builder to, const node::ConfigRecord& record) {
+  put(options, to.initSpec(), record.spec);
   to.setVersion(record.version.value());
 }
 template <class Reader>
@@ -38,13 +38,13 @@ void get(Reader from, node::ConfigRecord& record, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::KeyRecord& record) {
-  put(pen, to.initId(), record.id);
+void put(EncodeOptions options, Builder to, const node::KeyRecord& record) {
+  put(options, to.initId(), record.id);
   to.setKey(text(record.key));
   if (record.declared) {
-    put(pen, to.initDeclared(), *record.declared);
+    put(options, to.initDeclared(), *record.declared);
   }
-  put(pen, to.initByHand(), record.by_hand);
+  put(options, to.initByHand(), record.by_hand);
   to.setVersion(record.version.value());
 }
 template <class Reader>
@@ -108,9 +108,9 @@ void get(Reader from, AccountShare& entry, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::LedgerRecord& record) {
+void put(EncodeOptions options, Builder to, const node::LedgerRecord& record) {
   const node::Ledger& ledger = record.ledger;
-  put(pen, to.initId(), record.id);
+  put(options, to.initId(), record.id);
   to.setRate(ledger.rate().nano_per_second());
   to.setBurst(ledger.burst().micro());
   to.setPoolRate(ledger.pool().rate.nano_per_second());
@@ -118,7 +118,7 @@ void put(EncodeOptions pen, Builder to, const node::LedgerRecord& record) {
   to.setPoolLevel(ledger.pool().level.micro());
   to.setPoolRefilled(ledger.pool().refilled.count());
   to.setPoolOwed(ledger.pool().owed.micro());
-  put_each(pen, to.initShares(size_of(ledger.shares())), ledger.shares());
+  put_each(options, to.initShares(size_of(ledger.shares())), ledger.shares());
 }
 // Whether the parts sum up to the limit is for Ledger::consistent to say.
 template <class Reader>
@@ -139,8 +139,8 @@ void get(Reader from, node::LedgerRecord& record, Checks& checks) {
 
 // ---- strict limits ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::StrictRefundsRecord& record) {
-  put(pen, to.initId(), record.id);
+void put(EncodeOptions options, Builder to, const node::StrictRefundsRecord& record) {
+  put(options, to.initId(), record.id);
   to.setOlderFrom(record.older.from.count());
   to.setOlder(record.older.amount.micro());
   to.setNewerFrom(record.newer.from.count());
@@ -206,8 +206,8 @@ void get(Reader from, node::BucketsRecord& record, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::BucketRecord& record) {
-  put(pen, to.initId(), record.id);
+void put(EncodeOptions options, Builder to, const node::BucketRecord& record) {
+  put(options, to.initId(), record.id);
   to.setFullAt(record.balance.full_at);
   to.setOwed(record.balance.owed);
 }
@@ -234,25 +234,25 @@ void get(Reader from, node::NodeRecord& record, Checks&) {
 // ---- StateRecord ----
 template <class Builder>
 struct RecordPut {
-  EncodeOptions pen;
+  EncodeOptions options;
   Builder to;
-  void operator()(const node::MetaRecord& r) { put(pen, to.initMeta(), r); }
-  void operator()(const node::ConfigRecord& r) { put(pen, to.initConfig(), r); }
+  void operator()(const node::MetaRecord& r) { put(options, to.initMeta(), r); }
+  void operator()(const node::ConfigRecord& r) { put(options, to.initConfig(), r); }
   void operator()(std::monostate) { to.setUnusedTombstone(); }
-  void operator()(const node::SessionRecord& r) { put(pen, to.initSession(), r); }
-  void operator()(const node::LedgerRecord& r) { put(pen, to.initLedger(), r); }
-  void operator()(const node::StrictRefundsRecord& r) { put(pen, to.initStrictRefunds(), r); }
-  void operator()(const node::StrictIdRecord& r) { put(pen, to.initStrictId(), r); }
-  void operator()(const node::SetOverride& r) { put(pen, to.initOverride(), r); }
-  void operator()(const node::NodeRecord& r) { put(pen, to.initNode(), r); }
-  void operator()(const node::Reservation& r) { put(pen, to.initReservation(), r); }
-  void operator()(const node::BucketsRecord& r) { put(pen, to.initBuckets(), r); }
-  void operator()(const node::BucketRecord& r) { put(pen, to.initBucket(), r); }
-  void operator()(const node::KeyRecord& r) { put(pen, to.initKey(), r); }
+  void operator()(const node::SessionRecord& r) { put(options, to.initSession(), r); }
+  void operator()(const node::LedgerRecord& r) { put(options, to.initLedger(), r); }
+  void operator()(const node::StrictRefundsRecord& r) { put(options, to.initStrictRefunds(), r); }
+  void operator()(const node::StrictIdRecord& r) { put(options, to.initStrictId(), r); }
+  void operator()(const node::SetOverride& r) { put(options, to.initOverride(), r); }
+  void operator()(const node::NodeRecord& r) { put(options, to.initNode(), r); }
+  void operator()(const node::Reservation& r) { put(options, to.initReservation(), r); }
+  void operator()(const node::BucketsRecord& r) { put(options, to.initBuckets(), r); }
+  void operator()(const node::BucketRecord& r) { put(options, to.initBucket(), r); }
+  void operator()(const node::KeyRecord& r) { put(options, to.initKey(), r); }
 };
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::StateRecord& record) {
-  std::visit(RecordPut<Builder>{pen, to}, record);
+void put(EncodeOptions options, Builder to, const node::StateRecord& record) {
+  std::visit(RecordPut<Builder>{options, to}, record);
 }
 template <class Reader>
 void get(Reader from, node::StateRecord& record, Checks& checks) {

@@ -20,7 +20,7 @@ void get(Reader from, node::ReplicaGone& message, Checks&) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::SnapshotPart& message) {
+void put(EncodeOptions options, Builder to, const node::SnapshotPart& message) {
   to.setShard(message.shard.value());
   to.setFrom(message.from.value());
   to.setTo(message.to.value());
@@ -28,7 +28,7 @@ void put(EncodeOptions pen, Builder to, const node::SnapshotPart& message) {
   auto last = to.initLast();
   last.setTerm(message.last.term.value());
   last.setIndex(message.last.index.value());
-  put(pen, to.initConf(), message.conf);
+  put(options, to.initConf(), message.conf);
   to.setNumber(message.number);
   to.setOffset(message.offset);
   to.setBytes(blob(message.bytes.view()));

@@ -42,8 +42,8 @@ void get(Reader from, node::OpenSessionReply& message, Checks&) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::Confirmation& confirmation) {
-  put(pen, to.initLedger(), confirmation.ledger);
+void put(EncodeOptions options, Builder to, const node::Confirmation& confirmation) {
+  put(options, to.initLedger(), confirmation.ledger);
   to.setEpoch(confirmation.epoch.value());
 }
 template <class Reader>
@@ -53,9 +53,9 @@ void get(Reader from, node::Confirmation& confirmation, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::DemandReport& report) {
-  put(pen, to.initLedger(), report.ledger);
-  put(pen, to.initOwn(), report.own);
+void put(EncodeOptions options, Builder to, const node::DemandReport& report) {
+  put(options, to.initLedger(), report.ledger);
+  put(options, to.initOwn(), report.own);
   put_totals(to, report.totals);
   to.setPressed(report.pressed);
 }
@@ -69,17 +69,17 @@ void get(Reader from, node::DemandReport& report, Checks& checks) {
 
 // Most renewals say nothing new. An empty list would still take 7 bytes.
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::RenewRequest& message) {
+void put(EncodeOptions options, Builder to, const node::RenewRequest& message) {
   to.setShard(message.shard.value());
   to.setAccount(message.account.value());
   put_boot(to, message.boot);
   to.setSent(message.sent);
   to.setConfigKnown(message.config_known.value());
   if (!message.confirmed.empty()) {
-    put_each(pen, to.initConfirmed(size_of(message.confirmed)), message.confirmed);
+    put_each(options, to.initConfirmed(size_of(message.confirmed)), message.confirmed);
   }
   if (!message.demands.empty()) {
-    put_each(pen, to.initDemands(size_of(message.demands)), message.demands);
+    put_each(options, to.initDemands(size_of(message.demands)), message.demands);
   }
 }
 template <class Reader>
@@ -94,7 +94,7 @@ void get(Reader from, node::RenewRequest& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::RenewReply& message) {
+void put(EncodeOptions options, Builder to, const node::RenewReply& message) {
   to.setShard(message.shard.value());
   to.setAccount(message.account.value());
   put_boot(to, message.boot);
@@ -106,16 +106,16 @@ void put(EncodeOptions pen, Builder to, const node::RenewReply& message) {
   to.setConfigVersion(message.config_version.value());
   to.setAllLimits(message.all_limits);
   if (!message.limits.empty()) {
-    put_each(pen, to.initLimits(size_of(message.limits)), message.limits);
+    put_each(options, to.initLimits(size_of(message.limits)), message.limits);
   }
   if (!message.rights.empty()) {
-    put_each(pen, to.initRights(size_of(message.rights)), message.rights);
+    put_each(options, to.initRights(size_of(message.rights)), message.rights);
   }
   if (!message.no_lend.empty()) {
     put_texts(to.initNoLend(size_of(message.no_lend)), message.no_lend);
   }
   if (!message.closed.empty()) {
-    put_each(pen, to.initClosed(size_of(message.closed)), message.closed);
+    put_each(options, to.initClosed(size_of(message.closed)), message.closed);
   }
 }
 template <class Reader>
@@ -165,10 +165,10 @@ void get(Reader from, node::LeaderHint& message, Checks&) {
 
 // ---- rights ----
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::RightsNotice& message) {
+void put(EncodeOptions options, Builder to, const node::RightsNotice& message) {
   to.setShard(message.shard.value());
   to.setAccount(message.account.value());
-  put_each(pen, to.initRights(size_of(message.rights)), message.rights);
+  put_each(options, to.initRights(size_of(message.rights)), message.rights);
 }
 template <class Reader>
 void get(Reader from, node::RightsNotice& message, Checks& checks) {
@@ -178,8 +178,8 @@ void get(Reader from, node::RightsNotice& message, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::AckShrink& report) {
-  put(pen, to.initLedger(), report.ledger);
+void put(EncodeOptions options, Builder to, const node::AckShrink& report) {
+  put(options, to.initLedger(), report.ledger);
   to.setAccount(report.account.value());
   to.setEpoch(report.epoch.value());
   to.setSize(report.size.micro());
@@ -197,11 +197,11 @@ void get(Reader from, node::AckShrink& report, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::ShrunkNotice& message) {
+void put(EncodeOptions options, Builder to, const node::ShrunkNotice& message) {
   to.setShard(message.shard.value());
   to.setAccount(message.account.value());
-  put_each(pen, to.initShrunk(size_of(message.shrunk)), message.shrunk);
-  put_each(pen, to.initGrown(size_of(message.grown)), message.grown);
+  put_each(options, to.initShrunk(size_of(message.shrunk)), message.shrunk);
+  put_each(options, to.initGrown(size_of(message.grown)), message.grown);
 }
 template <class Reader>
 void get(Reader from, node::ShrunkNotice& message, Checks& checks) {

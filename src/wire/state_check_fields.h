@@ -9,12 +9,12 @@
 namespace brigade::wire {
 
 template <class Builder>
-void put(EncodeOptions pen, Builder to, const node::CheckState& command) {
+void put(EncodeOptions options, Builder to, const node::CheckState& command) {
   const node::RecordPosition& from = command.from;
   to.setPart(static_cast<decltype(to.getPart())>(from.part));
   to.setKeyHigh(from.key.high);
   to.setKeyLow(from.key.low);
-  put(pen, to.initBucket(), node::LedgerId{.limit = from.bucket.limit, .key = from.bucket.key});
+  put(options, to.initBucket(), node::LedgerId{.limit = from.bucket.limit, .key = from.bucket.key});
   to.setPerKey(from.bucket.per_key);
   to.setBegun(from.bucket.begun);
 }

@@ -177,11 +177,11 @@ TEST_CASE("promtool finds nothing wrong with the exposition") {
 }
 
 TEST_CASE("quantiles are never too small and at most a sixteenth too large") {
-  base::Prng dice(3);
+  base::Prng rng(3);
   Histogram histogram;
   std::vector<std::int64_t> values;
   for (int i = 0; i < 5000; ++i) {
-    const auto value = static_cast<std::int64_t>(dice.below(1ULL << (4 + dice.below(36))));
+    const auto value = static_cast<std::int64_t>(rng.below(1ULL << (4 + rng.below(36))));
     values.push_back(value);
     histogram.record(Duration(value));
   }

@@ -165,7 +165,7 @@ TEST_CASE(
 }
 
 TEST_CASE("no sequence of bytes gets the reader out of step with what it used") {
-  base::Prng dice(11);
+  base::Prng rng(11);
   const std::string words[] = {"GET ",      "POST ",
                                "/",         "?a=b",
                                " HTTP/1.1", "\r\n",
@@ -176,8 +176,8 @@ TEST_CASE("no sequence of bytes gets the reader out of step with what it used") 
                                "\xFF"};
   for (int round = 0; round < 3000; ++round) {
     std::string bytes;
-    for (std::uint64_t i = dice.below(20); i > 0; --i) {
-      bytes += words[dice.below(std::size(words))];
+    for (std::uint64_t i = rng.below(20); i > 0; --i) {
+      bytes += words[rng.below(std::size(words))];
     }
     HttpRequestReader reader({.body = 8, .head = 64});
     Read read;

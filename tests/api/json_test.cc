@@ -33,11 +33,11 @@ bucket::LimitSpec of_rate(const bucket::DeclaredRate& declared) {
 }
 
 TEST_CASE("every byte string becomes valid JSON that reads back the same if it was UTF-8") {
-  base::Prng dice(7);
+  base::Prng rng(7);
   for (int round = 0; round < 2000; ++round) {
     std::string text;
-    for (std::uint64_t i = dice.below(12); i > 0; --i) {
-      text += static_cast<char>(dice.below(256));
+    for (std::uint64_t i = rng.below(12); i > 0; --i) {
+      text += static_cast<char>(rng.below(256));
     }
     const auto parsed = nlohmann::json::parse(json_of(text), nullptr, false);
     REQUIRE(parsed.is_string());
@@ -77,9 +77,9 @@ TEST_CASE("a rate of which only the value is known is written as that value") {
   bucket::LimitSpec spec;
   spec.rate = Rate::per_second(1000);
   CHECK(rate_text(spec) == "1000/s");
-  base::Prng dice(11);
+  base::Prng rng(11);
   for (int round = 0; round < 1000; ++round) {
-    spec.rate = Rate::nano_per_second(1 + static_cast<std::int64_t>(dice.below(1ULL << 50U)));
+    spec.rate = Rate::nano_per_second(1 + static_cast<std::int64_t>(rng.below(1ULL << 50U)));
     const auto again = read_rate(rate_text(spec));
     REQUIRE(again.has_value());
     CHECK(of_rate(*again).rate == spec.rate);

@@ -16,11 +16,10 @@ void add(HeavyHitters& some, std::uint64_t name) {
 TEST_CASE("the names that come most are found among many, and counts are wrong by what is said") {
   HeavyHitters some;
   std::map<std::uint64_t, std::uint64_t> counted;
-  base::Prng dice(1);
+  base::Prng rng(1);
   for (int i = 0; i < 100'000; ++i) {
     // Three of ten are one of five names, the others one of a million.
-    const std::uint64_t name =
-        dice.below(10) < 3 ? 1 + dice.below(5) : 1000 + dice.below(1'000'000);
+    const std::uint64_t name = rng.below(10) < 3 ? 1 + rng.below(5) : 1000 + rng.below(1'000'000);
     ++counted[name];
     add(some, name);
   }

@@ -63,9 +63,9 @@ std::vector<Candidate> peers(std::int64_t count, std::int64_t each) {
   }
   return list;
 }
-Tokens sum(const std::vector<Enquiry>& chosen) {
+Tokens sum(const std::vector<LenderChoice>& chosen) {
   Tokens all;
-  for (const Enquiry& one : chosen) {
+  for (const LenderChoice& one : chosen) {
     all += one.want;
   }
   return all;

@@ -55,15 +55,15 @@ struct World {
         http_socket(listen(io)),
         redis_at(redis_socket.local_endpoint()),
         http_at(http_socket.local_endpoint()),
-        redis(io, std::move(redis_socket), desk, {.tls = port == Port::kPlain ? nullptr : &tls}),
-        http(std::move(http_socket), desk, [] { return 1; },
+        redis(io, std::move(redis_socket), service, {.tls = port == Port::kPlain ? nullptr : &tls}),
+        http(std::move(http_socket), service, [] { return 1; },
              {.tls = port == Port::kPlain ? nullptr : &tls}) {
     std::signal(SIGPIPE, SIG_IGN);
     tls.certificate = certificate("n1");
   }
 
   asio::io_context io;
-  ScriptedService desk;
+  ScriptedService service;
   ClientTls tls;
   tcp::acceptor redis_socket;
   tcp::acceptor http_socket;
@@ -154,8 +154,9 @@ TEST_CASE("both protocols are spoken under TLS, and who speaks in the clear is t
   CHECK(page.gets("HTTP/1.1 400 "));
   CHECK(page.gets("this port speaks https"));
   CHECK(page.ends());
-  REQUIRE(world.desk.refused.size() == 2);
-  CHECK(world.desk.refused[0] == "127.0.0.1: it speaks in the clear, and this node asks for TLS");
+  REQUIRE(world.service.refused.size() == 2);
+  CHECK(world.service.refused[0] ==
+        "127.0.0.1: it speaks in the clear, and this node asks for TLS");
 }
 
 TEST_CASE("while clients move, one port serves both") {
@@ -173,8 +174,8 @@ TEST_CASE("a client under TLS is refused at once where nobody speaks it") {
   Client client(world, world.redis_at, "n1");
   CHECK(client.failed);
   CHECK(client.tls->distrust().empty());
-  REQUIRE(world.desk.refused.size() == 1);
-  CHECK(world.desk.refused[0].starts_with("127.0.0.1: it speaks TLS, which this node does not"));
+  REQUIRE(world.service.refused.size() == 1);
+  CHECK(world.service.refused[0].starts_with("127.0.0.1: it speaks TLS, which this node does not"));
 }
 
 TEST_CASE("a new certificate is for new connections; those that exist go on") {

@@ -51,8 +51,8 @@ TEST_CASE("a request is sent whole and its reply returned whatever its status") 
   base::Result<HttpReply> reply = base::Error{};
   {
     OneAnswer server("HTTP/1.1 429 No\r\nContent-Length: 4\r\n\r\nwait");
-    reply = http_ask(server.address("localhost"),
-                     {.method = "PUT", .target = "/v1/limits?prune=true", .body = "{}"});
+    reply = http_request(server.address("localhost"),
+                         {.method = "PUT", .target = "/v1/limits?prune=true", .body = "{}"});
     const std::string expected = "PUT /v1/limits?prune=true HTTP/1.1\r\nHost: localhost:" +
                                  std::to_string(server.address().port) + "\r\n";
     CHECK(server.received.starts_with(expected));
@@ -71,7 +71,7 @@ TEST_CASE("an unreachable node is told with its address and how to ask another")
     const tcp::acceptor taken(io, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
     closed.port = taken.local_endpoint().port();
   }
-  const auto reply = http_ask(closed, {});
+  const auto reply = http_request(closed, {});
   REQUIRE(!reply.has_value());
   CHECK(reply.error().message.find(closed.text()) != std::string::npos);
   CHECK(reply.error().message.find("Connection refused") != std::string::npos);
@@ -80,18 +80,18 @@ TEST_CASE("an unreachable node is told with its address and how to ask another")
 
 TEST_CASE("a node that does not answer is given up after the time allowed") {
   OneAnswer silent("");
-  const auto reply = http_ask(silent.address(), {}, {.answering = base::milliseconds(50)});
+  const auto reply = http_request(silent.address(), {}, {.answering = base::milliseconds(50)});
   REQUIRE(!reply.has_value());
   CHECK(reply.error().message.find("did not answer within") != std::string::npos);
 }
 
 TEST_CASE("another protocol and a cut reply are told apart") {
   OneAnswer redis("-ERR unknown command 'GET'\r\n");
-  const auto other = http_ask(redis.address(), {});
+  const auto other = http_request(redis.address(), {});
   REQUIRE(!other.has_value());
   CHECK(other.error().message.find("does not speak HTTP") != std::string::npos);
   OneAnswer cut("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf");
-  const auto half = http_ask(cut.address(), {});
+  const auto half = http_request(cut.address(), {});
   REQUIRE(!half.has_value());
   CHECK(half.error().message.find("ended the connection") != std::string::npos);
 }

@@ -55,8 +55,8 @@ struct Station final : net::MeshEvents {
       answer("answer to " + std::string(question));
     }
   }
-  void doubled(const std::string& reason, Twin twin) override {
-    (twin == Twin::kMet ? twins : rumours).push_back(reason);
+  void duplicate_id(const std::string& reason, DuplicateEvidence twin) override {
+    (twin == DuplicateEvidence::kMet ? twins : broadcasts).push_back(reason);
   }
   void distrusted(const std::string& reason) override { key_problems.push_back(reason); }
   std::optional<std::string> turn_away(const Handshake&) override { return turned; }
@@ -76,8 +76,8 @@ struct Station final : net::MeshEvents {
   std::size_t bytes = 0;
   std::vector<base::NodeId> up;
   std::vector<std::string> down;
-  std::vector<std::string> twins;    // of this node, for sure
-  std::vector<std::string> rumours;  // of twins
+  std::vector<std::string> twins;       // of this node, for sure
+  std::vector<std::string> broadcasts;  // of twins
   std::vector<std::string> key_problems;
   std::optional<Handshake> asker;
   std::optional<std::string> turned;

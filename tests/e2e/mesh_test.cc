@@ -182,9 +182,9 @@ TEST_SUITE("e2e/mesh") {
     Station b(io, 2);
     Station copy(io, 2, {}, kCluster, 77);
     copy.mesh->know(id(3), b.address);
-    REQUIRE(run_until(io, [&] { return !copy.twins.empty() && !b.rumours.empty(); }));
+    REQUIRE(run_until(io, [&] { return !copy.twins.empty() && !b.broadcasts.empty(); }));
     CHECK(copy.twins[0].find("data directory") != std::string::npos);
-    CHECK(b.rumours[0].find("data directory") != std::string::npos);
+    CHECK(b.broadcasts[0].find("data directory") != std::string::npos);
     CHECK(b.twins.empty());  // whoever came may be anybody
     Station asker(io, 2, {}, kCluster, 78);
     asker.mesh->ask(b.address, "who?", base::seconds(2), [](const base::Result<Exchanged>&) {});
@@ -204,8 +204,8 @@ TEST_SUITE("e2e/mesh") {
     REQUIRE(run_until(io, [&] { return b.frames.size() == 1; }));
     Station second(io, 1, {}, kCluster, 77);
     second.mesh->know(id(2), b.address);
-    REQUIRE(run_until(io, [&] { return !second.rumours.empty(); }));
-    CHECK(second.rumours[0].find("data directory") != std::string::npos);
+    REQUIRE(run_until(io, [&] { return !second.broadcasts.empty(); }));
+    CHECK(second.broadcasts[0].find("data directory") != std::string::npos);
     CHECK(first.down.empty());
     b.mesh->know(id(1), second.address);
     REQUIRE(run_until(io, [&] { return second.up.size() == 1; }));  // the first one was silent
@@ -223,7 +223,7 @@ TEST_SUITE("e2e/mesh") {
     b.mesh->know(id(1), second.address);  // where that address leads now
     second.mesh->know(id(2), b.address);
     REQUIRE(run_until(io, [&] { return second.up.size() == 1; }));
-    CHECK(second.rumours.empty());
+    CHECK(second.broadcasts.empty());
   }
 
   TEST_CASE("processes that push each other out do so at a bounded pace") {
@@ -403,7 +403,7 @@ TEST_SUITE("e2e/mesh") {
     asio::io_context io;
     MeshLimits limits;
     limits.greeting_patience = base::milliseconds(100);
-    limits.unknown_inlets = 2;
+    limits.unknown_inbounds = 2;
     Station b(io, 2, limits);
     Stranger one(io, b.address);
     Stranger two(io, b.address);

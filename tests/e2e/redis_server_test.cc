@@ -21,12 +21,12 @@ using asio::ip::tcp;
 
 struct World {
   asio::io_context io;
-  ScriptedService desk;
+  ScriptedService service;
   tcp::acceptor acceptor{io, tcp::endpoint(asio::ip::address_v4::loopback(), 0)};
   tcp::endpoint endpoint = acceptor.local_endpoint();
   RedisServer server;
 
-  explicit World(RedisLimits limits = {}) : server(io, std::move(acceptor), desk, limits) {}
+  explicit World(RedisLimits limits = {}) : server(io, std::move(acceptor), service, limits) {}
 
   template <class Condition>
   bool run_until(const Condition& condition) {
@@ -87,7 +87,7 @@ TEST_CASE("when all places are taken, clients that never asked make room before 
   pooled.send("PING\r\n");
   Client waiting(world);
   waiting.send("BRIGADE.ACQUIRE api\r\n");
-  REQUIRE(world.run_until([&] { return pooled.has("+PONG") && !world.desk.parked.empty(); }));
+  REQUIRE(world.run_until([&] { return pooled.has("+PONG") && !world.service.parked.empty(); }));
   std::vector<std::unique_ptr<Client>> silent;
   for (int i = 0; i < 20; ++i) {
     silent.push_back(std::make_unique<Client>(world));
@@ -108,7 +108,7 @@ TEST_CASE("a client that was idle for long makes room, one that waits for a deci
   waiting.send("BRIGADE.ACQUIRE api\r\n");
   Client idle(world);
   idle.send("PING\r\n");
-  REQUIRE(world.run_until([&] { return idle.has("+PONG") && !world.desk.parked.empty(); }));
+  REQUIRE(world.run_until([&] { return idle.has("+PONG") && !world.service.parked.empty(); }));
   CHECK(world.run_until([&] {
     Client late(world);
     late.send("PING\r\n");
@@ -154,12 +154,12 @@ TEST_CASE("a command runs once, also when it is decided before the answers of it
   Client client(world);
   for (std::size_t i = 1; i <= 3; ++i) {
     client.send("BRIGADE.ACQUIRE api\r\n");
-    REQUIRE(world.run_until([&] { return !world.desk.parked.empty(); }));
-    const auto parked = std::exchange(world.desk.parked, {});
+    REQUIRE(world.run_until([&] { return !world.service.parked.empty(); }));
+    const auto parked = std::exchange(world.service.parked, {});
     parked.front().receiver->decided(parked.front().token, node::Decision{});
     world.server.flush();
     world.run_for(std::chrono::milliseconds(20));
-    CHECK(world.desk.asked.size() == i);
+    CHECK(world.service.asked.size() == i);
   }
 }
 

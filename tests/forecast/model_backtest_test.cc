@@ -7,8 +7,8 @@
 
 namespace brigade::forecast::model_backtest_test {
 
-double noise(base::Prng& dice, double most) {
-  return most * static_cast<double>(dice.below(1'000'001)) / 1e6;
+double noise(base::Prng& rng, double most) {
+  return most * static_cast<double>(rng.below(1'000'001)) / 1e6;
 }
 
 TEST_CASE("too little costs nine times what too much costs") {
@@ -19,13 +19,13 @@ TEST_CASE("too little costs nine times what too much costs") {
 
 TEST_CASE("one sample in ten exceeds mean and margin, in calm hours and in restless ones") {
   for (const int horizon : {1, 4}) {
-    base::Prng dice(7);
+    base::Prng rng(7);
     ModelBacktest trial(std::make_unique<Persistence>(), horizon);
     int exceeded = 0;
     int judged = 0;
     Outstanding said(horizon);
     for (int i = 0; i < 20'000; ++i) {
-      const double sample = 500 + noise(dice, i / 2000 % 2 == 0 ? 20 : 400);
+      const double sample = 500 + noise(rng, i / 2000 % 2 == 0 ? 20 : 400);
       if (const Forecast* due = said.due()) {
         ++judged;
         exceeded += sample > due->high() ? 1 : 0;
@@ -62,7 +62,8 @@ TEST_CASE("a series that stands still needs no margin and costs nothing") {
 }
 
 TEST_CASE("a trend that would fall below zero expects nothing") {
-  ModelBacktest trial(std::make_unique<DampedHolt>(DampedHolt::Gains{0.9, 0.9, 1.0}), 50);
+  ModelBacktest trial(std::make_unique<DampedHolt>(DampedHolt::SmoothingFactors{0.9, 0.9, 1.0}),
+                      50);
   for (int i = 0; i < 20; ++i) {
     trial.observe(100 - 5.0 * i);
   }

@@ -6,8 +6,8 @@
 
 namespace brigade::forecast::model_selector_test {
 
-double noise(base::Prng& dice, double most) {
-  return most * static_cast<double>(dice.below(1'000'001)) / 1e6;
+double noise(base::Prng& rng, double most) {
+  return most * static_cast<double>(rng.below(1'000'001)) / 1e6;
 }
 
 TEST_CASE("nobody but persistence is believed before the trial is over") {
@@ -22,9 +22,9 @@ TEST_CASE("nobody but persistence is believed before the trial is over") {
 
 TEST_CASE("on a ramp a damped trend is believed and loses far less than persistence") {
   ModelSelector contest(quick_field(), {.horizon = 4});
-  base::Prng dice(3);
+  base::Prng rng(3);
   for (int i = 0; i < 400; ++i) {
-    contest.observe(2.0 * i + noise(dice, 4));
+    contest.observe(2.0 * i + noise(rng, 4));
   }
   CHECK(contest.believed().model().name().starts_with("holt"));
   CHECK(contest.believed().score().mean_pinball() <
@@ -35,9 +35,9 @@ TEST_CASE("on a ramp a damped trend is believed and loses far less than persiste
 
 TEST_CASE("over noise an average is believed") {
   ModelSelector contest(quick_field(), {.horizon = 2});
-  base::Prng dice(5);
+  base::Prng rng(5);
   for (int i = 0; i < 600; ++i) {
-    contest.observe(300 + noise(dice, 200));
+    contest.observe(300 + noise(rng, 200));
   }
   CHECK(contest.believed().model().name().starts_with("ewma"));
   CHECK(contest.forecast().mean > 350);
@@ -46,11 +46,11 @@ TEST_CASE("over noise an average is believed") {
 
 TEST_CASE("where nothing beats persistence, persistence is believed") {
   ModelSelector contest(quick_field(), {.horizon = 1});
-  base::Prng dice(11);
+  base::Prng rng(11);
   double walk = 1e6;
   int naive = 0;
   for (int i = 0; i < 5000; ++i) {
-    walk += noise(dice, 200) - 100;
+    walk += noise(rng, 200) - 100;
     contest.observe(walk);
     naive += contest.naive() ? 1 : 0;
   }
@@ -85,9 +85,9 @@ TEST_CASE("a season that was seen is foreseen") {
 TEST_CASE("the same samples give the same choice") {
   ModelSelector one(quick_field(), {.horizon = 3});
   ModelSelector other(quick_field(), {.horizon = 3});
-  base::Prng dice(9);
+  base::Prng rng(9);
   for (int i = 0; i < 500; ++i) {
-    const double sample = noise(dice, 1000);
+    const double sample = noise(rng, 1000);
     one.observe(sample);
     other.observe(sample);
     REQUIRE(one.forecast().high() == other.forecast().high());

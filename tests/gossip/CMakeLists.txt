@@ -1,6 +1,6 @@
 brigade_test(gossip
   SOURCES
-    founding_test.cc
+    bootstrap_test.cc
     membership_test.cc
     merge_rules_test.cc
     strangers_test.cc

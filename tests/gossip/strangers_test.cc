@@ -1,8 +1,8 @@
 // What somebody who reaches the peer port, but belongs to no cluster, can say to a member.
 #include <doctest/doctest.h>
 
+#include "gossip/bootstrap_messages.h"
 #include "gossip/core.h"
-#include "gossip/founding_messages.h"
 #include "sim/gossip/membership_world.h"
 
 namespace brigade::strangers_test {
@@ -76,11 +76,11 @@ TEST_CASE("names and addresses with control characters are malformed") {
   forged = alive(3, kFirst);
   forged.address += "\x1b[31m";
   CHECK_FALSE(well_formed(datagram));
-  gossip::FoundingMessage founding;
-  founding.from = {gossip::NodeId(3), "n3", "10.0.0.3:1"};
-  CHECK(well_formed(founding));
-  founding.from.name = "n\r3";
-  CHECK_FALSE(well_formed(founding));
+  gossip::BootstrapMessage bootstrap;
+  bootstrap.from = {gossip::NodeId(3), "n3", "10.0.0.3:1"};
+  CHECK(well_formed(bootstrap));
+  bootstrap.from.name = "n\r3";
+  CHECK_FALSE(well_formed(bootstrap));
 }
 
 TEST_CASE("nobody can say for a member that it has left") {

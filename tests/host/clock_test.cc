@@ -87,15 +87,15 @@ TEST_SUITE("host/clock") {
     ClockLines lines(machine.reading);
     const Instant start = lines.advance(machine.reading);
     const Duration boot = machine.reading.boot + std::chrono::microseconds(800);
-    REQUIRE(lines.glance_suffices(boot));
-    const Instant glance = lines.glance(boot);
-    CHECK(glance.slow - start.slow == std::chrono::microseconds(700));
-    CHECK(glance.fast - start.fast == std::chrono::microseconds(900));
+    REQUIRE(lines.can_estimate(boot));
+    const Instant estimate = lines.estimate(boot);
+    CHECK(estimate.slow - start.slow == std::chrono::microseconds(700));
+    CHECK(estimate.fast - start.fast == std::chrono::microseconds(900));
     // The next full reading corrects both, and fast does not go back for it.
     machine.pass(std::chrono::microseconds(810), std::chrono::microseconds(810));
     const Instant full = lines.advance(machine.reading);
     CHECK(full.slow - start.slow == std::chrono::microseconds(810));
-    CHECK(full.fast == glance.fast);
+    CHECK(full.fast == estimate.fast);
     machine.pass(milliseconds(1), milliseconds(1));
     CHECK(gap(lines.advance(machine.reading)) == Duration::zero());
   }
@@ -103,10 +103,10 @@ TEST_SUITE("host/clock") {
   TEST_CASE("a glance does not reach beyond the window, nor over a sleep") {
     Machine machine;
     ClockLines lines(machine.reading);
-    CHECK_FALSE(lines.glance_suffices(machine.reading.boot + ClockLines::kWindow));
-    CHECK_FALSE(lines.glance_suffices(machine.reading.boot - Duration(1)));
+    CHECK_FALSE(lines.can_estimate(machine.reading.boot + ClockLines::kWindow));
+    CHECK_FALSE(lines.can_estimate(machine.reading.boot - Duration(1)));
     machine.sleep(seconds(1));
-    CHECK_FALSE(lines.glance_suffices(machine.reading.boot));
+    CHECK_FALSE(lines.can_estimate(machine.reading.boot));
   }
 
   TEST_CASE("the machine's own clock is monotone and its lines stay close") {

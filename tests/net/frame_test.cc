@@ -118,14 +118,14 @@ TEST_SUITE("net/frame") {
   }
 
   TEST_CASE("random bytes never yield a frame") {
-    base::Prng dice(1);
+    base::Prng rng(1);
     for (int i = 0; i < 2000; ++i) {
       std::string bytes;
-      for (std::uint64_t n = dice.below(200); n > 0; --n) {
-        bytes.push_back(static_cast<char>(dice.next()));
+      for (std::uint64_t n = rng.below(200); n > 0; --n) {
+        bytes.push_back(static_cast<char>(rng.next()));
       }
       FrameCutter cutter(kMaxFrameBytes);
-      CHECK(feed(cutter, bytes, 1 + dice.below(50)).empty());
+      CHECK(feed(cutter, bytes, 1 + rng.below(50)).empty());
     }
   }
 }

@@ -90,14 +90,14 @@ TEST_SUITE("net/hello") {
   }
 
   TEST_CASE("random bytes never crash the decoders") {
-    base::Prng dice(3);
+    base::Prng rng(3);
     const std::string good = encode(example());
     for (int i = 0; i < 20'000; ++i) {
       std::string bytes = good;
       for (int flips = 0; flips < 3; ++flips) {
-        bytes[dice.below(bytes.size())] = static_cast<char>(dice.next());
+        bytes[rng.below(bytes.size())] = static_cast<char>(rng.next());
       }
-      bytes.resize(dice.below(bytes.size() + 1));
+      bytes.resize(rng.below(bytes.size() + 1));
       decode_hello(bytes);
       decode_refused(bytes);
     }

@@ -35,7 +35,7 @@ brigade_test(node
     service/strict_give_back_test.cc
     service/unanswered_test.cc
     service/windows_test.cc
-    shard/held_asks_test.cc
+    shard/held_requests_test.cc
     shard/voter_placement_test.cc
     shard/snapshot_test.cc
     shard/state_check_test.cc

@@ -27,13 +27,13 @@ TEST_CASE("each counter is taken once, late ones up to the window's size") {
 }
 
 TEST_CASE("any order: what was taken is never taken again, what is recent is always") {
-  base::Prng dice(1);
+  base::Prng rng(1);
   ReplayWindow window;
   std::set<std::uint64_t> taken;
   std::uint64_t highest = 0;
   for (int i = 0; i < 200'000; ++i) {
     const std::uint64_t counter =
-        highest + dice.below(3) * dice.below(900) - dice.below(highest + 1) / 50;
+        highest + rng.below(3) * rng.below(900) - rng.below(highest + 1) / 50;
     const bool fresh = window.take(counter);
     const bool recent = counter + ReplayWindow::kSize > highest;
     CHECK(fresh == (recent && !taken.contains(counter)));

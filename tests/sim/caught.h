@@ -9,11 +9,11 @@ namespace brigade::sim {
 
 // Tries the seed that showed it when the test was written, then 1 to `most`: any change of the
 // protocol gives every seed another history.
-inline bool caught(Trial trial, std::uint64_t likely, std::uint64_t most) {
-  trial.seed = likely;
-  bool held = try_cluster(trial).held;
-  for (trial.seed = 1; held && trial.seed <= most; ++trial.seed) {
-    held = try_cluster(trial).held;
+inline bool caught(SeedRun seed_run, std::uint64_t likely, std::uint64_t most) {
+  seed_run.seed = likely;
+  bool held = try_cluster(seed_run).held;
+  for (seed_run.seed = 1; held && seed_run.seed <= most; ++seed_run.seed) {
+    held = try_cluster(seed_run).held;
   }
   return !held;
 }

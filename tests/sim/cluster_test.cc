@@ -87,8 +87,8 @@ TEST_CASE("leaders change by plan and nobody is refused for it") {
 }
 
 TEST_CASE("the same seed gives the same run") {
-  const Trial trial{.seed = 7, .faults = true, .lasts = base::seconds(6)};
-  CHECK(try_cluster(trial).totals.hash == try_cluster(trial).totals.hash);
+  const SeedRun seed_run{.seed = 7, .faults = true, .lasts = base::seconds(6)};
+  CHECK(try_cluster(seed_run).totals.hash == try_cluster(seed_run).totals.hash);
 }
 
 TEST_CASE("W stays within the burst through crashes, partitions, pauses and lost messages") {

@@ -149,11 +149,11 @@ bool holds_when_a_handover_was_taken_back(node::Bug bug, std::int64_t rate = 20)
   const auto leader = quiet.world.leader(kShard);
   REQUIRE(leader);
   quiet.load(3, 10, base::seconds(10));
-  if (!quiet.run_until([&] { return quiet.world.heir(kShard).has_value(); })) {
+  if (!quiet.run_until([&] { return quiet.world.transfer_target(kShard).has_value(); })) {
     return false;  // credits go back before the handover, too
   }
-  const std::size_t heir = *quiet.world.heir(kShard);
-  quiet.world.isolate(heir, true);
+  const std::size_t transfer_target = *quiet.world.transfer_target(kShard);
+  quiet.world.isolate(transfer_target, true);
   if (!quiet.run(base::milliseconds(1500))) {
     return false;
   }
@@ -163,7 +163,7 @@ bool holds_when_a_handover_was_taken_back(node::Bug bug, std::int64_t rate = 20)
   REQUIRE(quiet.run(base::milliseconds(300)));
   REQUIRE(quiet.world.totals().admitted > before);
   quiet.world.isolate(*leader, true);
-  quiet.world.isolate(heir, false);
+  quiet.world.isolate(transfer_target, false);
   quiet.load(3, 50, base::seconds(4));
   return quiet.run(base::seconds(4));
 }

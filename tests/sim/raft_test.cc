@@ -11,7 +11,7 @@ constexpr Duration kShort = base::seconds(10);
 // True when one of these seeds shows the injected bug.
 bool caught(raft::Bug bug, std::uint64_t first, std::uint64_t seeds) {
   for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
-    if (try_raft({.seed = seed, .bug = bug, .lasts = kShort}).fate == RaftFate::kBroken) {
+    if (try_raft({.seed = seed, .bug = bug, .lasts = kShort}).outcome == RaftOutcome::kBroken) {
       return true;
     }
   }
@@ -31,7 +31,7 @@ TEST_CASE("injected bugs of the consensus core are caught") {
 
 TEST_CASE("a calm group acknowledges everything under its first leader") {
   const auto verdict = try_raft({.seed = 1, .lasts = kShort, .calm = true});
-  CHECK_MESSAGE(verdict.fate == RaftFate::kHeld, verdict.why);
+  CHECK_MESSAGE(verdict.outcome == RaftOutcome::kHeld, verdict.why);
   CHECK(verdict.totals.elections == 1);
   // What was asked in the last moment may still be on its way.
   CHECK(verdict.totals.acknowledged + 5 >= verdict.totals.proposed);
@@ -51,7 +51,7 @@ TEST_CASE("every property of a group holds under faults, and it agrees when they
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     const auto verdict = try_raft({.seed = seed, .lasts = kShort});
     CAPTURE(seed);
-    CHECK_MESSAGE(verdict.fate == RaftFate::kHeld, verdict.why);
+    CHECK_MESSAGE(verdict.outcome == RaftOutcome::kHeld, verdict.why);
     sum.elections += verdict.totals.elections;
     sum.conf_changes += verdict.totals.conf_changes;
     sum.snapshots += verdict.totals.snapshots;

@@ -7,15 +7,15 @@ namespace brigade::sim::short_worlds_test {
 
 TEST_CASE("every kind of world holds for some seconds") {
   constexpr Duration kShort = base::seconds(3);
-  for (const Trial& trial : {Trial{.reserve = true, .lasts = kShort},
-                             {.slow = true, .lasts = kShort},
-                             {.changes = true, .lasts = kShort},
-                             {.keys = true, .lasts = kShort},
-                             {.classes = true, .lasts = kShort},
-                             {.windows = true, .lasts = kShort},
-                             {.charges = true, .lasts = kShort},
-                             {.quotas = true, .lasts = kShort}}) {
-    const Verdict verdict = try_cluster(trial);
+  for (const SeedRun& seed_run : {SeedRun{.reserve = true, .lasts = kShort},
+                                  {.slow = true, .lasts = kShort},
+                                  {.changes = true, .lasts = kShort},
+                                  {.keys = true, .lasts = kShort},
+                                  {.classes = true, .lasts = kShort},
+                                  {.windows = true, .lasts = kShort},
+                                  {.charges = true, .lasts = kShort},
+                                  {.quotas = true, .lasts = kShort}}) {
+    const Verdict verdict = try_cluster(seed_run);
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK(verdict.totals.admitted > Tokens{});
   }

@@ -11,13 +11,13 @@ using namespace brigade::storage;
 TEST_SUITE("storage/advice") {
   TEST_CASE("what may pass by itself is told from what somebody must change") {
     for (const int code : {ENOSPC, EDQUOT, EIO}) {
-      CHECK(may_pass(advise(code, "/data")));
+      CHECK(may_pass(error_with_hint(code, "/data")));
     }
-    CHECK(may_pass(advise_in_use("/data")));
+    CHECK(may_pass(in_use_error("/data")));
     for (const int code : {EACCES, EROFS, ENOTDIR, ENAMETOOLONG}) {
-      CHECK_FALSE(may_pass(advise(code, "/data")));
+      CHECK_FALSE(may_pass(error_with_hint(code, "/data")));
     }
-    CHECK_FALSE(may_pass(advise_damaged("/data", "cut")));
+    CHECK_FALSE(may_pass(damaged_error("/data", "cut")));
   }
 }
 

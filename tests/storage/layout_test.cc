@@ -97,11 +97,11 @@ TEST_SUITE("storage/layout") {
   }
 
   TEST_CASE("decoding any bytes ends, and what decodes encodes alike") {
-    base::Prng dice(5);
+    base::Prng rng(5);
     for (int round = 0; round < 20'000; ++round) {
       std::string bytes;
-      for (std::uint64_t size = dice.below(48); size > 0; --size) {
-        bytes.push_back(static_cast<char>(dice.chance(1, 2) ? dice.below(4) : dice.below(256)));
+      for (std::uint64_t size = rng.below(48); size > 0; --size) {
+        bytes.push_back(static_cast<char>(rng.chance(1, 2) ? rng.below(4) : rng.below(256)));
       }
       if (const auto entry = decode_entry(raft::Index(1), bytes)) {
         CHECK(encode(*entry) == bytes);

@@ -145,10 +145,10 @@ TEST_SUITE("storage/replica_turn") {
     const raft::ReplicaId second(7U << 16U | 2U);
     {
       const auto disk = opened(scratch.path("data"));
-      CHECK(replica_grounds(loaded(*disk))->empty());
+      CHECK(replica_slots(loaded(*disk))->empty());
       node::GroupWrite write;
       write.shard = kShard;
-      write.ground = {.id = first};
+      write.slot = {.id = first};
       write.persists.push_back(persist(3, 0, {}));
       CommitBatch turn;
       add(write, turn);
@@ -157,12 +157,12 @@ TEST_SUITE("storage/replica_turn") {
     {
       const auto disk = opened(scratch.path("data"));
       const StoredState contents = loaded(*disk);
-      CHECK(*replica_grounds(contents) ==
-            std::map<base::ShardId, node::ReplicaGround>{{kShard, {.id = first}}});
+      CHECK(*replica_slots(contents) ==
+            std::map<base::ShardId, node::ReplicaSlot>{{kShard, {.id = first}}});
       CHECK(contents.groups.at(kShard).raft.hard.term == raft::Term(3));
       node::GroupWrite end;
       end.shard = kShard;
-      end.ground = {.id = first, .removed = true};
+      end.slot = {.id = first, .removed = true};
       CommitBatch turn;
       add(end, turn);
       committed(*disk, turn);
@@ -170,23 +170,23 @@ TEST_SUITE("storage/replica_turn") {
     {
       const auto disk = opened(scratch.path("data"));
       const StoredState contents = loaded(*disk);
-      CHECK(replica_grounds(contents)->at(kShard).removed);
+      CHECK(replica_slots(contents)->at(kShard).removed);
       CHECK_FALSE(contents.groups.contains(kShard));
       node::GroupWrite again;
       again.shard = kShard;
-      again.ground = {.id = second};
+      again.slot = {.id = second};
       CommitBatch turn;
       add(again, turn);
       committed(*disk, turn);
     }
     const auto disk = opened(scratch.path("data"));
-    CHECK(replica_grounds(loaded(*disk))->at(kShard) == node::ReplicaGround{.id = second});
+    CHECK(replica_slots(loaded(*disk))->at(kShard) == node::ReplicaSlot{.id = second});
     StoredState odd;
     odd.identity["replica.x"] = base::Bytes(std::string(9, '\0'));
-    CHECK_FALSE(replica_grounds(odd));
+    CHECK_FALSE(replica_slots(odd));
     odd.identity.clear();
     odd.identity["replica.1"] = base::Bytes(std::string(9, '\x02'));
-    CHECK_FALSE(replica_grounds(odd));
+    CHECK_FALSE(replica_slots(odd));
   }
 }
 

@@ -31,11 +31,11 @@ struct ModelGroup {
 
 class Model {
  public:
-  explicit Model(std::uint64_t seed) : dice_(seed) {}
+  explicit Model(std::uint64_t seed) : rng_(seed) {}
 
   CommitBatch turn();
   void check(const StoredState& contents) const;
-  bool one_in(std::uint64_t n) { return dice_.chance(1, n); }
+  bool one_in(std::uint64_t n) { return rng_.chance(1, n); }
 
  private:
   void append(ModelGroup& group, GroupBatch& turn);
@@ -43,26 +43,26 @@ class Model {
   void install(ModelGroup& group, GroupBatch& turn);
   void apply(ModelGroup& group, GroupBatch& turn);
   raft::Index between(raft::Index low, raft::Index high) {
-    return low.next(dice_.below(high.distance(low) + 1));
+    return low.next(rng_.below(high.distance(low) + 1));
   }
 
-  base::Prng dice_;
+  base::Prng rng_;
   std::map<base::ShardId, ModelGroup> groups_;
 };
 
 CommitBatch Model::turn() {
   CommitBatch turn;
-  for (std::uint64_t i = dice_.below(4); i > 0; --i) {
+  for (std::uint64_t i = rng_.below(4); i > 0; --i) {
     GroupBatch one;
-    one.group = base::ShardId(static_cast<std::uint32_t>(dice_.below(3)));
+    one.group = base::ShardId(static_cast<std::uint32_t>(rng_.below(3)));
     if (one_in(40)) {
       one.drop = true;
       groups_.erase(one.group);
     }
     ModelGroup& group = groups_[one.group];
     if (one_in(2)) {
-      group.hard.term = raft::Term(group.hard.term.value() + dice_.below(3));
-      group.hard.vote = raft::ReplicaId(dice_.below(4));
+      group.hard.term = raft::Term(group.hard.term.value() + rng_.below(3));
+      group.hard.vote = raft::ReplicaId(rng_.below(4));
     }
     if (one_in(25)) {
       install(group, one);
@@ -82,14 +82,14 @@ CommitBatch Model::turn() {
 void Model::append(ModelGroup& group, GroupBatch& turn) {
   const raft::Index committed = std::max(group.hard.commit, group.mark.last.index);
   const raft::Index kept = one_in(3) ? between(committed, group.last()) : group.last();
-  const std::uint64_t count = dice_.below(5);
+  const std::uint64_t count = rng_.below(5);
   if (count == 0) {
     return;
   }
   group.entries.resize(kept.distance(group.mark.last.index));
   for (std::uint64_t i = 1; i <= count; ++i) {
     const raft::Entry entry =
-        command(group.hard.term.value(), kept.next(i).value(), std::string(dice_.below(30), 'x'));
+        command(group.hard.term.value(), kept.next(i).value(), std::string(rng_.below(30), 'x'));
     group.entries.push_back(entry);
     turn.entries.push_back(entry);
   }
@@ -106,7 +106,7 @@ void Model::compact(ModelGroup& group, GroupBatch& turn) {
 }
 
 void Model::install(ModelGroup& group, GroupBatch& turn) {
-  const raft::Index index = group.last().next(dice_.below(5));
+  const raft::Index index = group.last().next(rng_.below(5));
   group.hard.commit = index;
   group.mark = mark(group.hard.term.value(), index.value());
   group.entries.clear();
@@ -119,13 +119,13 @@ void Model::install(ModelGroup& group, GroupBatch& turn) {
 void Model::apply(ModelGroup& group, GroupBatch& turn) {
   group.applied = between(std::max(group.applied, group.mark.last.index), group.hard.commit);
   turn.applied = group.applied;
-  for (std::uint64_t i = dice_.below(4); i > 0; --i) {
-    const std::string key = "key " + std::to_string(dice_.below(20));
+  for (std::uint64_t i = rng_.below(4); i > 0; --i) {
+    const std::string key = "key " + std::to_string(rng_.below(20));
     if (one_in(3)) {
       group.records.erase(key);
       turn.records.push_back({.key = key, .value = std::nullopt});
     } else {
-      group.records[key] = std::to_string(dice_.next());
+      group.records[key] = std::to_string(rng_.next());
       turn.records.push_back({.key = key, .value = group.records[key]});
     }
   }

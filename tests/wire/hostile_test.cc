@@ -3,7 +3,7 @@
 
 #include "base/endian.h"
 #include "tests/wire/samples.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
 #include "wire/peer_codec.h"
 #include "wire/publish_codec.h"
@@ -101,8 +101,8 @@ TEST_SUITE("wire/hostile") {
       }
       mistreat(encode(sampler.make<gossip::StreamMessage>()), decode_stream,
                [](const gossip::StreamMessage& message) { CHECK(gossip::well_formed(message)); });
-      mistreat(encode(sampler.make<gossip::FoundingMessage>()), decode_founding,
-               [](const gossip::FoundingMessage& message) { (void)encode(message); });
+      mistreat(encode(sampler.make<gossip::BootstrapMessage>()), decode_bootstrap,
+               [](const gossip::BootstrapMessage& message) { (void)encode(message); });
       mistreat(std::string(encode(sampler.make<node::NodeDigest>()).view()), decode_digest,
                [](const node::NodeDigest& digest) { (void)encode(digest); });
       mistreat(std::string(encode(sampler.make<node::MemberMeta>())->view()), decode_meta,
@@ -111,12 +111,12 @@ TEST_SUITE("wire/hostile") {
   }
 
   TEST_CASE("random words are refused or read, and so are random packed bytes") {
-    base::Prng dice(9);
+    base::Prng rng(9);
     const StoreCodec codec;
     for (int round = 0; round < 5'000; ++round) {
       std::string bytes;
-      for (std::uint64_t size = 8 * (1 + dice.below(12)); size > 0; --size) {
-        bytes.push_back(static_cast<char>(dice.chance(2, 3) ? dice.below(4) : dice.below(256)));
+      for (std::uint64_t size = 8 * (1 + rng.below(12)); size > 0; --size) {
+        bytes.push_back(static_cast<char>(rng.chance(2, 3) ? rng.below(4) : rng.below(256)));
       }
       node::Command command;
       (void)codec.decode(bytes, command);

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "gossip/founding_messages.h"
+#include "gossip/bootstrap_messages.h"
 #include "node/types/messages.h"
 #include "raft/messages.h"
 
@@ -48,7 +48,7 @@ inline constexpr std::size_t kFields<gossip::Datagram> = 6;
 template <>
 inline constexpr std::size_t kFields<gossip::StreamMessage> = 4;
 template <>
-inline constexpr std::size_t kFields<gossip::FoundingMessage> = 3;
+inline constexpr std::size_t kFields<gossip::BootstrapMessage> = 3;
 template <>
 inline constexpr std::size_t kFields<gossip::IdentityReply> = 3;
 template <>

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/wire/samples.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
 #include "wire/peer_codec.h"
 #include "wire/publish_codec.h"
@@ -126,11 +126,12 @@ TEST_SUITE("wire/round_trip") {
       }
       auto stream = sampler.make<gossip::StreamMessage>();
       check(stream, [](const gossip::StreamMessage& m) { return encode(m); }, decode_stream);
-      auto founding = sampler.make<gossip::FoundingMessage>();
-      check(founding, [](const gossip::FoundingMessage& m) { return encode(m); }, decode_founding);
+      auto bootstrap = sampler.make<gossip::BootstrapMessage>();
       check(
-          sampler.make<gossip::Charter>(), [](const gossip::Charter& c) { return encode(c); },
-          decode_charter);
+          bootstrap, [](const gossip::BootstrapMessage& m) { return encode(m); }, decode_bootstrap);
+      check(
+          sampler.make<gossip::InitialCluster>(),
+          [](const gossip::InitialCluster& c) { return encode(c); }, decode_initial_cluster);
       check(
           sampler.make<gossip::Vote>(), [](const gossip::Vote& v) { return encode(v); },
           decode_vote);

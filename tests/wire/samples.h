@@ -58,16 +58,16 @@ constexpr auto last(gossip::MemberState) {
 constexpr auto last(gossip::RefusalReason) {
   return gossip::RefusalReason::kMalformed;
 }
-constexpr auto last(gossip::FoundingStage) {
-  return gossip::FoundingStage::kInitialised;
+constexpr auto last(gossip::BootstrapStage) {
+  return gossip::BootstrapStage::kInitialised;
 }
-constexpr auto last(gossip::FoundingObstacle) {
-  return gossip::FoundingObstacle::kVotedElsewhere;
+constexpr auto last(gossip::BootstrapObstacle) {
+  return gossip::BootstrapObstacle::kVotedElsewhere;
 }
 
 class Sampler {
  public:
-  explicit Sampler(std::uint64_t seed) : dice_(seed) {}
+  explicit Sampler(std::uint64_t seed) : rng_(seed) {}
 
   template <class T>
   T make() {
@@ -82,27 +82,26 @@ class Sampler {
     emplace(value, index, std::make_index_sequence<std::variant_size_v<Variant>>());
     return value;
   }
-  base::Prng& dice() { return dice_; }
+  base::Prng& rng() { return rng_; }
 
  private:
   // ---- leaves ----
   std::int64_t up_to(std::int64_t most) {
-    const auto bits = dice_.below(63);
-    return std::min<std::int64_t>(static_cast<std::int64_t>(dice_.next() >> (63 - bits) >> 1),
-                                  most);
+    const auto bits = rng_.below(63);
+    return std::min<std::int64_t>(static_cast<std::int64_t>(rng_.next() >> (63 - bits) >> 1), most);
   }
   // In thousandths, as loads travel.
-  void fill(double& value) { value = static_cast<double>(dice_.below(1U << 31U)) / 1000; }
-  void fill(bool& value) { value = dice_.chance(1, 2); }
+  void fill(double& value) { value = static_cast<double>(rng_.below(1U << 31U)) / 1000; }
+  void fill(bool& value) { value = rng_.chance(1, 2); }
   template <class T>
     requires std::is_integral_v<T>
   void fill(T& value) {
-    value = static_cast<T>(dice_.chance(1, 8) ? T{0} : static_cast<T>(dice_.next()));
+    value = static_cast<T>(rng_.chance(1, 8) ? T{0} : static_cast<T>(rng_.next()));
   }
   template <class T>
     requires std::is_enum_v<T>
   void fill(T& value) {
-    value = static_cast<T>(dice_.below(static_cast<std::uint64_t>(last(T{})) + 1));
+    value = static_cast<T>(rng_.below(static_cast<std::uint64_t>(last(T{})) + 1));
   }
   void fill(base::Tokens& value) { value = base::Tokens::micro(up_to(base::Tokens::kMaxMicro)); }
   void fill(base::Rate& value) { value = base::Rate::nano_per_second(up_to(base::Rate::kMaxNano)); }
@@ -110,14 +109,14 @@ class Sampler {
   void fill(base::TimePoint& value) { value = base::TimePoint(make<base::Duration>()); }
   template <class Tag, class Rep>
   void fill(base::Id<Tag, Rep>& value) {
-    value = base::Id<Tag, Rep>(static_cast<Rep>(dice_.next() | 1));
+    value = base::Id<Tag, Rep>(static_cast<Rep>(rng_.next() | 1));
   }
-  void fill(raft::Term& value) { value = raft::Term(dice_.below(kOrdinalMax + 1)); }
-  void fill(raft::Index& value) { value = raft::Index(dice_.below(kOrdinalMax + 1)); }
-  void fill(gossip::Incarnation& value) { value = gossip::Incarnation(dice_.next()); }
+  void fill(raft::Term& value) { value = raft::Term(rng_.below(kOrdinalMax + 1)); }
+  void fill(raft::Index& value) { value = raft::Index(rng_.below(kOrdinalMax + 1)); }
+  void fill(gossip::Incarnation& value) { value = gossip::Incarnation(rng_.next()); }
   std::string any_bytes() {
-    std::string bytes(1 + dice_.below(24), '\0');
-    std::generate(bytes.begin(), bytes.end(), [&] { return static_cast<char>(dice_.below(256)); });
+    std::string bytes(1 + rng_.below(24), '\0');
+    std::generate(bytes.begin(), bytes.end(), [&] { return static_cast<char>(rng_.below(256)); });
     return bytes;
   }
   // Texts without control characters: members with others in their names are refused.
@@ -126,32 +125,32 @@ class Sampler {
     std::replace_if(value.begin(), value.end(), base::is_control, ' ');
   }
   void fill(base::Bytes& value) {
-    value = dice_.chance(1, 4) ? base::Bytes() : base::Bytes(any_bytes());
+    value = rng_.chance(1, 4) ? base::Bytes() : base::Bytes(any_bytes());
   }
 
   // ---- containers ----
   template <class T>
   void fill(std::vector<T>& value) {
     value.clear();
-    for (std::uint64_t size = dice_.below(4); size > 0; --size) {
+    for (std::uint64_t size = rng_.below(4); size > 0; --size) {
       fill(value.emplace_back());
     }
   }
   template <class T>
   void fill(std::set<T>& value) {
-    for (std::uint64_t size = dice_.below(4); size > 0; --size) {
+    for (std::uint64_t size = rng_.below(4); size > 0; --size) {
       value.insert(make<T>());
     }
   }
   template <class T>
   void fill(std::optional<T>& value) {
-    if (dice_.chance(1, 2)) {
+    if (rng_.chance(1, 2)) {
       fill(value.emplace());
     }
   }
   template <class... Ts>
   void fill(std::variant<Ts...>& value) {
-    value = make_alternative<std::variant<Ts...>>(dice_.below(sizeof...(Ts)));
+    value = make_alternative<std::variant<Ts...>>(rng_.below(sizeof...(Ts)));
   }
   template <class T>
   void fill(std::shared_ptr<const T>& value) {
@@ -182,29 +181,29 @@ class Sampler {
     value.prev.term = raft::Term(value.prev.term.value() >> 8U);
     fill(value.commit);
     fill(value.entries);
-    value.prev.index = raft::Index(dice_.next() >> 8U);
+    value.prev.index = raft::Index(rng_.next() >> 8U);
     raft::EntryId at = value.prev;
     for (raft::Entry& entry : value.entries) {
-      at = {.term = raft::Term(at.term.value() + dice_.below(3)), .index = at.index.next()};
+      at = {.term = raft::Term(at.term.value() + rng_.below(3)), .index = at.index.next()};
       entry.id = at;
     }
   }
   void fill(node::Ledger& value) {
     node::Ledger::Shares shares;
-    for (std::uint64_t size = dice_.below(4); size > 0; --size) {
+    for (std::uint64_t size = rng_.below(4); size > 0; --size) {
       node::Share share;
       fill(share.rate);
       fill(share.size);
       fill(share.granted);
       fill(share.epoch);
-      if (dice_.chance(1, 2)) {
+      if (rng_.chance(1, 2)) {
         share.shrinking = make<node::Shrinking>();
       }
       shares.emplace(make<node::Account>(), share);
     }
     node::Pool pool = make<node::Pool>();
-    pool.rate = dice_.chance(1, 2) ? -pool.rate : pool.rate;
-    pool.size = dice_.chance(1, 2) ? -pool.size : pool.size;
+    pool.rate = rng_.chance(1, 2) ? -pool.rate : pool.rate;
+    pool.size = rng_.chance(1, 2) ? -pool.size : pool.size;
     value = node::Ledger(make<base::Rate>(), make<base::Tokens>(), pool, std::move(shares));
   }
   void fill(bucket::LimitSpec& value) {
@@ -216,7 +215,7 @@ class Sampler {
   }
   void fill(bucket::BucketTerms& value) {
     fill_fields(value);
-    const std::uint64_t parts = dice_.below(std::uint64_t{1} << base::Rate::kPartBits);
+    const std::uint64_t parts = rng_.below(std::uint64_t{1} << base::Rate::kPartBits);
     value.rate = base::Rate::with_parts(value.rate.nano_per_second(), parts);
   }
   void fill(node::LimitBuckets& value) {
@@ -224,7 +223,7 @@ class Sampler {
     value.terms.rate = value.terms.rate.whole_nano();
   }
   std::shared_ptr<const bucket::LimitSpec> implicit() {
-    if (dice_.chance(1, 2)) {
+    if (rng_.chance(1, 2)) {
       return nullptr;
     }
     bucket::LimitSpec spec;
@@ -258,7 +257,7 @@ class Sampler {
     fill_fields(value);
   }
 
-  base::Prng dice_;
+  base::Prng rng_;
 };
 
 }  // namespace brigade::wire

@@ -23,7 +23,7 @@ struct Outcome {
 };
 
 struct ApiCall {
-  HttpAsk ask;
+  ClientRequest ask;
   // What a reply of 200 means for people. `exit_code` of its result counts with --json too.
   std::function<Outcome(const json&)> show;
   // Whether 429 is an answer like 200 (an acquire that is refused).

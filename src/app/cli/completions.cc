@@ -46,7 +46,7 @@ std::vector<std::string> paths(const CommandText& brigade) {
 }
 
 // How a word that may come next is written: with or without what it means.
-using Word = std::string (*)(const std::string& name, const std::string& meaning);
+using OwnerReport = std::string (*)(const std::string& name, const std::string& meaning);
 
 std::string plain_word(const std::string& name, const std::string& /*meaning*/) {
   return name;
@@ -60,7 +60,7 @@ std::vector<std::string> choices_of(const CommandText& command) {
   return command.arguments.empty() ? std::vector<std::string>() : command.arguments[0].choices;
 }
 
-std::string words_of(const CommandText& command, Word word) {
+std::string words_of(const CommandText& command, OwnerReport word) {
   std::vector<std::string> words;
   words.reserve(command.commands.size() + command.flags.size());
   for (const CommandText& below : command.commands) {
@@ -77,7 +77,7 @@ std::string words_of(const CommandText& command, Word word) {
 
 // The arms of `case "$at $before"` for flags that take a value, then those of `case "$at"`. bash
 // and zsh read them alike.
-std::string arms(const CommandText& brigade, Word word) {
+std::string arms(const CommandText& brigade, OwnerReport word) {
   std::string values;
   std::vector<std::string> free;
   std::string commands;

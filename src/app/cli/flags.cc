@@ -114,10 +114,10 @@ int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer) {
   }
   const HttpPatience patience{.answering =
                                   base::milliseconds(milliseconds_of(flags.timeout)) + longer};
-  HttpAsk ask = call.ask;
+  ClientRequest ask = call.ask;
   ask.token = access->token;
   ask.trust = access->trust;
-  const auto reply = http_ask(access->address, ask, patience);
+  const auto reply = http_request(access->address, ask, patience);
   if (!reply) {
     const Outcome outcome = failed(reply.error().message);
     return call.complains ? tell(outcome) : outcome.exit_code;

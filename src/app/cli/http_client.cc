@@ -208,8 +208,8 @@ class Exchange {
 
 }  // namespace
 
-base::Result<HttpReply> http_ask(const net::HostPort& address, const HttpAsk& ask,
-                                 const HttpPatience& patience) {
+base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
+                                     const HttpPatience& patience) {
   Exchange exchange(address);
   if (auto status = exchange.connect(patience.connecting); !status) {
     return status.error();

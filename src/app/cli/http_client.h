@@ -13,7 +13,7 @@
 
 namespace brigade::cli {
 
-struct HttpAsk {
+struct ClientRequest {
   std::string method = "GET";
   std::string target = "/";  // percent-encoded, with the query
   std::string body;          // sent as JSON; GET has none
@@ -29,8 +29,8 @@ struct HttpPatience {
 
 // Any reply is a success, whatever its status. Errors say which address was asked, what happened
 // and how to ask another one.
-base::Result<HttpReply> http_ask(const net::HostPort& address, const HttpAsk& ask,
-                                 const HttpPatience& patience = {});
+base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
+                                     const HttpPatience& patience = {});
 
 // One segment of a path: everything but letters, digits and -._~ as %XX.
 std::string percent_encoded(std::string_view text);

@@ -61,8 +61,9 @@ class ClusterReader {
 
  private:
   base::Result<json> ask(const char* target) {
-    HttpAsk request{.target = target, .body = {}, .token = access_.token, .trust = access_.trust};
-    const auto reply = http_ask(access_.address, request, patience_);
+    ClientRequest request{
+        .target = target, .body = {}, .token = access_.token, .trust = access_.trust};
+    const auto reply = http_request(access_.address, request, patience_);
     if (!reply) {
       return reply.error();
     }

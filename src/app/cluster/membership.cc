@@ -43,18 +43,18 @@ const char* to_text(gossip::MemberState state) {
   return "dead";
 }
 
-Membership::Membership(Outside outside, gossip::Identity self, base::Prng dice)
-    : outside_(std::move(outside)),
-      core_(gossip::Config(), std::move(self), dice, outside_.clock.now().slow) {}
+Membership::Membership(Dependencies deps, gossip::Identity self, base::Prng rng)
+    : deps_(std::move(deps)),
+      core_(gossip::Config(), std::move(self), rng, deps_.clock.now().slow) {}
 
 void Membership::step(const gossip::Input& input) {
-  core_.step(input, outside_.clock.now().slow, actions_);
+  core_.step(input, deps_.clock.now().slow, actions_);
 
   for (const gossip::Action& action : actions_) {
     perform(action);
   }
   actions_.clear();
-  outside_.touch();
+  deps_.touch();
 }
 
 void Membership::join(std::vector<std::string> seeds) {
@@ -89,7 +89,7 @@ std::vector<api::KeyHolder> Membership::key_holders() const {
       }
       holder.accepts_plain = meta->accepts_plain;
     }
-    if (const auto key = outside_.peers.key_of(member.id)) {
+    if (const auto key = deps_.peers.key_of(member.id)) {
       holder.connection = *key ? secure::text(*key) : "plain";
     }
     all.push_back(std::move(holder));
@@ -110,13 +110,13 @@ void Membership::leave() {
 }
 
 void Membership::wake() {
-  if (outside_.clock.now().slow >= core_.next_deadline()) {
+  if (deps_.clock.now().slow >= core_.next_deadline()) {
     step(gossip::Timeout{});
   }
 }
 
 void Membership::ask(const gossip::SendStream& send) {
-  outside_.peers.ask(
+  deps_.peers.ask(
       send.address, send.message, gossip::Config().stream_timeout,
       [this, alive = std::weak_ptr<int>(alive_),
        exchange = send.exchange](std::optional<gossip::StreamMessage> answer) {
@@ -151,11 +151,11 @@ void Membership::changed(const gossip::Member& member) {
   }
   // The dead stay known: whoever is only unreachable by UDP is dead to gossip, not to Raft.
   if (member.state == gossip::MemberState::kLeft) {
-    outside_.peers.forget(member.id);
+    deps_.peers.forget(member.id);
   } else {
-    outside_.peers.know(member.id, member.address, std::move(keys));
+    deps_.peers.know(member.id, member.address, std::move(keys));
   }
-  outside_.node.seen(view, outside_.clock.now());
+  deps_.node.seen(view, deps_.clock.now());
 }
 
 void Membership::heard(base::NodeId from) {
@@ -164,13 +164,13 @@ void Membership::heard(base::NodeId from) {
     return;
   }
   if (const auto digest = wire::decode_digest(view->content.view())) {
-    outside_.node.heard(from, *digest, outside_.clock.now());
+    deps_.node.heard(from, *digest, deps_.clock.now());
   }
 }
 
 // One datagram may be lost. Of whom none ever came, what he says of himself is missed, too.
 void Membership::answers_by_stream(base::NodeId member) {
-  const base::TimePoint now = outside_.clock.now().slow;
+  const base::TimePoint now = deps_.clock.now().slow;
   const gossip::Member* const known = core_.find(member);
   if (core_.digest(member) || known == nullptr || now < blocked_told_at_) {
     return;
@@ -187,9 +187,9 @@ void Membership::on(const gossip::Conflict& conflict) {
   if (conflict.holder == self || conflict.other == self) {
     const gossip::Member* const other =
         core_.find(conflict.holder == self ? conflict.other : conflict.holder);
-    outside_.refused("the name " + core_.self().name + " is taken by the live member at " +
-                     (other == nullptr ? "another address" : other->address) +
-                     ": choose another --name");
+    deps_.refused("the name " + core_.self().name + " is taken by the live member at " +
+                  (other == nullptr ? "another address" : other->address) +
+                  ": choose another --name");
     return;
   }
   spdlog::warn(
@@ -205,7 +205,7 @@ void Membership::on(const gossip::JoinRefused& refusal) {
 
 void Membership::perform(const gossip::Action& action) {
   if (const auto* send = std::get_if<gossip::SendDatagram>(&action)) {
-    outside_.peers.send(send->address, send->datagram);
+    deps_.peers.send(send->address, send->datagram);
   } else if (const auto* stream = std::get_if<gossip::SendStream>(&action)) {
     ask(*stream);
   } else if (const auto* answer = std::get_if<gossip::AnswerStream>(&action)) {
@@ -219,10 +219,10 @@ void Membership::perform(const gossip::Action& action) {
                    to_text(change->member.state));
     }
     changed(change->member);
-    outside_.members_changed();
+    deps_.members_changed();
   } else if (const auto* forgotten = std::get_if<gossip::MemberForgotten>(&action)) {
-    outside_.peers.forget(forgotten->id);
-    outside_.node.forgotten(forgotten->id);
+    deps_.peers.forget(forgotten->id);
+    deps_.node.forgotten(forgotten->id);
   } else if (const auto* digest = std::get_if<gossip::DigestChanged>(&action)) {
     heard(digest->id);
   } else if (const auto* conflict = std::get_if<gossip::Conflict>(&action)) {
@@ -231,7 +231,7 @@ void Membership::perform(const gossip::Action& action) {
     on(*refused);
   } else if (std::holds_alternative<gossip::LeaveDone>(action)) {
     left_ = true;
-  } else if (const auto* note = std::get_if<base::Note>(&action)) {
+  } else if (const auto* note = std::get_if<base::TraceEvent>(&action)) {
     if (std::string_view(note->event) == "gossip-datagrams-blocked") {
       answers_by_stream(base::NodeId(note->a));
     }

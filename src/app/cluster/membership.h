@@ -25,7 +25,7 @@ const char* to_text(gossip::MemberState state);
 class Membership {
  public:
   // Everything outlives this.
-  struct Outside {
+  struct Dependencies {
     Peers& peers;
     node::Node& node;
     host::Clock& clock;
@@ -35,7 +35,7 @@ class Membership {
     std::function<void(const std::string& problem)> refused;
   };
 
-  Membership(Outside outside, gossip::Identity self, base::Prng dice);
+  Membership(Dependencies deps, gossip::Identity self, base::Prng rng);
 
   // Seeds to sync with now, and whenever no live member is known behind them.
   void join(std::vector<std::string> seeds);
@@ -69,7 +69,7 @@ class Membership {
   void on(const gossip::Conflict& conflict);
   void on(const gossip::JoinRefused& refusal);
 
-  Outside outside_;
+  Dependencies deps_;
   gossip::Core core_;
   gossip::Actions actions_;
   bool left_ = false;

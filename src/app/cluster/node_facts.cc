@@ -6,7 +6,7 @@
 
 #include "base/endian.h"
 #include "node/shard/replica.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 
 namespace brigade::app {
 namespace {
@@ -17,7 +17,7 @@ constexpr const char* kPromised = "founding.promised";
 constexpr const char* kAccepted = "founding.accepted";
 constexpr const char* kFounded = "founding.founded";
 constexpr const char* kJoined = "founding.joined";
-constexpr const char* kCharterRecord = "charter";
+constexpr const char* kInitialClusterRecord = "charter";
 constexpr const char* kLeft = "left";
 constexpr const char* kAddresses = "members.addresses";  // one a line
 
@@ -27,8 +27,8 @@ std::string pack(std::uint64_t value) {
   return bytes;
 }
 
-// Founding counts as a shard's first entry: whoever comes later never finds a log from its very
-// beginning, which would lack the founders, but is sent a snapshot.
+// The bootstrap counts as a shard's first entry: whoever comes later never finds a log from its
+// very beginning, which would lack the founders, but is sent a snapshot.
 constexpr raft::EntryId kFirst{.term = raft::Term(1), .index = raft::Index(1)};
 
 class Reading {
@@ -98,9 +98,9 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
   reading.number(kNode, id);
   reading.number(kStarts, starts);
   reading.value(kPromised, wire::decode_ballot, promised);
-  reading.value(kAccepted, wire::decode_vote, facts.founding.accepted);
-  reading.value(kFounded, wire::decode_charter, facts.founding.founded);
-  reading.value(kCharterRecord, wire::decode_charter, facts.charter);
+  reading.value(kAccepted, wire::decode_vote, facts.bootstrap.accepted);
+  reading.value(kFounded, wire::decode_initial_cluster, facts.bootstrap.founded);
+  reading.value(kInitialClusterRecord, wire::decode_initial_cluster, facts.initial_cluster);
   facts.left = reading.find(kLeft) != nullptr;
   if (const base::Bytes* addresses = reading.find(kAddresses)) {
     std::istringstream lines{std::string(addresses->view())};
@@ -110,7 +110,7 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
   }
   if (const base::Bytes* joined = reading.find(kJoined)) {
     if (joined->size() == 2 * sizeof(std::uint64_t)) {
-      facts.founding.joined =
+      facts.bootstrap.joined =
           base::ClusterId{base::load_le<std::uint64_t>(joined->view()),
                           base::load_le<std::uint64_t>(joined->view().substr(8))};
     } else {
@@ -124,7 +124,7 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
   }
   facts.id = base::NodeId(id);
   facts.starts = static_cast<std::uint32_t>(starts);
-  facts.founding.promised = promised.value_or(gossip::Ballot{});
+  facts.bootstrap.promised = promised.value_or(gossip::Ballot{});
   return facts;
 }
 
@@ -133,7 +133,7 @@ std::vector<storage::IdentityWrite> started(base::NodeId id, std::uint32_t start
           {.name = kStarts, .value = bytes_of(pack(starts))}};
 }
 
-std::vector<storage::IdentityWrite> voted(const gossip::FoundingRecord& record) {
+std::vector<storage::IdentityWrite> voted(const gossip::BootstrapRecord& record) {
   std::vector<storage::IdentityWrite> writes;
   writes.push_back({.name = kPromised, .value = bytes_of(wire::encode(record.promised))});
   if (record.accepted) {
@@ -149,8 +149,8 @@ std::vector<storage::IdentityWrite> voted(const gossip::FoundingRecord& record) 
   return writes;
 }
 
-std::vector<storage::IdentityWrite> became_member(const gossip::Charter& charter) {
-  return {{.name = kCharterRecord, .value = bytes_of(wire::encode(charter))}};
+std::vector<storage::IdentityWrite> became_member(const gossip::InitialCluster& initial_cluster) {
+  return {{.name = kInitialClusterRecord, .value = bytes_of(wire::encode(initial_cluster))}};
 }
 
 std::vector<storage::IdentityWrite> left_for_good() {
@@ -165,21 +165,21 @@ std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresse
   return {{.name = kAddresses, .value = bytes_of(std::move(lines))}};
 }
 
-std::vector<base::NodeId> first_voters(const gossip::Charter& charter,
+std::vector<base::NodeId> first_voters(const gossip::InitialCluster& initial_cluster,
                                        const ClusterSettings& settings, std::uint32_t shard) {
-  const std::size_t founders = charter.founders.size();
+  const std::size_t founders = initial_cluster.founders.size();
   std::vector<base::NodeId> voters;
   for (std::size_t i = 0; i < std::min<std::size_t>(settings.replicas, founders); ++i) {
-    voters.push_back(charter.founders[(shard + i) % founders].id);
+    voters.push_back(initial_cluster.founders[(shard + i) % founders].id);
   }
   return voters;
 }
 
-std::vector<storage::GroupBatch> first_groups(const gossip::Charter& charter,
+std::vector<storage::GroupBatch> first_groups(const gossip::InitialCluster& initial_cluster,
                                               const ClusterSettings& settings, base::NodeId self) {
   std::vector<storage::GroupBatch> groups;
   for (std::uint32_t shard = 0; shard < settings.shards; ++shard) {
-    const auto voters = first_voters(charter, settings, shard);
+    const auto voters = first_voters(initial_cluster, settings, shard);
     if (std::find(voters.begin(), voters.end(), self) == voters.end()) {
       continue;
     }

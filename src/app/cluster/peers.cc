@@ -8,7 +8,7 @@
 
 #include "base/hex.h"
 #include "node/shard/replica.h"
-#include "wire/founding_codec.h"
+#include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
 #include "wire/peer_codec.h"
 
@@ -16,16 +16,16 @@ namespace brigade::app {
 namespace {
 
 // The first byte of a question says what it is about.
-constexpr char kFounding = 'F';
+constexpr char kBootstrap = 'F';
 constexpr char kGossip = 'G';
-constexpr char kCharter = 'C';
+constexpr char kInitialCluster = 'C';
 
 // What is wrong with keys is told once in this time, and so many reasons: strangers have many.
 constexpr auto kTellAgain = std::chrono::minutes(1);
 constexpr std::size_t kToldMax = 16;
 
-constexpr base::Duration kFoundingPatience = base::seconds(2);
-constexpr base::Duration kCharterPatience = base::seconds(5);
+constexpr base::Duration kBootstrapPatience = base::seconds(2);
+constexpr base::Duration kInitialClusterPatience = base::seconds(5);
 constexpr base::Duration kCheckPatience = base::milliseconds(800);  // less than a founder's
 
 // Appends of at least this many bytes, and snapshots, must not hold up what is urgent.
@@ -108,9 +108,9 @@ void Peers::send(const node::RaftSend& send) {
   mesh_.send(send.to, std::move(frame), lane);
 }
 
-void Peers::send(const std::string& address, const gossip::FoundingMessage& message,
+void Peers::send(const std::string& address, const gossip::BootstrapMessage& message,
                  net::SingleRequest::Done done) {
-  mesh_.ask(address, question(kFounding, wire::encode(message)), kFoundingPatience,
+  mesh_.ask(address, question(kBootstrap, wire::encode(message)), kBootstrapPatience,
             std::move(done));
 }
 
@@ -138,19 +138,19 @@ void Peers::ask(const std::string& address, const gossip::StreamMessage& message
             });
 }
 
-void Peers::ask_charter(const std::string& address,
-                        std::function<void(base::Result<gossip::Charter>)> done) {
-  mesh_.ask(address, question(kCharter, {}), kCharterPatience,
+void Peers::ask_initial_cluster(const std::string& address,
+                                std::function<void(base::Result<gossip::InitialCluster>)> done) {
+  mesh_.ask(address, question(kInitialCluster, {}), kInitialClusterPatience,
             [done = std::move(done)](const base::Result<net::Exchanged>& answer) {
               if (!answer) {
                 done(answer.error());
                 return;
               }
-              auto charter = wire::decode_charter(answer->answer);
-              if (charter && !gossip::well_formed(*charter)) {
-                charter = base::Error{"its charter makes no sense"};
+              auto initial_cluster = wire::decode_initial_cluster(answer->answer);
+              if (initial_cluster && !gossip::well_formed(*initial_cluster)) {
+                initial_cluster = base::Error{"its charter makes no sense"};
               }
-              done(std::move(charter));
+              done(std::move(initial_cluster));
             });
 }
 
@@ -186,8 +186,8 @@ void Peers::datagram(const std::string& from, std::string_view bytes) {
 
 void Peers::asked(const net::Handshake& from, std::string_view question, net::Answer answer) {
   const char kind = question.empty() ? '\0' : question.front();
-  if (kind == kFounding) {
-    const auto message = wire::decode_founding(aligned(question));
+  if (kind == kBootstrap) {
+    const auto message = wire::decode_bootstrap(aligned(question));
     if (message && message->from.id == from.node && gossip::well_formed(*message)) {
       // One word of a seed can end a start: it must be the seed's.
       mesh_.check(from, message->from.address, kCheckPatience,
@@ -209,9 +209,9 @@ void Peers::asked(const net::Handshake& from, std::string_view question, net::An
       inbox_.requested(std::move(message).value(), std::move(answer));
       return;
     }
-  } else if (kind == kCharter) {
-    const auto charter = inbox_.charter();
-    answer(charter ? wire::encode(*charter) : std::string());
+  } else if (kind == kInitialCluster) {
+    const auto initial_cluster = inbox_.initial_cluster();
+    answer(initial_cluster ? wire::encode(*initial_cluster) : std::string());
     return;
   }
   ++counters_.malformed;

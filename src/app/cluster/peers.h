@@ -16,7 +16,7 @@
 
 #include <asio/io_context.hpp>
 
-#include "gossip/founding_messages.h"
+#include "gossip/bootstrap_messages.h"
 #include "gossip/messages.h"
 #include "net/gossip_socket.h"
 #include "net/mesh.h"
@@ -34,15 +34,15 @@ class PeerInbox {
   virtual ~PeerInbox() = default;
   virtual void received(base::NodeId from, const node::PeerMessage& message) = 0;
   virtual void received(base::ShardId shard, const raft::Message& message) = 0;
-  virtual void received(const gossip::FoundingMessage& message) = 0;
+  virtual void received(const gossip::BootstrapMessage& message) = 0;
   virtual void received(const std::string& from, gossip::Datagram datagram) = 0;
   virtual void reached(base::NodeId peer) = 0;  // what is sent to it arrives from now on
   // `answer` takes an encoded StreamMessage (Peers::text) once, now or never.
   virtual void requested(gossip::StreamMessage message, net::Answer answer) = 0;
-  // Another process has this node's id (net::MeshEvents::doubled).
-  virtual void doubled(const std::string& problem, net::Twin twin) = 0;
-  // The charter of the cluster that this node belongs to, for one that wants to join.
-  virtual std::optional<gossip::Charter> charter() = 0;
+  // Another process has this node's id (net::MeshEvents::duplicate_id).
+  virtual void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) = 0;
+  // The initial cluster of the cluster that this node belongs to, for one that wants to join.
+  virtual std::optional<gossip::InitialCluster> initial_cluster() = 0;
 };
 
 class Peers final : private net::MeshEvents {
@@ -79,15 +79,15 @@ class Peers final : private net::MeshEvents {
   bool send(const node::Send& send, base::TimePoint fast);
   void send(const node::RaftSend& send);
   // `done` hears whether it arrived, and at whom.
-  void send(const std::string& address, const gossip::FoundingMessage& message,
+  void send(const std::string& address, const gossip::BootstrapMessage& message,
             net::SingleRequest::Done done);
   void send(const std::string& address, const gossip::Datagram& datagram);
 
   // `done` gets the answer, or nothing when there was none or it made no sense.
   void ask(const std::string& address, const gossip::StreamMessage& message,
            base::Duration patience, std::function<void(std::optional<gossip::StreamMessage>)> done);
-  void ask_charter(const std::string& address,
-                   std::function<void(base::Result<gossip::Charter>)> done);
+  void ask_initial_cluster(const std::string& address,
+                           std::function<void(base::Result<gossip::InitialCluster>)> done);
 
   [[nodiscard]] const Counters& counters() const { return counters_; }
   [[nodiscard]] const net::MeshCounters& mesh_counters() const { return mesh_.counters(); }
@@ -100,7 +100,9 @@ class Peers final : private net::MeshEvents {
   void connected(base::NodeId peer) override;
   void disconnected(base::NodeId peer, const std::string& reason) override;
   void asked(const net::Handshake& from, std::string_view question, net::Answer answer) override;
-  void doubled(const std::string& reason, net::Twin twin) override { inbox_.doubled(reason, twin); }
+  void duplicate_id(const std::string& reason, net::DuplicateEvidence evidence) override {
+    inbox_.duplicate_id(reason, evidence);
+  }
   void distrusted(const std::string& reason) override;
   std::optional<std::string> turn_away(const net::Handshake& from) override;
   void datagram(const std::string& from, std::string_view bytes);

@@ -69,7 +69,7 @@ XdsClient::XdsClient(asio::io_context& io, XdsOptions options, envoy::RulesSubsc
       options_(std::move(options)),
       subscription_(options_.node, std::move(take)),
       timer_(io),
-      dice_(host::draw_seed()),
+      rng_(host::draw_seed()),
       delay_(options_.retry_min),
       socket_(io) {
   connect();
@@ -236,7 +236,7 @@ void XdsClient::lost(const std::string& why) {
                  options_.server, problem);
   }
   turn_ = std::make_shared<int>(0);
-  after(dice_.between(delay_ / 2, delay_), [this] { connect(); });
+  after(rng_.between(delay_ / 2, delay_), [this] { connect(); });
   delay_ = std::min(2 * delay_, options_.retry_max);
 }
 

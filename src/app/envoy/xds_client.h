@@ -59,7 +59,7 @@ class XdsClient {
   XdsOptions options_;
   envoy::RulesSubscription subscription_;
   asio::steady_timer timer_;
-  base::Prng dice_;
+  base::Prng rng_;
   std::chrono::nanoseconds delay_;  // until the next try, at most
   std::string complaint_;           // the last one
 

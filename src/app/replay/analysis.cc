@@ -64,7 +64,7 @@ class Buckets {
 
 // When a request counts as offered: at its send, or when it should have been.
 Duration offered_at(const Attempt& attempt) {
-  return was_sent(attempt.fate) ? attempt.sent : attempt.due;
+  return was_sent(attempt.outcome) ? attempt.sent : attempt.due;
 }
 
 Quantiles quantiles(std::vector<Duration> values) {
@@ -79,53 +79,53 @@ Quantiles quantiles(std::vector<Duration> values) {
   return {.p50 = rank(500), .p99 = rank(990), .p999 = rank(999)};
 }
 
-void count(const std::vector<Attempt>& attempts, Findings& findings) {
+void count(const std::vector<Attempt>& attempts, ReplayResult& results) {
   std::vector<Duration> latencies;
   std::vector<Duration> lags;
-  std::vector<std::vector<Duration>> by_node(findings.nodes.size());
+  std::vector<std::vector<Duration>> by_node(results.nodes.size());
   Duration first = Duration::max();
   Duration last{0};
   for (const Attempt& attempt : attempts) {
-    if (attempt.fate == Fate::kNotSent) {
+    if (attempt.outcome == Outcome::kNotSent) {
       continue;
     }
-    BRIGADE_CHECK(attempt.node < findings.nodes.size());
-    findings.tally.add(attempt);
-    findings.nodes[attempt.node].tally.add(attempt);
+    BRIGADE_CHECK(attempt.node < results.nodes.size());
+    results.counts.add(attempt);
+    results.nodes[attempt.node].counts.add(attempt);
     first = std::min(first, attempt.due);
     last = std::max(last, offered_at(attempt));
-    if (attempt.fate == Fate::kAdmitted) {
-      findings.admitted_by_source.at(static_cast<std::size_t>(attempt.source)).add(attempt.cost);
+    if (attempt.outcome == Outcome::kAdmitted) {
+      results.admitted_by_source.at(static_cast<std::size_t>(attempt.source)).add(attempt.cost);
     }
-    if (was_sent(attempt.fate)) {
+    if (was_sent(attempt.outcome)) {
       lags.push_back(attempt.sent - attempt.due);
     }
-    if (was_answered(attempt.fate)) {
+    if (was_answered(attempt.outcome)) {
       latencies.push_back(attempt.received - attempt.sent);
       by_node[attempt.node].push_back(latencies.back());
       last = std::max(last, attempt.received);
     }
   }
-  findings.latency = quantiles(std::move(latencies));
-  findings.lag = quantiles(std::move(lags));
+  results.latency = quantiles(std::move(latencies));
+  results.lag = quantiles(std::move(lags));
   for (std::size_t i = 0; i < by_node.size(); ++i) {
-    findings.nodes[i].latency = quantiles(std::move(by_node[i]));
+    results.nodes[i].latency = quantiles(std::move(by_node[i]));
   }
-  findings.duration = first == Duration::max() ? Duration(0) : last - first;
+  results.duration = first == Duration::max() ? Duration(0) : last - first;
 }
 
 // The yardsticks: runs the attempts in the order in which they were offered.
-void compare(const std::vector<Attempt>& attempts, const Terms& terms, Findings& findings) {
+void compare(const std::vector<Attempt>& attempts, const Terms& terms, ReplayResult& results) {
   Indices order;
   for (std::size_t i = 0; i < attempts.size(); ++i) {
-    if (attempts[i].fate != Fate::kNotSent) {
+    if (attempts[i].outcome != Outcome::kNotSent) {
       order.push_back(static_cast<std::uint32_t>(i));
     }
   }
   std::sort(order.begin(), order.end(), [&](std::uint32_t a, std::uint32_t b) {
     return std::pair(offered_at(attempts[a]), a) < std::pair(offered_at(attempts[b]), b);
   });
-  const auto nodes = static_cast<std::int64_t>(findings.nodes.size());
+  const auto nodes = static_cast<std::int64_t>(results.nodes.size());
   const Terms part{.rate = terms.rate.scaled(1, nodes),
                    .burst = terms.burst.scaled(1, nodes),
                    .per_key = terms.per_key};
@@ -140,20 +140,20 @@ void compare(const std::vector<Attempt>& attempts, const Terms& terms, Findings&
         admitted.add(attempt.cost);
       }
     };
-    ask(central_of_all, findings.central_admitted_of_all);
-    if (!was_answered(attempt.fate)) {
+    ask(central_of_all, results.central_admitted_of_all);
+    if (!was_answered(attempt.outcome)) {
       continue;
     }
-    ask(central, findings.central_admitted);
-    ask(fixed_parts, findings.static_admitted);
+    ask(central, results.central_admitted);
+    ask(fixed_parts, results.static_admitted);
   }
 }
 
-void find_worst(const std::vector<Attempt>& attempts, const Terms& terms, Findings& findings) {
+void find_worst(const std::vector<Attempt>& attempts, const Terms& terms, ReplayResult& results) {
   Indices admitted;
   for (std::size_t i = 0; i < attempts.size(); ++i) {
     // A limit in shadow lets through what it would refuse.
-    if (attempts[i].fate == Fate::kAdmitted && attempts[i].source != Source::kShadow) {
+    if (attempts[i].outcome == Outcome::kAdmitted && attempts[i].source != Source::kShadow) {
       admitted.push_back(static_cast<std::uint32_t>(i));
     }
   }
@@ -162,7 +162,7 @@ void find_worst(const std::vector<Attempt>& attempts, const Terms& terms, Findin
       return std::pair(attempts[a].key, a) < std::pair(attempts[b].key, b);
     });
   }
-  findings.worst = worst_over_admission({}, terms.rate, terms.burst);
+  results.worst = worst_over_admission({}, terms.rate, terms.burst);
   for (std::size_t begin = 0; begin < admitted.size();) {
     const std::uint32_t key = attempts[admitted[begin]].key;
     std::vector<Admission> group;
@@ -175,9 +175,9 @@ void find_worst(const std::vector<Attempt>& attempts, const Terms& terms, Findin
       group.push_back({.sent = attempt.sent, .received = attempt.received, .cost = attempt.cost});
     }
     const OverAdmission worst = worst_over_admission(std::move(group), terms.rate, terms.burst);
-    if (worst.over > findings.worst.over) {
-      findings.worst = worst;
-      findings.worst_key = key;
+    if (worst.over > results.worst.over) {
+      results.worst = worst;
+      results.worst_key = key;
     }
     begin = end;
   }
@@ -185,7 +185,7 @@ void find_worst(const std::vector<Attempt>& attempts, const Terms& terms, Findin
 
 }  // namespace
 
-Count Tally::errors() const {
+Count OutcomeCounts::errors() const {
   Count sum;
   for (const Count& part : {error_replies, unanswered, node_down, overflow}) {
     sum.requests += part.requests;
@@ -194,40 +194,40 @@ Count Tally::errors() const {
   return sum;
 }
 
-void Tally::add(const Attempt& attempt) {
+void OutcomeCounts::add(const Attempt& attempt) {
   offered.add(attempt.cost);
-  switch (attempt.fate) {
-    case Fate::kNotSent:
+  switch (attempt.outcome) {
+    case Outcome::kNotSent:
       break;
-    case Fate::kAdmitted:
+    case Outcome::kAdmitted:
       admitted.add(attempt.cost);
       break;
-    case Fate::kRefused:
+    case Outcome::kRefused:
       refused.add(attempt.cost);
       break;
-    case Fate::kErrorReply:
+    case Outcome::kErrorReply:
       error_replies.add(attempt.cost);
       break;
-    case Fate::kUnanswered:
+    case Outcome::kUnanswered:
       unanswered.add(attempt.cost);
       break;
-    case Fate::kNodeDown:
+    case Outcome::kNodeDown:
       node_down.add(attempt.cost);
       break;
-    case Fate::kOverflow:
+    case Outcome::kOverflow:
       overflow.add(attempt.cost);
       break;
   }
 }
 
-Findings analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms) {
+ReplayResult analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms) {
   BRIGADE_CHECK(nodes > 0);
-  Findings findings;
-  findings.nodes.resize(nodes);
-  count(attempts, findings);
-  compare(attempts, terms, findings);
-  find_worst(attempts, terms, findings);
-  return findings;
+  ReplayResult results;
+  results.nodes.resize(nodes);
+  count(attempts, results);
+  compare(attempts, terms, results);
+  find_worst(attempts, terms, results);
+  return results;
 }
 
 }  // namespace brigade::replay

@@ -30,7 +30,7 @@ struct Count {
 };
 
 // Requests by what became of them; offered = admitted + refused + the errors.
-struct Tally {
+struct OutcomeCounts {
   Count offered;
   Count admitted;
   Count refused;
@@ -50,15 +50,15 @@ struct Quantiles {
   Duration p999{0};
 };
 
-struct NodeFindings {
-  Tally tally;
+struct NodeResult {
+  OutcomeCounts counts;
   Quantiles latency;
 };
 
-struct Findings {
-  Tally tally;
+struct ReplayResult {
+  OutcomeCounts counts;
   std::array<Count, kSources> admitted_by_source{};
-  std::vector<NodeFindings> nodes;
+  std::vector<NodeResult> nodes;
 
   // What one token bucket of the limit's rate and burst (per key where the limit is) would have
   // admitted, full at the start, asked without delay at the actual send times: of the requests that
@@ -79,6 +79,6 @@ struct Findings {
 
 // Attempts that were not sent (Fate::kNotSent) are left out. Requires: every node < nodes, nodes >
 // 0; answered attempts were received at or after their send.
-Findings analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms);
+ReplayResult analyse(const std::vector<Attempt>& attempts, std::size_t nodes, const Terms& terms);
 
 }  // namespace brigade::replay

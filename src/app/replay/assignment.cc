@@ -80,7 +80,7 @@ std::size_t Assignment::next(std::string_view key, base::Duration due) {
       return node;
     }
     case Kind::kSkew: {
-      const std::uint64_t draw = dice_.below(cumulative_.back());
+      const std::uint64_t draw = rng_.below(cumulative_.back());
       const auto found = std::upper_bound(cumulative_.begin(), cumulative_.end(), draw);
       return static_cast<std::size_t>(found - cumulative_.begin());
     }

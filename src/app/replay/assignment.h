@@ -42,11 +42,11 @@ class Assignment {
 
  private:
   Assignment(AssignmentSpec::Kind kind, std::uint64_t seed)
-      : kind_(kind), seed_(seed), dice_(seed) {}
+      : kind_(kind), seed_(seed), rng_(seed) {}
 
   AssignmentSpec::Kind kind_;
   std::uint64_t seed_;
-  base::Prng dice_;
+  base::Prng rng_;
   std::size_t nodes_ = 1;
   std::size_t turn_ = 0;                   // kRoundRobin: the next node; kOne: the node
   base::Duration period_{0};               // kMoving

@@ -13,7 +13,7 @@ namespace brigade::replay {
 using base::Duration;
 using base::Tokens;
 
-enum class Fate : std::uint8_t {
+enum class Outcome : std::uint8_t {
   kNotSent,  // the replay ended before
   kAdmitted,
   kRefused,
@@ -37,18 +37,18 @@ struct Attempt {
   Tokens cost;
   std::uint32_t key = 0;  // index into the trace's keys
   std::uint16_t node = 0;
-  Fate fate = Fate::kNotSent;
+  Outcome outcome = Outcome::kNotSent;
   Source source = Source::kOther;  // valid if decided
 };
 
-constexpr bool was_decided(Fate fate) {
-  return fate == Fate::kAdmitted || fate == Fate::kRefused;
+constexpr bool was_decided(Outcome outcome) {
+  return outcome == Outcome::kAdmitted || outcome == Outcome::kRefused;
 }
-constexpr bool was_answered(Fate fate) {
-  return was_decided(fate) || fate == Fate::kErrorReply;
+constexpr bool was_answered(Outcome outcome) {
+  return was_decided(outcome) || outcome == Outcome::kErrorReply;
 }
-constexpr bool was_sent(Fate fate) {
-  return was_answered(fate) || fate == Fate::kUnanswered;
+constexpr bool was_sent(Outcome outcome) {
+  return was_answered(outcome) || outcome == Outcome::kUnanswered;
 }
 
 }  // namespace brigade::replay

@@ -59,7 +59,7 @@ Result<cli::json> ask_status(const Flags& flags) {
     return Error{"--node or BRIGADE_NODE: " + address.error().message};
   }
   const auto reply =
-      cli::http_ask(*address, {.target = "/v1/status", .body = {}, .token = flags.token});
+      cli::http_request(*address, {.target = "/v1/status", .body = {}, .token = flags.token});
   if (!reply) {
     return Error{reply.error().message +
                  ". Without HTTP: --nodes HOST:PORT,... (Redis addresses), --rate and --burst"};
@@ -201,26 +201,26 @@ Result<int> replay(const Flags& flags) {
   if (!status) {
     return status.error();
   }
-  const Findings findings = analyse(*attempts, target->nodes.size(), target->terms);
-  const Story story{.trace = flags.file,
-                    .limit = flags.limit,
-                    .terms = target->terms,
-                    .nodes = target->nodes,
-                    .assignment = flags.assign,
-                    .seed = flags.seed,
-                    .speed = flags.speed,
-                    .interrupted = driver.interrupted(),
-                    .worst_key = trace->keys[findings.worst_key],
-                    .error_texts = driver.error_texts()};
+  const ReplayResult results = analyse(*attempts, target->nodes.size(), target->terms);
+  const ReportContext context{.trace = flags.file,
+                              .limit = flags.limit,
+                              .terms = target->terms,
+                              .nodes = target->nodes,
+                              .assignment = flags.assign,
+                              .seed = flags.seed,
+                              .speed = flags.speed,
+                              .interrupted = driver.interrupted(),
+                              .worst_key = trace->keys[results.worst_key],
+                              .error_texts = driver.error_texts()};
   const std::string text =
-      flags.as_json ? report_json(findings, story) : report_text(findings, story);
+      flags.as_json ? report_json(results, context) : report_text(results, context);
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);
-  const Tally& tally = findings.tally;
-  if (tally.admitted.requests + tally.refused.requests == 0) {
+  const OutcomeCounts& counts = results.counts;
+  if (counts.admitted.requests + counts.refused.requests == 0) {
     return Error{"not one request was decided"};
   }
-  return findings.worst.over > Tokens{} ? cli::kNegative : cli::kOk;
+  return results.worst.over > Tokens{} ? cli::kNegative : cli::kOk;
 }
 
 void add_limit_flags(CLI::App& command, Flags& flags) {

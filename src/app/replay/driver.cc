@@ -158,15 +158,15 @@ void Driver::answered(std::uint32_t id, Duration sent, Duration received, const 
   attempt.received = received;
   attempt.source = reply.source;
   if (!reply.error.empty()) {
-    attempt.fate = reply.may_be_charged() ? Fate::kUnanswered : Fate::kErrorReply;
+    attempt.outcome = reply.may_be_charged() ? Outcome::kUnanswered : Outcome::kErrorReply;
     const bool room = error_texts_.size() < kErrorTexts || error_texts_.contains(reply.error);
     ++error_texts_[room ? reply.error : "other errors"];
     ++progress_.failed;
   } else if (reply.admitted) {
-    attempt.fate = Fate::kAdmitted;
+    attempt.outcome = Outcome::kAdmitted;
     ++progress_.admitted;
   } else {
-    attempt.fate = Fate::kRefused;
+    attempt.outcome = Outcome::kRefused;
     ++progress_.refused;
   }
   if (++settled_ == next_) {
@@ -174,10 +174,10 @@ void Driver::answered(std::uint32_t id, Duration sent, Duration received, const 
   }
 }
 
-void Driver::failed(std::uint32_t id, Fate fate, Duration sent) {
+void Driver::failed(std::uint32_t id, Outcome outcome, Duration sent) {
   Attempt& attempt = (*attempts_)[id];
   attempt.sent = sent;
-  attempt.fate = fate;
+  attempt.outcome = outcome;
   ++settled_;
   ++progress_.failed;
 }

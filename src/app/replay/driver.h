@@ -63,7 +63,7 @@ class Driver final : private NodeLink::Listener {
   static constexpr std::size_t kBatch = 512;
 
   void answered(std::uint32_t id, Duration sent, Duration received, const Reply& reply) override;
-  void failed(std::uint32_t id, Fate fate, Duration sent) override;
+  void failed(std::uint32_t id, Outcome outcome, Duration sent) override;
   void first_dialled(const std::string& error) override;
 
   void begin();

@@ -64,9 +64,9 @@ void NodeLink::submit(std::uint32_t id, const AcquireCommand& ask) {
     }
   }
   if (best == nullptr) {
-    listener_.failed(id, Fate::kNodeDown, Duration(0));
+    listener_.failed(id, Outcome::kNodeDown, Duration(0));
   } else if (outstanding_ >= kOutstandingMax) {
-    listener_.failed(id, Fate::kOverflow, Duration(0));
+    listener_.failed(id, Outcome::kOverflow, Duration(0));
   } else {
     ++outstanding_;
     best->add(id, ask);
@@ -111,7 +111,8 @@ void NodeLink::answered(std::uint32_t id, Duration sent, Duration received, cons
 
 void NodeLink::lost(std::uint32_t id, std::optional<Duration> sent) {
   --outstanding_;
-  listener_.failed(id, sent ? Fate::kUnanswered : Fate::kNodeDown, sent.value_or(Duration(0)));
+  listener_.failed(id, sent ? Outcome::kUnanswered : Outcome::kNodeDown,
+                   sent.value_or(Duration(0)));
 }
 
 void NodeLink::ended(const Pipeline& pipeline) {

@@ -34,7 +34,7 @@ class NodeLink final : public Pipeline::Owner {
     virtual void answered(std::uint32_t id, Duration sent, Duration received,
                           const Reply& reply) = 0;
     // kUnanswered (`sent` is valid), kNodeDown or kOverflow.
-    virtual void failed(std::uint32_t id, Fate fate, Duration sent) = 0;
+    virtual void failed(std::uint32_t id, Outcome outcome, Duration sent) = 0;
     // The first attempt to connect of one connection is over; `error` is empty when it stands.
     virtual void first_dialled(const std::string& error) = 0;
   };

@@ -12,7 +12,7 @@
 namespace brigade::replay {
 
 // What was replayed, and what beside the findings is to be told.
-struct Story {
+struct ReportContext {
   std::string trace;
   std::string limit;
   Terms terms;
@@ -26,7 +26,7 @@ struct Story {
 };
 
 // Amounts are tokens, except in `requests` and where a name says requests or errors.
-std::string report_json(const Findings& findings, const Story& story);
-std::string report_text(const Findings& findings, const Story& story);
+std::string report_json(const ReplayResult& results, const ReportContext& context);
+std::string report_text(const ReplayResult& results, const ReportContext& context);
 
 }  // namespace brigade::replay

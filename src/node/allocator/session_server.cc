@@ -38,23 +38,23 @@ void SessionServer::renewed(Account account, base::TimePoint now) {
   watch_.renewed(account, now, injected ? base::Duration{0} : store_.linger_of(account));
 }
 
-Stamp SessionServer::stamp(base::TimePoint now) const {
+ShardTime SessionServer::stamp(base::TimePoint now) const {
   return stamp_at_win_ + rules_.drift.derate(now - won_);
 }
 
-void SessionServer::on(NodeId from, const OpenSessionRequest& ask, base::TimePoint,
+void SessionServer::on(NodeId from, const OpenSessionRequest& request, base::TimePoint,
                        SessionWork& work) {
   if (store_.removed(from)) {
     work.sends.push_back(
         {.to = from,
-         .message = RenewReply{.shard = store_.shard(), .boot = ask.boot, .removed = true}});
+         .message = RenewReply{.shard = store_.shard(), .boot = request.boot, .removed = true}});
     return;
   }
   work.proposals.emplace_back(OpenSession{.node = from,
-                                          .boot = ask.boot,
-                                          .start = ask.start,
-                                          .attempt = ask.attempt,
-                                          .linger = ask.linger});
+                                          .boot = request.boot,
+                                          .start = request.start,
+                                          .attempt = request.attempt,
+                                          .linger = request.linger});
 }
 
 void SessionServer::on(NodeId from, const RenewRequest& renew, base::TimePoint now,

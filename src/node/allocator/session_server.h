@@ -27,12 +27,12 @@ struct SessionWork {
 
 class SessionServer {
  public:
-  // Takes office: this term's first entry is applied. Every session counts as renewed just now,
+  // Starts leading: this term's first entry is applied. Every session counts as renewed just now,
   // except where the old leader's handover says how long it still has.
   SessionServer(NodeId self, const Rules& rules, const TokenStore& store, const Handover* handover,
                 base::TimePoint now);
 
-  void on(NodeId from, const OpenSessionRequest& ask, base::TimePoint now, SessionWork& work);
+  void on(NodeId from, const OpenSessionRequest& request, base::TimePoint now, SessionWork& work);
   void on(NodeId from, const RenewRequest& renew, base::TimePoint now, SessionWork& work);
   void on(NodeId from, const ShrunkNotice& notice, base::TimePoint now, SessionWork& work);
   void on(NodeId from, const LoadNotice& notice, base::TimePoint now, SessionWork& work);
@@ -49,7 +49,7 @@ class SessionServer {
   [[nodiscard]] base::TimePoint next_deadline() const;
 
   // Shard time now: what the log held at election win plus derated elapsed time (protocol 3.10).
-  [[nodiscard]] Stamp stamp(base::TimePoint now) const;
+  [[nodiscard]] ShardTime stamp(base::TimePoint now) const;
   // This leader's last word before a planned transfer: nothing else is called but applied(), until
   // the handover was cancelled.
   Handover hand_over(base::TimePoint now);
@@ -71,7 +71,7 @@ class SessionServer {
   Rules rules_;
   const TokenStore& store_;
   base::TimePoint won_;
-  Stamp stamp_at_win_;
+  ShardTime stamp_at_win_;
   SessionExpiry watch_;
 
   std::vector<Asked> waiting_;  // renewals for the next read round

@@ -325,7 +325,7 @@ bool ShareAllocator::knows_levels(Limit& limit, const Ledger& ledger, base::Time
 }
 
 // What comes back with an ack is handed out in the same entry: nobody mints a share while it moves.
-void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now, Stamp stamp,
+void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now, ShardTime stamp,
                           const SessionExpiry& sessions, std::vector<ShareChange>& changes) {
   Ledger ledger = *store_.ledger(id);
   for (const ShareChange& one : limit.acks) {
@@ -401,7 +401,7 @@ void ShareAllocator::observe_load(base::TimePoint now, SessionExpiry& sessions,
   }
 }
 
-std::vector<ShareChange> ShareAllocator::tick(base::TimePoint now, Stamp stamp,
+std::vector<ShareChange> ShareAllocator::tick(base::TimePoint now, ShardTime stamp,
                                               SessionExpiry& sessions, std::vector<Send>& sends) {
   if (std::exchange(changed_, false)) {
     follow_store(now);

@@ -49,7 +49,7 @@ class ShareAllocator {
 
   // Plans what is due. Returns the changes to propose, as one entry. A session that has not
   // acknowledged a shrink for tau is renewed no more.
-  std::vector<ShareChange> tick(base::TimePoint now, Stamp stamp, SessionExpiry& sessions,
+  std::vector<ShareChange> tick(base::TimePoint now, ShardTime stamp, SessionExpiry& sessions,
                                 std::vector<Send>& sends);
   [[nodiscard]] base::TimePoint next_deadline() const;
   // Everything proposed before is applied by now; what had only gathered is decided anew.
@@ -82,7 +82,7 @@ class ShareAllocator {
   void look_soon(const LedgerId& id, Limit& limit, base::TimePoint at);
   void heard(NodeId from, Account account, const LedgerId& id, const bucket::BucketState& own,
              base::TimePoint now);
-  void size(const LedgerId& id, Limit& limit, base::TimePoint now, Stamp stamp,
+  void size(const LedgerId& id, Limit& limit, base::TimePoint now, ShardTime stamp,
             const SessionExpiry& sessions, std::vector<ShareChange>& changes);
   [[nodiscard]] SharePlan plan(const LedgerId& id, Limit& limit, const Ledger& ledger,
                                base::TimePoint now);

@@ -121,14 +121,14 @@ Load load_of(const PlanInput& in, const std::map<Account, Target>& fixed) {
 }
 
 // What one account is to have before all are fitted into the limit, in nano-tokens per second.
-struct Wish {
+struct AccountDemand {
   std::int64_t min = 0;    // an operator's or the limit's least
   std::int64_t asked = 0;  // what it is asked for, or has while nobody asks
   std::int64_t want = 0;
   std::int64_t weight = 1;
 };
-Wish wish_of(const PlanInput& in, const Load& load, Account account, const Reported& reported,
-             bool all_pressed) {
+AccountDemand wish_of(const PlanInput& in, const Load& load, Account account,
+                      const Reported& reported, bool all_pressed) {
   const Share share = held(in.ledger, account);
   bucket::RateBounds bounds = bounds_of(in, reported);
   if (reported.pressed && !all_pressed) {
@@ -246,13 +246,13 @@ bool lacks_badly(const SharePlan& plan, const Ledger& ledger) {
 
 // Parts that fit into the supply. While there is more than everybody asks for, each goes the same
 // way from what it is asked for to what it should have.
-std::vector<std::int64_t> fit(const std::vector<Wish>& wishes, const Load& load) {
+std::vector<std::int64_t> fit(const std::vector<AccountDemand>& wishes, const Load& load) {
   const std::int64_t kept = load.overloaded() ? kKept : 0;
   const std::int64_t supply = load.total.scaled(1000 - kept, 1000).nano_per_second();
   base::Wide asked = 0;
   base::Wide more = 0;
   std::vector<base::FillPart> parts;
-  for (const Wish& one : wishes) {
+  for (const AccountDemand& one : wishes) {
     asked += one.asked;
     more += one.want - one.asked;
     parts.push_back({.floor = one.min, .want = std::max(one.min, one.want), .weight = one.weight});
@@ -262,7 +262,7 @@ std::vector<std::int64_t> fit(const std::vector<Wish>& wishes, const Load& load)
   }
   const base::Wide spare = std::min<base::Wide>(supply - asked, more);
   std::vector<std::int64_t> rates;
-  for (const Wish& one : wishes) {
+  for (const AccountDemand& one : wishes) {
     const base::Wide part = more == 0 ? 0 : (one.want - one.asked) * spare / more;
     rates.push_back(one.asked + static_cast<std::int64_t>(part));
   }
@@ -316,7 +316,7 @@ SharePlan plan_shares(const PlanInput& in) {
   plan.silent = load.silent();
   const bool all_pressed = std::all_of(in.reports.begin(), in.reports.end(),
                                        [](const auto& one) { return one.second.pressed; });
-  std::vector<Wish> wishes;
+  std::vector<AccountDemand> wishes;
   std::vector<Account> free;
   for (const auto& [account, reported] : in.reports) {
     if (!plan.targets.contains(account)) {
@@ -426,14 +426,14 @@ void add_shrinks(const LedgerId& id, const Ledger& ledger, const SharePlan& plan
 }
 
 // The pool, as far as it was not handed out in this plan.
-struct Supply {
+struct Capacity {
   Rate rate;
   Tokens size;
   Tokens level;
 };
 
 // Tokens go along in proportion to the room.
-void add_grow(const LedgerId& id, Account account, Rate rate, Tokens size, Supply& left,
+void add_grow(const LedgerId& id, Account account, Rate rate, Tokens size, Capacity& left,
               std::vector<ShareChange>& steps) {
   GrowShare grow{.ledger = id,
                  .account = account,
@@ -454,7 +454,7 @@ void add_grow(const LedgerId& id, Account account, Rate rate, Tokens size, Suppl
 
 // Who lacks most of what it should have comes first, and gets it whole: a little for everybody
 // would cost a message and an answer each.
-void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor, Supply& left,
+void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor, Capacity& left,
                std::vector<ShareChange>& steps) {
   const auto rank = [](const Step& one) {
     const base::Wide has = one.share.rate.nano_per_second();
@@ -484,7 +484,7 @@ void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor,
 
 }  // namespace
 
-std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Stamp now,
+std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, ShardTime now,
                                     const SharePlan& plan, const std::vector<Account>& busy) {
   std::vector<ShareChange> steps;
   std::vector<Step> rich;
@@ -509,7 +509,7 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, St
     }
   }
   add_shrinks(id, ledger, plan, rich, lacking, steps);
-  Supply left{
+  Capacity left{
       .rate = ledger.pool().rate, .size = ledger.pool().size, .level = ledger.level_at(now)};
   add_grows(id, ledger, poor, left, steps);
   const bool free = std::find(busy.begin(), busy.end(), plan.rest) == busy.end();

@@ -62,7 +62,7 @@ SharePlan plan_return(const Ledger& ledger);
 // The next steps from the ledger towards the plan: shrinks of those who have most to spare, as far
 // as somebody lacks it, and grows as far as the pool reaches. Accounts in `busy` have a change in
 // flight and are left alone.
-std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Stamp now,
+std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, ShardTime now,
                                     const SharePlan& plan, const std::vector<Account>& busy);
 
 }  // namespace brigade::node

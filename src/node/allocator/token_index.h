@@ -32,8 +32,8 @@ class TokenIndex {
     NodeId from;
     Rate rate;                // of the limit
     Tokens unit;              // peers with less are of no use
-    bool load_moved = false;  // the asker's load has just jumped
-    // More is asked for than there is, and the asker has its fair share: it waits for its own.
+    bool load_moved = false;  // the requester's load has just jumped
+    // More is asked for than there is, and the requester has its fair share: it waits for its own.
     bool served = false;
   };
   // Adds who has tokens, most first, and whether nobody does.

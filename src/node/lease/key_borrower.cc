@@ -66,7 +66,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   return Decided{.remaining = most, .retry_after = rate.time_for(cost - most), .own = key.own};
 }
 
-void KeyBorrower::heard(const KeyHash& key, const Word& word) {
+void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
   const auto found = keys_.find(key);
   if (found == keys_.end() || word.asked <= found->second.level_at) {
     return;

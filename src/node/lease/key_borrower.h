@@ -71,14 +71,14 @@ class KeyBorrower {
   std::optional<Decided> decide(const KeyDemand& demand, Instant now);
   void on(NodeId from, const LeaseReply& reply, Instant now);
   // The leader's word on a key, in answer to a cost that was sent at `asked` (fast line).
-  struct Word {
+  struct OwnerReport {
     Tokens level;
     TimePoint asked;
     BucketTerms own;  // as in Decided
     Tokens cost;
     bool never = false;  // the key can never have so much
   };
-  void heard(const KeyHash& key, const Word& word);
+  void heard(const KeyHash& key, const OwnerReport& word);
   // Tokens may have come back to this key, or to any: their limits changed.
   void doubt(const KeyHash& key);
   void doubt_all();

@@ -42,9 +42,9 @@ void PeerTable::borrowed(NodeId peer, Tokens amount) {
   }
 }
 
-PeerTable::Traded PeerTable::traded(NodeId peer) const {
+PeerTable::LeaseTotals PeerTable::traded(NodeId peer) const {
   const auto found = peers_.find(peer);
-  return found == peers_.end() ? Traded{} : found->second.traded;
+  return found == peers_.end() ? LeaseTotals{} : found->second.traded;
 }
 
 void PeerTable::answered(NodeId peer, base::Duration rtt, base::TimePoint now) {

@@ -44,11 +44,11 @@ class PeerTable {
   [[nodiscard]] bool empty() const { return peers_.empty(); }
 
   // What changed hands between this node and each peer since it came to know it, of all limits.
-  struct Traded {
+  struct LeaseTotals {
     Tokens lent;
     Tokens borrowed;
   };
-  [[nodiscard]] Traded traded(NodeId peer) const;
+  [[nodiscard]] LeaseTotals traded(NodeId peer) const;
 
   // The name by which digests speak of a limit.
   static std::uint64_t hash_of(const LedgerId& ledger);
@@ -62,7 +62,7 @@ class PeerTable {
     base::Duration deviation = base::milliseconds(1);  // moving mean deviation
     base::Breaker breaker{kBorrowTimeout};
     bool pressed = false;
-    Traded traded;
+    LeaseTotals traded;
   };
 
   // After every change of a round trip, or of whether a breaker is closed: rtt_p99() is asked for

@@ -81,11 +81,11 @@ void SessionClient::give_back(Account account, Instant now) {
     if (own->account() == account) {
       own->mint(now);
       const AckShrink shrunk = own->shrunk().value_or(AckShrink{});
-      command.surrendered.push_back({.ledger = id,
-                                     .tokens = own->bucket().level(),
-                                     .granted = own->granted_seen(),
-                                     .epoch = shrunk.epoch,
-                                     .surplus = shrunk.surplus});
+      command.returned.push_back({.ledger = id,
+                                  .tokens = own->bucket().level(),
+                                  .granted = own->granted_seen(),
+                                  .epoch = shrunk.epoch,
+                                  .surplus = shrunk.surplus});
     }
   }
   owed_.push_back(std::move(command));
@@ -264,7 +264,7 @@ SessionEvents SessionClient::on(const RenewReply& answer, Instant now) {
   return news;
 }
 
-void SessionClient::surrender(Instant now) {
+void SessionClient::end_and_return(Instant now) {
   stopped_ = true;
   if (account_ && !live(now)) {
     end_session();

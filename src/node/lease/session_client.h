@@ -64,7 +64,7 @@ class SessionClient {
 
   // The live process declares its session over (clean stop): the buckets are dead from here
   // on, what they held is owed, and no further session begins until resume().
-  void surrender(Instant now);
+  void end_and_return(Instant now);
   // What ended sessions have left, to be handed back until the shard has taken it.
   [[nodiscard]] const std::vector<ReturnSession>& owed() const { return owed_; }
   void returned(Account account);
@@ -77,7 +77,7 @@ class SessionClient {
   [[nodiscard]] bool live(Instant now) const { return account_ && now.fast < valid_until_; }
   [[nodiscard]] Account account() const { return account_; }
   [[nodiscard]] Version config_known() const { return config_known_; }
-  // Asks in a row that no leader answered.
+  // Requests in a row that no leader answered.
   [[nodiscard]] int unanswered() const { return unanswered_; }
   // When a leader answered a renewal last, slow line; TimePoint::min(): none ever did.
   [[nodiscard]] TimePoint answered_at() const { return answered_at_; }

@@ -24,15 +24,15 @@ bucket::WaitingQueue queue_of(const bucket::LimitSpec& spec) {
 }  // namespace
 
 SharedLimit::SharedLimit(const ConfigRecord& config, NodeId self, const Rules& rules,
-                         base::Prng dice, Instant now)
+                         base::Prng rng, Instant now)
     : config_(config),
       ledger_{.limit = config.spec.name, .key = {}},
       self_(self),
       rules_(rules),
       // Numbers that no other bucket of any process has used: half of all, drawn at random.
-      share_(dice.next() >> 1U, rules.drift, rules.bug),
+      share_(rng.next() >> 1U, rules.drift, rules.bug),
       held_(lease_bug(rules.bug)),
-      borrower_(ledger_, dice.next() >> 1U, rules.bug),
+      borrower_(ledger_, rng.next() >> 1U, rules.bug),
       meter_(now.slow),
       queue_(queue_of(config.spec)) {
   divide_by_classes();
@@ -79,17 +79,17 @@ void SharedLimit::wanted(const AcquireRequest& request, Instant now) {
   unit_ += Tokens::micro((request.cost - unit_).micro() / 8);
 }
 
-SharedLimit::Fate SharedLimit::acquire(const AcquireRequest& request, Instant now, Decision& out,
-                                       bool again) {
-  const Fate fate = decide(request, now, out, again);
+SharedLimit::Status SharedLimit::acquire(const AcquireRequest& request, Instant now, Decision& out,
+                                         bool again) {
+  const Status status = decide(request, now, out, again);
   if (!config_.spec.shadow || !cast_shadow(out)) {
-    return fate;
+    return status;
   }
   if (!request.peek && !again) {
     share_.totals().refused += request.cost;
     shadowed_ += request.cost;
   }
-  return Fate::kDecided;
+  return Status::kDecided;
 }
 
 bool SharedLimit::take(Tokens cost, std::size_t index, Instant now, Decision& out) {
@@ -130,8 +130,8 @@ bool SharedLimit::take_with_leases(Tokens cost, std::size_t index, Instant now, 
   return rest == Tokens{} || share_.take(rest, floor_of(index));
 }
 
-SharedLimit::Fate SharedLimit::decide(const AcquireRequest& request, Instant now, Decision& out,
-                                      bool again) {
+SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant now, Decision& out,
+                                        bool again) {
   const std::size_t index = config_.spec.class_of(request.priority);
   // No demand either: one client with a wrong number would draw the whole limit to its node.
   const bool never = request.cost > config_.spec.largest_cost(request.priority);
@@ -143,7 +143,7 @@ SharedLimit::Fate SharedLimit::decide(const AcquireRequest& request, Instant now
   if (never) {
     out.verdict = Verdict::kNever;
     fill(out, request.cost, index, now);
-    return Fate::kDecided;
+    return Status::kDecided;
   }
   if (request.peek) {
     const bool enough =
@@ -152,15 +152,15 @@ SharedLimit::Fate SharedLimit::decide(const AcquireRequest& request, Instant now
                   : share_.valid(now) ? Verdict::kRefused
                                       : Verdict::kNoRights;
     fill(out, request.cost, index, now);
-    return Fate::kDecided;
+    return Status::kDecided;
   }
   if (queue_.empty() && take(request.cost, index, now, out)) {
     fill(out, request.cost, index, now);
-    return Fate::kDecided;
+    return Status::kDecided;
   }
   out.verdict = share_.valid(now) ? Verdict::kRefused : Verdict::kNoRights;
   fill(out, request.cost, index, now);
-  return Fate::kShort;
+  return Status::kShort;
 }
 
 bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,

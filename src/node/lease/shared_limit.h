@@ -11,7 +11,7 @@
 
 #include "base/prng.h"
 #include "bucket/demand.h"
-#include "bucket/waiting.h"
+#include "bucket/waiting_queue.h"
 #include "node/lease/peer_table.h"
 #include "node/lease/share_bucket.h"
 #include "node/lease/token_borrower.h"
@@ -21,14 +21,14 @@ namespace brigade::node {
 class SharedLimit {
  public:
   // `self`: this node.
-  SharedLimit(const ConfigRecord& config, NodeId self, const Rules& rules, base::Prng dice,
+  SharedLimit(const ConfigRecord& config, NodeId self, const Rules& rules, base::Prng rng,
               Instant now);
 
   // What acquire() made of a request.
-  enum class Fate : std::uint8_t { kDecided, kShort };
+  enum class Status : std::uint8_t { kDecided, kShort };
   // Decides at once what can be decided at once. kShort: `out` is the refusal to give if the
   // request cannot wait. Takes nothing then. `again`: it was tried before, and is no new demand.
-  Fate acquire(const AcquireRequest& request, Instant now, Decision& out, bool again = false);
+  Status acquire(const AcquireRequest& request, Instant now, Decision& out, bool again = false);
   // Parks a short request for tokens that peers may have or that are still to be minted. False when
   // waiting is pointless or the queue is full; `out` then is its refusal.
   bool park(const AcquireRequest& request, Ticket ticket, const PeerTable& peers, Instant now,
@@ -116,7 +116,7 @@ class SharedLimit {
   // Counts a request, whatever becomes of it.
   void wanted(const AcquireRequest& request, Instant now);
   // What acquire() makes of it, enforced or not.
-  Fate decide(const AcquireRequest& request, Instant now, Decision& out, bool again);
+  Status decide(const AcquireRequest& request, Instant now, Decision& out, bool again);
   // Takes the cost and says so, or changes nothing. Requires: minted, leases expired.
   bool take(Tokens cost, std::size_t index, Instant now, Decision& out);
   bool take_with_leases(Tokens cost, std::size_t index, Instant now, Decision& out);

@@ -84,31 +84,31 @@ void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
   dry_ = false;
 }
 
-void TokenBorrower::ask(const bucket::Enquiry& enquiry, const Needs& needs,
+void TokenBorrower::ask(const bucket::LenderChoice& choice, const Needs& needs,
                         bucket::HeldLeases& held, Instant now, std::vector<Send>& sends) {
   const std::uint64_t number = next_request_++;
-  open_[number] = {.lender = enquiry.id,
+  open_[number] = {.lender = choice.id,
                    .sent = now,
-                   .want = enquiry.want,
+                   .want = choice.want,
                    .reserve = needs.reserve,
                    .round = round_};
   if (open_.size() > kOpenMost) {
     open_.erase(open_.begin());
   }
   ++awaited_;
-  sends.push_back({.to = enquiry.id,
+  sends.push_back({.to = choice.id,
                    .message = LeaseRequest{.ledger = ledger_,
                                            .version = needs.version,
                                            .number = number,
                                            .account = needs.account,
-                                           .wants = {.want = enquiry.want,
-                                                     .least = enquiry.part ? Tokens{} : needs.first,
-                                                     .unit = enquiry.part ? Tokens{} : needs.unit},
+                                           .wants = {.want = choice.want,
+                                                     .least = choice.part ? Tokens{} : needs.first,
+                                                     .unit = choice.part ? Tokens{} : needs.unit},
                                            .priority = needs.priority,
                                            .waits = needs.first > Tokens{},
                                            .load_moved = now.slow < load_moved_ + kDoubtful,
                                            .own = needs.own,
-                                           .reports = held.take_reports(enquiry.id)}});
+                                           .reports = held.take_reports(choice.id)}});
 }
 
 void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
@@ -128,14 +128,14 @@ void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerT
   // Where there were no tokens the shard's leader hears first that there are.
   const bool index = dry_ && needs.leader && needs.own.demand <= demand_.scaled(2, 1);
   begin(needs, want, now.slow);
-  std::vector<bucket::Enquiry> chosen;
+  std::vector<bucket::LenderChoice> chosen;
   if (!index) {
     const auto list = candidates(peers, now.slow);
     chosen = bucket::whom_to_ask(list, {.want = want, .first = needs.first, .unit = needs.unit});
   }
   Tokens sum;
   bool leader = false;
-  for (const bucket::Enquiry& one : chosen) {
+  for (const bucket::LenderChoice& one : chosen) {
     if (peers.admit(one.id, now.slow)) {
       ask(one, needs, held, now, sends);
       sum += one.want;

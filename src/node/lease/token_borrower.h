@@ -99,7 +99,7 @@ class TokenBorrower {
   };
 
   void begin(const Needs& needs, Tokens want, TimePoint now);
-  void ask(const bucket::Enquiry& enquiry, const Needs& needs, bucket::HeldLeases& held,
+  void ask(const bucket::LenderChoice& choice, const Needs& needs, bucket::HeldLeases& held,
            Instant now, std::vector<Send>& sends);
   [[nodiscard]] std::vector<bucket::Candidate> candidates(const PeerTable& peers,
                                                           TimePoint now) const;

@@ -15,7 +15,7 @@ constexpr std::uint64_t kNumbers = std::uint64_t{1} << 32U;
 
 }  // namespace
 
-// A table begins at a random number: a report may come late, to a leader that is back in office.
+// A table begins at a random number: a report may come late, to a leader that leads again.
 KeyLender::KeyLender(std::uint64_t term, Drift drift, Bug bug)
     : drift_(drift), bug_(bug), next_table_(base::hash_key("leases", term).low >> 1U) {}
 

@@ -23,7 +23,7 @@ bucket::BucketTerms terms_of(const bucket::LimitSpec& spec, Drift drift) {
 }
 
 // The clock of reservations: it need not mean anything to others.
-Stamp clock_of(Instant now) {
+ShardTime clock_of(Instant now) {
   return now.slow.time_since_epoch();
 }
 
@@ -274,26 +274,26 @@ void OwnedBuckets::make_room(std::size_t more_keys) {
 
 std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instant now) {
   want(now);
-  std::optional<DecisionReply> told(std::in_place);  // written once, as Node::acquire's decision
+  std::optional<DecisionReply> reply(std::in_place);  // written once, as Node::acquire's decision
   const ConfigRecord* own = store_.key_limits().find(take.key);
   bool decided = !changing(take.limit, take.key);
   if (decided && own == nullptr) {
-    decided = decide_here(take, now, *told);
+    decided = decide_here(take, now, *reply);
   } else if (decided) {
     KeyRequest renamed = take;
     renamed.limit = base::HashedName(own->spec.name);
-    told->own = {.rate = own->spec.rate, .size = own->spec.burst};
-    decided = decide_here(renamed, now, *told);
+    reply->own = {.rate = own->spec.rate, .size = own->spec.burst};
+    decided = decide_here(renamed, now, *reply);
   }
   if (!decided) {
-    told.reset();
+    reply.reset();
   }
-  return told;
+  return reply;
 }
 
-bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionReply& told) {
+bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionReply& reply) {
   const auto answer = [&](Verdict verdict) {
-    told.verdict = verdict;
+    reply.verdict = verdict;
     return true;
   };
   const auto known = owned_.find(take.limit);
@@ -309,7 +309,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionRepl
     return answer(spec == nullptr ? Verdict::kUnknownLimit : Verdict::kNoRights);
   }
   if (config != nullptr && spec->blocked()) {
-    told.retry_after = base::Duration::max();
+    reply.retry_after = base::Duration::max();
     return answer(Verdict::kRefused);
   }
   if (awaiting_shares_.contains(take.limit.text)) {
@@ -325,7 +325,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionRepl
   }
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     // One that was called off is not charged any more.
-    told.remaining = made->remaining;
+    reply.remaining = made->remaining;
     return answer(made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused);
   }
   std::optional<KeyRequest> look;
@@ -338,37 +338,37 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionRepl
   const KeyRequest& one = look ? *look : take;
   if (slow) {
     cut_ahead(one.limit, one.key, now);
-    if (!ahead_.decide(one, *spec, now, told)) {
+    if (!ahead_.decide(one, *spec, now, reply)) {
       return false;
     }
   } else {
-    this->take(*owned, *spec, one, now, told);
+    this->take(*owned, *spec, one, now, reply);
   }
-  note_reservation(one, told, now);
+  note_reservation(one, reply, now);
   return true;
 }
 
 void OwnedBuckets::take(Owned& owned, const bucket::LimitSpec& spec, const KeyRequest& take,
-                        Instant now, DecisionReply& told) {
+                        Instant now, DecisionReply& reply) {
   bucket::KeyBuckets& keys = owned.keys;
   cut(owned, take.limit, take.key, now);
   const Tokens floor = spec.kept_from(take.priority, spec.burst);
-  const auto ask = [&] {
+  const auto attempt = [&] {
     return take.peek || take.cost == Tokens{} ? keys.peek(take.key, take.cost, floor, now.slow)
                                               : keys.take(take.key, take.cost, floor, now.slow);
   };
-  auto outcome = ask();
+  auto outcome = attempt();
   if (outcome.verdict == bucket::KeyBuckets::Verdict::kTooManyKeys) {
     std::size_t most = kSweptWhenFull;
     keys.sweep(owned.swept, most, now.slow);
-    outcome = ask();
+    outcome = attempt();
   }
   const bool below = take.charge || (bug_ == Bug::kAdmittedInDebt && spec.charges && !take.peek);
   if (below && outcome.verdict == bucket::KeyBuckets::Verdict::kShort) {
     COVERED("a cost that is known afterwards is taken below zero");
     const Tokens most = std::max(Tokens{}, keys.level(take.key, now.slow) + spec.debt());
     const Tokens charged = bug_ == Bug::kDebtUnbounded ? take.cost : std::min(take.cost, most);
-    told.overdraft = take.cost - charged;
+    reply.overdraft = take.cost - charged;
     if (!keys.spend(take.key, charged, now.slow)) {
       outcome.verdict = bucket::KeyBuckets::Verdict::kTooManyKeys;
     } else if (!take.charge) {
@@ -376,61 +376,61 @@ void OwnedBuckets::take(Owned& owned, const bucket::LimitSpec& spec, const KeyRe
     }
     outcome.wait = keys.peek(take.key, spec.needed({}), floor, now.slow).wait;
   }
-  told.remaining = spec.charges ? keys.level(take.key, now.slow) : outcome.level;
+  reply.remaining = spec.charges ? keys.level(take.key, now.slow) : outcome.level;
   switch (outcome.verdict) {
     case bucket::KeyBuckets::Verdict::kTaken:
-      told.verdict = Verdict::kAdmitted;
+      reply.verdict = Verdict::kAdmitted;
       break;
     case bucket::KeyBuckets::Verdict::kShort:
-      told.verdict = Verdict::kRefused;
-      told.retry_after = outcome.wait;
+      reply.verdict = Verdict::kRefused;
+      reply.retry_after = outcome.wait;
       if (take.cost + floor > lender_.ceiling(take.key, keys.terms().size)) {
         COVERED("a key lends nothing until a cost fits that did not fit beside its leases");
         lender_.stop(take.key, now.slow + kStopsLending);
       }
       break;
     case bucket::KeyBuckets::Verdict::kTooManyKeys:
-      told.verdict = Verdict::kTooManyKeys;
+      reply.verdict = Verdict::kTooManyKeys;
       break;
   }
 }
 
-void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& told,
+void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& reply,
                                     Instant now) {
-  if (take.reserve && told.verdict == Verdict::kAdmitted && take.cost > Tokens{}) {
+  if (take.reserve && reply.verdict == Verdict::kAdmitted && take.cost > Tokens{}) {
     reservations_.add({.id = take.id,
                        .bucket = {.limit = std::string(take.limit), .key = take.key},
                        .since = clock_of(now),
                        .reserved = take.cost,
-                       .remaining = told.remaining,
+                       .remaining = reply.remaining,
                        .refundable = take.cost});
   }
 }
 
-std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& ask, Instant now) {
-  if (const DecisionReply* before = charged_.find(ask.ticket)) {
-    COVERED("an ask that is repeated is charged once");
+std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
+  if (const DecisionReply* before = charged_.find(request.ticket)) {
+    COVERED("a request that is repeated is charged once");
     return *before;
   }
-  auto told = decide(KeyRequest{.limit = base::HashedName(ask.ledger.limit),
-                                .key = ask.ledger.key,
-                                .cost = ask.cost,
-                                .priority = ask.priority,
-                                .peek = ask.peek,
-                                .implicit = ask.implicit.get(),
-                                .reserve = ask.reserve && !ask.peek,
-                                .id = ask.id,
-                                .charge = ask.charge},
-                     now);
-  if (told) {
-    told->ticket = ask.ticket;
-    const bool charged =
-        told->verdict == Verdict::kAdmitted || (ask.charge && told->verdict == Verdict::kRefused);
-    if (charged && ask.cost > Tokens{} && !ask.peek && !ask.reserve) {
-      charged_.add(*told, now.slow);
+  auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
+                                 .key = request.ledger.key,
+                                 .cost = request.cost,
+                                 .priority = request.priority,
+                                 .peek = request.peek,
+                                 .implicit = request.implicit.get(),
+                                 .reserve = request.reserve && !request.peek,
+                                 .id = request.id,
+                                 .charge = request.charge},
+                      now);
+  if (reply) {
+    reply->ticket = request.ticket;
+    const bool charged = reply->verdict == Verdict::kAdmitted ||
+                         (request.charge && reply->verdict == Verdict::kRefused);
+    if (charged && request.cost > Tokens{} && !request.peek && !request.reserve) {
+      charged_.add(*reply, now.slow);
     }
   }
-  return told;
+  return reply;
 }
 
 // ---- reservations ----
@@ -455,12 +455,12 @@ void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant
   }
 }
 
-SettlementReply OwnedBuckets::settle(const SettlementRequest& ask, Instant now) {
-  SettlementReply told{.ticket = ask.ticket};
-  const Reservation* one = reservations_.find(ask.id);
+SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant now) {
+  SettlementReply reply{.ticket = request.ticket};
+  const Reservation* one = reservations_.find(request.id);
   if (one == nullptr) {
-    reservations_.call_off(ask.id, ask.ledger, ask.actual, clock_of(now));
-    return told;
+    reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
+    return reply;
   }
   const LedgerId bucket = one->bucket;
   const auto found = owned_.find(bucket.limit);
@@ -470,14 +470,14 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& ask, Instant now) 
   } else {
     cut(found->second, bucket.limit, bucket.key, now);
   }
-  const auto [settled, back] = reservations_.settle(ask.id, std::max(Tokens{}, ask.actual));
+  const auto [settled, back] = reservations_.settle(request.id, std::max(Tokens{}, request.actual));
   if (slow) {
     ahead_.refund(bucket, back, now);
   } else if (back > Tokens{}) {
     found->second.keys.put(bucket.key, back, now.slow);
   }
-  told.settled = settled;
-  return told;
+  reply.settled = settled;
+  return reply;
 }
 
 // ---- token leases ----

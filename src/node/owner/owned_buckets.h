@@ -33,7 +33,7 @@
 
 namespace brigade::node {
 
-// What a term of office begins with.
+// What a term begins with.
 struct OwnerTerm {
   std::uint64_t begins = 0;            // index of the term's first entry
   const Handover* handover = nullptr;  // the entry directly before that, if it is one
@@ -55,7 +55,7 @@ class OwnedBuckets {
   // Of them in one handover, the newest that may still refund something; the others become spent.
   static constexpr std::size_t kHandoverReservations = 4096;
 
-  // The first entry of a shard's first leader, behind the founding, which counts as entry 1: at a
+  // The first entry of a shard's first leader, behind the bootstrap, which counts as entry 1: at a
   // term that begins there nobody led this shard before.
   static constexpr std::uint64_t kFirstTermBegins = 2;
 
@@ -81,10 +81,10 @@ class OwnedBuckets {
   // Nothing: it waits for the log, for a slow key's chunk or a change of its limit.
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now);
   // Another node's, which is charged once however often it is repeated.
-  std::optional<DecisionReply> decide(const DecisionRequest& ask, Instant now);
+  std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
   // will be. Requires: in_authority(now).
-  SettlementReply settle(const SettlementRequest& ask, Instant now);
+  SettlementReply settle(const SettlementRequest& request, Instant now);
 
   // ---- token leases ----
 
@@ -161,9 +161,9 @@ class OwnedBuckets {
   void cut(Owned& owned, std::string_view limit, Instant now);
   // The same for a slow key, whose level and credit the prepaid buckets know.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
-  void note_reservation(const KeyRequest& take, const DecisionReply& told, Instant now);
+  void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now);
   void take(Owned& owned, const bucket::LimitSpec& spec, const KeyRequest& take, Instant now,
-            DecisionReply& told);
+            DecisionReply& reply);
   // Null: there is no room for another limit.
   Owned* owned_of(std::string_view limit, const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] bucket::Spent implicit_spent(const bucket::LimitSpec& spec, Instant now) const;
@@ -180,7 +180,7 @@ class OwnedBuckets {
   void say_key(const LedgerId& id, Configure& entry, Instant now);
   void follow_key(const LedgerId& id, Instant now);
   // False: it waits for the log.
-  bool decide_here(const KeyRequest& take, Instant now, DecisionReply& told);
+  bool decide_here(const KeyRequest& take, Instant now, DecisionReply& reply);
   [[nodiscard]] base::Duration unbroken(Instant now) const;
   [[nodiscard]] KeyLender::Offer offer(const bucket::LimitSpec& spec, const KeyHash& key,
                                        Instant now) const;

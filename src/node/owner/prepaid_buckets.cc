@@ -31,7 +31,7 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       won_(now.slow),
       stamp_at_win_(store.meta().stamp),
       next_stamp_(now.slow + kStampEvery) {
-  store_.buckets().forget_prepaid();  // of an earlier office
+  store_.buckets().forget_prepaid();  // of an earlier term
 }
 
 std::optional<TokenStore::AheadView> PrepaidBuckets::look(std::string_view limit,
@@ -98,13 +98,13 @@ bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::
 // ---- decisions ----
 
 bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
-                            DecisionReply& told) {
+                            DecisionReply& reply) {
   if (!beginning_.empty() && beginning_.contains(take.limit.text)) {
     return false;  // what is left of the last window ends with it, however long it takes
   }
   const auto view = look(take.limit, take.key, implicit_terms(take.implicit), now);
   if (!view) {
-    told.verdict = Verdict::kUnknownLimit;
+    reply.verdict = Verdict::kUnknownLimit;
     return true;
   }
   if (!limits_.contains(take.limit.text)) {
@@ -134,24 +134,24 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
       over ? std::min(take.cost, std::max(Tokens{}, total + spec.debt())) : take.cost;
   Tokens after = total - cost;
   if (over && !take.charge) {
-    told.verdict = Verdict::kRefused;
-    told.retry_after =
+    reply.verdict = Verdict::kRefused;
+    reply.retry_after =
         take.cost + floor > size ? Duration::max() : wait_for(take.cost + floor - total);
     after = total;
   } else if (!view->room ||
              (spec.per_key && view->credit == nullptr && store_.buckets().keys() >= keys_max_)) {
-    told.verdict = Verdict::kTooManyKeys;
+    reply.verdict = Verdict::kTooManyKeys;
     after = total;
   } else if (!looks && !pay(take, cost, *view)) {
     return false;
   } else if (over) {
-    told.overdraft = take.cost - cost;
-    told.retry_after = wait_for(spec.needed({}) + floor - after);
+    reply.overdraft = take.cost - cost;
+    reply.retry_after = wait_for(spec.needed({}) + floor - after);
   } else {
-    told.verdict = Verdict::kAdmitted;
+    reply.verdict = Verdict::kAdmitted;
   }
   const Tokens left = take.peek ? total : after;
-  told.remaining = spec.charges ? left : std::max(Tokens{}, left);
+  reply.remaining = spec.charges ? left : std::max(Tokens{}, left);
   return true;
 }
 
@@ -219,7 +219,7 @@ void PrepaidBuckets::begin_windows(std::int64_t wall_ms) {
   store_.key_limits().for_each(look_at);
 }
 
-std::optional<SpendAhead> PrepaidBuckets::flush(const HeldAsks& waiting, Instant now) {
+std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Instant now) {
   if (in_flight_) {
     return std::nullopt;
   }
@@ -230,13 +230,13 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldAsks& waiting, Instant
   };
   std::map<LedgerId, Need> needs;
   for (const auto& [who, one] : waiting) {
-    const LedgerId id = store_.bucket_of(one.ask.ledger);
+    const LedgerId id = store_.bucket_of(one.request.ledger);
     Need& need = needs[id];
-    if (const ConfigRecord* config = one.ask.charge ? store_.limit(id.limit) : nullptr) {
+    if (const ConfigRecord* config = one.request.charge ? store_.limit(id.limit) : nullptr) {
       need.debt = config->spec.debt();
     }
-    need.missing = std::min(need.missing + one.ask.cost, Tokens::micro(Tokens::kMaxMicro));
-    need.implicit = implicit_terms(one.ask.implicit.get());
+    need.missing = std::min(need.missing + one.request.cost, Tokens::micro(Tokens::kMaxMicro));
+    need.implicit = implicit_terms(one.request.implicit.get());
   }
   for (const auto& [id, implicit] : wanted_) {
     needs.try_emplace(id, Need{.implicit = implicit, .missing = {}});

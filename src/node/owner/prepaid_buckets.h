@@ -37,12 +37,12 @@
 
 namespace brigade::node {
 
-// An ask that waits at its leader, and since when (slow line).
-struct HeldAsk {
-  DecisionRequest ask;
+// A request that waits at its leader, and since when (slow line).
+struct HeldRequest {
+  DecisionRequest request;
   base::TimePoint since;
 };
-using HeldAsks = std::map<std::pair<NodeId, Ticket>, HeldAsk>;
+using HeldRequests = std::map<std::pair<NodeId, Ticket>, HeldRequest>;
 
 class PrepaidBuckets {
  public:
@@ -56,7 +56,7 @@ class PrepaidBuckets {
   // Those of which a key was decided here or has a credit.
   using Limits = std::set<std::string, std::less<>>;
 
-  // Takes office: this term's first entry is applied.
+  // Starts leading: this term's first entry is applied.
   PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now);
 
   // ---- decisions ----
@@ -64,15 +64,15 @@ class PrepaidBuckets {
   // Decides into `told`. False: it must wait for the log. Requires: home authority; `spec` is the
   // limit's, declared or implicit, and is logged ahead.
   bool decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
-              DecisionReply& told);
+              DecisionReply& reply);
   // A settled reservation gives this back; what is far more than a chunk goes into the bucket.
   void refund(const LedgerId& id, Tokens amount, Instant now);
 
   // ---- the log ----
 
-  // What is to be logged now, if anything, so that the keys of these asks have enough. Its outcome
-  // comes to applied() or failed().
-  std::optional<SpendAhead> flush(const HeldAsks& waiting, Instant now);
+  // What is to be logged now, if anything, so that the keys of these requests have enough. Its
+  // outcome comes to applied() or failed().
+  std::optional<SpendAhead> flush(const HeldRequests& waiting, Instant now);
   [[nodiscard]] bool in_flight() const { return in_flight_; }
   // By this leader's clock: the windows that have begun are logged with the next entry.
   void begin_windows(std::int64_t wall_ms);
@@ -81,7 +81,7 @@ class PrepaidBuckets {
     windows_.clear();
     beginning_.clear();
   }
-  // Credits what was taken: the asks that waited for it can be decided.
+  // Credits what was taken: the requests that waited for it can be decided.
   void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
   // It is in no log.
   void failed();
@@ -102,7 +102,7 @@ class PrepaidBuckets {
   // At most so many more keys than now.
   void allow(std::size_t more_keys) { keys_max_ = store_.buckets().keys() + more_keys; }
   // The shard's time by this leader's clock.
-  [[nodiscard]] Stamp stamp(Instant now) const {
+  [[nodiscard]] ShardTime stamp(Instant now) const {
     return stamp_at_win_ + drift_.derate(now.slow - won_);
   }
 
@@ -140,7 +140,7 @@ class PrepaidBuckets {
   base::Drift drift_;
   Bug bug_;
   base::TimePoint won_;
-  Stamp stamp_at_win_;
+  ShardTime stamp_at_win_;
   Limits limits_;
   std::map<LedgerId, BucketTerms> wanted_;  // chunks ahead of their need
   std::vector<AheadSpend> windows_;         // that have begun, to be logged

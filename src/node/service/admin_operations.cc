@@ -70,7 +70,7 @@ std::optional<Refusal> AdminOperations::start(Operation& operation, Ticket ticke
              std::holds_alternative<DeleteOverride>(operation.request)) {
     return start_override(operation);
   } else if (const auto* reset = std::get_if<ResetBucket>(&operation.request)) {
-    auto [shard, command] = keys().reset(*reset, {node_.dice.next(), node_.dice.next()});
+    auto [shard, command] = keys().reset(*reset, {node_.rng.next(), node_.rng.next()});
     operation.waiting[shard] = std::move(command);
     return mistake_in(*reset, declared(reset->limit));
   } else {
@@ -200,22 +200,22 @@ void AdminOperations::start_survey(Operation& operation, Ticket ticket, Instant 
   operation.surveys_until = std::min(operation.surveys_until, now.slow + kLeadersPatience);
   operation.silent.clear();
   operation.surveys.clear();
-  SurveyRequest ask{.ticket = ticket};
+  SurveyRequest request{.ticket = ticket};
   if (const auto* list = std::get_if<ListOverrides>(&operation.request)) {
-    ask.keys = true;
-    ask.only = keys().only(*list);
+    request.keys = true;
+    request.only = keys().only(*list);
   } else if (const auto* status = std::get_if<GetStatus>(&operation.request)) {
-    ask.keys = status->keys;
+    request.keys = status->keys;
   } else if (const auto* refused = std::get_if<ListRefused>(&operation.request)) {
-    ask.refused = refused->limit;
+    request.refused = refused->limit;
   }
   for (const auto& [id, peer] : node_.members.peers()) {
     if (peer.live) {
       operation.silent.insert(id);
-      node_.outbox.send(id, ask);
+      node_.outbox.send(id, request);
     }
   }
-  operation.surveys[node_.members.self().id] = own_survey(ask, now);
+  operation.surveys[node_.members.self().id] = own_survey(request, now);
 }
 
 void AdminOperations::recover(Operation& operation, Instant now) {
@@ -307,13 +307,14 @@ void AdminOperations::new_leader(Instant now) {
 
 // ---- transfers by hand ----
 
-void AdminOperations::on(NodeId from, const TransferRequest& ask, Instant now) {
-  if (limits_.bucket({.limit = ask.limit, .key = {}}) == nullptr) {
+void AdminOperations::on(NodeId from, const TransferRequest& request, Instant now) {
+  if (limits_.bucket({.limit = request.limit, .key = {}}) == nullptr) {
     node_.outbox.send(
-        from, TransferReply{.ticket = ask.ticket, .reason = "this limit holds no tokens here"});
+        from, TransferReply{.ticket = request.ticket, .reason = "this limit holds no tokens here"});
     return;
   }
-  pulls_.push_back({.asker = from, .ask = ask, .deadline = now.slow + kPullPatience});
+  transfers_.push_back(
+      {.requester = from, .request = request, .deadline = now.slow + kPullPatience});
 }
 
 void AdminOperations::on(const TransferReply& answer) {
@@ -328,13 +329,13 @@ void AdminOperations::on(const TransferReply& answer) {
 }
 
 void AdminOperations::run_pulls(Instant now) {
-  for (auto it = pulls_.begin(); it != pulls_.end();) {
-    SharedLimit* const limit = limits_.bucket({.limit = it->ask.limit, .key = {}});
+  for (auto it = transfers_.begin(); it != transfers_.end();) {
+    SharedLimit* const limit = limits_.bucket({.limit = it->request.limit, .key = {}});
     const auto done = [&](Tokens amount, std::string reason) {
-      node_.outbox.send(
-          it->asker,
-          TransferReply{.ticket = it->ask.ticket, .amount = amount, .reason = std::move(reason)});
-      it = pulls_.erase(it);
+      node_.outbox.send(it->requester, TransferReply{.ticket = it->request.ticket,
+                                                     .amount = amount,
+                                                     .reason = std::move(reason)});
+      it = transfers_.erase(it);
     };
     if (limit == nullptr) {
       done(Tokens{}, "this limit was deleted");
@@ -343,7 +344,7 @@ void AdminOperations::run_pulls(Instant now) {
     if (!it->begun) {
       Actions asked;
       it->borrowed_before = limit->share().totals().borrowed;
-      it->begun = limit->pull(it->ask.from, it->ask.amount, now, asked);
+      it->begun = limit->pull(it->request.from, it->request.amount, now, asked);
       for (Send& send : asked.sends) {
         node_.outbox.send(send.to, std::move(send.message), send.expires);
       }

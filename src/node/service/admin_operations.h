@@ -38,9 +38,9 @@ class AdminOperations {
   void begin(const AdminRequest& request, Ticket ticket, Instant now);
   // What members tell each other about these; answers to others' tickets are ignored.
   void on(NodeId from, const ProposeReply& reply, Instant now);
-  void on(NodeId from, const SurveyRequest& ask, Instant now);
+  void on(NodeId from, const SurveyRequest& request, Instant now);
   void on(NodeId from, const SurveyReply& answer);
-  void on(NodeId from, const TransferRequest& ask, Instant now);
+  void on(NodeId from, const TransferRequest& request, Instant now);
   void on(const TransferReply& answer);
   // A member serves a version of a shard's limits.
   void serves(NodeId member, const ConfigHint& hint);
@@ -75,9 +75,9 @@ class AdminOperations {
     bool recovers = false;  // a shard: its members have said what they have
   };
   // Tokens that an operator moves to this node.
-  struct Pull {
-    NodeId asker;
-    TransferRequest ask;
+  struct TransferJob {
+    NodeId requester;
+    TransferRequest request;
     Tokens borrowed_before;
     bool begun = false;
     TimePoint deadline;
@@ -112,7 +112,7 @@ class AdminOperations {
   // Members that do not serve these versions yet.
   [[nodiscard]] std::vector<std::string> laggards(const Operation& operation) const;
   void keep(const std::vector<ChangeEvent>& changes);
-  [[nodiscard]] SurveyReply own_survey(const SurveyRequest& ask, Instant now);
+  [[nodiscard]] SurveyReply own_survey(const SurveyRequest& request, Instant now);
   [[nodiscard]] const bucket::LimitSpec* declared(const std::string& limit) const;
   [[nodiscard]] KeyCommands keys() const {
     return {node_.config.key_seed, node_.members.self().shards};
@@ -130,7 +130,7 @@ class AdminOperations {
   const LoadReport& load_;
   ShardRecovery recovery_;
   std::map<Ticket, Operation> operations_;
-  std::vector<Pull> pulls_;
+  std::vector<TransferJob> transfers_;
   std::vector<NodeId> removed_;
   std::set<ChangeEvent> changes_;  // the latest in the cluster
 };

@@ -225,7 +225,8 @@ void AdminOperations::run(Instant now) {
 }
 
 TimePoint AdminOperations::next_deadline(Instant now) const {
-  TimePoint next = pulls_.empty() ? recovery_.next_deadline() : now.slow + base::milliseconds(2);
+  TimePoint next =
+      transfers_.empty() ? recovery_.next_deadline() : now.slow + base::milliseconds(2);
   for (const auto& [ticket, operation] : operations_) {
     next = std::min({next, operation.deadline, operation.retry_at});
   }
@@ -234,11 +235,11 @@ TimePoint AdminOperations::next_deadline(Instant now) const {
 
 // ---- surveys ----
 
-SurveyReply AdminOperations::own_survey(const SurveyRequest& ask, Instant now) {
+SurveyReply AdminOperations::own_survey(const SurveyRequest& request, Instant now) {
   SurveyReply answer{.buckets = limits_.buckets(now)};
   answer.changes.assign(changes_.begin(), changes_.end());
-  if (!ask.refused.empty()) {
-    answer.refused = limits_.refused_keys().report(ask.refused, now.slow);
+  if (!request.refused.empty()) {
+    answer.refused = limits_.refused_keys().report(request.refused, now.slow);
   }
   for (const auto& [shard, replica] : node_.replicas) {
     answer.replicas.push_back(replica->report(now));
@@ -249,8 +250,8 @@ SurveyReply AdminOperations::own_survey(const SurveyRequest& ask, Instant now) {
       for (const auto& [name, value] : replica->store().overrides()) {
         answer.overrides.push_back(value);
       }
-      if (ask.keys) {
-        for (KeyRecord& one : wanted_keys(replica->store().key_limits().records(), ask.only)) {
+      if (request.keys) {
+        for (KeyRecord& one : wanted_keys(replica->store().key_limits().records(), request.only)) {
           answer.keys.push_back(std::move(one));
         }
       }
@@ -259,9 +260,9 @@ SurveyReply AdminOperations::own_survey(const SurveyRequest& ask, Instant now) {
   return answer;
 }
 
-void AdminOperations::on(NodeId from, const SurveyRequest& ask, Instant now) {
-  SurveyReply answer = own_survey(ask, now);
-  answer.ticket = ask.ticket;
+void AdminOperations::on(NodeId from, const SurveyRequest& request, Instant now) {
+  SurveyReply answer = own_survey(request, now);
+  answer.ticket = request.ticket;
   node_.outbox.send(from, std::move(answer));
 }
 

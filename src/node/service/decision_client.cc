@@ -9,7 +9,7 @@
 namespace brigade::node {
 namespace {
 
-// An unanswered ask is repeated after this long, perhaps to another leader.
+// An unanswered request is repeated after this long, perhaps to another leader.
 constexpr Duration kAskAgain = base::milliseconds(200);
 // A leader that moved is asked for at this pace.
 constexpr Duration kLookAgain = base::milliseconds(20);
@@ -22,15 +22,15 @@ Source source_of(const bucket::LimitSpec& spec) {
 }
 
 // Requires: `out` is new.
-void fill(Decision& out, const PendingDecision::Terms& terms, const DecisionReply& told) {
-  out.verdict = told.verdict;
+void fill(Decision& out, const PendingDecision::Terms& terms, const DecisionReply& reply) {
+  out.verdict = reply.verdict;
   out.source = terms.source;
-  out.remaining = told.remaining;
-  const bool own = told.own.size > Tokens{};  // of the key
-  out.burst = own ? told.own.size : terms.burst;
-  out.rate = own ? told.own.rate : terms.rate;
+  out.remaining = reply.remaining;
+  const bool own = reply.own.size > Tokens{};  // of the key
+  out.burst = own ? reply.own.size : terms.burst;
+  out.rate = own ? reply.own.rate : terms.rate;
   out.window_left = terms.window_left;
-  if (told.verdict == Verdict::kAdmitted && !terms.never && !terms.charge) [[likely]] {
+  if (reply.verdict == Verdict::kAdmitted && !terms.never && !terms.charge) [[likely]] {
     return;
   }
   const Tokens missing = terms.charge ? Tokens{} : terms.cost;
@@ -39,22 +39,22 @@ void fill(Decision& out, const PendingDecision::Terms& terms, const DecisionRepl
   const bool next_window =
       terms.window_left > Duration::zero() && out.rate > Rate{} && needed <= out.burst;
   const bool hopeless =
-      told.verdict == Verdict::kRefused && told.retry_after == Duration::max() && !next_window;
+      reply.verdict == Verdict::kRefused && reply.retry_after == Duration::max() && !next_window;
   if (terms.never || hopeless) {
     out.verdict = Verdict::kNever;
     return;
   }
-  if (told.verdict == Verdict::kTooManyKeys) {
+  if (reply.verdict == Verdict::kTooManyKeys) {
     out.retry_after = kRoomForKeys;
     return;
   }
-  if (terms.charge && (told.verdict == Verdict::kAdmitted || told.verdict == Verdict::kRefused)) {
-    out.overdraft = told.overdraft;
+  if (terms.charge && (reply.verdict == Verdict::kAdmitted || reply.verdict == Verdict::kRefused)) {
+    out.overdraft = reply.overdraft;
   }
   // Whoever decided knows when its clock, which may be slow, has minted it, or that it never will.
-  out.retry_after = next_window && told.verdict == Verdict::kRefused
+  out.retry_after = next_window && reply.verdict == Verdict::kRefused
                         ? terms.window_left
-                        : std::min(told.retry_after, out.rate.time_for(needed - told.remaining));
+                        : std::min(reply.retry_after, out.rate.time_for(needed - reply.remaining));
 }
 
 // No time helps. A key may have terms of its own, which only its leader knows.
@@ -63,27 +63,27 @@ bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
                            (!request.charge && request.cost > spec.largest_cost(request.priority)));
 }
 
-// An ask that nobody answered may have been charged, or may be still: its leader can have logged it
-// or can have been cut off with it.
+// A request that nobody answered may have been charged, or may be still: its leader can have logged
+// it or can have been cut off with it.
 bool may_be_charged(const PendingDecision& pending) {
-  return pending.unanswered > 0 && !pending.ask.peek && pending.ask.cost > Tokens{};
+  return pending.unanswered > 0 && !pending.request.peek && pending.request.cost > Tokens{};
 }
 
 // Strict limits know each acquire by its id. What a client may repeat is not called off: it would
 // be told that it is admitted. Nor is a charge: it was used.
 bool refundable(const PendingDecision& pending) {
   const bool strict = pending.terms.source == Source::kStrict;
-  return !pending.ask.charge && (pending.ask.reserve || (strict && !pending.clients_id));
+  return !pending.request.charge && (pending.request.reserve || (strict && !pending.clients_id));
 }
 
 }  // namespace
 
 SettlementRequest PendingDecision::settlement() const {
-  return {.shard = ask.shard,
-          .ledger = ask.ledger,
-          .id = ask.id,
-          .holder = clients_id ? ask.ticket : 0,
-          .cost = ask.reserve ? Tokens{} : ask.cost};
+  return {.shard = request.shard,
+          .ledger = request.ledger,
+          .id = request.id,
+          .holder = clients_id ? request.ticket : 0,
+          .cost = request.reserve ? Tokens{} : request.cost};
 }
 
 DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
@@ -154,7 +154,7 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
   }
   if (spec.shadow && cast_shadow(out) && request.reserve && !request.peek) {
     out.reservation =
-        reservations_.give_out({.bucket = {}, .ask = {}, .reserved = request.cost}, now);
+        reservations_.give_out({.bucket = {}, .request = {}, .reserved = request.cost}, now);
   }
   if (!request.peek) {
     served.count(out, request.cost);
@@ -203,7 +203,7 @@ void DecisionClient::abandon(Ticket ticket, Instant now) {
     return;
   }
   const PendingDecision& pending = pending_.at(found->second);
-  if (pending.ask.charge) {
+  if (pending.request.charge) {
     return;  // it was used, whoever waits for the answer
   }
   if (refundable(pending) && may_be_charged(pending)) {
@@ -250,29 +250,30 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
     return false;
   }
   const bool reserve = request.reserve && !request.peek;
-  const KeyHash id = reserve ? KeyHash{node_.dice.next(), node_.dice.next()} : KeyHash{};
-  const auto told = replica->second->decide({.limit = keys.named(spec.name),
-                                             .key = key,
-                                             .cost = request.cost,
-                                             .priority = request.priority,
-                                             .peek = request.peek,
-                                             .implicit = implicit != nullptr ? &spec : nullptr,
-                                             .reserve = reserve,
-                                             .id = id,
-                                             .charge = request.charge},
-                                            now);
-  const bool wait = told && told->verdict == Verdict::kRefused && request.wait > Duration::zero() &&
-                    told->retry_after <= std::min(request.wait, spec.queue.max_wait);
-  if (!told || wait) {
+  const KeyHash id = reserve ? KeyHash{node_.rng.next(), node_.rng.next()} : KeyHash{};
+  const auto reply = replica->second->decide({.limit = keys.named(spec.name),
+                                              .key = key,
+                                              .cost = request.cost,
+                                              .priority = request.priority,
+                                              .peek = request.peek,
+                                              .implicit = implicit != nullptr ? &spec : nullptr,
+                                              .reserve = reserve,
+                                              .id = id,
+                                              .charge = request.charge},
+                                             now);
+  const bool wait = reply && reply->verdict == Verdict::kRefused &&
+                    request.wait > Duration::zero() &&
+                    reply->retry_after <= std::min(request.wait, spec.queue.max_wait);
+  if (!reply || wait) {
     return false;  // worth waiting for
   }
-  fill(out, terms_of(question, now), *told);
+  fill(out, terms_of(question, now), *reply);
   out.valid_until = replica->second->owned()->until();
   if (reserve && out.admitted()) {
-    const SettlementRequest ask{
+    const SettlementRequest settlement{
         .shard = replica->first, .ledger = {.limit = spec.name, .key = key}, .id = id};
-    out.reservation =
-        reservations_.give_out({.bucket = {}, .ask = ask, .reserved = request.cost}, now);
+    out.reservation = reservations_.give_out(
+        {.bucket = {}, .request = settlement, .reserved = request.cost}, now);
   }
   return true;
 }
@@ -326,20 +327,20 @@ void DecisionClient::run_keys(Instant now) {
 PendingDecision DecisionClient::pending_for(const Question& question, Instant now) {
   const auto& [spec, keys, request, implicit, never, patience] = question;
   const KeyHash key = keys.hash(request.key);
-  PendingDecision pending{.ask = {.ledger = {.limit = spec.name, .key = key},
-                                  .cost = request.cost,
-                                  .priority = std::string(request.priority),
-                                  .peek = request.peek,
-                                  .implicit = implicit != nullptr ? implicit->spec : nullptr,
-                                  .reserve = request.reserve && !request.peek,
-                                  .charge = request.charge},
+  PendingDecision pending{.request = {.ledger = {.limit = spec.name, .key = key},
+                                      .cost = request.cost,
+                                      .priority = std::string(request.priority),
+                                      .peek = request.peek,
+                                      .implicit = implicit != nullptr ? implicit->spec : nullptr,
+                                      .reserve = request.reserve && !request.peek,
+                                      .charge = request.charge},
                           .deadline = now.slow + patience,
                           .retry_at = now.slow,
                           .look_again = now.slow,
                           .wait_until = now.slow,
                           .key = std::string(implicit == nullptr ? request.key : ""),
                           .terms = terms_of(question, now)};
-  pending.ask.shard = keys.home(key, node_.config.shards);
+  pending.request.shard = keys.home(key, node_.config.shards);
   if (request.wait > Duration::zero()) {
     pending.wait_until = now.slow + std::min(request.wait, spec.queue.max_wait);
     pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);
@@ -348,11 +349,11 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
   if (pending.clients_id) {
     // The same id has one effect on each bucket: a shard keeps the ids of many.
     const std::uint64_t seed = kRequestSeed ^ node_.config.key_seed ^ key.high ^ key.low;
-    pending.ask.id = clients_id(base::hash_key(request.id, seed));
-  } else if (pending.ask.reserve || pending.terms.source == Source::kStrict ||
+    pending.request.id = clients_id(base::hash_key(request.id, seed));
+  } else if (pending.request.reserve || pending.terms.source == Source::kStrict ||
              node_.config.rules.bug != Bug::kSameRequestId) {
     // Its leader may know already that the limit is strict, where one id has one effect.
-    pending.ask.id = nodes_id({node_.dice.next(), node_.dice.next()});
+    pending.request.id = nodes_id({node_.rng.next(), node_.rng.next()});
   }
   return pending;
 }
@@ -364,7 +365,7 @@ bool DecisionClient::begin(PendingDecision pending, Instant now) {
     return false;
   }
   const Ticket ticket = node_.outbox.new_ticket();
-  pending.ask.ticket = ticket;
+  pending.request.ticket = ticket;
   pending.asked = now.fast;
   pending_of_[pending.client != 0 ? pending.client : pending.multi] = ticket;
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
@@ -373,13 +374,13 @@ bool DecisionClient::begin(PendingDecision pending, Instant now) {
 
 void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant now) {
   COVERED("more was used than reserved, and is charged");
-  const ServedLimit& served = *limits_.find(used.ask.ledger.limit);
+  const ServedLimit& served = *limits_.find(used.request.ledger.limit);
   PendingDecision pending = pending_for({.spec = served.config.spec,
                                          .keys = served.keys,
                                          .request = {.cost = used.reply.overdraft, .charge = true}},
                                         now);
-  pending.ask.shard = used.ask.shard;
-  pending.ask.ledger = used.ask.ledger;
+  pending.request.shard = used.request.shard;
+  pending.request.ledger = used.request.ledger;
   pending.client = node_.outbox.new_ticket();
   pending.settles = used;
   if (!begin(std::move(pending), now)) {
@@ -391,35 +392,35 @@ void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
   ++pending.unanswered;
   ask_at(pending, now.slow + kAskAgain);
-  node_.outbox.send_to_leader(pending.ask.shard, pending.ask);
+  node_.outbox.send_to_leader(pending.request.shard, pending.request);
 }
 
 void DecisionClient::ask_at(PendingDecision& pending, TimePoint at) {
   pending.retry_at = at;
-  due_.set(pending.ask.ticket, std::min(at, pending.deadline));
+  due_.set(pending.request.ticket, std::min(at, pending.deadline));
 }
 
 void DecisionClient::new_leader(ShardId shard, Instant now) {
   for (auto& [ticket, pending] : pending_) {
-    if (pending.ask.shard == shard && pending.wait_until < now.slow) {
+    if (pending.request.shard == shard && pending.wait_until < now.slow) {
       ask_at(pending, std::min(pending.retry_at, std::max(now.slow, pending.look_again)));
     }
   }
 }
 
-void DecisionClient::on(NodeId from, const DecisionReply& told, Instant now) {
-  const auto found = pending_.find(told.ticket);
+void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
+  const auto found = pending_.find(reply.ticket);
   if (found == pending_.end()) {
     return;
   }
   PendingDecision& pending = found->second;
-  if (!told.unknown && pending.unanswered > 0) {
+  if (!reply.unknown && pending.unanswered > 0) {
     --pending.unanswered;
   }
-  if (told.elsewhere || told.unknown) {
+  if (reply.elsewhere || reply.unknown) {
     // Its leader may only want to be asked again: the limit is decided otherwise now.
-    const bool pointed = told.leader != from &&
-                         node_.outbox.leaders().redirected(pending.ask.shard, from, told.leader);
+    const bool pointed = reply.leader != from && node_.outbox.leaders().redirected(
+                                                     pending.request.shard, from, reply.leader);
     // One hint is followed at once; hints that lead nowhere must not chase each other.
     const bool at_once = pointed && !pending.pointed;
     pending.pointed = at_once;
@@ -427,23 +428,23 @@ void DecisionClient::on(NodeId from, const DecisionReply& told, Instant now) {
     return;
   }
   Decision decision;
-  fill(decision, pending.terms, told);
+  fill(decision, pending.terms, reply);
   if (pending.terms.source == Source::kHome &&
-      (told.verdict == Verdict::kAdmitted || told.verdict == Verdict::kRefused)) {
-    keys_.heard(pending.ask.ledger.key,
-                {.level = told.remaining,
+      (reply.verdict == Verdict::kAdmitted || reply.verdict == Verdict::kRefused)) {
+    keys_.heard(pending.request.ledger.key,
+                {.level = reply.remaining,
                  .asked = pending.asked,
-                 .own = told.own,
-                 .cost = pending.ask.cost,
+                 .own = reply.own,
+                 .cost = pending.request.cost,
                  // What a class never gets, others may.
                  .never = decision.verdict == Verdict::kNever && !pending.terms.never &&
                           pending.terms.reserved == 0});
   }
-  const bool in_time = told.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
-                       told.retry_after <= pending.wait_until - now.slow;
+  const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
+                       reply.retry_after <= pending.wait_until - now.slow;
   if (in_time && may_wait(pending)) {
     COVERED("a decision elsewhere waits for tokens still to be minted");
-    ask_at(pending, now.slow + std::max(told.retry_after, base::milliseconds(1)));
+    ask_at(pending, now.slow + std::max(reply.retry_after, base::milliseconds(1)));
     return;
   }
   if (in_time) {
@@ -453,17 +454,17 @@ void DecisionClient::on(NodeId from, const DecisionReply& told, Instant now) {
   if (!decision.admitted()) {
     settle_doubt(pending, decision, now);
   }
-  finish(told.ticket, std::move(decision), !(told.again && pending.clients_id), now);
+  finish(reply.ticket, std::move(decision), !(reply.again && pending.clients_id), now);
 }
 
 bool DecisionClient::may_wait(PendingDecision& pending) {
-  const ServedLimit* const served = limits_.find(pending.ask.ledger.limit);
+  const ServedLimit* const served = limits_.find(pending.request.ledger.limit);
   if (pending.waits || served == nullptr) {
     return true;
   }
   const bucket::LimitSpec& spec = served->config.spec;
   const std::uint32_t most = spec.per_key ? kKeysWaitingMax : std::max(1U, spec.queue.max_waiting);
-  std::uint32_t& waiting = waiting_[pending.ask.ledger.limit];
+  std::uint32_t& waiting = waiting_[pending.request.ledger.limit];
   pending.waits = waiting < most;
   waiting += pending.waits ? 1 : 0;
   return pending.waits;
@@ -473,23 +474,23 @@ void DecisionClient::end_wait(const PendingDecision& pending) {
   if (!pending.waits) {
     return;
   }
-  const auto waiting = waiting_.find(pending.ask.ledger.limit);
+  const auto waiting = waiting_.find(pending.request.ledger.limit);
   if (--waiting->second == 0) {
     waiting_.erase(waiting);
   }
 }
 
-// Not admitted, and yet some copy of the ask may be charged: that is called off where it can be,
-// else the client must know.
+// Not admitted, and yet some copy of the request may be charged: that is called off where it can
+// be, else the client must know.
 void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& decision, Instant now) {
   if (!may_be_charged(pending)) {
     return;
   }
   if (refundable(pending)) {
-    COVERED("an ask that came to nothing may still be charged: it is called off");
+    COVERED("a request that came to nothing may still be charged: it is called off");
     reservations_.call_off(pending.settlement(), false, now);
   } else if (decision.verdict == Verdict::kNoRights) {
-    COVERED("nobody knows whether an ask was charged");
+    COVERED("nobody knows whether a request was charged");
     decision.verdict = Verdict::kUncertain;
   }
 }
@@ -511,9 +512,9 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   if (pending.terms.shadow) {
     cast_shadow(decision);
   }
-  ServedLimit* const served = limits_.find(pending.ask.ledger.limit);
-  if (served != nullptr && !pending.ask.peek) {
-    served->count(decision, pending.ask.cost);
+  ServedLimit* const served = limits_.find(pending.request.ledger.limit);
+  if (served != nullptr && !pending.request.peek) {
+    served->count(decision, pending.request.cost);
     note_refused(*served, decision, pending.key, now);
   }
   pending_of_.erase(pending.client != 0 ? pending.client : pending.multi);
@@ -527,11 +528,12 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
     reservations_.charged(*pending.settles, reply, now);
     return;
   }
-  if (pending.ask.reserve && decision.admitted()) {
-    ReservationClient::Given given{.bucket = {}, .ask = {}, .reserved = pending.ask.cost};
+  if (pending.request.reserve && decision.admitted()) {
+    ReservationClient::IssuedReservation given{
+        .bucket = {}, .request = {}, .reserved = pending.request.cost};
     if (decision.source != Source::kShadow) {
-      given.ask = pending.settlement();
-      given.ask->holder = 0;
+      given.request = pending.settlement();
+      given.request->holder = 0;
     }
     decision.reservation = reservations_.give_out(std::move(given), now);
   }

@@ -32,7 +32,7 @@ struct PendingDecision {
     Duration window_left{0};  // as Decision has it
   };
 
-  DecisionRequest ask;
+  DecisionRequest request;
   Ticket client = 0;  // whom it is for; or `multi`, an acquire of several limits
   Ticket multi = 0;
   TimePoint deadline;
@@ -41,7 +41,7 @@ struct PendingDecision {
   TimePoint look_again;          // not before, whatever is heard of leaders
   TimePoint wait_until;          // how long a refusal may be tried again
   bool clients_id = false;       // the id was given by the client, and may be used again
-  std::uint32_t unanswered = 0;  // asks of which nobody said that nothing was taken for them
+  std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
   bool pointed = false;          // asked where the last answer pointed to
   bool waits = false;            // counted among those that wait for its limit
   std::string key;               // as the client wrote it
@@ -81,7 +81,7 @@ class DecisionClient {
 
   // ---- messages and turns ----
 
-  void on(NodeId from, const DecisionReply& told, Instant now);
+  void on(NodeId from, const DecisionReply& reply, Instant now);
   // Somebody leads this shard: who was asked in vain is asked again.
   void new_leader(ShardId shard, Instant now);
   void run(Instant now);
@@ -94,8 +94,8 @@ class DecisionClient {
   }
   // Leases of keys are given back, and all is settled.
   [[nodiscard]] bool holds_nothing() const { return reservations_.idle() && keys_.count() == 0; }
-  // For checkers: whether a request waits for the answer to this ask.
-  [[nodiscard]] bool awaits(Ticket ask) const { return pending_.contains(ask); }
+  // For checkers: whether a request waits for the answer to this request.
+  [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
   // CL.THROTTLE, whatever its limits.
   [[nodiscard]] Rate throttled(Instant now) const { return throttled_.rate(now.slow); }
 

@@ -23,12 +23,12 @@ void Lifecycle::run(Instant now) {
   for (std::uint32_t i = 0; i < node_.config.shards; ++i) {
     // What is out on leases is still spent elsewhere: the share goes back when they are over (L14).
     if (!limits_.lends(ShardId(i)) || node_.config.rules.bug == Bug::kReturnedAroundLeases) {
-      sessions_.of(ShardId(i)).surrender(now);
+      sessions_.of(ShardId(i)).end_and_return(now);
     }
   }
   for (auto& [shard, replica] : node_.replicas) {
     if (sessions_.of(shard).clear() || node_.config.rules.bug == Bug::kReturnedOnce) {
-      replica->move_on(for_good_ && !leaving_, now);
+      replica->begin_step_down(for_good_ && !leaving_, now);
     }
   }
 }
@@ -46,7 +46,7 @@ std::optional<Refusal> Lifecycle::end_drain(Instant now) {
     sessions_.of(ShardId(i)).resume(now);
   }
   for (auto& [shard, replica] : node_.replicas) {
-    replica->stay(now);
+    replica->cancel_step_down(now);
   }
   return std::nullopt;
 }
@@ -57,17 +57,17 @@ bool Lifecycle::drained() const {
          std::all_of(sessions.begin(), sessions.end(),
                      [](const SessionClient& one) { return one.clear(); }) &&
          std::all_of(node_.replicas.begin(), node_.replicas.end(),
-                     [](const auto& one) { return one.second->moved_on(); });
+                     [](const auto& one) { return one.second->stepped_down(); });
 }
 
 // ---- leave ----
 
 std::optional<Refusal> Lifecycle::leave(Instant now) {
   const auto& peers = node_.members.peers();
-  const bool heir = std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
-    return host_.standing(one.second, now) == Standing::kWelcome;
+  const bool has_successor = std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
+    return host_.eligibility(one.second, now) == Eligibility::kEligible;
   });
-  if (!heir) {
+  if (!has_successor) {
     return Refusal::conflict(
         "no other live member can take over what this node stores: leaving would lose the limits "
         "and their tokens; to stop this node and keep its data, send it SIGTERM");

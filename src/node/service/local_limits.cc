@@ -61,7 +61,7 @@ std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
 bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                           Instant now, Decision& out) {
   SharedLimit& limit = *served.shared;
-  if (limit.acquire(request, now, out) == SharedLimit::Fate::kShort &&
+  if (limit.acquire(request, now, out) == SharedLimit::Status::kShort &&
       limit.park(request, ticket, peers_, now, out)) {
     parked_[ticket] = {.ledger = limit.ledger(), .cost = request.cost, .reserve = request.reserve};
     return false;
@@ -69,7 +69,7 @@ bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ti
   return true;
 }
 
-std::optional<LocalLimits::Parked> LocalLimits::unpark(Ticket ticket) {
+std::optional<LocalLimits::QueuedRequest> LocalLimits::unpark(Ticket ticket) {
   auto found = parked_.extract(ticket);
   return found ? std::optional(std::move(found.mapped())) : std::nullopt;
 }
@@ -185,7 +185,7 @@ void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   } else if (!served.has_owner) {
     // Also while it drains: it may take part again.
     served.shared = std::make_unique<SharedLimit>(config, node_.config.id, node_.config.rules,
-                                                  base::Prng(node_.dice.next()), now);
+                                                  base::Prng(node_.rng.next()), now);
     served.shared->stop_leasing(draining_);
     sessions_.of(home_of(name)).attach(served.shared->ledger(), served.shared->share(), now);
     index_buckets();

@@ -62,12 +62,12 @@ class LocalLimits {
   bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
                Decision& out);
   // A parked request has its answer: what it was. Nothing: it was not parked.
-  struct Parked {
+  struct QueuedRequest {
     LedgerId ledger;
     Tokens cost;
     bool reserve = false;
   };
-  std::optional<Parked> unpark(Ticket ticket);
+  std::optional<QueuedRequest> unpark(Ticket ticket);
   void abandon(Ticket ticket);
 
   // The bucket of this ledger here; null: there is none.
@@ -140,7 +140,7 @@ class LocalLimits {
   std::vector<Bucket> buckets_;                              // in order of ledgers
   std::unordered_map<std::uint64_t, SharedLimit*> by_hash_;  // as digests name them
   std::vector<std::size_t> awake_;  // positions in buckets_: those with something to do in turns
-  std::map<Ticket, Parked> parked_;
+  std::map<Ticket, QueuedRequest> parked_;
   Actions changes_;  // answers of a changed configuration
   bool draining_ = false;
   bool pressed_ = false;

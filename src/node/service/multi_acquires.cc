@@ -63,11 +63,11 @@ bool MultiAcquires::take_locals(Acquire& multi, Instant now, std::size_t& short_
     SharedLimit* const limit = limits_.bucket(multi.ledgers[i]);
     Decision decision{.verdict = Verdict::kNoRights};
     const bool again = at < multi.offered;
-    const auto fate = limit == nullptr ? SharedLimit::Fate::kDecided
-                                       : limit->acquire(multi.requests[i], now, decision, again);
+    const auto status = limit == nullptr ? SharedLimit::Status::kDecided
+                                         : limit->acquire(multi.requests[i], now, decision, again);
     multi.offered = std::max(multi.offered, at + 1);
     multi.decisions[i] = decision;
-    if (fate == SharedLimit::Fate::kShort || !decision.admitted()) {
+    if (status == SharedLimit::Status::kShort || !decision.admitted()) {
       short_at = i;
       give_back(multi, now);
       return false;
@@ -112,7 +112,7 @@ Decision MultiAcquires::admit(Acquire& multi, Instant now) {
     if (multi.requests[i].reserve) {
       part.settle.holder = 0;
       multi.decisions[i].reservation = reservations_.give_out(
-          {.bucket = {}, .ask = std::move(part.settle), .reserved = cost}, now);
+          {.bucket = {}, .request = std::move(part.settle), .reserved = cost}, now);
     } else if (part.ours) {
       reservations_.close(std::move(part.settle), cost);
     }
@@ -120,7 +120,7 @@ Decision MultiAcquires::admit(Acquire& multi, Instant now) {
   for (const std::size_t i : multi.remote) {
     if (multi.requests[i].reserve && multi.decisions[i].source == Source::kShadow) {
       multi.decisions[i].reservation = reservations_.give_out(
-          {.bucket = {}, .ask = {}, .reserved = multi.requests[i].cost}, now);
+          {.bucket = {}, .request = {}, .reserved = multi.requests[i].cost}, now);
     }
   }
   return sum_up(multi);

@@ -21,12 +21,12 @@ bool is_of_key(const LedgerId& id) {
 
 }  // namespace
 
-Node::Node(NodeConfig config, const Codec& codec, base::Prng dice, Instant now)
+Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
     : config_(std::move(config)),
-      dice_(dice),
+      rng_(rng),
       members_(config_),
-      outbox_(members_, replicas_, dice_),
-      context_{config_, members_, replicas_, outbox_, dice_, now.slow},
+      outbox_(members_, replicas_, rng_),
+      context_{config_, members_, replicas_, outbox_, rng_, now.slow},
       sessions_(context_),
       limits_(context_, sessions_),
       quotas_(context_, limits_),
@@ -257,7 +257,7 @@ void Node::on(NodeId from, const LeaseRequest& request, Instant now) {
   LeaseReply reply = limits_.lend(from, request, now);
   const auto replica = replicas_.find(ShardMap::home_of(request.ledger.limit, config_.shards));
   if (replica != replicas_.end() && replica->second->serves()) {
-    replica->second->advise(from, request, reply, now);
+    replica->second->add_lender_hints(from, request, reply, now);
   }
   outbox_.send(from, std::move(reply));
 }

@@ -28,7 +28,7 @@ namespace brigade::node {
 class Node {
  public:
   // `codec` must outlive the node.
-  Node(NodeConfig config, const Codec& codec, base::Prng dice, Instant now);
+  Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
   ~Node() = default;
@@ -122,8 +122,8 @@ class Node {
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now) { return limits_.buckets(now); }
   [[nodiscard]] const KeyBorrower& key_borrower() const { return key_borrower_; }
   [[nodiscard]] const PeerTable& peer_table() const { return limits_.peers(); }
-  // For checkers: whether a request here waits for the answer to this ask.
-  [[nodiscard]] bool awaits(Ticket ask) const { return decisions_.awaits(ask); }
+  // For checkers: whether a request here waits for the answer to this request.
+  [[nodiscard]] bool awaits(Ticket request) const { return decisions_.awaits(request); }
   // For checkers: what an acquire of several limits keeps here while it asks for its other parts,
   // by part; empty when it does not.
   [[nodiscard]] std::vector<ReservationId> keeping(Ticket ticket) const {
@@ -146,7 +146,7 @@ class Node {
   void flush(std::vector<Send> outward, Instant now, Actions& out);
 
   NodeConfig config_;
-  base::Prng dice_;
+  base::Prng rng_;
   Members members_;
   Replicas replicas_;
   Outbox outbox_;

@@ -4,8 +4,8 @@
 
 namespace brigade::node {
 
-Outbox::Outbox(const Members& members, const Replicas& replicas, base::Prng& dice)
-    : members_(members), replicas_(replicas), dice_(dice), leaders_(members.self().shards) {
+Outbox::Outbox(const Members& members, const Replicas& replicas, base::Prng& rng)
+    : members_(members), replicas_(replicas), rng_(rng), leaders_(members.self().shards) {
   // An answer to an earlier process of this node must not meet a question of ours.
   next_ticket_ += members.self().boot.low >> 4U;
 }
@@ -35,7 +35,7 @@ NodeId Outbox::leader_or_any(ShardId shard) const {
       (peer.live ? live : gone).push_back(id);
     }
     const std::vector<NodeId>& some = live.empty() ? gone : live;
-    leader = some.empty() ? self : some[dice_.below(some.size())];
+    leader = some.empty() ? self : some[rng_.below(some.size())];
   }
   return leader;
 }

@@ -21,15 +21,15 @@ using Replicas = std::map<ShardId, std::unique_ptr<Replica>>;
 class Outbox {
  public:
   // All must outlive this.
-  Outbox(const Members& members, const Replicas& replicas, base::Prng& dice);
+  Outbox(const Members& members, const Replicas& replicas, base::Prng& rng);
 
   // Names something that is awaited; clients' tickets are smaller.
   Ticket new_ticket() { return next_ticket_++; }
   // To anybody, this node included.
   void send(NodeId to, PeerMessage message, base::TimePoint expires = base::kNever);
   // Decisions leave in batches.
-  void send(NodeId to, DecisionRequest ask) { send_in_batch(sends_, to, std::move(ask)); }
-  void send(NodeId to, DecisionReply told) { send_in_batch(sends_, to, told); }
+  void send(NodeId to, DecisionRequest request) { send_in_batch(sends_, to, std::move(request)); }
+  void send(NodeId to, DecisionReply reply) { send_in_batch(sends_, to, reply); }
   // If nobody is known to lead the shard, to somebody who may know.
   template <class Message>
   void send_to_leader(ShardId shard, Message message) {
@@ -57,7 +57,7 @@ class Outbox {
 
   const Members& members_;
   const Replicas& replicas_;
-  base::Prng& dice_;
+  base::Prng& rng_;
   LeaderCache leaders_;
   Ticket next_ticket_ = Ticket{1} << 62U;
   std::vector<Send> sends_;
@@ -73,7 +73,7 @@ struct NodeContext {
   const Members& members;
   const Replicas& replicas;
   Outbox& outbox;
-  base::Prng& dice;
+  base::Prng& rng;
   base::TimePoint started;  // slow line
 };
 

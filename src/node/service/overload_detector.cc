@@ -4,7 +4,7 @@
 
 namespace brigade::node {
 
-void OverloadDetector::Sign::observe(double value, double begins, double ends) {
+void OverloadDetector::HysteresisThreshold::observe(double value, double begins, double ends) {
   const bool again = std::exchange(above, value >= begins) && above;
   on = again || (on && value >= ends);
 }

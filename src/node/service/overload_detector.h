@@ -18,15 +18,15 @@ class OverloadDetector {
   [[nodiscard]] bool pressed() const { return cpu_.on || memory_.on || queue_.on; }
 
  private:
-  struct Sign {
+  struct HysteresisThreshold {
     bool on = false;
     bool above = false;  // the last sample was
     void observe(double value, double begins, double ends);
   };
 
-  Sign cpu_;
-  Sign memory_;
-  Sign queue_;
+  HysteresisThreshold cpu_;
+  HysteresisThreshold memory_;
+  HysteresisThreshold queue_;
 };
 
 }  // namespace brigade::node

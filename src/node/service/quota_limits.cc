@@ -25,7 +25,7 @@ QuotaLimits::Session& QuotaLimits::session_of(ShardId shard, Instant now) {
     return found->second;
   }
   const Rules& rules = node_.config.rules;
-  const Boot boot{node_.dice.next(), node_.dice.next()};
+  const Boot boot{node_.rng.next(), node_.rng.next()};
   return sessions_
       .emplace(shard, Session{.client = SessionClient(shard, boot, node_.config.start, rules,
                                                       rules.assignment + rules.assignment_way),

@@ -22,7 +22,7 @@ constexpr base::Duration kCalm = base::seconds(5);
 // A node that gossip has lost for the grace period is given up only if Raft heard nothing of it for
 // so long either.
 constexpr base::Duration kSilence = base::seconds(10);
-constexpr base::Duration kInquireEvery = base::seconds(10);
+constexpr base::Duration kRemovalProbeEvery = base::seconds(10);
 // Longer than a busy disk takes, also for a large snapshot: all shards share one storage thread.
 constexpr base::Duration kStoragePatience = base::seconds(10);
 // Three busy disks, one after the other, write the Handover, the successor's term and a vote. Who
@@ -56,7 +56,7 @@ void ReplicaHost::add(const ReplicaConfig& config, const ReplicaState& state, In
   slots_[shard] = {.id = config.raft.self};
   retire(shard);
   replicas_[shard] =
-      std::make_unique<Replica>(config, codec_, base::Prng(node_.dice.next()), state, now);
+      std::make_unique<Replica>(config, codec_, base::Prng(node_.rng.next()), state, now);
 }
 
 void ReplicaHost::recover(ShardId shard, const Known& known, Instant now) {
@@ -64,8 +64,8 @@ void ReplicaHost::recover(ShardId shard, const Known& known, Instant now) {
                 .end = {},
                 .there = {},
                 .bug = node_.config.rules.bug};
-  if (const auto ground = slots_.find(shard); ground != slots_.end()) {
-    copy.there = ground->second.id;
+  if (const auto slot = slots_.find(shard); slot != slots_.end()) {
+    copy.there = slot->second.id;
   }
   if (const Replica* const mine = find(shard)) {
     copy.store = mine->with_whole_log();
@@ -87,7 +87,7 @@ void ReplicaHost::recover(ShardId shard, const Known& known, Instant now) {
   const RecoveredShard next = recovered(copy, node_.config.id, members);
   add(config_of(shard, next.self), next.state, now);
   const raft::Restored& raft = next.state.raft;
-  GroupWrite write{.shard = shard, .replica = next.self, .ground = slots_.at(shard)};
+  GroupWrite write{.shard = shard, .replica = next.self, .slot = slots_.at(shard)};
   write.persists.push_back({.hard = raft.hard,
                             .entries = {},
                             .snapshot = std::make_shared<const raft::Snapshot>(raft.snapshot),
@@ -123,9 +123,9 @@ std::uint64_t ReplicaHost::decided() const {
 void ReplicaHost::end(ShardId shard) {
   COVERED("a replica that was left out ends and leaves a tombstone");
   retire(shard);
-  ReplicaGround& ground = slots_.at(shard);
-  ground.removed = true;
-  slot_writes_.push_back({.shard = shard, .replica = ground.id, .ground = ground});
+  ReplicaSlot& slot = slots_.at(shard);
+  slot.removed = true;
+  slot_writes_.push_back({.shard = shard, .replica = slot.id, .slot = slot});
   node_.outbox.leaders().doubt(shard, node_.config.id);
 }
 
@@ -135,30 +135,30 @@ Replica* ReplicaHost::addressee(ShardId shard, const raft::Message& message, Ins
   if (shard.value() >= node_.config.shards || node_of(message.to) != node_.config.id) {
     return nullptr;
   }
-  const auto ground = slots_.find(shard);
-  const bool known = ground != slots_.end();
-  if (known && generation_of(message.to) < generation_of(ground->second.id)) {
+  const auto slot = slots_.find(shard);
+  const bool known = slot != slots_.end();
+  if (known && generation_of(message.to) < generation_of(slot->second.id)) {
     // To a replica that was here before: whoever counts on it may be of the past, too.
-    (void)is_left_out(find(shard), message);
+    (void)is_from_removed(find(shard), message);
     return nullptr;
   }
-  if (!known || ground->second.id != message.to) {
+  if (!known || slot->second.id != message.to) {
     if (!leads(message)) {
       return nullptr;
     }
     COVERED("a shard's leader makes a node begin a replica");
     add(config_of(shard, message.to), {}, now);
-    slot_writes_.push_back({.shard = shard, .replica = message.to, .ground = slots_.at(shard)});
+    slot_writes_.push_back({.shard = shard, .replica = message.to, .slot = slots_.at(shard)});
   }
   Replica* const replica = find(shard);  // null: it was removed
-  return is_left_out(replica, message) ? nullptr : replica;
+  return is_from_removed(replica, message) ? nullptr : replica;
 }
 
-bool ReplicaHost::is_left_out(const Replica* mine, const raft::Message& message) {
-  if (mine == nullptr || !mine->left_out(message.from)) {
+bool ReplicaHost::is_from_removed(const Replica* mine, const raft::Message& message) {
+  if (mine == nullptr || !mine->is_removed(message.from)) {
     return false;
   }
-  node_.outbox.send(node_of(message.from), mine->farewell(message.from));
+  node_.outbox.send(node_of(message.from), mine->removal_notice(message.from));
   return true;
 }
 
@@ -194,7 +194,7 @@ void ReplicaHost::on(NodeId from, const ReplicaGone& gone) {
   const bool blank = mine->core().membership().progress.empty();
   if (!mine->votes_with(from) && (!blank || gone.node_removed)) {
     COVERED("a node that is no voter says that a replica is left out");
-    inquire(*mine);
+    probe_removal(*mine);
   } else if (gone.node_removed) {
     node_removed_ = true;  // and stops: what it has stays as it is
   } else {
@@ -202,8 +202,8 @@ void ReplicaHost::on(NodeId from, const ReplicaGone& gone) {
   }
 }
 
-void ReplicaHost::inquire(const Replica& replica) {
-  for (RaftSend& send : replica.inquiries()) {
+void ReplicaHost::probe_removal(const Replica& replica) {
+  for (RaftSend& send : replica.removal_probes()) {
     node_.outbox.send(std::move(send));
   }
 }
@@ -215,32 +215,32 @@ std::size_t ReplicaHost::leading() const {
       replicas_.begin(), replicas_.end(), [](const auto& one) { return one.second->serves(); }));
 }
 
-Standing ReplicaHost::standing(const MemberInfo& peer, Instant now) const {
+Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const {
   const NodeDigest* const digest = node_.members.digest(peer.id);
   if (peer.live) {
     if (digest != nullptr && digest->leaving) {
-      return Standing::kExpelled;
+      return Eligibility::kExcluded;
     }
-    return digest != nullptr && !digest->draining ? Standing::kWelcome : Standing::kKept;
+    return digest != nullptr && !digest->draining ? Eligibility::kEligible : Eligibility::kKept;
   }
   if (node_.members.succeeded(peer)) {
     COVERED("a node came back without its disk, and its former replicas are replaced");
-    return Standing::kLost;
+    return Eligibility::kLost;
   }
   const auto missed = missed_since_.find(peer.id);
   const bool over =
       missed != missed_since_.end() && now.slow - missed->second >= node_.config.replace_after;
-  return over ? Standing::kLost : Standing::kKept;
+  return over ? Eligibility::kLost : Eligibility::kKept;
 }
 
-std::vector<Site> ReplicaHost::sites(const Phase& phase, Instant now) {
-  std::vector<Site> all;
-  const auto own = phase.leaving    ? Standing::kExpelled
-                   : phase.draining ? Standing::kKept
-                                    : Standing::kWelcome;
+std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Instant now) {
+  std::vector<PlacementCandidate> all;
+  const auto own = phase.leaving    ? Eligibility::kExcluded
+                   : phase.draining ? Eligibility::kKept
+                                    : Eligibility::kEligible;
   all.push_back({.node = node_.config.id,
                  .zone = node_.config.home.place(),
-                 .standing = own,
+                 .eligibility = own,
                  .draining = phase.draining,
                  .fresh = {},
                  .replicas = replicas_.size(),
@@ -261,7 +261,7 @@ std::vector<Site> ReplicaHost::sites(const Phase& phase, Instant now) {
     const NodeDigest* const digest = node_.members.digest(id);
     all.push_back({.node = id,
                    .zone = peer.home.place(),
-                   .standing = standing(peer, now),
+                   .eligibility = eligibility(peer, now),
                    .draining = digest != nullptr && digest->draining,
                    .fresh = {},
                    .replicas = digest == nullptr ? 0 : digest->replicas,
@@ -272,7 +272,7 @@ std::vector<Site> ReplicaHost::sites(const Phase& phase, Instant now) {
     // A voter that gossip does not know: it died before this node came.
     if (id != node_.config.id && !node_.members.peers().contains(id)) {
       missed_since_.try_emplace(id, now.slow);
-      all.push_back({.node = id, .standing = standing({.id = id}, now)});
+      all.push_back({.node = id, .eligibility = eligibility({.id = id}, now)});
     }
   }
   std::erase_if(missed_since_, [&](const auto& one) { return !placed.contains(one.first); });
@@ -283,7 +283,7 @@ bool ReplicaHost::run(const Phase& phase, Instant now) {
   std::vector<ShardId> ended;
   for (const auto& [shard, replica] : replicas_) {
     // One that has no configuration yet was only about to begin.
-    if (replica->left_out() || (phase.leaving && replica->core().membership().progress.empty())) {
+    if (replica->is_removed() || (phase.leaving && replica->core().membership().progress.empty())) {
       ended.push_back(shard);
     }
   }
@@ -297,42 +297,42 @@ bool ReplicaHost::run(const Phase& phase, Instant now) {
   return true;
 }
 
-bool ReplicaHost::is_calm(const std::vector<Site>& sites, TimePoint now) {
-  std::map<NodeId, std::pair<Standing, bool>> standings;
-  for (const Site& site : sites) {
-    standings[site.node] = {site.standing, site.draining};
+bool ReplicaHost::is_calm(const std::vector<PlacementCandidate>& candidates, TimePoint now) {
+  std::map<NodeId, std::pair<Eligibility, bool>> eligibilities;
+  for (const PlacementCandidate& candidate : candidates) {
+    eligibilities[candidate.node] = {candidate.eligibility, candidate.draining};
   }
-  if (standings != standings_) {
-    standings_ = std::move(standings);
+  if (eligibilities != eligibilities_) {
+    eligibilities_ = std::move(eligibilities);
     changed_at_ = now;
   }
   return now - changed_at_ >= kCalm;
 }
 
 void ReplicaHost::place(const Phase& phase, Instant now) {
-  PlacementOrder order{.sites = sites(phase, now),
+  PlacementOrder order{.candidates = candidates(phase, now),
                        .replicas = node_.config.replicas,
                        .silence = std::min(kSilence, node_.config.replace_after),
                        .balance = false};
-  if (is_calm(order.sites, now.slow)) {
+  if (is_calm(order.candidates, now.slow)) {
     order.balance = now.slow >= next_balance_;
   } else {
-    for (Site& site : order.sites) {
-      site.leading = 0;  // whoever is next in order leads next
+    for (PlacementCandidate& candidate : order.candidates) {
+      candidate.leading = 0;  // whoever is next in order leads next
     }
   }
-  const bool asks_again = now.slow >= next_inquiry_;
-  next_inquiry_ = asks_again ? now.slow + kInquireEvery : next_inquiry_;
+  const bool asks_again = now.slow >= next_removal_probe_;
+  next_removal_probe_ = asks_again ? now.slow + kRemovalProbeEvery : next_removal_probe_;
   for (auto& [shard, replica] : replicas_) {
     if (replica->place(order, now) && order.balance) {
       order.balance = false;
-      next_balance_ = now.slow + node_.dice.between(kBalanceEvery, 2 * kBalanceEvery);
+      next_balance_ = now.slow + node_.rng.between(kBalanceEvery, 2 * kBalanceEvery);
     }
     // A learner never stands for election: that it was removed while it was away, nobody tells it.
     const bool forgotten =
         asks_again && !replica->leader() && !replica->votes_with(node_.config.id);
     if (phase.leaving || forgotten) {
-      inquire(*replica);
+      probe_removal(*replica);
     }
   }
 }
@@ -348,7 +348,7 @@ TimePoint ReplicaHost::next_deadline(const Phase& phase, Instant now) const {
   }
   TimePoint next = replicas_.empty() && !phase.draining ? base::kNever : next_placement_;
   for (const auto& [shard, replica] : replicas_) {
-    next = std::min(next, replica->left_out() ? now.slow : replica->next_deadline(now));
+    next = std::min(next, replica->is_removed() ? now.slow : replica->next_deadline(now));
   }
   return next;
 }

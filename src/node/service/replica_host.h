@@ -62,7 +62,7 @@ class ReplicaHost {
   [[nodiscard]] std::uint64_t decided() const;
 
   // What placement may do with this node.
-  [[nodiscard]] Standing standing(const MemberInfo& peer, Instant now) const;
+  [[nodiscard]] Eligibility eligibility(const MemberInfo& peer, Instant now) const;
 
  private:
   void end(ShardId shard);
@@ -70,24 +70,25 @@ class ReplicaHost {
   Replica* addressee(ShardId shard, const raft::Message& message, Instant now);
   [[nodiscard]] Replica* find(ShardId shard) const;
   // Tells the sender if its replica was left out.
-  [[nodiscard]] bool is_left_out(const Replica* mine, const raft::Message& message);
-  void inquire(const Replica& replica);
-  std::vector<Site> sites(const Phase& phase, Instant now);
+  [[nodiscard]] bool is_from_removed(const Replica* mine, const raft::Message& message);
+  void probe_removal(const Replica& replica);
+  std::vector<PlacementCandidate> candidates(const Phase& phase, Instant now);
   // For a while now nobody came, went, or began or ended to drain.
-  bool is_calm(const std::vector<Site>& sites, TimePoint now);
+  bool is_calm(const std::vector<PlacementCandidate>& candidates, TimePoint now);
   [[nodiscard]] std::size_t leading() const;  // replicas here that lead
 
   NodeContext node_;
   Replicas& replicas_;
   const Codec& codec_;
-  std::map<ShardId, ReplicaGround> slots_;  // of replicas here, and of removed ones
+  std::map<ShardId, ReplicaSlot> slots_;  // of replicas here, and of removed ones
   std::vector<GroupWrite> slot_writes_;
   std::uint64_t decided_ = 0;                 // by replicas that are here no more
   std::map<NodeId, TimePoint> missed_since_;  // with replicas, but not live; slow line
   TimePoint next_placement_{};
   TimePoint next_balance_{};
-  TimePoint next_inquiry_{};
-  std::map<NodeId, std::pair<Standing, bool>> standings_;  // when it was looked last; and: drains
+  TimePoint next_removal_probe_{};
+  std::map<NodeId, std::pair<Eligibility, bool>>
+      eligibilities_;  // when it was looked last; and: drains
   TimePoint changed_at_{};
   bool node_removed_ = false;
 };

@@ -17,7 +17,7 @@ constexpr Duration kClientPatience = base::seconds(3);
 constexpr Duration kForwardPatience = kClientPatience + base::milliseconds(200);
 // One that gossip takes for dead may live.
 constexpr Duration kDeadPatience = base::milliseconds(500);
-// An unanswered ask is repeated after this long.
+// An unanswered request is repeated after this long.
 constexpr Duration kSettleAgain = base::milliseconds(200);
 // While no leader is found, pauses double up to a longest one: of what nobody waits for there may
 // be much, for minutes.
@@ -33,15 +33,15 @@ ReservationClient::ReservationClient(const NodeContext& node, LocalLimits& limit
 
 // ---- reservations of clients ----
 
-// The dice's own numbers would tell the next ones to whoever has seen a few.
+// The generator's own numbers would tell the next ones to whoever has seen a few.
 std::uint64_t ReservationClient::new_secret() {
   std::string rolled;
-  base::append_le(rolled, node_.dice.next());
-  base::append_le(rolled, node_.dice.next());
-  return base::hash_key(rolled, node_.dice.next()).high;
+  base::append_le(rolled, node_.rng.next());
+  base::append_le(rolled, node_.rng.next());
+  return base::hash_key(rolled, node_.rng.next()).high;
 }
 
-ReservationId ReservationClient::give_out(Given given, Instant now) {
+ReservationId ReservationClient::give_out(IssuedReservation given, Instant now) {
   const ReservationId id{.node = node_.config.id.value(),
                          .boot = node_.config.boot.low,
                          .sequence = next_sequence_++,
@@ -60,10 +60,10 @@ ReservationId ReservationClient::reserve(const LedgerId& bucket, const Decision&
                                          Tokens cost, Instant now) {
   SharedLimit* const limit = limits_.bucket(bucket);
   if (decision.source == Source::kShadow || limit == nullptr) {
-    return give_out({.bucket = {}, .ask = {}, .reserved = cost}, now);
+    return give_out({.bucket = {}, .request = {}, .reserved = cost}, now);
   }
   limit->share().reserve(next_sequence_, cost);
-  return give_out({.bucket = bucket, .ask = {}, .reserved = cost}, now);
+  return give_out({.bucket = bucket, .request = {}, .reserved = cost}, now);
 }
 
 void ReservationClient::spend_oldest() {
@@ -92,7 +92,7 @@ std::optional<SettleReply> ReservationClient::settle(const ReservationId& id, To
 }
 
 std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id, Tokens actual,
-                                                         const Asker& client, Instant now) {
+                                                         const Requester& client, Instant now) {
   if (id.node != node_.config.id.value() || id.boot != node_.config.boot.low) {
     return SettleReply{.verdict = SettleVerdict::kUnknown};
   }
@@ -111,15 +111,15 @@ std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id
     const bool was_ours = id.sequence < next_sequence_;
     return SettleReply{.verdict = was_ours ? SettleVerdict::kConflict : SettleVerdict::kUnknown};
   }
-  const Given& given = found->second.given;
-  if (given.ask) {
+  const IssuedReservation& given = found->second.given;
+  if (given.request) {
     if (full()) {
       return SettleReply{.verdict = SettleVerdict::kNoWay};
     }
-    SettlementRequest ask = *given.ask;
-    ask.actual = actual;
+    SettlementRequest request = *given.request;
+    request.actual = actual;
     found->second.settling = client;
-    begin({.ask = std::move(ask),
+    begin({.request = std::move(request),
            .forwarded = {},
            .client = client,
            .number = id.sequence,
@@ -150,9 +150,9 @@ std::optional<SettleReply> ReservationClient::forward(const ReservationId& id, T
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
   ++forwarded_;
-  SettlementRequest ask;
-  ask.actual = actual;
-  begin({.ask = std::move(ask),
+  SettlementRequest request;
+  request.actual = actual;
+  begin({.request = std::move(request),
          .forwarded = id,
          .client = {.node = node_.config.id, .ticket = ticket},
          .deadline = now.slow + (peer->second.live ? kForwardPatience : kDeadPatience)},
@@ -160,33 +160,33 @@ std::optional<SettleReply> ReservationClient::forward(const ReservationId& id, T
   return std::nullopt;
 }
 
-void ReservationClient::on(NodeId from, const ForwardedSettleRequest& ask, Instant now) {
-  if (const ForwardedSettleReply* told = told_to_others_.find(ask.ticket)) {
+void ReservationClient::on(NodeId from, const ForwardedSettleRequest& request, Instant now) {
+  if (const ForwardedSettleReply* told = told_to_others_.find(request.ticket)) {
     COVERED("a settlement that another node forwarded is asked for again");
     node_.outbox.send(from, *told);
     return;
   }
-  if (ask.ticket == 0) {
+  if (request.ticket == 0) {
     return;  // no node asks so
   }
-  const Asker client{.node = from, .ticket = ask.ticket};
-  if (const auto reply = settle_own(ask.reservation, ask.actual, client, now)) {
+  const Requester client{.node = from, .ticket = request.ticket};
+  if (const auto reply = settle_own(request.reservation, request.actual, client, now)) {
     answer(client, *reply, now);
   }
 }
 
-void ReservationClient::on(NodeId from, const ForwardedSettleReply& told) {
-  const auto found = settlements_.find(told.ticket);
+void ReservationClient::on(NodeId from, const ForwardedSettleReply& reply) {
+  const auto found = settlements_.find(reply.ticket);
   if (found == settlements_.end() || found->second.forwarded.node != from.value()) {
     return;
   }
-  node_.outbox.answer(SettleAnswer{.ticket = found->second.client.ticket, .reply = told.reply});
+  node_.outbox.answer(SettleAnswer{.ticket = found->second.client.ticket, .reply = reply.reply});
   settlements_.erase(found);
   --forwarded_;
-  due_.erase(told.ticket);
+  due_.erase(reply.ticket);
 }
 
-void ReservationClient::answer(const Asker& client, const SettleReply& reply, Instant now) {
+void ReservationClient::answer(const Requester& client, const SettleReply& reply, Instant now) {
   if (client.node == node_.config.id) {
     node_.outbox.answer(SettleAnswer{.ticket = client.ticket, .reply = reply});
     return;
@@ -200,7 +200,7 @@ void ReservationClient::answer(const Asker& client, const SettleReply& reply, In
 
 void ReservationClient::begin(Settlement settlement, Instant now) {
   const Ticket ticket = node_.outbox.new_ticket();
-  settlement.ask.ticket = ticket;
+  settlement.request.ticket = ticket;
   settlement.pause = kFirstPause;
   ask(settlements_.emplace(ticket, std::move(settlement)).first->second, now);
 }
@@ -208,21 +208,21 @@ void ReservationClient::begin(Settlement settlement, Instant now) {
 void ReservationClient::ask(Settlement& settlement, Instant now) {
   const Duration longest = settlement.client.ticket != 0 ? kClientPause : kLongestPause;
   const Duration again = std::max(kSettleAgain, settlement.pause);
-  due_.set(settlement.ask.ticket, std::min(settlement.deadline, now.slow + again));
+  due_.set(settlement.request.ticket, std::min(settlement.deadline, now.slow + again));
   settlement.pause = std::min(2 * settlement.pause, longest);
   if (const ReservationId& id = settlement.forwarded; id.node != 0) {
-    node_.outbox.send(NodeId(id.node), ForwardedSettleRequest{.ticket = settlement.ask.ticket,
+    node_.outbox.send(NodeId(id.node), ForwardedSettleRequest{.ticket = settlement.request.ticket,
                                                               .reservation = id,
-                                                              .actual = settlement.ask.actual});
+                                                              .actual = settlement.request.actual});
     return;
   }
-  node_.outbox.send_to_leader(settlement.ask.shard, settlement.ask);
+  node_.outbox.send_to_leader(settlement.request.shard, settlement.request);
 }
 
-void ReservationClient::call_off(SettlementRequest ask, bool counted, Instant now) {
-  ask.actual = Tokens{};
+void ReservationClient::call_off(SettlementRequest request, bool counted, Instant now) {
+  request.actual = Tokens{};
   // A leader that comes back later than this knows nothing of it any more.
-  begin({.ask = std::move(ask),
+  begin({.request = std::move(request),
          .forwarded = {},
          .client = {},
          .counted = counted,
@@ -230,52 +230,52 @@ void ReservationClient::call_off(SettlementRequest ask, bool counted, Instant no
         now);
 }
 
-void ReservationClient::close(SettlementRequest ask, Tokens cost) {
-  ask.actual = cost;
-  ask.holder = 0;
-  const ShardId shard = ask.shard;
-  node_.outbox.send_to_leader(shard, std::move(ask));
+void ReservationClient::close(SettlementRequest request, Tokens cost) {
+  request.actual = cost;
+  request.holder = 0;
+  const ShardId shard = request.shard;
+  node_.outbox.send_to_leader(shard, std::move(request));
 }
 
-void ReservationClient::on(NodeId from, const SettlementReply& told, Instant now) {
-  const auto found = settlements_.find(told.ticket);
+void ReservationClient::on(NodeId from, const SettlementReply& reply, Instant now) {
+  const auto found = settlements_.find(reply.ticket);
   if (found == settlements_.end() || found->second.forwarded.node != 0) {
     return;
   }
-  const SettlementRequest& ask = found->second.ask;
-  if (told.elsewhere || told.unknown) {
-    if (told.leader != from) {  // else it leads, and is not ready yet
-      node_.outbox.leaders().redirected(ask.shard, from, told.leader);
+  const SettlementRequest& request = found->second.request;
+  if (reply.elsewhere || reply.unknown) {
+    if (reply.leader != from) {  // else it leads, and is not ready yet
+      node_.outbox.leaders().redirected(request.shard, from, reply.leader);
     }
-    due_.set(told.ticket, std::min(found->second.deadline, now.slow + found->second.pause));
+    due_.set(reply.ticket, std::min(found->second.deadline, now.slow + found->second.pause));
     return;
   }
-  keys_.doubt(ask.ledger.key);
-  ServedLimit* const served = limits_.find(ask.ledger.limit);
+  keys_.doubt(request.ledger.key);
+  ServedLimit* const served = limits_.find(request.ledger.limit);
   if (served != nullptr && found->second.counted) {
-    served->admitted -= told.settled.refunded;
+    served->admitted -= reply.settled.refunded;
   }
   const Settlement done = std::move(found->second);
   settlements_.erase(found);
-  due_.erase(told.ticket);
-  finish(done, told.settled, now);
+  due_.erase(reply.ticket);
+  finish(done, reply.settled, now);
 }
 
 void ReservationClient::finish(const Settlement& settlement, const Settled& settled, Instant now) {
   if (settlement.client.ticket == 0) {
     return;
   }
-  const Tokens over = settlement.ask.actual - settlement.reserved;
+  const Tokens over = settlement.request.actual - settlement.reserved;
   SettleReply reply{.verdict = SettleVerdict::kConflict};
   if (!settled.conflict) {
     reply = {.verdict = SettleVerdict::kSettled,
              .refunded = settled.refunded,
              .overdraft = std::max(Tokens{}, over)};
   }
-  const ServedLimit* const served = limits_.find(settlement.ask.ledger.limit);
+  const ServedLimit* const served = limits_.find(settlement.request.ledger.limit);
   if (reply.overdraft > Tokens{} && served != nullptr && served->config.spec.charges) {
     // Until that is answered it is being settled: its client may ask again meanwhile.
-    charge_({.ask = settlement.ask,
+    charge_({.request = settlement.request,
              .client = settlement.client,
              .number = settlement.number,
              .reply = reply},

@@ -32,24 +32,24 @@ class ReservationClient {
   // ---- reservations of clients ----
 
   // What an admission has of a client that may settle it, once.
-  struct Given {
-    LedgerId bucket;                       // in a bucket of this node; no limit: it is not
-    std::optional<SettlementRequest> ask;  // at a shard's leader; or nothing was taken (shadow)
+  struct IssuedReservation {
+    LedgerId bucket;                           // in a bucket of this node; no limit: it is not
+    std::optional<SettlementRequest> request;  // at a shard's leader; or nothing was taken (shadow)
     Tokens reserved;
   };
-  ReservationId give_out(Given given, Instant now);
+  ReservationId give_out(IssuedReservation given, Instant now);
   // Of what was taken from a spread limit here.
   ReservationId reserve(const LedgerId& bucket, const Decision& decision, Tokens cost, Instant now);
   // Settles at once, or lets a shard's leader or another node and answers `ticket` later.
   std::optional<SettleReply> settle(const ReservationId& id, Tokens actual, Ticket ticket,
                                     Instant now);
   // A client of that node settles what this one gave out.
-  void on(NodeId from, const ForwardedSettleRequest& ask, Instant now);
-  void on(NodeId from, const ForwardedSettleReply& told);
+  void on(NodeId from, const ForwardedSettleRequest& request, Instant now);
+  void on(NodeId from, const ForwardedSettleReply& reply);
   // More was used than reserved, of a limit that charges it: `reply` is for `client` when it has.
   struct Overdraft {
-    SettlementRequest ask;
-    Asker client;
+    SettlementRequest request;
+    Requester client;
     std::uint64_t number = 0;  // of the reservation
     SettleReply reply;
   };
@@ -63,10 +63,10 @@ class ReservationClient {
 
   // What may have been charged for an acquire that came to nothing goes back, as soon as a leader
   // answers. `counted`: as admitted, by its limit.
-  void call_off(SettlementRequest ask, bool counted, Instant now);
+  void call_off(SettlementRequest request, bool counted, Instant now);
   // It was used as it was charged: nobody will settle it, and nothing depends on the answer.
-  void close(SettlementRequest ask, Tokens cost);
-  void on(NodeId from, const SettlementReply& told, Instant now);
+  void close(SettlementRequest request, Tokens cost);
+  void on(NodeId from, const SettlementReply& reply, Instant now);
   [[nodiscard]] bool full() const { return settlements_.size() - forwarded_ >= kSettlementsMax; }
   [[nodiscard]] bool idle() const { return settlements_.size() == forwarded_; }
 
@@ -75,16 +75,16 @@ class ReservationClient {
 
  private:
   struct Reserved {
-    Given given;
+    IssuedReservation given;
     ReservationId id;
-    TimePoint since;  // slow line
-    Asker settling;   // for whom it is being settled; ticket 0: it is not
+    TimePoint since;     // slow line
+    Requester settling;  // for whom it is being settled; ticket 0: it is not
   };
   // What a shard's leader, or another node, must hear of; repeated until it is answered.
   struct Settlement {
-    SettlementRequest ask;
+    SettlementRequest request;
     ReservationId forwarded;   // node not 0: it is asked, not a leader
-    Asker client;              // who waits for it; ticket 0: nobody
+    Requester client;          // who waits for it; ticket 0: nobody
     std::uint64_t number = 0;  // of the reservation; 0: of an acquire that came to nothing
     Tokens reserved;           // of the reservation
     bool counted = true;       // its limit counted the cost as admitted
@@ -95,14 +95,14 @@ class ReservationClient {
   std::uint64_t new_secret();
   // It is as old as one may be, or there are too many.
   void spend_oldest();
-  std::optional<SettleReply> settle_own(const ReservationId& id, Tokens actual, const Asker& client,
-                                        Instant now);
+  std::optional<SettleReply> settle_own(const ReservationId& id, Tokens actual,
+                                        const Requester& client, Instant now);
   std::optional<SettleReply> forward(const ReservationId& id, Tokens actual, Ticket ticket,
                                      Instant now);
   void begin(Settlement settlement, Instant now);
   void ask(Settlement& settlement, Instant now);
   void finish(const Settlement& settlement, const Settled& settled, Instant now);
-  void answer(const Asker& client, const SettleReply& reply, Instant now);
+  void answer(const Requester& client, const SettleReply& reply, Instant now);
 
   NodeContext node_;
   LocalLimits& limits_;

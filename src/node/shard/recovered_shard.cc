@@ -32,7 +32,7 @@ BucketsRecord emptied(const BucketsRecord& record, const TokenStore& store) {
   return empty;
 }
 
-LedgerRecord emptied(const LedgerRecord& record, Stamp now) {
+LedgerRecord emptied(const LedgerRecord& record, ShardTime now) {
   const Ledger& ledger = record.ledger;
   return {.id = record.id,
           .ledger = Ledger(ledger.rate(), ledger.burst(),
@@ -43,7 +43,7 @@ LedgerRecord emptied(const LedgerRecord& record, Stamp now) {
 // which are as empty as all.
 void keep(const StateRecord& record, const TokenStore& store, Version begin,
           std::vector<StateRecord>& kept) {
-  const Stamp now = store.meta().stamp;
+  const ShardTime now = store.meta().stamp;
   if (const auto* meta = std::get_if<MetaRecord>(&record)) {
     // Nodes ask for all limits again.
     MetaRecord next = *meta;

@@ -8,11 +8,11 @@
 
 namespace brigade::node {
 
-Replica::Replica(ReplicaConfig config, const Codec& codec, base::Prng dice,
+Replica::Replica(ReplicaConfig config, const Codec& codec, base::Prng rng,
                  const ReplicaState& state, Instant now)
     : config_(config),
       codec_(codec),
-      core_(config_.raft, dice, state.raft, now.slow),
+      core_(config_.raft, rng, state.raft, now.slow),
       store_(config_.shard, config_.shards, config_.rules.bug),
       snapshot_sender_(config_.shard, codec, config_.snapshot_part),
       snapshot_receiver_(store_, codec),
@@ -44,7 +44,8 @@ void Replica::persisted(std::vector<raft::Persist> persists, Instant now) {
   }
 }
 
-void Replica::advise(NodeId from, const LeaseRequest& request, LeaseReply& reply, Instant now) {
+void Replica::add_lender_hints(NodeId from, const LeaseRequest& request, LeaseReply& reply,
+                               Instant now) {
   session_server_->shares().asked(from, request, now.slow, reply);
 }
 
@@ -70,8 +71,8 @@ void Replica::expire_overrides(std::int64_t wall_ms) {
 
 void Replica::on(NodeId from, const ProposeRequest& submit, Instant now) {
   Command command = submit.command;
-  const Stamp stamp = session_server_->stamp(now.slow);
-  const Asker origin{.node = from, .ticket = submit.ticket};
+  const ShardTime stamp = session_server_->stamp(now.slow);
+  const Requester origin{.node = from, .ticket = submit.ticket};
   if (too_new(origin, command)) {
     return;
   }
@@ -99,8 +100,8 @@ void Replica::on(NodeId from, const ProposeRequest& submit, Instant now) {
   propose(std::move(command), {.submitted = origin}, now);
 }
 
-void Replica::on(NodeId from, const DecisionRequest& ask, Instant now) {
-  decide_or_hold(from, {.ask = ask, .since = now.slow}, now);
+void Replica::on(NodeId from, const DecisionRequest& request, Instant now) {
+  decide_or_hold(from, {.request = request, .since = now.slow}, now);
 }
 
 void Replica::on(NodeId from, const LeaseRequest& request, Instant now) {
@@ -116,52 +117,52 @@ void Replica::on(NodeId from, const LeaseReturn& back, Instant now) {
   }
 }
 
-void Replica::decide_or_hold(NodeId from, HeldAsk held, Instant now) {
-  const DecisionRequest& ask = held.ask;
-  held_.erase({from, ask.ticket});  // the same ask waits once
+void Replica::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
+  const DecisionRequest& request = held.request;
+  held_.erase({from, request.ticket});  // the same request waits once
   if (serves() && rotation_ == Rotation::kNone) {
-    const ConfigRecord* config = store_.policy_of(ask.ledger.limit, ask.ledger.key);
+    const ConfigRecord* config = store_.policy_of(request.ledger.limit, request.ledger.key);
     if (config != nullptr && config->spec.mode == bucket::Mode::kStrict) {
-      strict_.add(from, ask, config->spec.kept_from(ask.priority, config->spec.burst));
+      strict_.add(from, request, config->spec.kept_from(request.priority, config->spec.burst));
       return;
     }
     owned_->want(now);
     if (owned_->in_authority(now)) {
-      if (owned_->changing(ask.ledger.limit, ask.ledger.key)) {
+      if (owned_->changing(request.ledger.limit, request.ledger.key)) {
         return;  // it is asked again; kept, it would be charged when nobody waits for it any more
       }
-      if (const auto told = owned_->decide(ask, now)) {
+      if (const auto reply = owned_->decide(request, now)) {
         ++decided_;
-        send(from, *told, owned_->until());
+        send(from, *reply, owned_->until());
         return;
       }
     }
   }
   if (held_.size() < kHeldMax) {
-    const std::pair who(from, ask.ticket);
+    const std::pair who(from, request.ticket);
     held_.emplace(who, std::move(held));
   }
 }
 
-void Replica::on(NodeId from, const SettlementRequest& ask, Instant now) {
-  const ConfigRecord* config = store_.limit(ask.ledger.limit);
+void Replica::on(NodeId from, const SettlementRequest& request, Instant now) {
+  const ConfigRecord* config = store_.limit(request.ledger.limit);
   const bool strict = config != nullptr && config->spec.mode == bucket::Mode::kStrict;
   if (!strict) {
     owned_->want(now);
   }
-  const bool ready =
-      strict ? !strict_.full()
-             : owned_->in_authority(now) && !owned_->changing(ask.ledger.limit, ask.ledger.key);
+  const bool ready = strict ? !strict_.full()
+                            : owned_->in_authority(now) &&
+                                  !owned_->changing(request.ledger.limit, request.ledger.key);
   if (rotation_ != Rotation::kNone || !ready) {
-    send(from,
-         SettlementReply{.ticket = ask.ticket, .unknown = true, .leader = node_of(core_.self())});
+    send(from, SettlementReply{
+                   .ticket = request.ticket, .unknown = true, .leader = node_of(core_.self())});
     return;
   }
   if (strict) {
-    strict_.add(from, ask);
+    strict_.add(from, request);
     return;
   }
-  send(from, owned_->settle(ask, now));
+  send(from, owned_->settle(request, now));
 }
 
 // ---- proposals ----
@@ -193,13 +194,13 @@ Reply Replica::not_here(Ticket ticket, bool unknown) const {
 }
 
 void Replica::refuse(const Proposal& proposal, bool unknown) {
-  if (const auto& asker = proposal.submitted) {
-    send(asker->node, not_here<ProposeReply>(asker->ticket, unknown));
+  if (const auto& requester = proposal.submitted) {
+    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
   }
-  for (const Asker& one : proposal.takes) {
+  for (const Requester& one : proposal.takes) {
     send(one.node, not_here<DecisionReply>(one.ticket, unknown));
   }
-  for (const Asker& one : proposal.settles) {
+  for (const Requester& one : proposal.settles) {
     send(one.node, not_here<SettlementReply>(one.ticket, unknown));
   }
   end(proposal);
@@ -226,21 +227,21 @@ void Replica::answer(const Proposal& proposal, const Outcome& outcome) {
       send(proposal.takes[i].node, not_here<DecisionReply>(proposal.takes[i].ticket, false));
       continue;
     }
-    DecisionReply told{.ticket = proposal.takes[i].ticket,
-                       .verdict = one.admitted ? Verdict::kAdmitted : Verdict::kRefused,
-                       .remaining = one.remaining,
-                       .retry_after = one.retry_after,
-                       .again = one.applied == Applied::kDuplicate,
-                       .own = one.own,
-                       .overdraft = one.overdraft};
+    DecisionReply reply{.ticket = proposal.takes[i].ticket,
+                        .verdict = one.admitted ? Verdict::kAdmitted : Verdict::kRefused,
+                        .remaining = one.remaining,
+                        .retry_after = one.retry_after,
+                        .again = one.applied == Applied::kDuplicate,
+                        .own = one.own,
+                        .overdraft = one.overdraft};
     if (one.applied == Applied::kRefused) {
-      told.verdict = Verdict::kUnknownLimit;
+      reply.verdict = Verdict::kUnknownLimit;
     } else if (one.applied == Applied::kNoRoom) {
-      told.verdict = Verdict::kTooManyKeys;
+      reply.verdict = Verdict::kTooManyKeys;
     } else if (one.applied == Applied::kNotYet) {
-      told.verdict = Verdict::kNoRights;
+      reply.verdict = Verdict::kNoRights;
     }
-    send(proposal.takes[i].node, told);
+    send(proposal.takes[i].node, reply);
     ++decided_;
   }
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
@@ -363,7 +364,7 @@ void Replica::apply(const std::vector<raft::Entry>& entries, Instant now, Action
   if (std::exchange(conf_changed_, false)) {
     mark_snapshot(now);  // an older one would not name those who are new
   }
-  take_office(now);
+  start_leading(now);
 }
 
 GroupWrite& Replica::write(Actions& out) {

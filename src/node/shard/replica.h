@@ -1,8 +1,8 @@
 // This node's replica of one shard: consensus, the token store it replicates and, while it leads,
 // the allocator and the buckets that it owns.
 //
-// Threads: single-threaded (owner: node). Limits: kHeldMax asks wait, for kHeldFor; others are
-// dropped and repeated by their askers.
+// Threads: single-threaded (owner: node). Limits: kHeldMax requests wait, for kHeldFor; others are
+// dropped and repeated by their requesters.
 #pragma once
 
 #include <cstdint>
@@ -50,7 +50,7 @@ class Replica {
   static constexpr std::size_t kHeldMax = 8192;
   static constexpr base::Duration kHeldFor = base::seconds(1);
 
-  Replica(ReplicaConfig config, const Codec& codec, base::Prng dice, const ReplicaState& state,
+  Replica(ReplicaConfig config, const Codec& codec, base::Prng rng, const ReplicaState& state,
           Instant now);
 
   // ---- inputs; settle() afterwards ----
@@ -64,20 +64,20 @@ class Replica {
     }
   }
   // Adds to the answer of this node's own bucket who else has tokens. Requires: serves().
-  void advise(NodeId from, const LeaseRequest& request, LeaseReply& reply, Instant now);
+  void add_lender_hints(NodeId from, const LeaseRequest& request, LeaseReply& reply, Instant now);
   void on(NodeId from, const ProposeRequest& submit, Instant now);
   // A home or strict decision.
-  void on(NodeId from, const DecisionRequest& ask, Instant now);
-  void on(NodeId from, const SettlementRequest& ask, Instant now);
+  void on(NodeId from, const DecisionRequest& request, Instant now);
+  void on(NodeId from, const SettlementRequest& request, Instant now);
   // Leases of keys. Unanswered while this replica has no authority.
   void on(NodeId from, const LeaseRequest& request, Instant now);
   void on(NodeId from, const LeaseReturn& back, Instant now);
   // The same, at once and for this node's own client. Requires: home()->in_authority(now).
   // Nothing: it must be asked for like any other node's, and wait.
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
-    auto told = owned_->decide(take, now);
-    decided_ += told ? 1 : 0;
-    return told;
+    auto reply = owned_->decide(take, now);
+    decided_ += reply ? 1 : 0;
+    return reply;
   }
   // Requests decided as this shard's leader, for this node and for others.
   [[nodiscard]] std::uint64_t decided() const { return decided_; }
@@ -89,14 +89,14 @@ class Replica {
   // This node drains: leadership goes to another voter that is fit for it and up to date, as soon
   // as there is one; until then this replica goes on leading. Where the process ends and no voter
   // is fit, its Handover is for whoever leads next, perhaps this replica when it is back.
-  void move_on(bool process_ends, Instant now);
-  // Nothing of its office is left to hand over.
-  [[nodiscard]] bool moved_on() const {
+  void begin_step_down(bool process_ends, Instant now);
+  // Nothing of its leadership is left to hand over.
+  [[nodiscard]] bool stepped_down() const {
     return !serves() || rotation_ == Rotation::kOver ||
            (!process_ends_ && !placement_.has_successor());
   }
   // It leaves no more.
-  void stay(Instant now);
+  void cancel_step_down(Instant now);
 
   // replica_conf_changes.cc
   // What other nodes' replicas say; anything may come of them.
@@ -107,15 +107,15 @@ class Replica {
   // way. True: a replica begins somewhere, or leadership moves to level the nodes.
   bool place(const PlacementOrder& order, Instant now);
   // The committed configuration has no place for this replica any more.
-  [[nodiscard]] bool left_out() const;
+  [[nodiscard]] bool is_removed() const;
   // The same of another's, if that is certain: its id was placed once and is not now.
-  [[nodiscard]] bool left_out(raft::ReplicaId other) const;
-  // What tells it. Requires: left_out(other).
-  [[nodiscard]] ReplicaGone farewell(raft::ReplicaId other) const;
+  [[nodiscard]] bool is_removed(raft::ReplicaId other) const;
+  // What tells it. Requires: is_removed(other).
+  [[nodiscard]] ReplicaGone removal_notice(raft::ReplicaId other) const;
   // Whether this node has a vote in the last configuration that this replica knows.
   [[nodiscard]] bool votes_with(NodeId node) const;
   // Harmless words to every voter, which whoever knows that this replica is left out answers.
-  [[nodiscard]] std::vector<RaftSend> inquiries() const;
+  [[nodiscard]] std::vector<RaftSend> removal_probes() const;
 
   // The store with all entries of the log applied, whether or not they were known to be committed:
   // voters that are lost may have committed them. For a shard that goes on without those.
@@ -130,7 +130,7 @@ class Replica {
   // ---- state ----
   // Leads and has applied its term's first entry.
   [[nodiscard]] bool serves() const { return session_server_.has_value(); }
-  // Stands for election or has just won it: asks may wait here for the outcome.
+  // Stands for election or has just won it: requests may wait here for the outcome.
   [[nodiscard]] bool may_serve_soon() const {
     return !halted_ &&
            (core_.role() == raft::Role::kLeader || core_.role() == raft::Role::kCandidate);
@@ -143,7 +143,7 @@ class Replica {
   [[nodiscard]] const TokenStore& store() const { return store_; }
   [[nodiscard]] const OwnedBuckets* owned() const { return owned_ ? &*owned_ : nullptr; }
   // The shard's time by this leader's clock; nothing while another one leads.
-  [[nodiscard]] std::optional<Stamp> stamp(Instant now) const {
+  [[nodiscard]] std::optional<ShardTime> stamp(Instant now) const {
     return session_server_ ? std::optional(session_server_->stamp(now.slow)) : std::nullopt;
   }
   [[nodiscard]] ReplicaReport report(Instant now) const;
@@ -154,9 +154,9 @@ class Replica {
  private:
   // What waits for an entry of ours to be applied.
   struct Proposal {
-    std::optional<Asker> submitted;
-    std::vector<Asker> takes;  // of strict limits
-    std::vector<Asker> settles;
+    std::optional<Requester> submitted;
+    std::vector<Requester> takes;  // of strict limits
+    std::vector<Requester> settles;
     raft::Term term;
     bool change = false;    // of limits
     bool rotation = false;  // a Handover or its cancellation
@@ -179,7 +179,7 @@ class Replica {
   // replica_checks.cc
   // Whether it must wait for the cluster's version; then who asked for it has been told, or asks
   // again.
-  bool too_new(const Asker& asker, const Command& command);
+  bool too_new(const Requester& requester, const Command& command);
   void raise_version(const PlacementOrder& order, Instant now);
   void check_state(Instant now);
   void look_at_state(const raft::EntryId& entry, const CheckState& check, Instant now);
@@ -202,14 +202,14 @@ class Replica {
   [[nodiscard]] bool lags_behind(raft::Index index) const;
   void run_snapshots(Instant now);
   void on_role(const raft::RoleChange& role, Instant now);
-  void take_office(Instant now);
-  void leave_office();
+  void start_leading(Instant now);
+  void stop_leading();
   void finish_read(Instant now);
   void flush_strict(Instant now);
   void flush_changes(Instant now);
   void flush_ahead(Instant now);
   void begin_read(Instant now);
-  void decide_or_hold(NodeId from, HeldAsk held, Instant now);
+  void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   void answer_held(Instant now);
   // Nothing was taken for them: they may ask again.
   void refuse_held();
@@ -226,8 +226,8 @@ class Replica {
   void send(NodeId to, PeerMessage message) {
     work_.sends.push_back({.to = to, .message = std::move(message)});
   }
-  void send(NodeId to, const DecisionReply& told, base::TimePoint expires = base::kNever) {
-    send_in_batch(work_.sends, to, told, expires);
+  void send(NodeId to, const DecisionReply& reply, base::TimePoint expires = base::kNever) {
+    send_in_batch(work_.sends, to, reply, expires);
   }
   // `unknown`: something may have happened, or may yet.
   template <class Reply>
@@ -260,10 +260,10 @@ class Replica {
   base::TimePoint next_session_round_{};
 
   // Changes of limits, until nothing is under way of the keys that are led here.
-  std::deque<std::pair<std::optional<Asker>, Configure>> changes_;
+  std::deque<std::pair<std::optional<Requester>, Configure>> changes_;
   base::TimePoint next_change_ = base::kNever;
   StrictBatches strict_;
-  HeldAsks held_;  // for office, for authority, or for a chunk to be logged
+  HeldRequests held_;  // for leadership, for authority, or for a chunk to be logged
 
   Rotation rotation_ = Rotation::kNone;
   raft::ReplicaId successor_;

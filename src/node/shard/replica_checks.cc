@@ -11,12 +11,12 @@ namespace brigade::node {
 void Replica::halt(std::string why) {
   halted_ = tells_problem_ = true;
   problem_ = std::move(why);
-  leave_office();
+  stop_leading();
 }
 
 // ---- versions ----
 
-bool Replica::too_new(const Asker& asker, const Command& command) {
+bool Replica::too_new(const Requester& requester, const Command& command) {
   const ClusterVersion needed = needed_version(command);
   const ClusterVersion version = store_.meta().version;
   if (needed <= version) {
@@ -25,9 +25,9 @@ bool Replica::too_new(const Asker& asker, const Command& command) {
   // Where all members know it, the cluster's version rises in a moment.
   if (known_by_all_ != 0 && known_by_all_ < needed) {
     COVERED("a command waits until all members run a newer program");
-    send(asker.node,
+    send(requester.node,
          ProposeReply{
-             .ticket = asker.ticket,
+             .ticket = requester.ticket,
              .outcome = {.applied = Applied::kRefused,
                          .reason = "this needs version " + std::to_string(needed) +
                                    " of the cluster, which is at " + std::to_string(version) +

@@ -28,23 +28,23 @@ void Replica::switch_conf(const raft::Entry& entry, Instant now) {
   for (const raft::ReplicaId id : before) {
     // It may never hear of the entry that left it out: nobody sends it entries any more.
     if (!core_.membership().progress.contains(id)) {
-      send(node_of(id), farewell(id));
+      send(node_of(id), removal_notice(id));
     }
   }
 }
 
-bool Replica::left_out() const {
+bool Replica::is_removed() const {
   const raft::Membership& members = core_.membership();
   return !members.progress.empty() && !members.progress.contains(core_.self());
 }
 
-bool Replica::left_out(raft::ReplicaId other) const {
+bool Replica::is_removed(raft::ReplicaId other) const {
   const raft::Membership& members = core_.membership();
   return !members.progress.empty() && !members.progress.contains(other) &&
          generation_of(other) <= store_.last_generation(node_of(other));
 }
 
-ReplicaGone Replica::farewell(raft::ReplicaId other) const {
+ReplicaGone Replica::removal_notice(raft::ReplicaId other) const {
   return {.shard = config_.shard, .replica = other, .node_removed = store_.removed(node_of(other))};
 }
 
@@ -54,7 +54,7 @@ bool Replica::votes_with(NodeId node) const {
                      [&](const raft::ReplicaId voter) { return node_of(voter) == node; });
 }
 
-std::vector<RaftSend> Replica::inquiries() const {
+std::vector<RaftSend> Replica::removal_probes() const {
   std::vector<RaftSend> all;
   for (const raft::ReplicaId voter : core_.membership().voters.ids()) {
     if (voter != core_.self()) {
@@ -70,7 +70,7 @@ std::vector<RaftSend> Replica::inquiries() const {
 }
 
 bool Replica::place(const PlacementOrder& order, Instant now) {
-  placement_.note(order.sites);
+  placement_.note(order.candidates);
   if (!session_server_) {
     placement_.clear();
     return false;

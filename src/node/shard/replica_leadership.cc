@@ -1,4 +1,4 @@
-// What a replica does in office: taking and leaving it, the owner's authority, rotation.
+// What a replica does as a leader: starting and stopping, the owner's authority, rotation.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -25,16 +25,16 @@ constexpr base::Duration kReturnsWithin = base::seconds(1);
 
 void Replica::on_role(const raft::RoleChange& role, Instant now) {
   if (role.role != raft::Role::kLeader || role.term != term_) {
-    leave_office();
+    stop_leading();
   }
   term_ = role.term;
   if (role.role == raft::Role::kLeader) {
     leader_since_ = now.slow;
-    take_office(now);
+    start_leading(now);
   }
 }
 
-void Replica::take_office(Instant now) {
+void Replica::start_leading(Instant now) {
   if (session_server_ || halted_ || core_.role() != raft::Role::kLeader ||
       core_.log().applied() < core_.first_of_term()) {
     return;
@@ -72,7 +72,7 @@ NodeId Replica::hint() const {
   return node_of(core_.leader() ? core_.leader() : successor_);
 }
 
-void Replica::leave_office() {
+void Replica::stop_leading() {
   session_server_.reset();
   owned_.reset();
   work_.proposals.clear();
@@ -148,7 +148,7 @@ void Replica::flush_ahead(Instant now) {
     owned_->ahead().return_credits();
   }
   // Without authority nothing is decided, whatever is logged for it.
-  static const HeldAsks kNobody;
+  static const HeldRequests kNobody;
   if (auto command = owned_->ahead().flush(owned_->in_authority(now) ? held_ : kNobody, now)) {
     propose(std::move(*command), {.ahead = true}, now);
   }
@@ -156,7 +156,7 @@ void Replica::flush_ahead(Instant now) {
 
 // ---- planned rotation ----
 
-void Replica::move_on(bool process_ends, Instant now) {
+void Replica::begin_step_down(bool process_ends, Instant now) {
   if (!leaving_) {
     returns_until_ = now.slow + kReturnsWithin;
   }
@@ -170,7 +170,7 @@ void Replica::move_on(bool process_ends, Instant now) {
 bool Replica::returns_are_due(Instant now) const {
   // What proxies have parts of is never returned.
   const auto stops = [&](const auto& one) {
-    return one.second.linger == base::Duration::zero() && placement_.unfit(one.second.node);
+    return one.second.linger == base::Duration::zero() && placement_.ineligible(one.second.node);
   };
   return now.slow < returns_until_ &&
          std::any_of(store_.sessions().begin(), store_.sessions().end(), stops);
@@ -190,7 +190,7 @@ void Replica::recall_handover() {
   }
 }
 
-void Replica::stay(Instant now) {
+void Replica::cancel_step_down(Instant now) {
   leaving_ = process_ends_ = false;
   if (session_server_) {
     next_rotation_ = term_end(now);

@@ -6,10 +6,10 @@ namespace brigade::node {
 namespace {
 
 template <class One>
-void take_first(std::deque<std::pair<Asker, One>>& waiting, std::size_t most,
-                std::vector<Asker>& askers, std::vector<One>& commands) {
+void take_first(std::deque<std::pair<Requester, One>>& waiting, std::size_t most,
+                std::vector<Requester>& requesters, std::vector<One>& commands) {
   for (most = std::min(most, waiting.size()); most > 0; --most) {
-    askers.push_back(waiting.front().first);
+    requesters.push_back(waiting.front().first);
     commands.push_back(std::move(waiting.front().second));
     waiting.pop_front();
   }
@@ -17,30 +17,31 @@ void take_first(std::deque<std::pair<Asker, One>>& waiting, std::size_t most,
 
 }  // namespace
 
-void StrictBatches::add(NodeId from, const DecisionRequest& ask, Tokens floor) {
+void StrictBatches::add(NodeId from, const DecisionRequest& request, Tokens floor) {
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
-  takes_.emplace_back(Asker{.node = from, .ticket = ask.ticket}, StrictTake{.ledger = ask.ledger,
-                                                                            .id = ask.id,
-                                                                            .cost = ask.cost,
-                                                                            .floor = floor,
-                                                                            .peek = ask.peek,
-                                                                            .reserve = ask.reserve,
-                                                                            .holder = ask.ticket,
-                                                                            .charge = ask.charge});
+  takes_.emplace_back(Requester{.node = from, .ticket = request.ticket},
+                      StrictTake{.ledger = request.ledger,
+                                 .id = request.id,
+                                 .cost = request.cost,
+                                 .floor = floor,
+                                 .peek = request.peek,
+                                 .reserve = request.reserve,
+                                 .holder = request.ticket,
+                                 .charge = request.charge});
 }
 
-void StrictBatches::add(NodeId from, const SettlementRequest& ask) {
-  settles_.emplace_back(Asker{.node = from, .ticket = ask.ticket},
-                        StrictSettle{.ledger = ask.ledger,
-                                     .id = ask.id,
-                                     .actual = ask.actual,
-                                     .holder = ask.holder,
-                                     .cost = ask.cost});
+void StrictBatches::add(NodeId from, const SettlementRequest& request) {
+  settles_.emplace_back(Requester{.node = from, .ticket = request.ticket},
+                        StrictSettle{.ledger = request.ledger,
+                                     .id = request.id,
+                                     .actual = request.actual,
+                                     .holder = request.holder,
+                                     .cost = request.cost});
 }
 
-std::optional<StrictBatches::Batch> StrictBatches::next(Stamp now) {
+std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
   if (under_way_ || (takes_.empty() && settles_.empty())) {
     return std::nullopt;
   }

@@ -17,10 +17,10 @@
 namespace brigade::node {
 
 // Who asked for something, and under which name.
-struct Asker {
+struct Requester {
   NodeId node;
   Ticket ticket = 0;
-  friend bool operator==(const Asker&, const Asker&) = default;
+  friend bool operator==(const Requester&, const Requester&) = default;
 };
 
 class StrictBatches {
@@ -30,8 +30,8 @@ class StrictBatches {
   static constexpr std::size_t kSettlesMax = 8192;
 
   // `floor`: what is kept from the class of this request.
-  void add(NodeId from, const DecisionRequest& ask, Tokens floor);
-  void add(NodeId from, const SettlementRequest& ask);
+  void add(NodeId from, const DecisionRequest& request, Tokens floor);
+  void add(NodeId from, const SettlementRequest& request);
   // Nobody waits for an entry that is not under way yet.
   [[nodiscard]] bool empty() const { return takes_.empty() && settles_.empty(); }
   [[nodiscard]] bool full() const { return settles_.size() >= kSettlesMax; }
@@ -39,19 +39,19 @@ class StrictBatches {
   // An entry, and who waits for its answers, in the same order.
   struct Batch {
     StrictBatch command;
-    std::vector<Asker> takes;
-    std::vector<Asker> settles;
+    std::vector<Requester> takes;
+    std::vector<Requester> settles;
   };
   // Nothing waits, or another one is under way.
-  std::optional<Batch> next(Stamp now);
+  std::optional<Batch> next(ShardTime now);
   // That was applied, or is in no log.
   void ended() { under_way_ = false; }
   // Everything that still waits for an entry; its command is not to be proposed.
   Batch clear();
 
  private:
-  std::deque<std::pair<Asker, StrictTake>> takes_;
-  std::deque<std::pair<Asker, StrictSettle>> settles_;
+  std::deque<std::pair<Requester, StrictTake>> takes_;
+  std::deque<std::pair<Requester, StrictSettle>> settles_;
   bool under_way_ = false;
 };
 

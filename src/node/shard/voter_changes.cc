@@ -17,24 +17,25 @@ constexpr base::Duration kAvoidedFor = std::chrono::minutes(5);
 
 }  // namespace
 
-// A leader that drains would be handed its office straight back. Only one that leaves for good must
+// A leader that drains would be handed leadership straight back. Only one that leaves for good must
 // move it all the same: as long as it leads, it cannot be replaced.
-void VoterChanges::note(const std::vector<Site>& sites) {
-  unfit_.clear();
+void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
+  ineligible_.clear();
   leading_.clear();
   bool leaves = false;
-  for (const Site& site : sites) {
-    leading_[site.node] = site.leading;
-    leaves = leaves || (site.node == node_of(core_.self()) && site.standing == Standing::kExpelled);
-    if (site.draining || site.standing == Standing::kExpelled) {
-      unfit_.insert(site.node);
+  for (const PlacementCandidate& candidate : candidates) {
+    leading_[candidate.node] = candidate.leading;
+    leaves = leaves || (candidate.node == node_of(core_.self()) &&
+                        candidate.eligibility == Eligibility::kExcluded);
+    if (candidate.draining || candidate.eligibility == Eligibility::kExcluded) {
+      ineligible_.insert(candidate.node);
     }
   }
   if (leaves && !has_successor()) {
     COVERED("a leader that leaves has none but draining voters to hand its office to");
-    for (const Site& site : sites) {
-      if (site.standing != Standing::kExpelled) {
-        unfit_.erase(site.node);
+    for (const PlacementCandidate& candidate : candidates) {
+      if (candidate.eligibility != Eligibility::kExcluded) {
+        ineligible_.erase(candidate.node);
       }
     }
   }
@@ -43,7 +44,7 @@ void VoterChanges::note(const std::vector<Site>& sites) {
 bool VoterChanges::has_successor() const {
   const auto voters = core_.membership().voters.ids();
   return std::any_of(voters.begin(), voters.end(), [&](const raft::ReplicaId id) {
-    return id != core_.self() && !unfit_.contains(node_of(id));
+    return id != core_.self() && !ineligible_.contains(node_of(id));
   });
 }
 
@@ -54,7 +55,7 @@ std::optional<raft::ReplicaId> VoterChanges::successor(bool behind) const {
   std::optional<raft::ReplicaId> best;
   for (const raft::ReplicaId id : order) {
     const auto progress = core_.membership().progress.find(id);
-    if (!unfit_.contains(node_of(id)) && progress != core_.membership().progress.end() &&
+    if (!ineligible_.contains(node_of(id)) && progress != core_.membership().progress.end() &&
         progress->second.active() &&
         (behind || progress->second.match() >= core_.log().committed()) &&
         (!best || leading(id) < leading(*best))) {
@@ -129,16 +130,18 @@ bool VoterChanges::is_wrong(base::NodeId node) const {
 
 ClusterVersion VoterChanges::known_by_all(const PlacementOrder& order) const {
   ClusterVersion all = std::numeric_limits<ClusterVersion>::max();
-  for (const Site& site : order.sites) {
-    const bool comes_back = site.standing <= Standing::kKept && !store_.removed(site.node);
-    if (comes_back || has_replica(site.node)) {
-      all = std::min(all, site.version);
+  for (const PlacementCandidate& candidate : order.candidates) {
+    const bool comes_back =
+        candidate.eligibility <= Eligibility::kKept && !store_.removed(candidate.node);
+    if (comes_back || has_replica(candidate.node)) {
+      all = std::min(all, candidate.version);
     }
   }
   return all;
 }
 
-void VoterChanges::give_up_learners(std::vector<Site>& sites, base::TimePoint now) {
+void VoterChanges::give_up_learners(std::vector<PlacementCandidate>& candidates,
+                                    base::TimePoint now) {
   const raft::Membership& members = core_.membership();
   std::erase_if(learned_, [&](const auto& one) { return !members.learners.contains(one.first); });
   for (const raft::ReplicaId learner : members.learners) {
@@ -152,23 +155,24 @@ void VoterChanges::give_up_learners(std::vector<Site>& sites, base::TimePoint no
       avoided_until_[node_of(learner)] = now + kAvoidedFor;
     }
   }
-  for (Site& site : sites) {
-    const auto avoided = avoided_until_.find(site.node);
+  for (PlacementCandidate& candidate : candidates) {
+    const auto avoided = avoided_until_.find(candidate.node);
     if (avoided != avoided_until_.end() && now < avoided->second &&
-        site.standing == Standing::kWelcome) {
-      site.standing = Standing::kKept;
+        candidate.eligibility == Eligibility::kEligible) {
+      candidate.eligibility = Eligibility::kKept;
     }
   }
 }
 
 // Others may have to go as well, and can.
-bool VoterChanges::keep_for_now(const raft::ConfChange& change, std::vector<Site>& sites) {
+bool VoterChanges::keep_for_now(const raft::ConfChange& change,
+                                std::vector<PlacementCandidate>& candidates) {
   bool kept = false;
   for (const raft::SingleChange& one : change.changes) {
-    for (Site& site : sites) {
-      if (one.kind == raft::ChangeKind::kRemove && site.node == node_of(one.replica) &&
-          site.standing > Standing::kKept) {
-        site.standing = Standing::kKept;
+    for (PlacementCandidate& candidate : candidates) {
+      if (one.kind == raft::ChangeKind::kRemove && candidate.node == node_of(one.replica) &&
+          candidate.eligibility > Eligibility::kKept) {
+        candidate.eligibility = Eligibility::kKept;
         kept = true;
       }
     }
@@ -186,7 +190,7 @@ std::optional<raft::ConfChange> VoterChanges::next(const PlacementOrder& order,
   PlacementView view{.shard = store_.shard(),
                      .replicas = order.replicas,
                      .leader = node_of(core_.self()),
-                     .sites = order.sites,
+                     .candidates = order.candidates,
                      .voters = members.voters.incoming.voters(),
                      .learners = members.learners,
                      .balance = order.balance && all_there()};
@@ -196,17 +200,18 @@ std::optional<raft::ConfChange> VoterChanges::next(const PlacementOrder& order,
       heard.insert(node_of(id));
     }
   }
-  for (Site& site : view.sites) {
-    site.fresh = fresh_id(site.node);
-    if (store_.removed(site.node) || is_wrong(site.node)) {
-      site.standing = Standing::kExpelled;
-    } else if (site.standing == Standing::kLost && heard.contains(site.node)) {
-      site.standing = Standing::kKept;  // only gossip cannot reach it
-    } else if (site.standing == Standing::kWelcome && site.version < store_.meta().version) {
-      site.standing = Standing::kKept;  // it could not read the log
+  for (PlacementCandidate& candidate : view.candidates) {
+    candidate.fresh = fresh_id(candidate.node);
+    if (store_.removed(candidate.node) || is_wrong(candidate.node)) {
+      candidate.eligibility = Eligibility::kExcluded;
+    } else if (candidate.eligibility == Eligibility::kLost && heard.contains(candidate.node)) {
+      candidate.eligibility = Eligibility::kKept;  // only gossip cannot reach it
+    } else if (candidate.eligibility == Eligibility::kEligible &&
+               candidate.version < store_.meta().version) {
+      candidate.eligibility = Eligibility::kKept;  // it could not read the log
     }
   }
-  give_up_learners(view.sites, now);
+  give_up_learners(view.candidates, now);
   for (const raft::ReplicaId learner : members.learners) {
     const raft::Progress& progress = members.progress.at(learner);
     if (progress.state() == raft::ProgressState::kReplicate &&
@@ -217,7 +222,7 @@ std::optional<raft::ConfChange> VoterChanges::next(const PlacementOrder& order,
   auto change = next_placement(view);
   while (change && !keeps_quorum(*change)) {
     COVERED("a voter stays as long as the shard would stand still without it");
-    change = keep_for_now(*change, view.sites) ? next_placement(view) : std::nullopt;
+    change = keep_for_now(*change, view.candidates) ? next_placement(view) : std::nullopt;
   }
   return change;
 }

@@ -19,7 +19,7 @@ namespace brigade::node {
 
 // What a node's leaders are to aim at.
 struct PlacementOrder {
-  std::vector<Site> sites;  // without ids of fresh replicas
+  std::vector<PlacementCandidate> candidates;  // without ids of fresh replicas
   std::size_t replicas = 3;
   // A voter is given up only when Raft heard nothing of it for so long either.
   base::Duration silence{0};
@@ -34,8 +34,8 @@ class VoterChanges {
       : core_(core), store_(store), check_(check) {}
 
   // Leadership is not handed to nodes that drain or leave.
-  void note(const std::vector<Site>& sites);
-  [[nodiscard]] bool unfit(base::NodeId node) const { return unfit_.contains(node); }
+  void note(const std::vector<PlacementCandidate>& candidates);
+  [[nodiscard]] bool ineligible(base::NodeId node) const { return ineligible_.contains(node); }
   // Some other voter, up to date or not, may lead next.
   [[nodiscard]] bool has_successor() const;
   // Of the voters that may lead and have all committed entries, the one whose node leads the fewest
@@ -57,9 +57,10 @@ class VoterChanges {
  private:
   void note_seen(base::TimePoint now);
   // False: it removes nobody who is to go.
-  static bool keep_for_now(const raft::ConfChange& change, std::vector<Site>& sites);
+  static bool keep_for_now(const raft::ConfChange& change,
+                           std::vector<PlacementCandidate>& candidates);
   // Learners that get no further are given up, and their nodes left alone for a while.
-  void give_up_learners(std::vector<Site>& sites, base::TimePoint now);
+  void give_up_learners(std::vector<PlacementCandidate>& candidates, base::TimePoint now);
   [[nodiscard]] bool has_replica(base::NodeId node) const;
   // What it has of this shard is not what the others have.
   [[nodiscard]] bool is_wrong(base::NodeId node) const;
@@ -73,7 +74,7 @@ class VoterChanges {
   const raft::Core& core_;
   const TokenStore& store_;
   const StateCheck& check_;
-  std::set<base::NodeId> unfit_;
+  std::set<base::NodeId> ineligible_;
   std::map<base::NodeId, std::size_t> leading_;  // shards, as each node said last
   std::map<raft::ReplicaId, base::TimePoint> last_seen_;
   std::map<raft::ReplicaId, std::pair<raft::Index, base::TimePoint>> learned_;  // and since when

@@ -27,64 +27,66 @@ class Plan {
   [[nodiscard]] std::optional<ConfChange> next() const;
 
  private:
-  [[nodiscard]] const Site& site(ReplicaId replica) const;
+  [[nodiscard]] const PlacementCandidate& candidate(ReplicaId replica) const;
   [[nodiscard]] bool sound(ReplicaId voter) const;
-  [[nodiscard]] bool new_zone(const Site& site) const;
-  [[nodiscard]] bool needed(const Site& site) const;
-  [[nodiscard]] bool useful(const Site& site) const;
-  [[nodiscard]] std::optional<ReplicaId> victim(Standing standing) const;
+  [[nodiscard]] bool new_zone(const PlacementCandidate& candidate) const;
+  [[nodiscard]] bool needed(const PlacementCandidate& candidate) const;
+  [[nodiscard]] bool useful(const PlacementCandidate& candidate) const;
+  [[nodiscard]] std::optional<ReplicaId> victim(Eligibility eligibility) const;
   [[nodiscard]] std::optional<ReplicaId> crowded() const;
-  [[nodiscard]] std::optional<ReplicaId> relieved_by(const Site& other, std::size_t more) const;
+  [[nodiscard]] std::optional<ReplicaId> relieved_by(const PlacementCandidate& other,
+                                                     std::size_t more) const;
   [[nodiscard]] std::optional<ReplicaId> candidate() const;
   [[nodiscard]] ConfChange promote(ReplicaId learner) const;
 
   const PlacementView& view_;
-  std::map<base::NodeId, const Site*> sites_;
+  std::map<base::NodeId, const PlacementCandidate*> candidates_;
   std::map<std::string, std::size_t> zones_;  // of sound voters
   std::size_t sound_ = 0;
 };
 
 Plan::Plan(const PlacementView& view) : view_(view) {
-  for (const Site& one : view.sites) {
-    sites_[one.node] = &one;
+  for (const PlacementCandidate& one : view.candidates) {
+    candidates_[one.node] = &one;
   }
   for (const ReplicaId voter : view.voters) {
     if (sound(voter)) {
       ++sound_;
-      ++zones_[site(voter).zone];
+      ++zones_[candidate(voter).zone];
     }
   }
 }
 
-const Site& Plan::site(ReplicaId replica) const {
-  static const Site kUnknown;
-  const auto found = sites_.find(node_of(replica));
-  return found == sites_.end() ? kUnknown : *found->second;
+const PlacementCandidate& Plan::candidate(ReplicaId replica) const {
+  static const PlacementCandidate kUnknown;
+  const auto found = candidates_.find(node_of(replica));
+  return found == candidates_.end() ? kUnknown : *found->second;
 }
 
 bool Plan::sound(ReplicaId voter) const {
-  return site(voter).standing <= Standing::kKept;
+  return candidate(voter).eligibility <= Eligibility::kKept;
 }
 
-bool Plan::new_zone(const Site& site) const {
-  return !zones_.contains(site.zone);
+bool Plan::new_zone(const PlacementCandidate& candidate) const {
+  return !zones_.contains(candidate.zone);
 }
 
 // Whether the shard is safer with a replica there.
-bool Plan::needed(const Site& site) const {
-  return site.standing == Standing::kWelcome &&
-         (sound_ < view_.replicas || (new_zone(site) && crowded()));
+bool Plan::needed(const PlacementCandidate& candidate) const {
+  return candidate.eligibility == Eligibility::kEligible &&
+         (sound_ < view_.replicas || (new_zone(candidate) && crowded()));
 }
 
 // Whether a learner there should go on. Its node counts it already.
-bool Plan::useful(const Site& site) const {
-  return needed(site) || (site.standing == Standing::kWelcome && relieved_by(site, 1));
+bool Plan::useful(const PlacementCandidate& candidate) const {
+  return needed(candidate) ||
+         (candidate.eligibility == Eligibility::kEligible && relieved_by(candidate, 1));
 }
 
-// A voter of this standing that may go; never the leader's own: it moves its office first.
-std::optional<ReplicaId> Plan::victim(Standing standing) const {
+// A voter of this eligibility that may go; never the leader's own: it moves its leadership first.
+std::optional<ReplicaId> Plan::victim(Eligibility eligibility) const {
   for (const ReplicaId voter : view_.voters) {
-    if (site(voter).standing == standing && node_of(voter) != view_.leader) {
+    if (candidate(voter).eligibility == eligibility && node_of(voter) != view_.leader) {
       return voter;
     }
   }
@@ -94,7 +96,7 @@ std::optional<ReplicaId> Plan::victim(Standing standing) const {
 // A sound voter that shares its zone with another one.
 std::optional<ReplicaId> Plan::crowded() const {
   for (const ReplicaId voter : view_.voters) {
-    if (sound(voter) && zones_.at(site(voter).zone) > 1 && node_of(voter) != view_.leader) {
+    if (sound(voter) && zones_.at(candidate(voter).zone) > 1 && node_of(voter) != view_.leader) {
       return voter;
     }
   }
@@ -103,13 +105,14 @@ std::optional<ReplicaId> Plan::crowded() const {
 
 // The voter whose node has the most replicas, and so many more than `other`, if that can take its
 // place without losing a zone.
-std::optional<ReplicaId> Plan::relieved_by(const Site& other, std::size_t more) const {
+std::optional<ReplicaId> Plan::relieved_by(const PlacementCandidate& other,
+                                           std::size_t more) const {
   std::optional<ReplicaId> fullest;
   for (const ReplicaId voter : view_.voters) {
-    const Site& one = site(voter);
+    const PlacementCandidate& one = candidate(voter);
     if (sound(voter) && node_of(voter) != view_.leader && one.replicas >= other.replicas + more &&
         (one.zone == other.zone || new_zone(other) || zones_.at(one.zone) > 1) &&
-        (!fullest || one.replicas > site(*fullest).replicas)) {
+        (!fullest || one.replicas > candidate(*fullest).replicas)) {
       fullest = voter;
     }
   }
@@ -129,9 +132,9 @@ std::optional<ReplicaId> Plan::candidate() const {
   }
   using Rank = std::tuple<bool, bool, std::size_t, std::uint64_t>;
   std::optional<std::pair<Rank, ReplicaId>> best;
-  for (const Site& one : view_.sites) {
+  for (const PlacementCandidate& one : view_.candidates) {
     const bool is_needed = needed(one);
-    if (taken.contains(one.node) || !one.fresh || one.standing != Standing::kWelcome ||
+    if (taken.contains(one.node) || !one.fresh || one.eligibility != Eligibility::kEligible ||
         !(is_needed || (balance && relieved_by(one, 2)))) {
       continue;
     }
@@ -148,12 +151,12 @@ std::optional<ReplicaId> Plan::candidate() const {
 }
 
 ConfChange Plan::promote(ReplicaId learner) const {
-  auto leaves = victim(Standing::kExpelled);
+  auto leaves = victim(Eligibility::kExcluded);
   if (!leaves) {
-    leaves = victim(Standing::kLost);
+    leaves = victim(Eligibility::kLost);
   }
   if (!leaves && sound_ >= view_.replicas) {
-    leaves = needed(site(learner)) ? crowded() : relieved_by(site(learner), 1);
+    leaves = needed(candidate(learner)) ? crowded() : relieved_by(candidate(learner), 1);
   }
   ConfChange swap = change(ChangeKind::kAddVoter, learner);
   if (leaves) {
@@ -164,7 +167,7 @@ ConfChange Plan::promote(ReplicaId learner) const {
 
 std::optional<ConfChange> Plan::next() const {
   for (const ReplicaId learner : view_.learners) {
-    if (!useful(site(learner))) {
+    if (!useful(candidate(learner))) {
       return change(ChangeKind::kRemove, learner);
     }
   }
@@ -180,7 +183,7 @@ std::optional<ConfChange> Plan::next() const {
     return change(ChangeKind::kAddLearner, *fresh);
   }
   // Nobody can take over: the expelled go all the same, the lost may yet come back.
-  if (const auto leaves = victim(Standing::kExpelled); leaves && sound_ > 0) {
+  if (const auto leaves = victim(Eligibility::kExcluded); leaves && sound_ > 0) {
     return change(ChangeKind::kRemove, *leaves);
   }
   if (sound_ > view_.replicas) {

@@ -19,18 +19,18 @@
 namespace brigade::node {
 
 // How a node stands with placement.
-enum class Standing : std::uint8_t {
-  kWelcome,  // may be given replicas
-  kKept,     // keeps what it has: draining, or missed for less than the grace period
-  kLost,     // missed for too long: replaced as soon as there is another
-  kExpelled  // removed or leaving: must not keep any
+enum class Eligibility : std::uint8_t {
+  kEligible,  // may be given replicas
+  kKept,      // keeps what it has: draining, or missed for less than the grace period
+  kLost,      // missed for too long: replaced as soon as there is another
+  kExcluded   // removed or leaving: must not keep any
 };
 
-struct Site {
+struct PlacementCandidate {
   base::NodeId node;
   std::string zone;
-  Standing standing = Standing::kKept;
-  bool draining = false;  // keeps what it has, but no office is handed to it
+  Eligibility eligibility = Eligibility::kKept;
+  bool draining = false;  // keeps what it has, but no leadership is handed to it
   raft::ReplicaId fresh;  // the id of the next replica here; zero: none is left
   // What it has of all shards, as it said last: a second or two ago.
   std::size_t replicas = 0;
@@ -42,7 +42,7 @@ struct PlacementView {
   base::ShardId shard;
   std::size_t replicas = 3;
   base::NodeId leader;
-  std::vector<Site> sites;  // every node that counts; others' replicas are kept
+  std::vector<PlacementCandidate> candidates;  // every node that counts; others' replicas are kept
   std::set<raft::ReplicaId> voters;
   std::set<raft::ReplicaId> learners;
   std::set<raft::ReplicaId> caught_up;  // learners that may vote

@@ -10,7 +10,7 @@
 namespace brigade::node {
 namespace {
 
-base::TimePoint at(Stamp stamp) {
+base::TimePoint at(ShardTime stamp) {
   return base::TimePoint(stamp);
 }
 
@@ -34,7 +34,7 @@ void LoggedBuckets::touch(Limits::value_type& named, const Act& act) {
   }
 }
 
-bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, Stamp now) {
+bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTime now) {
   auto found = limits_.find(View(limit, terms.per_key));
   if (found == limits_.end()) {
     if (terms.implicit && implicit_ >= kMaxImplicit) {
@@ -61,7 +61,7 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, Stamp no
   return true;
 }
 
-void LoggedBuckets::end(std::string_view limit, bool per_key, Stamp now, Rate rate) {
+void LoggedBuckets::end(std::string_view limit, bool per_key, ShardTime now, Rate rate) {
   const auto found = limits_.find(View(limit, per_key));
   if (found != limits_.end()) {
     const Rate last = found->second.keys.terms().rate;
@@ -78,7 +78,7 @@ void LoggedBuckets::end(std::string_view limit, bool per_key, Stamp now, Rate ra
 }
 
 bool LoggedBuckets::begin_window(std::string_view limit, bool per_key, std::int64_t window,
-                                 Stamp now) {
+                                 ShardTime now) {
   const auto found = limits_.find(View(limit, per_key));
   if (found == limits_.end() || (window != 0 && window <= found->second.window)) {
     return false;
@@ -109,7 +109,7 @@ void LoggedBuckets::drop(std::string_view limit, bool per_key) {
 }
 
 void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::KeyListing& listing,
-                         Stamp now) {
+                         ShardTime now) {
   const auto found = limits_.find(View(limit, per_key));
   if (found == limits_.end()) {
     return;
@@ -128,13 +128,13 @@ const LoggedBuckets::Limit* LoggedBuckets::find(std::string_view limit, const Ke
   return found == limits_.end() ? nullptr : &found->second;
 }
 
-Tokens LoggedBuckets::level(const LedgerId& id, Stamp now) const {
+Tokens LoggedBuckets::level(const LedgerId& id, ShardTime now) const {
   const Limit* limit = find(id.limit, id.key);
   return limit == nullptr ? Tokens{} : limit->keys.level(id.key, at(now));
 }
 
 bool LoggedBuckets::spend(const LedgerId& id, Tokens amount, Tokens over, std::size_t max_keys,
-                          Stamp now) {
+                          ShardTime now) {
   const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
   if (found == limits_.end() || amount <= Tokens{}) {
     return false;
@@ -150,7 +150,7 @@ bool LoggedBuckets::spend(const LedgerId& id, Tokens amount, Tokens over, std::s
   return true;
 }
 
-void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, Stamp now) {
+void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, ShardTime now) {
   const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
   if (found != limits_.end() && amount > Tokens{} && found->second.keys.contains(id.key)) {
     touch(*found, [&](bucket::KeyBuckets& keys) { keys.put(id.key, amount, at(now)); });
@@ -158,7 +158,7 @@ void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, Stamp now) {
   }
 }
 
-void LoggedBuckets::set(const LedgerId& id, const bucket::Spent& spent, Stamp now) {
+void LoggedBuckets::set(const LedgerId& id, const bucket::Spent& spent, ShardTime now) {
   const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
   if (found != limits_.end()) {
     found->second.unseen_owed = std::max(found->second.unseen_owed, spent.owed);
@@ -167,7 +167,7 @@ void LoggedBuckets::set(const LedgerId& id, const bucket::Spent& spent, Stamp no
   }
 }
 
-std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, Stamp now) {
+std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, ShardTime now) {
   std::vector<LedgerId> dropped;
   std::size_t most = std::min(kLookedAt + kLookedAtPerSpend * spends, keys_ + limits_.size());
   for (std::size_t visits = std::min(limits_.size(), kLimitsLookedAt + spends);

@@ -66,18 +66,18 @@ class LoggedBuckets {
 
   // The limit has these terms from now on; what was spent stays spent. False: there is no room for
   // another implicit one.
-  bool declare(std::string_view limit, const Terms& terms, Stamp now);
+  bool declare(std::string_view limit, const Terms& terms, ShardTime now);
   // It ended: what was spent drains at its last rate, or at `rate` if it had none. Nothing happens
   // if it is not known.
-  void end(std::string_view limit, bool per_key, Stamp now, Rate rate = {});
+  void end(std::string_view limit, bool per_key, ShardTime now, Rate rate = {});
   // A window has begun: every key is whole again, less its debt. One that is not later than the
   // last changes nothing, and so does the first one: nobody knows what was spent in it. 0: the next
   // one is the first.
-  bool begin_window(std::string_view limit, bool per_key, std::int64_t window, Stamp now);
+  bool begin_window(std::string_view limit, bool per_key, std::int64_t window, ShardTime now);
   // Forgets what was spent: it is known elsewhere from now on.
   void drop(std::string_view limit, bool per_key);
   // Of a limit that is known: its keys have spent this, in place of what is known of them.
-  void load(std::string_view limit, bool per_key, const bucket::KeyListing& listing, Stamp now);
+  void load(std::string_view limit, bool per_key, const bucket::KeyListing& listing, ShardTime now);
 
   // ---- keys of limits that are known ----
 
@@ -86,20 +86,20 @@ class LoggedBuckets {
   }
   // Takes `amount` out of a key that has it, or all but `over`. False: nothing changed, because the
   // limit is not known, has not as much, or no room for one more key among `max_keys`.
-  bool spend(const LedgerId& id, Tokens amount, Tokens over, std::size_t max_keys, Stamp now);
+  bool spend(const LedgerId& id, Tokens amount, Tokens over, std::size_t max_keys, ShardTime now);
   // Of what was spent; a key that is full again gets nothing.
-  void put_back(const LedgerId& id, Tokens amount, Stamp now);
-  void set(const LedgerId& id, const bucket::Spent& spent, Stamp now);
+  void put_back(const LedgerId& id, Tokens amount, ShardTime now);
+  void set(const LedgerId& id, const bucket::Spent& spent, ShardTime now);
   // Before a command with so many spends. `next` is where to begin, and where to go on. Returns the
   // keys that were dropped.
-  std::vector<LedgerId> sweep(LedgerId& next, std::size_t spends, Stamp now);
+  std::vector<LedgerId> sweep(LedgerId& next, std::size_t spends, ShardTime now);
 
   // ---- views ----
 
   // The limit whose key this is; null: it is not known.
   [[nodiscard]] const Limit* find(std::string_view limit, const KeyHash& key) const;
   // May be below zero, by the overdraft. Zero where the limit is not known.
-  [[nodiscard]] Tokens level(const LedgerId& id, Stamp now) const;
+  [[nodiscard]] Tokens level(const LedgerId& id, ShardTime now) const;
   [[nodiscard]] bool has_room(const Limit& limit, std::size_t max_keys) const {
     return limit.keys.size() < max_keys && (keys_ < kMaxKeys || limit.keys.empty());
   }

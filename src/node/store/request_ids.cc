@@ -28,7 +28,7 @@ bool RequestIds::add(const StrictIdRecord& record) {
   return true;
 }
 
-std::optional<Stamp> RequestIds::give_back(const KeyHash& id, Stamp now) {
+std::optional<ShardTime> RequestIds::give_back(const KeyHash& id, ShardTime now) {
   constexpr Tokens kGivenBack = Tokens::micro(Tokens::kMaxMicro);  // more than any take leaves
   if (add({.id = id, .applied = now, .remaining = kGivenBack})) {
     return std::nullopt;
@@ -42,7 +42,7 @@ void RequestIds::sort(Line& line) const {
   if (std::exchange(line.sorted, true)) {
     return;
   }
-  std::vector<std::pair<Stamp, KeyHash>> by_time;
+  std::vector<std::pair<ShardTime, KeyHash>> by_time;
   by_time.reserve(line.oldest_first.size());
   for (const KeyHash& id : line.oldest_first) {
     by_time.emplace_back(applied(id), id);
@@ -57,13 +57,13 @@ void RequestIds::replace(const StrictIdRecord& record) {
   line_of(record.id).sorted = false;
 }
 
-std::vector<StrictIdRecord> RequestIds::take_old(Stamp now, std::size_t most) {
+std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most) {
   std::vector<StrictIdRecord> old;
   for (Line& line : lines_) {
     sort(line);
     std::deque<KeyHash>& ids = line.oldest_first;
     while (!ids.empty() && old.size() < most) {
-      const Stamp oldest = applied(ids.front());
+      const ShardTime oldest = applied(ids.front());
       const bool too_many = ids.size() > line.most;
       if (oldest + kWindow >= now && !too_many) {
         break;

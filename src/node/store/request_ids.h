@@ -48,12 +48,12 @@ class RequestIds {
   bool add(const StrictIdRecord& record);
   // What this id was charged is given back, once: when that was. Nothing: it was not charged, and
   // never will be.
-  std::optional<Stamp> give_back(const KeyHash& id, Stamp now);
+  std::optional<ShardTime> give_back(const KeyHash& id, ShardTime now);
   // In place of what is known of this id. Requires: it is known.
   void replace(const StrictIdRecord& record);
   // Takes out ids that are too old now, or too many; about `most` of them, the others stay until
   // the next time.
-  std::vector<StrictIdRecord> take_old(Stamp now, std::size_t most = SIZE_MAX);
+  std::vector<StrictIdRecord> take_old(ShardTime now, std::size_t most = SIZE_MAX);
   // From this one on, in the order of the ids, which is the same on every replica, until `visit`
   // returns false.
   void walk(const KeyHash& from, const std::function<bool(const StrictIdRecord&)>& visit) const;
@@ -64,7 +64,7 @@ class RequestIds {
 
  private:
   struct Effect {
-    Stamp applied{0};
+    ShardTime applied{0};
     Tokens remaining;
   };
   struct Line {
@@ -74,7 +74,7 @@ class RequestIds {
   };
 
   [[nodiscard]] Line& line_of(const KeyHash& id) { return lines_.at(is_clients(id) ? 1 : 0); }
-  [[nodiscard]] Stamp applied(const KeyHash& id) const { return ids_.find(id)->applied; }
+  [[nodiscard]] ShardTime applied(const KeyHash& id) const { return ids_.find(id)->applied; }
   void sort(Line& line) const;
 
   base::KeyMap<Effect> ids_;

@@ -9,7 +9,7 @@ namespace brigade::node {
 namespace {
 
 // What comes back with a share: its holder's level, and what was on its way between the two.
-Tokens left_of(const Share& share, const Surrender& item) {
+Tokens left_of(const Share& share, const ReturnedTokens& item) {
   Tokens tokens =
       std::max(Tokens{}, item.tokens) + std::max(Tokens{}, share.granted - item.granted);
   if (share.shrinking && share.epoch == item.epoch) {
@@ -46,7 +46,7 @@ Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
   return outcome;
 }
 
-void TokenStore::advance(Stamp stamp) {
+void TokenStore::advance(ShardTime stamp) {
   if (stamp > meta_.stamp) {
     meta_.stamp = stamp;
     touch(meta_);
@@ -96,12 +96,12 @@ Outcome TokenStore::apply_one(std::uint64_t index, const OpenSession& command) {
   return {.account = account};
 }
 
-void TokenStore::end_session(Account account, const std::vector<Surrender>& surrendered) {
+void TokenStore::end_session(Account account, const std::vector<ReturnedTokens>& returned) {
   std::vector<LedgerId> changed;
   for (auto& [id, ledger] : ledgers_) {
     const auto share = ledger.shares().find(account);
     Tokens tokens;
-    for (const Surrender& item : surrendered) {
+    for (const ReturnedTokens& item : returned) {
       if (item.ledger == id && share != ledger.shares().end()) {
         tokens = std::max(tokens, left_of(share->second, item));
       }
@@ -128,7 +128,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const ReturnSession& command) {
   if (found->second.boot != command.boot) {
     return {.applied = Applied::kRefused};
   }
-  end_session(command.account, command.surrendered);
+  end_session(command.account, command.returned);
   return {};
 }
 
@@ -137,16 +137,16 @@ Outcome TokenStore::apply_one(std::uint64_t, const ReclaimSession& command) {
   if (!sessions_.contains(command.account)) {
     return {.applied = Applied::kDuplicate};
   }
-  std::vector<Surrender> surrendered;
+  std::vector<ReturnedTokens> returned;
   if (bug_ == Bug::kReclaimGivesTokens) {
     for (const auto& [id, ledger] : ledgers_) {
       const auto share = ledger.shares().find(command.account);
       if (share != ledger.shares().end()) {
-        surrendered.push_back({.ledger = id, .tokens = share->second.size});
+        returned.push_back({.ledger = id, .tokens = share->second.size});
       }
     }
   }
-  end_session(command.account, surrendered);
+  end_session(command.account, returned);
   return {};
 }
 

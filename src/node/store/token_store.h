@@ -121,7 +121,7 @@ class TokenStore {
   // `implicit`: what the limit's name stands for, if nobody declared it. Nothing where the limit
   // is not logged ahead, or its name stands for something else.
   [[nodiscard]] std::optional<AheadView> ahead(std::string_view limit, const KeyHash& key,
-                                               const BucketTerms& implicit, Stamp now) const;
+                                               const BucketTerms& implicit, ShardTime now) const;
   // Nodes have shares still of a limit that is not spread any more: it begins when they are back.
   [[nodiscard]] bool shares_outstanding(const std::string& limit) const;
 
@@ -189,8 +189,8 @@ class TokenStore {
   Settled settle_one(const StrictSettle& settle);
   void keep_reservations();
   void forget_old_ids(std::size_t takes);
-  void end_session(Account account, const std::vector<Surrender>& surrendered);
-  void advance(Stamp stamp);
+  void end_session(Account account, const std::vector<ReturnedTokens>& returned);
+  void advance(ShardTime stamp);
   void visit_others(const RecordVisit& visit) const;
   void touch(StateRecord record);
   void drop(const StateRecord& record);

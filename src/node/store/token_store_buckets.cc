@@ -211,7 +211,7 @@ void TokenStore::load_buckets(const Configure& command) {
 
 std::optional<TokenStore::AheadView> TokenStore::ahead(std::string_view limit, const KeyHash& key,
                                                        const BucketTerms& implicit,
-                                                       Stamp now) const {
+                                                       ShardTime now) const {
   const LoggedBuckets::Limit* known = buckets_.find(limit, key);
   if (known == nullptr) {
     if (!sound(limit, implicit)) {

@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/note.h"
+#include "base/trace_event.h"
 #include "node/types/admin.h"
 #include "node/types/decision.h"
 #include "node/types/messages.h"
@@ -73,10 +73,10 @@ struct Compaction {
   raft::ConfState conf;
 };
 // Which replica of a shard a node has, or had last: a removed one's id is never used again.
-struct ReplicaGround {
+struct ReplicaSlot {
   raft::ReplicaId id;
   bool removed = false;
-  friend bool operator==(const ReplicaGround&, const ReplicaGround&) = default;
+  friend bool operator==(const ReplicaSlot&, const ReplicaSlot&) = default;
 };
 // Everything of one shard that storage must write: all of a turn's in one batch and one sync, in
 // this order. When it is durable, it goes back to Node::persisted.
@@ -84,7 +84,7 @@ struct GroupWrite {
   ShardId shard;
   raft::ReplicaId replica;  // whose
   // This replica begins here, or ended: everything of the shard is forgotten first.
-  std::optional<ReplicaGround> ground;
+  std::optional<ReplicaSlot> slot;
   std::vector<raft::Persist> persists;
   // A snapshot came with these records, packed: all earlier ones of the shard are void.
   std::vector<base::Bytes> state;
@@ -108,7 +108,7 @@ struct Actions {
   std::vector<AdminAnswer> admin;
   std::vector<NodeId> removed;  // members that the cluster has removed: gossip may give them up
   std::vector<CopyProblem> problems;  // since the last turn
-  std::vector<base::Note> notes;
+  std::vector<base::TraceEvent> notes;
 
   void clear() {
     sends.clear();

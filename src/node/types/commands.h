@@ -31,7 +31,7 @@ struct OpenSession {
 };
 
 // The live process itself declares its session over and hands back what it had not spent.
-struct Surrender {
+struct ReturnedTokens {
   LedgerId ledger;
   Tokens tokens;  // the level
   // What was on its way between holder and ledger: grants above `granted` never came, and what the
@@ -42,15 +42,15 @@ struct Surrender {
 };
 // The pool counts what comes back only from `stamp` on: its holder minted until then.
 struct ReturnSession {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   Account account;
   Boot boot;
-  std::vector<Surrender> surrendered;
+  std::vector<ReturnedTokens> returned;
 };
 
 // The session's time is over: its rights return to the pool, with zero tokens.
 struct ReclaimSession {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   Account account;
 };
 
@@ -80,7 +80,7 @@ struct GrowShare {
 using ShareChange = std::variant<ShrinkShare, AckShrink, GrowShare>;
 // One log entry for everything that a shard's leader changes in one turn.
 struct ChangeShares {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   std::vector<ShareChange> changes;
 };
 
@@ -122,7 +122,7 @@ struct KeyChange {
 // 4.8). The shard's leader adds what it has in memory of the limits that change, and decides
 // nothing of them until it is applied (protocol 4.5).
 struct Configure {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   std::vector<bucket::LimitSpec> limits;
   // Of each limit, in a copy: of the shard that decided. Older ones change nothing.
   std::vector<Version> versions;
@@ -138,12 +138,12 @@ struct Configure {
 // Strict mode: one effect per id while it is remembered; refusals are not (protocol 6.7).
 struct StrictTake {
   LedgerId ledger;
-  KeyHash id;    // hash of the client's id, or one that the asker made (request_ids.h)
+  KeyHash id;    // hash of the client's id, or one that the requester made (request_ids.h)
   Tokens cost;   // >= 0
   Tokens floor;  // the class's reserve
   bool peek = false;
   bool reserve = false;      // what is not used comes back by a settlement of this id
-  std::uint64_t holder = 0;  // the ask that is charged: the asker's ticket
+  std::uint64_t holder = 0;  // the request that is charged: the requester's ticket
   bool charge = false;       // taken below zero, too
 };
 // Ends the reservation of this id, once; an id that is not known is called off.
@@ -151,11 +151,11 @@ struct StrictSettle {
   LedgerId ledger;
   KeyHash id;
   Tokens actual;             // >= 0
-  std::uint64_t holder = 0;  // not 0: only what this ask was charged, and the id is free again
+  std::uint64_t holder = 0;  // not 0: only what this request was charged, and the id is free again
   Tokens cost;               // >= 0; of an acquire that nobody reserved: what may go back of it
 };
 struct StrictBatch {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   std::vector<StrictTake> takes;
   std::vector<StrictSettle> settles;  // after the takes
 };
@@ -172,7 +172,7 @@ struct AheadSpend {
 // One log entry for all keys of a turn; without any, it moves shard time on, so that what was
 // minted until now survives this leader.
 struct SpendAhead {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   std::vector<AheadSpend> spends;
 };
 
@@ -195,7 +195,7 @@ struct HandoverSession {
   base::Duration remaining{0};
 };
 struct Handover {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   std::vector<HandoverSession> sessions;  // one that is not listed waits in full
   std::vector<LimitBuckets> limits;       // spent in memory; one that is not listed starts empty
   // Of keys; `since` is how old each is. One that is not listed is spent.
@@ -209,7 +209,7 @@ struct CancelHandover {};
 
 // The cluster forgets a node for good: it gets no session and no replica again.
 struct RemoveNode {
-  Stamp stamp{0};
+  ShardTime stamp{0};
   NodeId node;
 };
 

@@ -13,7 +13,7 @@ Rights Share::rights(const LedgerId& ledger) const {
           .epoch = epoch};
 }
 
-Ledger::Ledger(Rate rate, Tokens burst, const bucket::Spent& spent, Stamp now)
+Ledger::Ledger(Rate rate, Tokens burst, const bucket::Spent& spent, ShardTime now)
     : rate_(rate.whole_nano()), burst_(burst) {
   const Tokens all = spent.spent + spent.owed;
   pool_ = {.rate = rate_,
@@ -26,7 +26,7 @@ Ledger::Ledger(Rate rate, Tokens burst, const bucket::Spent& spent, Stamp now)
 Ledger::Ledger(Rate rate, Tokens burst, Pool pool, Shares shares)
     : rate_(rate), burst_(burst), pool_(pool), shares_(std::move(shares)) {}
 
-void Ledger::refill(Stamp now) {
+void Ledger::refill(ShardTime now) {
   if (now <= pool_.refilled) {
     return;
   }
@@ -40,7 +40,7 @@ void Ledger::refill(Stamp now) {
   pool_.refilled = now;
 }
 
-Tokens Ledger::level_at(Stamp now) const {
+Tokens Ledger::level_at(ShardTime now) const {
   if (now <= pool_.refilled || pool_.rate <= Rate{}) {
     return pool_.level;
   }
@@ -72,7 +72,7 @@ bool Ledger::shrink(const ShrinkShare& change, Epoch epoch) {
   return true;
 }
 
-bool Ledger::acknowledge(const AckShrink& change, Stamp now) {
+bool Ledger::acknowledge(const AckShrink& change, ShardTime now) {
   const auto found = shares_.find(change.account);
   if (found == shares_.end() || !found->second.shrinking || found->second.epoch != change.epoch ||
       change.surplus < Tokens{}) {
@@ -96,7 +96,7 @@ bool Ledger::acknowledge(const AckShrink& change, Stamp now) {
   return true;
 }
 
-bool Ledger::grow(const GrowShare& change, Epoch epoch, Stamp now, Filling filling) {
+bool Ledger::grow(const GrowShare& change, Epoch epoch, ShardTime now, Filling filling) {
   // What is refused must not even settle the pool: that rounds, and is not stored.
   if (change.more_rate < Rate{} || change.more_size < Tokens{} || change.tokens < Tokens{} ||
       change.tokens > change.more_size || change.more_rate > pool_.rate ||
@@ -122,7 +122,7 @@ bool Ledger::grow(const GrowShare& change, Epoch epoch, Stamp now, Filling filli
   return true;
 }
 
-bool Ledger::release(Account account, Tokens tokens, Stamp now) {
+bool Ledger::release(Account account, Tokens tokens, ShardTime now) {
   const auto found = shares_.find(account);
   if (found == shares_.end()) {
     return false;
@@ -136,7 +136,7 @@ bool Ledger::release(Account account, Tokens tokens, Stamp now) {
   return true;
 }
 
-void Ledger::configure(Rate rate, Tokens burst, Stamp now) {
+void Ledger::configure(Rate rate, Tokens burst, ShardTime now) {
   refill(now);
   const Tokens brought = burst - burst_;
   pool_.rate += rate.whole_nano() - rate_;

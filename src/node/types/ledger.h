@@ -38,7 +38,7 @@ struct Pool {
   Rate rate;    // R0
   Tokens size;  // B0
   Tokens level;
-  Stamp refilled{0};
+  ShardTime refilled{0};
   // What was spent of a larger burst and is above the present one: a raise brings that much less
   // (protocol 4.4).
   Tokens owed;
@@ -51,22 +51,23 @@ class Ledger {
 
   Ledger() = default;
   // A new ledger: everything in the pool, less what was spent of the limit before.
-  Ledger(Rate rate, Tokens burst, const bucket::Spent& spent, Stamp now);
+  Ledger(Rate rate, Tokens burst, const bucket::Spent& spent, ShardTime now);
   // From a record; the caller has checked it with consistent().
   Ledger(Rate rate, Tokens burst, Pool pool, Shares shares);
 
   // Commands. Each returns false, and changes nothing, when it would break an invariant.
   bool shrink(const ShrinkShare& change, Epoch epoch);
-  bool acknowledge(const AckShrink& change, Stamp now);
+  bool acknowledge(const AckShrink& change, ShardTime now);
   // What tokens go with the room: as many as the change says, or, where a part of every room is
   // kept from a class, as many as lie in it when all lie evenly in the pool.
   enum class Filling : std::uint8_t { kAsSaid, kEvenly };
-  bool grow(const GrowShare& change, Epoch epoch, Stamp now, Filling filling = Filling::kAsSaid);
+  bool grow(const GrowShare& change, Epoch epoch, ShardTime now,
+            Filling filling = Filling::kAsSaid);
   // Gives an account's rights back, with `tokens` of what it held (zero for a reclaim).
-  bool release(Account account, Tokens tokens, Stamp now);
+  bool release(Account account, Tokens tokens, ShardTime now);
   // Changes the limit. What was spent stays spent: a raise brings as many tokens as room, less what
   // is owed. Lowering leaves the pool negative until shares have shrunk.
-  void configure(Rate rate, Tokens burst, Stamp now);
+  void configure(Rate rate, Tokens burst, ShardTime now);
 
   [[nodiscard]] const Pool& pool() const { return pool_; }
   [[nodiscard]] const Shares& shares() const { return shares_; }
@@ -76,12 +77,12 @@ class Ledger {
   [[nodiscard]] Rate effective_rate() const;
   [[nodiscard]] Tokens effective_burst() const;
   // The pool's level if it were refilled up to `now`.
-  [[nodiscard]] Tokens level_at(Stamp now) const;
+  [[nodiscard]] Tokens level_at(ShardTime now) const;
   [[nodiscard]] bool consistent() const;
   friend bool operator==(const Ledger&, const Ledger&) = default;
 
  private:
-  void refill(Stamp now);
+  void refill(ShardTime now);
   void credit(Tokens tokens);
 
   Rate rate_;

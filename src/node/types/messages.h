@@ -24,7 +24,7 @@
 
 namespace brigade::node {
 
-// The asker's own name for an answer it waits for; unique for the life of its process.
+// The requester's own name for an answer it waits for; unique for the life of its process.
 using Ticket = std::uint64_t;
 
 // ---- sessions (protocol 3) ----
@@ -196,7 +196,7 @@ struct DecisionReply {
   Verdict verdict = Verdict::kRefused;
   Tokens remaining;  // below zero: in debt
   base::Duration retry_after{0};
-  bool again = false;  // somebody else's ask with this id was charged, this one was not
+  bool again = false;  // somebody else's request with this id was charged, this one was not
   BucketTerms own;     // of a key with terms of its own; a size of 0: it has its limit's
   Tokens overdraft;    // of a charge: what was not taken
 };
@@ -216,7 +216,7 @@ struct SettlementRequest {
   LedgerId ledger;
   KeyHash id;
   Tokens actual;
-  Ticket holder = 0;  // not 0: only what this ask was charged, and the id is free again
+  Ticket holder = 0;  // not 0: only what this request was charged, and the id is free again
   Tokens cost;        // of a strict acquire that was not reserved, and comes to nothing
 };
 struct SettlementReply {

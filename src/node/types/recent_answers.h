@@ -1,5 +1,5 @@
-// What this node answered others lately, where an ask must have one effect. An answer may be late
-// or lost: the node asks again, and is told the same.
+// What this node answered others lately, where a request must have one effect. An answer may be
+// late or lost: the node asks again, and is told the same.
 //
 // Threads: single-threaded (owner: whoever holds it). Limits: kMost answers, the oldest are
 // forgotten.
@@ -19,7 +19,7 @@ class RecentAnswers {
  public:
   static constexpr std::size_t kMost = 32'768;
 
-  // `kept`: longer than nodes repeat an unanswered ask, every 200 ms.
+  // `kept`: longer than nodes repeat an unanswered request, every 200 ms.
   explicit RecentAnswers(base::Duration kept) : kept_(kept) {}
 
   // Forgets what is too old, and makes room for one more.
@@ -29,13 +29,13 @@ class RecentAnswers {
       order_.pop_front();
     }
   }
-  void add(const Reply& told, base::TimePoint now) {
+  void add(const Reply& reply, base::TimePoint now) {
     expire(now);
-    if (answers_.emplace(told.ticket, told).second) {
-      order_.push_back({.at = now, .ticket = told.ticket});
+    if (answers_.emplace(reply.ticket, reply).second) {
+      order_.push_back({.at = now, .ticket = reply.ticket});
     }
   }
-  // Null: this ask was not answered so, or long ago.
+  // Null: this request was not answered so, or long ago.
   [[nodiscard]] const Reply* find(Ticket ticket) const {
     const auto found = answers_.find(ticket);
     return found == answers_.end() ? nullptr : &found->second;

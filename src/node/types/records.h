@@ -17,7 +17,7 @@ namespace brigade::node {
 
 // One per shard.
 struct MetaRecord {
-  Stamp stamp{0};          // the largest shard time applied
+  ShardTime stamp{0};      // the largest shard time applied
   Version config_version;  // index of the last Configure that changed a limit of this shard
   LedgerId swept;          // where the next sweep of buckets goes on (logged_buckets.h)
   Version last_deletion;   // of a limit whose home is this shard
@@ -50,7 +50,7 @@ struct LedgerRecord {
 };
 // What may still come back of the acquires without reservation that were charged from then on.
 struct Refundable {
-  Stamp from{0};
+  ShardTime from{0};
   Tokens amount;
   friend bool operator==(const Refundable&, const Refundable&) = default;
 };
@@ -64,7 +64,7 @@ struct StrictRefundsRecord {
 // One admitted strict id, while it is remembered (request_ids.h).
 struct StrictIdRecord {
   KeyHash id;
-  Stamp applied{0};
+  ShardTime applied{0};
   Tokens remaining;
   friend bool operator==(const StrictIdRecord&, const StrictIdRecord&) = default;
 };

@@ -72,7 +72,7 @@ bool Reservations::add(Reservation reservation) {
   return true;
 }
 
-void Reservations::call_off(const KeyHash& id, LedgerId bucket, Tokens actual, Stamp now,
+void Reservations::call_off(const KeyHash& id, LedgerId bucket, Tokens actual, ShardTime now,
                             std::uint64_t holder) {
   add({.id = id,
        .bucket = std::move(bucket),
@@ -184,7 +184,7 @@ void Reservations::forget_limits(const std::function<bool(const std::string&)>& 
   }
 }
 
-void Reservations::expire(Stamp now) {
+void Reservations::expire(ShardTime now) {
   while (!ages_.empty() && ages_.begin()->first + kWindow < now) {
     forget(KeyHash(ages_.begin()->second));
   }

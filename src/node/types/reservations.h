@@ -26,11 +26,11 @@ namespace brigade::node {
 struct Reservation {
   KeyHash id;
   LedgerId bucket;
-  Stamp since{0};            // the owner's clock when it was made
+  ShardTime since{0};        // the owner's clock when it was made
   Tokens reserved;           // zero: it was called off before it was made, and never will be
   Tokens remaining;          // what its acquire was told
   Tokens refundable;         // of what was reserved, still; zero once settled
-  std::uint64_t holder = 0;  // the ask that was charged
+  std::uint64_t holder = 0;  // the request that was charged
   bool repeated = false;     // others were told of it under the same id
   bool settled = false;
   Tokens actual;    // settled: what was used
@@ -70,11 +70,11 @@ class Reservations {
 
   // False when the id is known already; nothing changes then. Requires: consistent.
   bool add(Reservation reservation);
-  // Nobody made this reservation, and nobody will: an ask that is still under way finds it settled.
-  // `holder`: not 0 if that is about this ask only, and others may use the id.
-  void call_off(const KeyHash& id, LedgerId bucket, Tokens actual, Stamp now,
+  // Nobody made this reservation, and nobody will: a request that is still under way finds it
+  // settled. `holder`: not 0 if that is about this request only, and others may use the id.
+  void call_off(const KeyHash& id, LedgerId bucket, Tokens actual, ShardTime now,
                 std::uint64_t holder = 0);
-  // An ask with the same id is told the same. True when it is the holder's own.
+  // A request with the same id is told the same. True when it is the holder's own.
   bool repeat(const KeyHash& id, std::uint64_t holder);
   // The bucket has room for this much beside its level: more is not refundable any more.
   void cut(std::string_view limit, const KeyHash& key, Tokens room);
@@ -89,7 +89,7 @@ class Reservations {
   void forget(const KeyHash& id);
   void forget_limits(const std::function<bool(const std::string&)>& gone);
   // Forgets what is older than the window.
-  void expire(Stamp now);
+  void expire(ShardTime now);
 
   struct Change {
     Reservation reservation;
@@ -100,7 +100,7 @@ class Reservations {
   void check_invariants() const;
 
  private:
-  using Age = std::pair<Stamp, KeyHash>;
+  using Age = std::pair<ShardTime, KeyHash>;
   using View = std::pair<std::string_view, KeyHash>;
   struct ByName {
     using is_transparent = void;

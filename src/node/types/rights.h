@@ -33,7 +33,7 @@ using Epoch = base::Id<struct EpochTag>;
 using Version = base::Id<struct VersionTag>;
 
 // Shard time in nanoseconds: only the leader's derated elapsed time moves it (protocol 3.10).
-using Stamp = base::Duration;
+using ShardTime = base::Duration;
 
 // Names a ledger: a shared limit (zero key) or one key of a `per: key` limit.
 struct LedgerId {
@@ -62,7 +62,7 @@ struct OverrideRule {
   std::optional<bucket::KeyTerms> terms = {};  // of a key, and nothing else
   std::string author;
   std::string reason;
-  // Wall clock of the asker, 0: never. Only ends an override, never a right.
+  // Wall clock of the requester, 0: never. Only ends an override, never a right.
   std::int64_t expires_ms = 0;
   friend bool operator==(const OverrideRule&, const OverrideRule&) = default;
 };

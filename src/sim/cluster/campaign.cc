@@ -125,7 +125,7 @@ bucket::LimitSpec per_key(const char* name, std::int64_t rate, std::int64_t burs
   return spec;
 }
 
-void load_keys(World& world, const Trial& trial, TimePoint begin) {
+void load_keys(World& world, const SeedRun& seed_run, TimePoint begin) {
   world.declare(per_key("users", kKeyRate, kKeyBurst));
   world.declare(per_key("busy", kBusyRate, kBusyBurst));
   const auto load = [&](std::size_t machine, const char* limit, const char* key, double rate) {
@@ -134,13 +134,13 @@ void load_keys(World& world, const Trial& trial, TimePoint begin) {
                 .key = key,
                 .per_second = rate,
                 .from = begin,
-                .until = begin + trial.lasts});
+                .until = begin + seed_run.lasts});
   };
   for (std::size_t i = 0; i < kMachines; ++i) {
     for (const char* key : {"user0", "user1"}) {
-      load(i, "users", key, kKeyRate * trial.overload / kMachines);
+      load(i, "users", key, kKeyRate * seed_run.overload / kMachines);
     }
-    load(i, "busy", "hot", kBusyRate * trial.overload * part_of(i));
+    load(i, "busy", "hot", kBusyRate * seed_run.overload * part_of(i));
     // Never short: whoever spends of it while others mint it full is seen.
     if (i < 2) {
       load(i, "busy", "warm", kBusyRate * 0.3);
@@ -164,7 +164,7 @@ bucket::LimitSpec mails(bool spread) {
 }
 
 // Every kind of limit is reserved, alone and with others; the keys are also spent in the plain way.
-void load_reserving(World& world, const Trial& trial, TimePoint begin) {
+void load_reserving(World& world, const SeedRun& seed_run, TimePoint begin) {
   bucket::LimitSpec tokens;
   tokens.name = kTokens;
   tokens.rate = base::Rate::per_second(10 * kKeyRate);
@@ -186,9 +186,9 @@ void load_reserving(World& world, const Trial& trial, TimePoint begin) {
     const auto load = [&](World::Demand demand, double share) {
       demand.machine = i;
       demand.from = begin;
-      demand.until = begin + trial.lasts;
+      demand.until = begin + seed_run.lasts;
       demand.reserve = share < 1;
-      demand.per_second = share * trial.overload * kKeyRate / kMachines;
+      demand.per_second = share * seed_run.overload * kKeyRate / kMachines;
       world.load(demand);
     };
     load({.limit = kTokens, .cost = Tokens::whole(30)}, 0.3);
@@ -213,7 +213,7 @@ void load_reserving(World& world, const Trial& trial, TimePoint begin) {
 
 // Everybody's high requests and a flood of low ones, that comes from one machine after the other;
 // at times there are only those. High ones come in bursts, too.
-void load_classes(World& world, const Trial& trial, TimePoint begin) {
+void load_classes(World& world, const SeedRun& seed_run, TimePoint begin) {
   bucket::LimitSpec ranked;
   ranked.name = "ranked";
   ranked.rate = base::Rate::per_second(kKeyRate * 5);
@@ -228,18 +228,18 @@ void load_classes(World& world, const Trial& trial, TimePoint begin) {
                 .priority = priority,
                 .per_second = rate,
                 .from = begin + from,
-                .until = begin + std::min(trial.lasts, from + lasts)});
+                .until = begin + std::min(seed_run.lasts, from + lasts)});
   };
   constexpr Duration kTurn = base::seconds(5);
   std::size_t turn = 0;
-  for (Duration from{0}; from < trial.lasts; from += kTurn, ++turn) {
-    load(turn, "low", 600 * trial.overload, from, kTurn * 3 / 5);
-    load(turn + 1, "high", 500 * trial.overload, from + kTurn * 2 / 5, kTurn / 5);
-    load(turn + 2, "mid", 300 * trial.overload, from + kTurn / 5, kTurn * 2 / 5);
-    load(turn + 3, "low", 200 * trial.overload, from, kTurn);
+  for (Duration from{0}; from < seed_run.lasts; from += kTurn, ++turn) {
+    load(turn, "low", 600 * seed_run.overload, from, kTurn * 3 / 5);
+    load(turn + 1, "high", 500 * seed_run.overload, from + kTurn * 2 / 5, kTurn / 5);
+    load(turn + 2, "mid", 300 * seed_run.overload, from + kTurn / 5, kTurn * 2 / 5);
+    load(turn + 3, "low", 200 * seed_run.overload, from, kTurn);
   }
   for (std::size_t i = 0; i < kMachines; ++i) {
-    load(i, "high", 8, Duration{0}, trial.lasts);
+    load(i, "high", 8, Duration{0}, seed_run.lasts);
   }
 }
 
@@ -488,41 +488,41 @@ void change_terms(World& world, TimePoint begin, Duration lasts) {
 }
 
 // What is special to the trial, beside the load of the limit that all have.
-void load_by_kind(World& world, const Trial& trial, TimePoint begin) {
-  if (trial.reserve) {
-    load_reserving(world, trial, begin);
-  } else if (trial.classes) {
-    load_classes(world, trial, begin);
-  } else if (trial.changes) {
-    load_changes(world, begin, trial.lasts);
-  } else if (trial.keys) {
-    load_own_terms(world, begin, trial.lasts);
-  } else if (trial.windows) {
-    load_windows(world, begin, trial.lasts);
-  } else if (trial.charges) {
-    load_charges(world, begin, trial.lasts);
-  } else if (trial.quotas) {
-    load_quotas(world, begin, trial.lasts);
+void load_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
+  if (seed_run.reserve) {
+    load_reserving(world, seed_run, begin);
+  } else if (seed_run.classes) {
+    load_classes(world, seed_run, begin);
+  } else if (seed_run.changes) {
+    load_changes(world, begin, seed_run.lasts);
+  } else if (seed_run.keys) {
+    load_own_terms(world, begin, seed_run.lasts);
+  } else if (seed_run.windows) {
+    load_windows(world, begin, seed_run.lasts);
+  } else if (seed_run.charges) {
+    load_charges(world, begin, seed_run.lasts);
+  } else if (seed_run.quotas) {
+    load_quotas(world, begin, seed_run.lasts);
   } else {
-    load_keys(world, trial, begin);
+    load_keys(world, seed_run, begin);
   }
 }
 
 }  // namespace
 
-Verdict try_cluster(const Trial& trial) {
+Verdict try_cluster(const SeedRun& seed_run) {
   const wire::StoreCodec codec;
-  const bool checks = trial.bug == node::Bug::kNone || trial.bug == node::Bug::kChangeMissed;
-  WorldConfig config{.machines = kMachines + (trial.members ? 2 : 0),
-                     .seed = trial.seed,
-                     .bms_term = trial.bms_term,
+  const bool checks = seed_run.bug == node::Bug::kNone || seed_run.bug == node::Bug::kChangeMissed;
+  WorldConfig config{.machines = kMachines + (seed_run.members ? 2 : 0),
+                     .seed = seed_run.seed,
+                     .bms_term = seed_run.bms_term,
                      // The seeds at which injected bugs show are those of a log without checks.
                      .check_every = base::seconds(checks ? 2 : 0),
-                     .bug = trial.bug};
-  if (trial.faults) {
-    config.faults = all_faults(trial.seed);
+                     .bug = seed_run.bug};
+  if (seed_run.faults) {
+    config.faults = all_faults(seed_run.seed);
   }
-  config.faults.stop_every = trial.stops ? base::seconds(2) : Duration{0};
+  config.faults.stop_every = seed_run.stops ? base::seconds(2) : Duration{0};
   World world(config, codec);
   bucket::LimitSpec limit;
   limit.name = "api";
@@ -530,33 +530,33 @@ Verdict try_cluster(const Trial& trial) {
   limit.burst = Tokens::whole(kRate);
   world.declare(limit);
   const TimePoint begin = world.now() + base::seconds(4);
-  load_by_kind(world, trial, begin);
-  for (std::size_t i = 0; i < kMachines && !trial.reserve && !trial.classes; ++i) {
+  load_by_kind(world, seed_run, begin);
+  for (std::size_t i = 0; i < kMachines && !seed_run.reserve && !seed_run.classes; ++i) {
     world.load({.machine = i,
                 .limit = limit.name,
-                .per_second = kRate * (trial.quotas ? 0.3 : trial.overload) * part_of(i),
+                .per_second = kRate * (seed_run.quotas ? 0.3 : seed_run.overload) * part_of(i),
                 .from = begin,
-                .until = begin + trial.lasts});
+                .until = begin + seed_run.lasts});
   }
-  if (trial.slow) {
-    load_slow(world, begin, trial.lasts);
-    change_slow(world, begin, trial.lasts);
+  if (seed_run.slow) {
+    load_slow(world, begin, seed_run.lasts);
+    change_slow(world, begin, seed_run.lasts);
   }
-  if (trial.changes) {
-    change_bursts(world, begin, trial.lasts);
+  if (seed_run.changes) {
+    change_bursts(world, begin, seed_run.lasts);
   }
-  if (trial.keys) {
-    change_terms(world, begin, trial.lasts);
+  if (seed_run.keys) {
+    change_terms(world, begin, seed_run.lasts);
   }
-  if (trial.members && world.run(begin + trial.lasts / 6)) {
+  if (seed_run.members && world.run(begin + seed_run.lasts / 6)) {
     world.destroy(1);
     world.remove(1);
-    if (world.run(begin + trial.lasts / 2)) {
+    if (world.run(begin + seed_run.lasts / 2)) {
       world.leave(2);
     }
   }
   Verdict verdict;
-  if (world.run(begin + trial.lasts + base::seconds(2)) && trial.faults) {
+  if (world.run(begin + seed_run.lasts + base::seconds(2)) && seed_run.faults) {
     verdict.stalled = stalled_after_faults(world, limit);
   }
   verdict.broken = world.broken();

@@ -9,7 +9,7 @@
 
 namespace brigade::sim {
 
-struct Trial {
+struct SeedRun {
   std::uint64_t seed = 1;
   bool faults = false;
   bool members = false;  // two more join; one founder ends and is removed, another leaves
@@ -33,7 +33,7 @@ struct Verdict {
   std::string stalled;  // what is not served long after the faults; empty when all is
   Totals totals;
 };
-Verdict try_cluster(const Trial& trial);
+Verdict try_cluster(const SeedRun& seed_run);
 
 // The injected bug of this name; nullopt when there is none.
 std::optional<node::Bug> bug_named(const std::string& name);

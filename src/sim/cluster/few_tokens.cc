@@ -9,25 +9,26 @@ namespace {
 
 constexpr Duration kMoves = base::seconds(3);
 
-void load(World& world, const bucket::LimitSpec& spec, const FewTokens& trial, TimePoint begin) {
-  const TimePoint end = begin + trial.lasts;
-  World::Demand demand{.limit = spec.name,
-                       .key = spec.per_key ? "key" : "",
-                       .cost = trial.cost,
-                       .per_second = spec.rate.as_double() * trial.load / trial.cost.as_double(),
-                       .wait = trial.wait,
-                       .around = trial.arrival == Arrival::kRoundRobin,
-                       .from = begin,
-                       .until = end};
-  switch (trial.arrival) {
+void load(World& world, const bucket::LimitSpec& spec, const FewTokens& seed_run, TimePoint begin) {
+  const TimePoint end = begin + seed_run.lasts;
+  World::Demand demand{
+      .limit = spec.name,
+      .key = spec.per_key ? "key" : "",
+      .cost = seed_run.cost,
+      .per_second = spec.rate.as_double() * seed_run.load / seed_run.cost.as_double(),
+      .wait = seed_run.wait,
+      .around = seed_run.arrival == Arrival::kRoundRobin,
+      .from = begin,
+      .until = end};
+  switch (seed_run.arrival) {
     case Arrival::kOne:
     case Arrival::kRoundRobin:
       demand.machine = 1;
       world.load(demand);
       break;
     case Arrival::kRandom:
-      demand.per_second /= static_cast<double>(trial.nodes);
-      for (demand.machine = 0; demand.machine < trial.nodes; ++demand.machine) {
+      demand.per_second /= static_cast<double>(seed_run.nodes);
+      for (demand.machine = 0; demand.machine < seed_run.nodes; ++demand.machine) {
         world.load(demand);
       }
       break;
@@ -35,7 +36,7 @@ void load(World& world, const bucket::LimitSpec& spec, const FewTokens& trial, T
       for (; demand.from < end; demand.from += kMoves) {
         demand.until = std::min(end, demand.from + kMoves);
         world.load(demand);
-        demand.machine = (demand.machine + 2) % trial.nodes;
+        demand.machine = (demand.machine + 2) % seed_run.nodes;
       }
       break;
   }
@@ -71,19 +72,19 @@ std::vector<bucket::LimitSpec> limits_of_few_tokens() {
           few_tokens(10, 10), few_tokens(20, 5), few_tokens(100, 100)};
 }
 
-FewTokensVerdict run_few_tokens(const FewTokens& trial,
+FewTokensVerdict run_few_tokens(const FewTokens& seed_run,
                                 const std::vector<bucket::LimitSpec>& limits) {
   const wire::StoreCodec codec;
-  World world({.machines = trial.nodes,
-               .founders = std::min<std::size_t>(trial.nodes, 5),
-               .seed = trial.seed},
+  World world({.machines = seed_run.nodes,
+               .founders = std::min<std::size_t>(seed_run.nodes, 5),
+               .seed = seed_run.seed},
               codec);
   const TimePoint begin = world.now() + base::seconds(6);
   for (const bucket::LimitSpec& spec : limits) {
     world.declare(spec);
-    load(world, spec, trial, begin);
+    load(world, spec, seed_run, begin);
   }
-  world.run(begin + trial.lasts + base::seconds(2));
+  world.run(begin + seed_run.lasts + base::seconds(2));
   return {.broken = world.broken(), .totals = world.totals()};
 }
 

@@ -36,7 +36,7 @@ struct FewTokensVerdict {
   Totals totals;       // by limit
 };
 // All of these limits at once, each with that load of its own.
-FewTokensVerdict run_few_tokens(const FewTokens& trial,
+FewTokensVerdict run_few_tokens(const FewTokens& seed_run,
                                 const std::vector<bucket::LimitSpec>& limits);
 
 }  // namespace brigade::sim

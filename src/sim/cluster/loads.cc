@@ -110,10 +110,10 @@ Load costly_bursts(Spread spread, Goal goal) {
   const auto rate = static_cast<double>(load.rate);
   load.demands = [=](Duration until) {
     const double mean = (kMost - kLeast) / std::log(static_cast<double>(kMost) / kLeast);
-    base::Prng dice(9);
+    base::Prng rng(9);
     Demands demands;
     for (Duration from{0}; from < until;) {
-      const double drawn = static_cast<double>(dice.below(1000)) / 1000;
+      const double drawn = static_cast<double>(rng.below(1000)) / 1000;
       const double per_second = 0.8 * 26 * (0.3 + 0.7 * drawn) * rate / mean;
       double sum = 0;
       for (std::size_t i = 0; i < kNodes; ++i) {
@@ -264,9 +264,9 @@ std::vector<LoadStep> run(World& world, const Load& load, TimePoint begin, Durat
 }
 
 // The first request comes some time after `from`, as the next ones after each other.
-void place(World& world, const Load& load, TimePoint begin, base::Prng& dice) {
+void place(World& world, const Load& load, TimePoint begin, base::Prng& rng) {
   for (World::Demand demand : load.demands(kWarmUp + load.lasts)) {
-    const double drawn = (static_cast<double>(dice.below(1U << 30U)) + 1) / (1U << 30U);
+    const double drawn = (static_cast<double>(rng.below(1U << 30U)) + 1) / (1U << 30U);
     const Duration first(static_cast<std::int64_t>(-std::log(drawn) * 1e9 / demand.per_second));
     demand.limit = kLimit;
     demand.from = begin + demand.from.time_since_epoch() + first;
@@ -328,8 +328,8 @@ LoadResult run_load(const Load& load, std::uint64_t seed, Duration step) {
   spec.lend.enabled = load.lends;
   world.declare(spec);
   const TimePoint begin = world.now() + kStart;
-  base::Prng dice(seed);
-  place(world, load, begin, dice);
+  base::Prng rng(seed);
+  place(world, load, begin, rng);
   world.run(begin + kWarmUp);
   const Totals before = world.totals();
   std::vector<LoadStep> steps = run(world, load, begin + kWarmUp, step);

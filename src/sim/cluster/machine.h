@@ -26,13 +26,13 @@ struct World::Disk {
     std::map<std::string, std::string> records;
   };
   std::map<node::ShardId, Group> groups;
-  std::map<node::ShardId, node::ReplicaGround> grounds;
+  std::map<node::ShardId, node::ReplicaSlot> slots;
 
   void write(const node::GroupWrite& turn) {
-    if (turn.ground) {
+    if (turn.slot) {
       groups.erase(turn.shard);
-      grounds[turn.shard] = *turn.ground;
-      if (turn.ground->removed) {
+      slots[turn.shard] = *turn.slot;
+      if (turn.slot->removed) {
         return;
       }
     }
@@ -114,7 +114,7 @@ struct World::Machine {
   TimePoint disk_hangs_until{};
   bool cut = false;
   Duration late{0};               // what is sent to it takes so much longer
-  std::string fate;               // why it never comes back; empty: it does
+  std::string outcome;            // why it never comes back; empty: it does
   bool stopping = false;          // its process ends when it is drained
   std::set<std::size_t> deaf_to;  // one-way partitions
   Duration wall_ahead{0};         // of true time
@@ -124,14 +124,14 @@ struct World::Machine {
   Duration takes{0};                       // the next commit
 
   // What the checker saw of the process after its last change. By bucket that is watched:
-  struct Sight {
+  struct ObservedBucket {
     const node::SharedLimit* limit = nullptr;  // its share of a ledger
-    // What the books have of its account, since they changed last.
+    // What the applied ledgers have of its account, since they changed last.
     bool looked_up = false;
     bool has_session = false;
     const node::Share* share = nullptr;
   };
-  std::vector<Sight> sights;
+  std::vector<ObservedBucket> observations;
   std::vector<const node::Replica*> replicas;  // by shard
   bool leads = false;                          // some shard
   bool unproven = true;                        // since its invariants were checked

@@ -13,7 +13,7 @@ namespace brigade::sim {
 
 struct World::Proxy {
   // On its way to it: in order, as on a connection.
-  struct Coming {
+  struct AssignmentInFlight {
     node::Assignment what;
     node::Account account;
     TimePoint at;
@@ -27,7 +27,7 @@ struct World::Proxy {
   std::size_t machine = 0;
   std::uint64_t life = 0;  // of that machine's process, when it was connected
   node::ProxyId id = 0;    // there
-  std::deque<Coming> coming;
+  std::deque<AssignmentInFlight> coming;
   // What it has. Its bucket goes by its own clock.
   node::Assignment has;
   node::Account account;

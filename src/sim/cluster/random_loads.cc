@@ -12,8 +12,8 @@
 namespace brigade::sim {
 namespace {
 
-double uniform(base::Prng& dice, double from = 0, double to = 1) {
-  return from + (to - from) * static_cast<double>(dice.below(1U << 30U)) / (1U << 30U);
+double uniform(base::Prng& rng, double from = 0, double to = 1) {
+  return from + (to - from) * static_cast<double>(rng.below(1U << 30U)) / (1U << 30U);
 }
 
 Duration in_seconds(double time) {
@@ -35,14 +35,14 @@ std::vector<World::Demand> demands_of(const Drawn& drawn, Duration until) {
   std::vector<World::Demand> demands;
   std::uint64_t turn = 0;
   for (Duration from{0}; from < until; from += drawn.period, ++turn) {
-    base::Prng dice(drawn.number * 1'000'003 + turn);
-    if (uniform(dice) < drawn.silent) {
+    base::Prng rng(drawn.number * 1'000'003 + turn);
+    if (uniform(rng) < drawn.silent) {
       continue;
     }
     std::vector<double> parts;
     double sum = 0;
     for (std::size_t i = 0; i < drawn.nodes; ++i) {
-      parts.push_back(std::pow(static_cast<double>(dice.below(drawn.nodes) + 1), -drawn.skew));
+      parts.push_back(std::pow(static_cast<double>(rng.below(drawn.nodes) + 1), -drawn.skew));
       sum += parts.back();
     }
     for (std::size_t i = 0; i < drawn.nodes; ++i) {
@@ -60,22 +60,22 @@ std::vector<World::Demand> demands_of(const Drawn& drawn, Duration until) {
 
 Load random_load(std::uint64_t number) {
   constexpr std::array<std::size_t, 4> kNodes{4, 7, 12, 50};
-  base::Prng dice(number);
-  Drawn drawn{.number = number, .nodes = kNodes.at(dice.below(kNodes.size()))};
+  base::Prng rng(number);
+  Drawn drawn{.number = number, .nodes = kNodes.at(rng.below(kNodes.size()))};
   Load load{.nodes = drawn.nodes,
             .rate = drawn.nodes > 10 ? 20'000 : 3000,
-            .burst = in_seconds(0.05 * std::pow(40, uniform(dice))),
+            .burst = in_seconds(0.05 * std::pow(40, uniform(rng))),
             .lasts = base::seconds(25),
             .percent = 99.5,
             .messages = 0.13,
             .demands = {}};
-  const double of_rate = 0.3 * std::pow(10, uniform(dice));
-  drawn.skew = uniform(dice, 0, 2.5);
-  drawn.period = in_seconds(0.1 * std::pow(60, uniform(dice)));
-  drawn.silent = std::max(0.0, uniform(dice, -0.9, 0.9));
+  const double of_rate = 0.3 * std::pow(10, uniform(rng));
+  drawn.skew = uniform(rng, 0, 2.5);
+  drawn.period = in_seconds(0.1 * std::pow(60, uniform(rng)));
+  drawn.silent = std::max(0.0, uniform(rng, -0.9, 0.9));
   const double burst =
       static_cast<double>(load.rate) * static_cast<double>(load.burst.count()) / 1e9;
-  if (uniform(dice) < 0.3) {
+  if (uniform(rng) < 0.3) {
     drawn.cost_max = std::clamp<std::int64_t>(static_cast<std::int64_t>(burst / 30), 2, 60);
   }
   const auto most = static_cast<double>(drawn.cost_max);

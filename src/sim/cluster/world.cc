@@ -25,7 +25,7 @@ std::uint64_t mix(std::uint64_t hash, std::uint64_t value) {
 }  // namespace
 
 World::World(const WorldConfig& config, const node::Codec& codec)
-    : config_(config), codec_(codec), dice_(config_.seed) {
+    : config_(config), codec_(codec), rng_(config_.seed) {
   totals_.places.resize(config_.machines);
   for (std::size_t i = 0; i < config_.machines; ++i) {
     auto machine = std::make_unique<Machine>();
@@ -34,8 +34,8 @@ World::World(const WorldConfig& config, const node::Codec& codec)
     machine->name = "n" + std::to_string(i + 1);
     if (config_.faults.drift) {
       // Two clocks of one machine, both honest: the slow line is the slower, the fast the faster.
-      const auto a = static_cast<std::int64_t>(dice_.below(1999)) - 999;
-      const auto b = static_cast<std::int64_t>(dice_.below(1999)) - 999;
+      const auto a = static_cast<std::int64_t>(rng_.below(1999)) - 999;
+      const auto b = static_cast<std::int64_t>(rng_.below(1999)) - 999;
       machine->slow_ppm = std::min(a, b);
       machine->fast_ppm = std::max(a, b);
     }
@@ -77,7 +77,7 @@ TimePoint World::truly(const Machine& machine, TimePoint local) const {
 }
 
 Duration World::exponential(Duration mean) {
-  const double uniform = (static_cast<double>(dice_.below(1U << 30U)) + 1) / (1U << 30U);
+  const double uniform = (static_cast<double>(rng_.below(1U << 30U)) + 1) / (1U << 30U);
   return Duration(
       static_cast<std::int64_t>(-std::log(uniform) * static_cast<double>(mean.count())));
 }
@@ -91,7 +91,7 @@ void World::boot(Machine& machine) {
   machine.to_write.clear();
   const Instant now = clock(machine);
   node::NodeConfig config{.id = machine.id,
-                          .boot = {dice_.next(), dice_.next()},
+                          .boot = {rng_.next(), rng_.next()},
                           .name = machine.name,
                           .shards = config_.shards,
                           .bms_term = config_.bms_term,
@@ -105,7 +105,7 @@ void World::boot(Machine& machine) {
   config.replace_after = config_.replace_after;
   config.check_every = config_.check_every;
   machine.node.begin(
-      std::make_unique<node::Node>(std::move(config), codec_, Prng(dice_.next()), now));
+      std::make_unique<node::Node>(std::move(config), codec_, Prng(rng_.next()), now));
   boot_replicas(machine, now);
   meet(machine);
   settle(machine);
@@ -122,7 +122,7 @@ void World::crash(std::size_t number) {
 }
 
 void World::restart(std::size_t number) {
-  if (!machines_[number]->node && machines_[number]->fate.empty()) {
+  if (!machines_[number]->node && machines_[number]->outcome.empty()) {
     boot(*machines_[number]);
   }
 }
@@ -250,14 +250,14 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
            problem.what);
     }
   }
-  for (const base::Note& note : actions.notes) {
+  for (const base::TraceEvent& note : actions.notes) {
     totals_.hash = mix(totals_.hash, note.a ^ note.b);
   }
 }
 
 // One storage thread: what comes while it commits waits, and is one commit after that.
 void World::store(Machine& machine, std::vector<node::GroupWrite> writes) {
-  machine.takes = Duration(1 + static_cast<std::int64_t>(dice_.below(
+  machine.takes = Duration(1 + static_cast<std::int64_t>(rng_.below(
                                    static_cast<std::uint64_t>(config_.faults.disk_max.count()))));
   std::move(writes.begin(), writes.end(), std::back_inserter(machine.to_write));
   if (!machine.committing) {
@@ -295,10 +295,10 @@ void World::deliver(NodeId from, NodeId to, Kind kind, Act act) {
   Machine& sender = *machines_[from.value() - 1];
   Machine& receiver = *machines_[to.value() - 1];
   if (sender.cut || receiver.cut || receiver.deaf_to.contains(sender.number) ||
-      dice_.below(1000) < config_.faults.loss_permille) {
+      rng_.below(1000) < config_.faults.loss_permille) {
     return;
   }
-  if (dice_.below(1000) < config_.faults.double_permille) {
+  if (rng_.below(1000) < config_.faults.double_permille) {
     carry(receiver, kind, act);
   }
   carry(receiver, kind, std::move(act));
@@ -306,7 +306,7 @@ void World::deliver(NodeId from, NodeId to, Kind kind, Act act) {
 
 template <class Act>
 void World::carry(Machine& receiver, Kind kind, Act act) {
-  const bool slow = dice_.below(1000) < config_.faults.slow_permille &&
+  const bool slow = rng_.below(1000) < config_.faults.slow_permille &&
                     (kind == Kind::kNode || config_.faults.slow_raft);
   const Duration most = slow ? config_.faults.slow_max : config_.faults.delay_max;
   const Duration delay = config_.faults.delay_min + receiver.late + some(most);
@@ -373,7 +373,7 @@ Tokens World::cost_of(const Demand& demand) {
     return demand.cost;
   }
   const double ratio = demand.cost_max.as_double() / demand.cost.as_double();
-  const double drawn = static_cast<double>(dice_.below(1U << 30U)) / (1U << 30U);
+  const double drawn = static_cast<double>(rng_.below(1U << 30U)) / (1U << 30U);
   return Tokens::whole(static_cast<std::int64_t>(demand.cost.as_double() * std::pow(ratio, drawn)));
 }
 
@@ -472,8 +472,8 @@ void World::note_decisions(NodeId from, const node::Send& send) {
     }
     const Tokens cost = asked->second.cost;
     // What was taken for a request that has been given up goes back.
-    const Process& asker = std::as_const(*machines_[send.to.value() - 1]).node;
-    const bool awaited = asker && asker->awaits(one.ticket);
+    const Process& requester = std::as_const(*machines_[send.to.value() - 1]).node;
+    const bool awaited = requester && requester->awaits(one.ticket);
     const bool decides = asked->second.charge ? one.verdict == node::Verdict::kAdmitted ||
                                                     one.verdict == node::Verdict::kRefused
                                               : one.verdict == node::Verdict::kAdmitted && awaited;
@@ -502,7 +502,7 @@ void World::note_decisions(NodeId from, const node::Send& send) {
 }
 
 // The answer of a strict limit may leave in time and arrive when nobody waits for it any more.
-void World::note_told(Told told) {
+void World::note_told(RefundableAnswer told) {
   while (!told_.empty() && told_.front().entry.at + kGivenBackWithin < now_) {
     queues_[told_.front().bucket].close(told_.front().entry);
     told_.pop_front();
@@ -512,7 +512,7 @@ void World::note_told(Told told) {
 
 void World::note_given_back(const node::SettlementRequest& settles) {
   const auto told = std::find_if(told_.begin(), told_.end(),
-                                 [&](const Told& one) { return one.id == settles.id; });
+                                 [&](const RefundableAnswer& one) { return one.id == settles.id; });
   if (told != told_.end() && settles.cost > Tokens{}) {
     queues_[told->bucket].set(told->entry, Tokens{});
   }
@@ -542,7 +542,7 @@ void World::declare(bucket::LimitSpec spec) {
 
 // Again until somebody serves them: the first try may meet a crash.
 void World::declare_all() {
-  Machine& machine = *machines_[dice_.below(machines_.size())];
+  Machine& machine = *machines_[rng_.below(machines_.size())];
   if (machine.node && now_ >= machine.paused_until) {
     if (machine.node->limits().size() >= declared_limits_) {
       return;

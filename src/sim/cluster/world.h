@@ -161,18 +161,18 @@ class World {
   [[nodiscard]] std::size_t holders(const std::string& limit) const;
 
   // A client asks a machine what is left of a key, or of a limit; run(), then looked().
-  struct Sight {
+  struct BucketProbe {
     std::string limit;
     std::string key = {};
   };
-  void look(const Sight& sight, std::size_t machine);
+  void look(const BucketProbe& probe, std::size_t machine);
 
   // world_keys.cc
   // A key gets terms of its own; nothing: it has its limit's again. Asked of some living machine,
   // a few times. Requires: the key is asked for.
-  void change_key(const Sight& of, const std::optional<bucket::KeyTerms>& terms);
+  void change_key(const BucketProbe& of, const std::optional<bucket::KeyTerms>& terms);
   // Its bucket is whole again: asked once.
-  void reset(const Sight& of);
+  void reset(const BucketProbe& of);
   [[nodiscard]] const std::optional<Tokens>& looked() const { return looked_; }
   // world_windows.cc
   // From now on wall clocks show a day in so much time, and some of them jump now and then.
@@ -180,7 +180,7 @@ class World {
   // Who leads this shard now, if anybody.
   [[nodiscard]] std::optional<std::size_t> leader(node::ShardId shard) const;
   // To whom its leader is giving this shard's leadership just now.
-  [[nodiscard]] std::optional<std::size_t> heir(node::ShardId shard) const;
+  [[nodiscard]] std::optional<std::size_t> transfer_target(node::ShardId shard) const;
 
   // SIGTERM: the process ends when it has handed over what it held, or after kStopPatience.
   void stop(std::size_t machine);
@@ -234,7 +234,7 @@ class World {
     }
   };
   // A request for a token lease: its answer may be on its way.
-  struct LeaseComing {
+  struct LeaseInFlight {
     node::LedgerId ledger;
     bucket::Permille reserve = 0;  // what is kept from the class that asked
     node::NodeId giver;            // zero: nobody has answered yet
@@ -246,7 +246,7 @@ class World {
   void found(Machine& machine);
   void boot_replicas(Machine& machine, Instant now);
   void meet(Machine& machine);
-  void end(Machine& machine, const char* fate);
+  void end(Machine& machine, const char* outcome);
   [[nodiscard]] const node::Replica* leading(node::ShardId shard) const;
   void ask(std::size_t machine, const node::AdminRequest& request);
   void insist_on_removal(const std::string& name, int tries);
@@ -278,7 +278,7 @@ class World {
     friend auto operator<=>(const Bucket&, const Bucket&) = default;
   };
   // A bucket that is checked after every event, and where what there is to know of it lies.
-  struct Books;
+  struct AppliedLedgers;
   struct Watched {
     std::size_t number = 0;
     std::size_t spec = 0;  // its limit, in specs_
@@ -287,9 +287,9 @@ class World {
     node::LedgerId at_home;  // the same as its shard's leader has it
     node::ShardId home;
     VirtualQueue* queue = nullptr;
-    const Books* books = nullptr;
-    const node::Ledger* ledger = nullptr;  // in the books
-    Tokens strictly;                       // as the books have it
+    const AppliedLedgers* applied_ledgers = nullptr;
+    const node::Ledger* ledger = nullptr;  // on record
+    Tokens strictly;                       // as the applied ledgers have it
   };
   // What machines take a limit for: while it changes, the largest of what any goes by.
   struct Policy {
@@ -312,8 +312,8 @@ class World {
     bool charge = false;
     node::KeyHash id = {};
   };
-  // A strict limit's answer that its asker may still give back.
-  struct Told {
+  // A strict limit's answer that its requester may still give back.
+  struct RefundableAnswer {
     node::KeyHash id;
     Bucket bucket;
     VirtualQueue::Entry entry;
@@ -322,32 +322,32 @@ class World {
 
   // world_reserve.cc
   // A request that reserves, or one for several limits, until it is decided.
-  struct Together {
+  struct PendingRequest {
     std::size_t machine = 0;
     std::uint64_t life = 0;
     std::vector<Demand> parts;
     std::vector<node::ReservationId> kept;  // here, while it asks for the rest; by part
   };
-  // Who keeps a reservation: a term of office of a process; none: the log of a shard.
-  struct Keeper {
+  // Who keeps a reservation: a term of a process; none: the log of a shard.
+  struct ReservationOwner {
     std::size_t machine = 0;
     std::uint64_t life = 0;
     std::uint64_t term = 0;
-    friend bool operator==(const Keeper&, const Keeper&) = default;
+    friend bool operator==(const ReservationOwner&, const ReservationOwner&) = default;
   };
   // A reservation at a shard's leader.
   struct Kept {
     Bucket bucket;
     VirtualQueue::Entry entry = {};
     Tokens reserved;
-    Keeper keeper;
+    ReservationOwner reservation_owner;
     bool known = false;  // by somebody in authority, in this event
     bool settled = false;
     TimePoint seen;
   };
   // A reservation in a bucket of a machine: which, in which of its lives, by sequence.
   using Here = std::tuple<std::size_t, std::uint64_t, std::uint64_t>;
-  struct KeptHere {
+  struct LocalReservation {
     Bucket bucket;
     VirtualQueue::Entry entry = {};
     Tokens reserved;
@@ -366,13 +366,13 @@ class World {
   [[nodiscard]] std::uint64_t reservations_now();
   void note_reservations();
   void note_leaders_reservations();
-  void note_reservation(const Keeper& keeper, const node::Reservation& one, bool fresh,
-                        bool counts);
+  void note_reservation(const ReservationOwner& reservation_owner, const node::Reservation& one,
+                        bool fresh, bool counts);
   void note_together();
   void note_kept_here();
 
   void note_decisions(node::NodeId from, const node::Send& send);
-  void note_told(Told told);
+  void note_told(RefundableAnswer told);
   void note_given_back(const node::SettlementRequest& settles);
   void offer_central(const Bucket& bucket, Tokens cost, Duration wait);
   void spent(const Bucket& bucket, Tokens cost);
@@ -385,11 +385,12 @@ class World {
   void watch();
   void look_at(Machine& machine);
   void note_policies(Machine& machine);
-  void note_books(const Machine& machine);
+  void note_applied(const Machine& machine);
   void look_up(Watched& one) const;
-  static void note_strict(const Watched& one, const node::TokenStore& store, Books& books);
+  static void note_strict(const Watched& one, const node::TokenStore& store,
+                          AppliedLedgers& applied_ledgers);
   void note_stamps();
-  [[nodiscard]] TimePoint stamped(const node::LedgerId& bucket, node::Stamp stamp) const;
+  [[nodiscard]] TimePoint stamped(const node::LedgerId& bucket, node::ShardTime stamp) const;
   void note_deciders();
   void check_bucket(const Watched& one);
   [[nodiscard]] base::Rate coming_rate(const Watched& one) const;
@@ -444,7 +445,7 @@ class World {
 
   WorldConfig config_;
   const node::Codec& codec_;
-  Prng dice_;
+  Prng rng_;
   TimePoint now_{base::seconds(1000)};
   bool well_ = false;  // faults have ended
   bool raft_cut_ = false;
@@ -466,18 +467,18 @@ class World {
   std::map<Bucket, std::pair<TimePoint, Tokens>> charged_now_;
   // The true times at which a leader's clock showed these stamps: what is in the log was decided
   // then.
-  std::map<node::ShardId, std::map<node::Stamp, TimePoint>> stamped_;
+  std::map<node::ShardId, std::map<node::ShardTime, TimePoint>> stamped_;
   // What a slow key's last leader had of it.
-  struct Reign {
+  struct LastLeaderView {
     raft::Term term;
     node::Version version;
-    node::Stamp stamp;  // the shard's time by its clock
+    node::ShardTime stamp;  // the shard's time by its clock
     raft::Index applied;
     Tokens left;
   };
-  std::map<Bucket, Reign> reigns_;
+  std::map<Bucket, LastLeaderView> last_leaders_;
   // The ledgers of a shard after the last entry that any replica ever applied.
-  struct Books {
+  struct AppliedLedgers {
     raft::Index applied;
     std::map<node::Account, node::SessionRecord> sessions;
     std::map<node::LedgerId, node::Ledger> ledgers;
@@ -489,19 +490,19 @@ class World {
     std::map<node::LedgerId, Strict> strict;  // of strict limits, the buckets that are watched
     std::map<node::KeyHash, node::Reservation> reservations;
   };
-  std::map<node::ShardId, Books> books_;
+  std::map<node::ShardId, AppliedLedgers> applied_ledgers_;
   std::map<Bucket, bucket::TokenBucket> central_;
   // By borrower and the number of its request.
-  std::map<std::pair<node::NodeId, std::uint64_t>, LeaseComing> leases_asked_;
-  std::map<std::pair<node::NodeId, std::uint64_t>, LeaseComing> leases_coming_;  // answered
-  std::map<std::pair<Bucket, std::string>, VirtualQueue> kept_from_;             // V by class
+  std::map<std::pair<node::NodeId, std::uint64_t>, LeaseInFlight> leases_asked_;
+  std::map<std::pair<node::NodeId, std::uint64_t>, LeaseInFlight> leases_coming_;  // answered
+  std::map<std::pair<Bucket, std::string>, VirtualQueue> kept_from_;               // V by class
   std::map<node::Ticket, Asked> parked_;
-  // Decisions asked of other nodes, by asker and its ticket.
+  // Decisions asked of other nodes, by requester and its ticket.
   std::map<std::pair<node::NodeId, node::Ticket>, Asked> asked_;
-  std::deque<Told> told_;  // the latest last
-  std::map<node::Ticket, Together> together_;
+  std::deque<RefundableAnswer> told_;  // the latest last
+  std::map<node::Ticket, PendingRequest> together_;
   std::map<node::KeyHash, Kept> kept_;  // by id
-  std::map<Here, KeptHere> kept_here_;
+  std::map<Here, LocalReservation> kept_here_;
   std::uint64_t reservations_seen_ = 0;
   std::map<node::KeyHash, Bucket> keys_;
   std::vector<Watched> watched_;

@@ -33,7 +33,8 @@ std::optional<Tokens> World::burst_in_force(const Watched& one) const {
   if (one.ledger != nullptr) {
     return one.ledger->effective_burst();
   }
-  if (const auto strict = one.books->strict.find(one.at_home); strict != one.books->strict.end()) {
+  if (const auto strict = one.applied_ledgers->strict.find(one.at_home);
+      strict != one.applied_ledgers->strict.end()) {
     return strict->second.burst;
   }
   std::optional<Tokens> most;
@@ -83,7 +84,7 @@ Tokens World::check_lowerings(const Watched& one, Tokens phi, base::Rate rate, T
     }
   }
   // A strict decision may be told long after it was logged, and would count for the wrong V.
-  if (now < bursts.in_force && !one.books->strict.contains(one.at_home)) {
+  if (now < bursts.in_force && !one.applied_ledgers->strict.contains(one.at_home)) {
     bursts.lowerings.push_back({.most = now, .queue = VirtualQueue()});
   }
   bursts.in_force = now;

@@ -30,7 +30,7 @@ void World::watch() {
     const node::KeySpace keys(bucket.limit);
     const node::KeyHash key = keys.hash(bucket.key);
     const ShardId home = keys.home(key, config_.shards);
-    const Books& books = books_[home];
+    const AppliedLedgers& applied_ledgers = applied_ledgers_[home];
     const node::LedgerId at_home{.limit = bucket.limit, .key = key};
     const node::LedgerId whole{.limit = bucket.limit, .key = {}};
     const auto own = own_specs_.find(bucket);
@@ -41,7 +41,7 @@ void World::watch() {
                         .at_home = at_home,
                         .home = home,
                         .queue = &queues_[bucket],
-                        .books = &books});
+                        .applied_ledgers = &applied_ledgers});
     look_up(watched_.back());
   };
   for (std::size_t i = 0; i < declared_limits_; ++i) {
@@ -64,12 +64,12 @@ void World::watch() {
 
 // As of the last entry that anybody applied; what was minted since is counted with the next one.
 void World::look_up(Watched& one) const {
-  const auto ledger = one.books->ledgers.find(one.id);
-  one.ledger = ledger == one.books->ledgers.end() ? nullptr : &ledger->second;
-  const auto strict = one.books->strict.find(one.at_home);
-  one.strictly = strict == one.books->strict.end() ? Tokens{} : strict->second.level;
+  const auto ledger = one.applied_ledgers->ledgers.find(one.id);
+  one.ledger = ledger == one.applied_ledgers->ledgers.end() ? nullptr : &ledger->second;
+  const auto strict = one.applied_ledgers->strict.find(one.at_home);
+  one.strictly = strict == one.applied_ledgers->strict.end() ? Tokens{} : strict->second.level;
   Tokens refundable;
-  for (const auto& [id, reservation] : one.books->reservations) {
+  for (const auto& [id, reservation] : one.applied_ledgers->reservations) {
     if (reservation.bucket.key == one.at_home.key) {
       refundable += reservation.refundable;
     }
@@ -82,7 +82,7 @@ void World::look_up(Watched& one) const {
 // What an event may have changed of a process, or whether there is one.
 void World::look_at(Machine& machine) {
   const Process& node = std::as_const(machine).node;
-  machine.sights.assign(watched_.size(), {});
+  machine.observations.assign(watched_.size(), {});
   machine.replicas.assign(config_.shards, nullptr);
   machine.unproven = true;
   bool leads = false;
@@ -96,8 +96,8 @@ void World::look_at(Machine& machine) {
       }
     }
     for (const Watched& one : watched_) {
-      Machine::Sight& sight = machine.sights[one.number];
-      sight.limit = node->bucket(one.id);
+      Machine::ObservedBucket& observed = machine.observations[one.number];
+      observed.limit = node->bucket(one.id);
     }
   }
   if (machine.leads != leads) {
@@ -110,7 +110,7 @@ void World::look_at(Machine& machine) {
     }
   }
   note_policies(machine);
-  note_books(machine);
+  note_applied(machine);
 }
 
 // They change with the log only.
@@ -152,25 +152,25 @@ void World::note_policies(Machine& machine) {
 }
 
 // A grant counts from the moment it is committed, also while no machine that is up has applied it.
-void World::note_books(const Machine& machine) {
+void World::note_applied(const Machine& machine) {
   for (std::uint32_t i = 0; i < config_.shards; ++i) {
     const node::Replica* replica = machine.replicas[i];
-    Books& books = books_[ShardId(i)];
-    if (replica == nullptr || replica->core().log().applied() <= books.applied) {
+    AppliedLedgers& applied_ledgers = applied_ledgers_[ShardId(i)];
+    if (replica == nullptr || replica->core().log().applied() <= applied_ledgers.applied) {
       continue;
     }
-    note_bursts(*replica, books.applied);
-    books.applied = replica->core().log().applied();
-    books.sessions = replica->store().sessions();
-    books.ledgers = replica->store().ledgers();
-    books.reservations = replica->store().reservations().all();
+    note_bursts(*replica, applied_ledgers.applied);
+    applied_ledgers.applied = replica->core().log().applied();
+    applied_ledgers.sessions = replica->store().sessions();
+    applied_ledgers.ledgers = replica->store().ledgers();
+    applied_ledgers.reservations = replica->store().reservations().all();
     for (Watched& one : watched_) {
-      if (one.books == &books) {
-        note_strict(one, replica->store(), books);
+      if (one.applied_ledgers == &applied_ledgers) {
+        note_strict(one, replica->store(), applied_ledgers);
         look_up(one);
         for (const auto& each : machines_) {
-          if (each->sights.size() > one.number) {
-            each->sights[one.number].looked_up = false;
+          if (each->observations.size() > one.number) {
+            each->observations[one.number].looked_up = false;
           }
         }
       }
@@ -178,24 +178,25 @@ void World::note_books(const Machine& machine) {
   }
 }
 
-void World::note_strict(const Watched& one, const node::TokenStore& store, Books& books) {
+void World::note_strict(const Watched& one, const node::TokenStore& store,
+                        AppliedLedgers& applied_ledgers) {
   const node::LedgerId id = store.bucket_of(one.at_home);
   const node::ConfigRecord* config = store.limit(id.limit);
   const node::LoggedBuckets::Limit* known = store.buckets().find(id.limit, id.key);
   if (config == nullptr || known == nullptr || config->spec.mode != bucket::Mode::kStrict) {
-    books.strict.erase(one.at_home);
+    applied_ledgers.strict.erase(one.at_home);
     return;
   }
   const bucket::KeyBuckets::Balance balance = known->keys.balance(one.at_home.key);
-  const auto before = books.strict.find(one.at_home);
-  if (before != books.strict.end() && before->second.balance == balance &&
+  const auto before = applied_ledgers.strict.find(one.at_home);
+  if (before != applied_ledgers.strict.end() && before->second.balance == balance &&
       before->second.burst == config->spec.burst) {
     return;  // what was minted since counts with its next entry: V drains later than that is
              // stamped
   }
   // What may be in debt has a burst more that can be charged.
   const Tokens level = store.buckets().level(id, store.meta().stamp) + config->spec.debt();
-  books.strict[one.at_home] = {
+  applied_ledgers.strict[one.at_home] = {
       .balance = balance, .level = std::max(Tokens{}, level), .burst = config->spec.burst};
 }
 
@@ -215,7 +216,7 @@ void World::note_stamps() {
   }
 }
 
-TimePoint World::stamped(const node::LedgerId& bucket, node::Stamp stamp) const {
+TimePoint World::stamped(const node::LedgerId& bucket, node::ShardTime stamp) const {
   const auto times = stamped_.find(node::KeySpace(bucket.limit).home(bucket.key, config_.shards));
   if (times == stamped_.end()) {
     return now_;
@@ -249,14 +250,14 @@ void World::note_deciders() {
 // ---- Phi ----
 
 void World::look_up_account(const Watched& one, Machine& machine) const {
-  Machine::Sight& sight = machine.sights[one.number];
-  const node::Account account = sight.limit->share().account();
-  sight.looked_up = true;
-  sight.has_session = one.books->sessions.contains(account);
-  sight.share = nullptr;
+  Machine::ObservedBucket& observed = machine.observations[one.number];
+  const node::Account account = observed.limit->share().account();
+  observed.looked_up = true;
+  observed.has_session = one.applied_ledgers->sessions.contains(account);
+  observed.share = nullptr;
   if (one.ledger != nullptr) {
     const auto share = one.ledger->shares().find(account);
-    sight.share = share == one.ledger->shares().end() ? nullptr : &share->second;
+    observed.share = share == one.ledger->shares().end() ? nullptr : &share->second;
   }
 }
 
@@ -264,8 +265,8 @@ void World::look_up_account(const Watched& one, Machine& machine) const {
 Tokens World::room_of(const Watched& one, node::NodeId holder) {
   Tokens size;
   for (const auto& [account, share] : one.ledger->shares()) {
-    const auto session = one.books->sessions.find(account);
-    if (session != one.books->sessions.end() && session->second.node == holder) {
+    const auto session = one.applied_ledgers->sessions.find(account);
+    if (session != one.applied_ledgers->sessions.end() && session->second.node == holder) {
       size += share.size;
     }
   }
@@ -275,23 +276,23 @@ Tokens World::room_of(const Watched& one, node::NodeId holder) {
 Tokens World::spendable(const Watched& one) {
   Tokens sum = one.ledger == nullptr ? Tokens{} : one.ledger->pool().level;
   for (const auto& machine : machines_) {
-    const Machine::Sight& sight = machine->sights[one.number];
-    if (sight.limit == nullptr) {
+    const Machine::ObservedBucket& observed = machine->observations[one.number];
+    if (observed.limit == nullptr) {
       continue;
     }
-    const node::ShareBucket& own = sight.limit->share();
+    const node::ShareBucket& own = observed.limit->share();
     const Instant now = clock(*machine);
     if (!own.valid(now)) {
       continue;
     }
-    if (!sight.looked_up) {
+    if (!observed.looked_up) {
       look_up_account(one, *machine);
     }
-    if (!sight.has_session) {
+    if (!observed.has_session) {
       fail(machine->name + " may spend of " + one.id.limit + " from account " +
            std::to_string(own.account().value()) + ", which has ended");
     }
-    sum += share_tokens(own, sight.share, now);
+    sum += share_tokens(own, observed.share, now);
   }
   sum += proxies_.empty() ? Tokens{} : spendable_by_proxies(one);
   std::map<node::NodeId, Tokens> lent;
@@ -361,7 +362,7 @@ void World::check_bucket(const Watched& one) {
   const Tokens phi = one.strictly + spendable(one) + spendable_at_home(one);
   // The queue drains in whole micro-tokens at each event, rounded down each time.
   Tokens slack = Tokens::micro(static_cast<std::int64_t>(totals_.events) + 16);
-  if (one.queue->late() && one.books->reservations.empty()) {
+  if (one.queue->late() && one.applied_ledgers->reservations.empty()) {
     // Strict limits mint from entries' stamps, V drains from answers: a process that stood still
     // gives all of them at once, and waits for an answer for a second.
     slack += rate.over(kPauseMax + base::seconds(1));

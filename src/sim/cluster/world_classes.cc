@@ -48,7 +48,7 @@ Tokens World::free_for(const Watched& one, bucket::Permille reserved) const {
     add(one.ledger->pool().level, one.ledger->pool().size);
   }
   for (const auto& machine : machines_) {
-    const node::SharedLimit* limit = machine->sights[one.number].limit;
+    const node::SharedLimit* limit = machine->observations[one.number].limit;
     const Instant now = clock(*machine);
     if (limit == nullptr || !limit->share().valid(now)) {
       continue;

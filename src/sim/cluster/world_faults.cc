@@ -41,11 +41,11 @@ void World::end_faults() {
 }
 
 Duration World::some(Duration most) {
-  return Duration(static_cast<std::int64_t>(dice_.below(static_cast<std::uint64_t>(most.count()))));
+  return Duration(static_cast<std::int64_t>(rng_.below(static_cast<std::uint64_t>(most.count()))));
 }
 
 void World::inject_faults() {
-  const auto pick = [this] { return static_cast<std::size_t>(dice_.below(machines_.size())); };
+  const auto pick = [this] { return static_cast<std::size_t>(rng_.below(machines_.size())); };
   every(config_.faults.crash_every, [this, pick] {
     const std::size_t victim = pick();
     if (machines_[victim]->node) {
@@ -61,7 +61,7 @@ void World::inject_faults() {
   every(config_.faults.partition_every, [this, pick] {
     Machine& machine = *machines_[pick()];
     const std::size_t other = pick();
-    const bool one_way = dice_.below(2) == 0;
+    const bool one_way = rng_.below(2) == 0;
     if (one_way) {
       machine.deaf_to.insert(other);
     } else {

@@ -13,7 +13,7 @@ constexpr int kKeyTries = 3;
 
 }  // namespace
 
-void World::change_key(const Sight& of, const std::optional<bucket::KeyTerms>& terms) {
+void World::change_key(const BucketProbe& of, const std::optional<bucket::KeyTerms>& terms) {
   const Bucket bucket{.limit = of.limit, .key = of.key};
   const bucket::LimitSpec limit = *spec_of(of.limit);
   const auto [own, fresh] = own_specs_.try_emplace(bucket, specs_.size());
@@ -60,8 +60,8 @@ base::Rate World::rate_in(const node::TokenStore& store, const bucket::LimitSpec
   return known == nullptr ? spec.rate : known->keys.terms().rate;
 }
 
-void World::reset(const Sight& of) {
-  ask(static_cast<std::size_t>(dice_.below(machines_.size())),
+void World::reset(const BucketProbe& of) {
+  ask(static_cast<std::size_t>(rng_.below(machines_.size())),
       node::ResetBucket{.limit = of.limit, .key = of.key});
 }
 
@@ -72,7 +72,7 @@ void World::note_key(const node::KeyChange& change) {
     return;
   }
   const Bucket& bucket = found->second;
-  reigns_.erase(bucket);  // its leader takes no tokens with it, but the change may
+  last_leaders_.erase(bucket);  // its leader takes no tokens with it, but the change may
   if (change.act != node::KeyChange::Act::kReset) {
     const auto& terms = change.rule.terms;
     const Tokens burst = terms && !terms->blocked() ? terms->burst : spec_of(bucket.limit)->burst;

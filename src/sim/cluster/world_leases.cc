@@ -13,13 +13,13 @@ void World::note_lease(node::NodeId from, const node::Send& send) {
     const bucket::LimitSpec* spec = spec_of(request->ledger.limit);
     const bool named =
         spec != nullptr && request->priority > 0 && request->priority <= spec->priorities.size();
-    LeaseComing& coming = leases_asked_[{from, request->number}];
+    LeaseInFlight& coming = leases_asked_[{from, request->number}];
     coming.ledger = request->ledger;
     coming.reserve = named ? spec->priorities[request->priority - 1U].reserved : 0;
   } else if (const auto* reply = std::get_if<node::LeaseReply>(&send.message);
              reply != nullptr && reply->amount > Tokens{}) {
     totals_.lent += reply->amount;
-    LeaseComing& coming = leases_coming_[{send.to, reply->number}];
+    LeaseInFlight& coming = leases_coming_[{send.to, reply->number}];
     if (!coming.giver) {
       coming = leases_asked_[{send.to, reply->number}];
     }
@@ -49,7 +49,7 @@ void World::each_lease(const Watched& one,
                                                 bucket::Permille reserve)>& see) const {
   const bool keyed = specs_[one.spec].per_key;
   for (const auto& machine : machines_) {
-    const node::SharedLimit* limit = machine->sights[one.number].limit;
+    const node::SharedLimit* limit = machine->observations[one.number].limit;
     const Process& node = std::as_const(*machine).node;
     const bucket::HeldLeases* held = limit != nullptr ? &limit->held()
                                      : keyed && node  ? node->key_borrower().held(one.id.key)
@@ -69,7 +69,7 @@ void World::each_lease(const Watched& one,
       continue;
     }
     const Machine& machine = *machines_[asked.first.value() - 1];
-    const node::SharedLimit* limit = machine.sights[one.number].limit;
+    const node::SharedLimit* limit = machine.observations[one.number].limit;
     Tokens more;
     if (limit != nullptr) {
       more = limit->borrower().would_add(coming.reply, clock(machine));

@@ -1,4 +1,4 @@
-// Who is in the cluster: founding, meeting, ends for good, and what operators do about them.
+// Who is in the cluster: bootstrap, meeting, ends for good, and what operators do about them.
 #include <algorithm>
 #include <utility>
 
@@ -17,13 +17,13 @@ constexpr Duration kInsistEvery = base::seconds(2);
 constexpr int kInsistTries = 30;
 constexpr std::size_t kVoters = 3;
 
-node::MemberInfo view_of(NodeId id, const std::string& name, const std::string& fate) {
+node::MemberInfo view_of(NodeId id, const std::string& name, const std::string& outcome) {
   return {.id = id,
           .name = name,
-          .state = fate.empty() ? "alive" : fate,
+          .state = outcome.empty() ? "alive" : outcome,
           .addresses = {},
           .home = {},
-          .live = fate.empty(),
+          .live = outcome.empty(),
           .version = node::kNewestVersion};
 }
 
@@ -49,17 +49,17 @@ void World::found(Machine& machine) {
 }
 
 void World::boot_replicas(Machine& machine, Instant now) {
-  for (const auto& [shard, ground] : machine.disk.grounds) {
-    if (ground.removed) {
-      machine.node->had_replica(shard, ground.id);
+  for (const auto& [shard, slot] : machine.disk.slots) {
+    if (slot.removed) {
+      machine.node->had_replica(shard, slot.id);
     } else {
       machine.disk.groups.try_emplace(shard);  // begun, and nothing came yet
     }
   }
   for (const auto& [shard, group] : machine.disk.groups) {
-    const auto ground = machine.disk.grounds.find(shard);
+    const auto slot = machine.disk.slots.find(shard);
     const auto self =
-        ground == machine.disk.grounds.end() ? node::replica_id(machine.id, 0) : ground->second.id;
+        slot == machine.disk.slots.end() ? node::replica_id(machine.id, 0) : slot->second.id;
     node::ReplicaState state{.raft = {.hard = group.hard,
                                       .snapshot = group.snapshot,
                                       .entries = group.entries,
@@ -75,29 +75,30 @@ void World::boot_replicas(Machine& machine, Instant now) {
 void World::meet(Machine& machine) {
   const Instant now = clock(machine);
   for (const auto& other : machines_) {
-    machine.node->seen(view_of(other->id, other->name, other->fate), now);
+    machine.node->seen(view_of(other->id, other->name, other->outcome), now);
     if (other->node && other.get() != &machine) {
-      other->node->seen(view_of(machine.id, machine.name, machine.fate), clock(*other));
+      other->node->seen(view_of(machine.id, machine.name, machine.outcome), clock(*other));
     }
   }
 }
 
-void World::end(Machine& machine, const char* fate) {
-  machine.fate = fate;
+void World::end(Machine& machine, const char* outcome) {
+  machine.outcome = outcome;
   crash(machine.number);
   at(now_ + kMissedAfter, [this, &machine] {
     for (const auto& other : machines_) {
       if (other->node) {
-        other->node->seen(view_of(machine.id, machine.name, machine.fate), clock(*other));
+        other->node->seen(view_of(machine.id, machine.name, machine.outcome), clock(*other));
       }
     }
   });
 }
 
-std::optional<std::size_t> World::heir(ShardId shard) const {
+std::optional<std::size_t> World::transfer_target(ShardId shard) const {
   const node::Replica* leader = leading(shard);
-  const raft::ReplicaId heir = leader == nullptr ? raft::ReplicaId() : leader->core().heir();
-  return heir ? std::optional(node::node_of(heir).value() - 1) : std::nullopt;
+  const raft::ReplicaId transfer_target =
+      leader == nullptr ? raft::ReplicaId() : leader->core().transfer_target();
+  return transfer_target ? std::optional(node::node_of(transfer_target).value() - 1) : std::nullopt;
 }
 
 void World::delay(std::size_t number, Duration more) {
@@ -109,7 +110,7 @@ void World::destroy(std::size_t number) {
 }
 
 bool World::ended(std::size_t number) const {
-  return !machines_[number]->fate.empty();
+  return !machines_[number]->outcome.empty();
 }
 
 bool World::forgotten(std::size_t number) const {
@@ -172,7 +173,7 @@ void World::remove(std::size_t number) {
 
 void World::insist_on_removal(const std::string& name, int tries) {
   if (tries > 0) {
-    ask(static_cast<std::size_t>(dice_.below(machines_.size())), node::Remove{.node = name});
+    ask(static_cast<std::size_t>(rng_.below(machines_.size())), node::Remove{.node = name});
     at(now_ + kInsistEvery, [this, name, tries] { insist_on_removal(name, tries - 1); });
   }
 }

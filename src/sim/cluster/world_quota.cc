@@ -19,7 +19,7 @@ void World::add_proxy(const ProxyLoad& load) {
   proxy.per_second = load.per_second;
   proxy.until = load.until;
   proxy.reports_every = load.reports_every;
-  proxy.ppm = config_.faults.drift ? static_cast<std::int64_t>(dice_.below(1999)) - 999 : 0;
+  proxy.ppm = config_.faults.drift ? static_cast<std::int64_t>(rng_.below(1999)) - 999 : 0;
   proxy.machine = load.machine;
   at(std::max(now_, load.from), [this, &proxy] {
     connect(proxy);
@@ -39,7 +39,7 @@ void World::disconnect(Proxy& proxy) {
 void World::connect(Proxy& proxy) {
   if (proxy.id != 0) {
     disconnect(proxy);
-    proxy.machine = dice_.below(machines_.size());
+    proxy.machine = rng_.below(machines_.size());
   }
   proxy.life = machines_[proxy.machine]->life;
   proxy.id = ++next_proxy_;
@@ -53,7 +53,7 @@ void World::report(Proxy& proxy) {
   proxy.usage.elapsed = proxy.reported == TimePoint{} ? Duration{0} : since;
   const Machine& machine = *machines_[proxy.machine];
   if (!machine.node || machine.life != proxy.life ||
-      dice_.below(1000) < config_.faults.loss_permille) {
+      rng_.below(1000) < config_.faults.loss_permille) {
     connect(proxy);
   }
   const node::ProxyUsage usage = std::exchange(proxy.usage, {});
@@ -74,7 +74,7 @@ void World::ask_assignment(Proxy& proxy, const std::optional<node::ProxyUsage>& 
   const auto reply =
       machine.node->assign({.limit = proxy.limit, .proxy = proxy.id, .usage = usage}, now);
   if (reply.kind == node::AssignmentReply::Kind::kAssigned && now.fast < reply.valid_until) {
-    const bool slow = dice_.below(1000) < config_.faults.slow_permille;
+    const bool slow = rng_.below(1000) < config_.faults.slow_permille;
     const Duration way = some(slow ? base::milliseconds(4900) : base::milliseconds(20));
     const TimePoint last = proxy.coming.empty() ? now_ : proxy.coming.back().at;
     const TimePoint comes = std::max(last, now_ + way);
@@ -93,7 +93,7 @@ Tokens World::refitted(const node::Assignment& has, Tokens level, const node::As
 }
 
 void World::assigned(Proxy& proxy) {
-  const Proxy::Coming come = proxy.coming.front();
+  const Proxy::AssignmentInFlight come = proxy.coming.front();
   proxy.coming.pop_front();
   const node::Assignment has = now_ < proxy.ends ? proxy.has : node::Assignment{};
   if (!(come.what == has)) {
@@ -166,11 +166,11 @@ Tokens World::spendable_by_proxies(const Watched& one) {
     node::Assignment has = now_ < proxy->ends ? proxy->has : node::Assignment{};
     Tokens level = proxy->level(now_);
     sum += level;
-    if (has.size > Tokens{} && !one.books->sessions.contains(proxy->account)) {
+    if (has.size > Tokens{} && !one.applied_ledgers->sessions.contains(proxy->account)) {
       fail("a proxy may spend of " + one.id.limit + " from account " +
            std::to_string(proxy->account.value()) + ", which has ended");
     }
-    for (const Proxy::Coming& coming : proxy->coming) {
+    for (const Proxy::AssignmentInFlight& coming : proxy->coming) {
       const Tokens next = coming.what == has ? level : refitted(has, level, coming.what);
       sum += std::max(Tokens{}, next - level);
       level = next;

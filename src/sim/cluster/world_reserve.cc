@@ -20,7 +20,7 @@ constexpr Duration kLostAfter = std::chrono::minutes(2);
 // ---- clients ----
 
 void World::arrive_with_others(const Demand& demand, Machine& machine) {
-  Together together{.machine = machine.number, .life = machine.life, .parts = {}, .kept = {}};
+  PendingRequest together{.machine = machine.number, .life = machine.life, .parts = {}, .kept = {}};
   std::vector<node::AcquireRequest> requests;
   requests.reserve(1 + demand.with.size());
   together.parts.push_back(demand);
@@ -38,7 +38,7 @@ void World::arrive_with_others(const Demand& demand, Machine& machine) {
     end_together(machine, {.ticket = ticket, .decision = std::move(*decision)});
     return;
   }
-  if (dice_.below(8) == 0) {
+  if (rng_.below(8) == 0) {
     at(now_ + some(kPatienceMax), [this, ticket] { go_away(ticket); });
   }
 }
@@ -65,7 +65,7 @@ bool World::end_together(Machine& machine, const node::Answer& answer) {
   if (!found) {
     return false;
   }
-  const Together& together = found.mapped();
+  const PendingRequest& together = found.mapped();
   const node::Decision& decision = answer.decision;
   const bool holds = decision.admitted() && clock(machine).fast < decision.valid_until;
   for (std::size_t i = 0; i < together.parts.size(); ++i) {
@@ -117,14 +117,14 @@ bool World::end_kept_here(const Machine& machine, std::uint64_t sequence, Tokens
 
 // Uses some of it, less or more than was reserved, and settles; a few never do.
 void World::use(Machine& machine, const Demand& part, const node::ReservationId& id) {
-  if (dice_.below(16) == 0) {
+  if (rng_.below(16) == 0) {
     return;
   }
-  const Tokens actual = part.cost.scaled(static_cast<std::int64_t>(dice_.below(1300)), 1000);
-  const int times = dice_.below(8) == 0 ? 2 : 1;
+  const Tokens actual = part.cost.scaled(static_cast<std::int64_t>(rng_.below(1300)), 1000);
+  const int times = rng_.below(8) == 0 ? 2 : 1;
   for (int i = 0; i < times; ++i) {
     // Now and then at any machine, which forwards it.
-    Machine& asked = dice_.below(3) == 0 ? *machines_[dice_.below(machines_.size())] : machine;
+    Machine& asked = rng_.below(3) == 0 ? *machines_[rng_.below(machines_.size())] : machine;
     at(now_ + some(kUseMax), [this, &asked, life = asked.life, id, actual] {
       if (asked.node && asked.life == life && now_ >= asked.paused_until) {
         settle_with(asked, id, actual);
@@ -205,8 +205,8 @@ std::uint64_t World::reservations_now() {
       }
     }
   }
-  for (const auto& [shard, books] : books_) {
-    mix(books.reservations.empty() ? 0 : books.applied.value());
+  for (const auto& [shard, applied_ledgers] : applied_ledgers_) {
+    mix(applied_ledgers.reservations.empty() ? 0 : applied_ledgers.applied.value());
   }
   return seen;
 }
@@ -228,20 +228,20 @@ void World::note_leaders_reservations() {
     const Instant now = clock(*machine);
     for (const node::Replica* replica : machine->replicas) {
       if (const node::OwnedBuckets* owned = replica == nullptr ? nullptr : replica->owned()) {
-        const Keeper keeper{.machine = machine->number,
-                            .life = machine->life,
-                            .term = replica->core().term().value()};
+        const ReservationOwner reservation_owner{.machine = machine->number,
+                                                 .life = machine->life,
+                                                 .term = replica->core().term().value()};
         for (const auto& [id, one] : owned->reservations().all()) {
           // One that was made in the moment of a handover is new to its next leader, too.
           const bool decides = owned->in_authority(now);
           const bool fresh = decides && one.since == now.slow.time_since_epoch();
-          note_reservation(keeper, one, fresh, decides);
+          note_reservation(reservation_owner, one, fresh, decides);
         }
       }
     }
   }
-  for (const auto& [shard, books] : books_) {
-    for (const auto& [id, one] : books.reservations) {
+  for (const auto& [shard, applied_ledgers] : applied_ledgers_) {
+    for (const auto& [id, one] : applied_ledgers.reservations) {
       note_reservation({}, one, false, true);
     }
   }
@@ -261,17 +261,18 @@ void World::note_leaders_reservations() {
 }
 
 // One that a leader, or the log of a shard, keeps. `fresh`: it was charged in this event.
-void World::note_reservation(const Keeper& keeper, const node::Reservation& one, bool fresh,
-                             bool counts) {
+void World::note_reservation(const ReservationOwner& reservation_owner,
+                             const node::Reservation& one, bool fresh, bool counts) {
   if (one.reserved == Tokens{}) {
     return;
   }
   auto known = kept_.find(one.id);
-  const bool logged = keeper == Keeper{};
+  const bool logged = reservation_owner == ReservationOwner{};
   if (known == kept_.end() && !fresh && !logged) {
     return;  // lost long ago
   }
-  const bool charged = known == kept_.end() || (fresh && known->second.keeper != keeper);
+  const bool charged =
+      known == kept_.end() || (fresh && known->second.reservation_owner != reservation_owner);
   if (charged) {
     if (known != kept_.end()) {  // another leader charged it before: that stays spent
       queues_[known->second.bucket].set(known->second.entry, known->second.reserved);
@@ -291,7 +292,7 @@ void World::note_reservation(const Keeper& keeper, const node::Reservation& one,
                 .first;
   }
   Kept& kept = known->second;
-  kept.keeper = keeper;
+  kept.reservation_owner = reservation_owner;
   if (!counts) {
     return;
   }

@@ -58,12 +58,12 @@ std::size_t World::holders(const std::string& limit) const {
       }));
 }
 
-void World::look(const Sight& sight, std::size_t number) {
+void World::look(const BucketProbe& probe, std::size_t number) {
   Machine& machine = *machines_[number];
   look_ticket_ = next_ticket_++;
   looked_.reset();
   const auto decision = machine.node->acquire(
-      {.limit = sight.limit, .key = sight.key, .cost = Tokens::whole(1), .peek = true},
+      {.limit = probe.limit, .key = probe.key, .cost = Tokens::whole(1), .peek = true},
       look_ticket_, clock(machine));
   if (decision) {
     looked_ = decision->remaining;
@@ -84,7 +84,7 @@ std::optional<std::size_t> World::leader(ShardId shard) const {
 // Late repetitions of an earlier wish may follow a later one: whatever is in force, W must hold.
 void World::insist_on(const node::AdminRequest& request, int tries) {
   if (tries > 0) {
-    ask(static_cast<std::size_t>(dice_.below(machines_.size())), request);
+    ask(static_cast<std::size_t>(rng_.below(machines_.size())), request);
     at(now_ + kChangeEvery, [this, request, tries] { insist_on(request, tries - 1); });
   }
 }
@@ -124,9 +124,9 @@ void World::check_reign(const Watched& one) {
       continue;
     }
     const Tokens left = replica.owned()->level(one.at_home, decider.now);
-    Reign& last = reigns_[one.bucket];
+    LastLeaderView& last = last_leaders_[one.bucket];
     const Tokens chunk = std::max(Tokens::whole(1), config->spec.burst.scaled(5, 100));
-    const node::Stamp stamp = replica.stamp(decider.now).value_or(node::Stamp{});
+    const node::ShardTime stamp = replica.stamp(decider.now).value_or(node::ShardTime{});
     if (last.version == config->version && last.term != replica.core().term()) {
       totals_.worst_loss = std::max(totals_.worst_loss, last.left - left);
       const Duration unknown = std::max(Duration::zero(), Duration(last.stamp - stamp));

@@ -14,9 +14,9 @@ constexpr std::int64_t kDayMs = 86'400'000;
 
 void World::run_wall_clocks(Duration day) {
   for (const auto& machine : machines_) {
-    if (dice_.below(20) == 0) {
+    if (rng_.below(20) == 0) {
       machine->wall_ahead = some(4 * day) - 2 * day;
-    } else if (dice_.below(8) == 0) {
+    } else if (rng_.below(8) == 0) {
       machine->wall_ahead = Duration{0};
     }
     if (machine->node && now_ >= machine->paused_until) {

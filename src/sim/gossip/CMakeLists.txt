@@ -1,2 +1,2 @@
 # Membership and founding.
-brigade_room(sim_gossip SOURCES founding_world.cc membership_world.cc DEPS brigade_base brigade_gossip)
+brigade_room(sim_gossip SOURCES bootstrap_world.cc membership_world.cc DEPS brigade_base brigade_gossip)

@@ -17,7 +17,7 @@ std::string first_address(std::size_t machine) {
 }  // namespace
 
 MembershipWorld::MembershipWorld(std::uint64_t seed, gossip::Config config)
-    : config_(config), dice_(seed) {}
+    : config_(config), rng_(seed) {}
 
 std::size_t MembershipWorld::add(gossip::ClusterId cluster) {
   const std::size_t number = machines_.size();
@@ -68,7 +68,7 @@ void MembershipWorld::start(std::size_t machine) {
   started.incarnations.clear();
   started.digests.clear();
   started.core =
-      std::make_unique<gossip::Core>(config_, started.identity, base::Prng(dice_.next()), now_);
+      std::make_unique<gossip::Core>(config_, started.identity, base::Prng(rng_.next()), now_);
   gossip::Join join{started.seeds};
   join.seeds.insert(join.seeds.end(), started.remembered.begin(), started.remembered.end());
   step(machine, join);
@@ -226,7 +226,7 @@ void MembershipWorld::perform(std::size_t machine, const gossip::Action& action)
 }
 
 Duration MembershipWorld::delay() {
-  return dice_.between(faults_.delay_min, faults_.delay_max);
+  return rng_.between(faults_.delay_min, faults_.delay_max);
 }
 
 std::size_t MembershipWorld::at_address(const std::string& address) const {
@@ -245,13 +245,13 @@ void MembershipWorld::send(std::size_t from, const gossip::SendDatagram& action)
     fail(machines_[from].identity.name + " sent a datagram larger than its budget");
   }
   const std::size_t to = at_address(action.address);
-  if (to == kNobody || !passes(from, to, false) || dice_.chance(faults_.loss_permille, 1000)) {
+  if (to == kNobody || !passes(from, to, false) || rng_.chance(faults_.loss_permille, 1000)) {
     return;
   }
-  const int copies = dice_.chance(faults_.double_permille, 1000) ? 2 : 1;
+  const int copies = rng_.chance(faults_.double_permille, 1000) ? 2 : 1;
   for (int copy = 0; copy < copies; ++copy) {
-    const bool slow = dice_.chance(faults_.slow_permille, 1000);
-    const Duration late = slow ? dice_.between(Duration{0}, faults_.slow_max) : delay();
+    const bool slow = rng_.chance(faults_.slow_permille, 1000);
+    const Duration late = slow ? rng_.between(Duration{0}, faults_.slow_max) : delay();
     at(now_ + late, [this, to, sent = action.datagram, source = address(from)] {
       arrive(to, gossip::DatagramReceived{source, sent});
     });

@@ -132,7 +132,7 @@ class MembershipWorld {
   };
 
   gossip::Config config_;
-  base::Prng dice_;
+  base::Prng rng_;
   NetFaults faults_;
   TimePoint now_{base::seconds(1000)};
   std::uint64_t order_ = 0;

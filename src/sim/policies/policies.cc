@@ -29,8 +29,8 @@ double in_seconds(Duration time) {
   return std::chrono::duration<double>(time).count();
 }
 
-double uniform(base::Prng& dice) {
-  return (static_cast<double>(dice.below(1U << 30U)) + 1) / (1U << 30U);
+double uniform(base::Prng& rng) {
+  return (static_cast<double>(rng.below(1U << 30U)) + 1) / (1U << 30U);
 }
 
 // May be below zero.
@@ -191,7 +191,7 @@ class RandomDrop : public Limiter {
         demands_(limit.nodes) {}
   bool admits(const Request& request) override {
     demands_.offer(request);
-    return uniform(dice_) * demands_.all(request.node) <= rate_;
+    return uniform(rng_) * demands_.all(request.node) <= rate_;
   }
   void tick(double /*now*/) override {
     demands_.tick();
@@ -202,7 +202,7 @@ class RandomDrop : public Limiter {
   double rate_;
   std::size_t nodes_;
   DemandEstimates demands_;
-  base::Prng dice_{1};
+  base::Prng rng_{1};
 };
 
 // Flow proportional share: every node has a bucket of its part of the demand.
@@ -235,18 +235,18 @@ class ProportionalShare : public Limiter {
 };
 
 std::vector<Request> requests_of(const Load& load, Duration until, std::uint64_t seed) {
-  base::Prng dice(seed);
+  base::Prng rng(seed);
   std::vector<Request> requests;
   for (const World::Demand& demand : load.demands(until)) {
     const double end = std::min(in_seconds(until), in_seconds(demand.until.time_since_epoch()));
     const double least = demand.cost.as_double();
     const double ratio = std::max(1.0, demand.cost_max.as_double() / least);
     for (double at = in_seconds(demand.from.time_since_epoch());;) {
-      at -= std::log(uniform(dice)) / demand.per_second;
+      at -= std::log(uniform(rng)) / demand.per_second;
       if (at >= end) {
         break;
       }
-      const double cost = ratio > 1 ? std::floor(least * std::pow(ratio, uniform(dice))) : least;
+      const double cost = ratio > 1 ? std::floor(least * std::pow(ratio, uniform(rng))) : least;
       requests.push_back({.at = at, .node = demand.machine, .cost = cost});
     }
   }

@@ -12,19 +12,19 @@
 
 namespace brigade::sim {
 
-struct RaftTrial {
+struct RaftSeedRun {
   std::uint64_t seed = 1;
   raft::Bug bug = raft::Bug::kNone;
   Duration lasts = base::seconds(60);
   bool calm = false;  // five replicas, no faults: what speed is measured on
 };
-enum class RaftFate : std::uint8_t { kHeld, kBroken, kStuck };
+enum class RaftOutcome : std::uint8_t { kHeld, kBroken, kStuck };
 struct RaftVerdict {
-  RaftFate fate = RaftFate::kHeld;
+  RaftOutcome outcome = RaftOutcome::kHeld;
   std::string why;
   RaftTotals totals;
 };
-RaftVerdict try_raft(const RaftTrial& trial);
+RaftVerdict try_raft(const RaftSeedRun& seed_run);
 
 // Every injected bug by name; the first is "none".
 std::span<const std::pair<std::string_view, raft::Bug>> raft_bugs();

@@ -18,13 +18,13 @@ std::string raft_bug_names() {
 }
 
 void report(std::uint64_t seed, const RaftVerdict& verdict) {
-  constexpr const char* kFates[] = {"held", "BROKEN", "STUCK"};
+  constexpr const char* kOutcomes[] = {"held", "BROKEN", "STUCK"};
   const RaftTotals& totals = verdict.totals;
   const auto wide = [](std::uint64_t value) { return static_cast<unsigned long long>(value); };
   std::printf(
       "seed %llu: %s, %llu events, %llu of %llu acknowledged, %llu reads, %llu elections, "
       "%llu conf changes, %llu snapshots, hash %016llx\n",
-      wide(seed), kFates[static_cast<std::size_t>(verdict.fate)], wide(totals.events),
+      wide(seed), kOutcomes[static_cast<std::size_t>(verdict.outcome)], wide(totals.events),
       wide(totals.acknowledged), wide(totals.proposed), wide(totals.reads), wide(totals.elections),
       wide(totals.conf_changes), wide(totals.snapshots), wide(totals.hash));
 }
@@ -56,28 +56,29 @@ int run(const RaftOptions& options) {
                  raft_bug_names().c_str());
     return 2;
   }
-  RaftTrial trial{
+  RaftSeedRun seed_run{
       .seed = 0, .bug = bug->second, .lasts = base::seconds(options.seconds), .calm = options.calm};
   const auto began = std::chrono::steady_clock::now();
   std::uint64_t events = 0;
   std::uint64_t runs = 0;
-  for (trial.seed = options.first; trial.seed < options.first + options.seeds; ++trial.seed) {
-    const RaftVerdict verdict = try_raft(trial);
+  for (seed_run.seed = options.first; seed_run.seed < options.first + options.seeds;
+       ++seed_run.seed) {
+    const RaftVerdict verdict = try_raft(seed_run);
     events += verdict.totals.events;
     ++runs;
-    if (!options.quiet || verdict.fate != RaftFate::kHeld) {
-      report(trial.seed, verdict);
+    if (!options.quiet || verdict.outcome != RaftOutcome::kHeld) {
+      report(seed_run.seed, verdict);
       std::fflush(stdout);
     }
-    if (verdict.fate != RaftFate::kHeld) {
-      explain(trial.seed, verdict, options);
-      return verdict.fate == RaftFate::kBroken ? 10 : 11;
+    if (verdict.outcome != RaftOutcome::kHeld) {
+      explain(seed_run.seed, verdict, options);
+      return verdict.outcome == RaftOutcome::kBroken ? 10 : 11;
     }
-    if (trial.seed == options.first) {
+    if (seed_run.seed == options.first) {
       ++runs;
-      if (try_raft(trial).totals.hash != verdict.totals.hash) {
+      if (try_raft(seed_run).totals.hash != verdict.totals.hash) {
         std::printf("seed %llu ran differently the second time\n",
-                    static_cast<unsigned long long>(trial.seed));
+                    static_cast<unsigned long long>(seed_run.seed));
         return 12;
       }
     }

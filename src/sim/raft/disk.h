@@ -12,10 +12,10 @@
 namespace brigade::sim {
 
 // The state machine of a simulated replica: how far it applied and the hash of all of it.
-struct Machined {
+struct AppliedState {
   raft::Index applied;
   std::uint64_t hash = 0;
-  friend bool operator==(const Machined&, const Machined&) = default;
+  friend bool operator==(const AppliedState&, const AppliedState&) = default;
 };
 
 class RaftDisk {
@@ -23,14 +23,14 @@ class RaftDisk {
   // One turn's writes: all of it or nothing becomes durable, in the order of handing over.
   struct Write {
     std::optional<raft::Persist> persist;
-    std::optional<Machined> machined;
+    std::optional<AppliedState> machined;
     std::optional<raft::Snapshot> compacted;
     // Without it the write may be lost even after it was reported done, until a later one syncs.
     bool sync = false;
   };
 
   // The replica of a founder: everybody starts from the same first snapshot.
-  void found(const raft::Snapshot& first, const Machined& machined) {
+  void found(const raft::Snapshot& first, const AppliedState& machined) {
     snapshot_ = first;
     machined_ = machined;
   }
@@ -47,8 +47,8 @@ class RaftDisk {
     apply(write);
   }
   // The machine died: of what was not synced, a random first part had reached the disk.
-  void crash(base::Prng& dice) {
-    const auto kept = dice.below(unsynced_.size() + 1);
+  void crash(base::Prng& rng) {
+    const auto kept = rng.below(unsynced_.size() + 1);
     for (std::size_t i = 0; i < kept; ++i) {
       apply(unsynced_[i]);
     }
@@ -66,7 +66,7 @@ class RaftDisk {
     return entries_.empty() ? snapshot_.last.index : entries_.back().id.index;
   }
   [[nodiscard]] const raft::HardState& hard() const { return hard_; }
-  [[nodiscard]] const Machined& machined() const { return machined_; }
+  [[nodiscard]] const AppliedState& machined() const { return machined_; }
   // What a restart finds: up to what it had applied, or only up to its snapshot.
   [[nodiscard]] raft::Restored restored(bool from_applied) const {
     return {.hard = hard_,
@@ -116,7 +116,7 @@ class RaftDisk {
   raft::HardState hard_;
   raft::Snapshot snapshot_;
   std::vector<raft::Entry> entries_;  // follow the snapshot without a gap
-  Machined machined_;
+  AppliedState machined_;
   std::vector<Write> unsynced_;
 };
 

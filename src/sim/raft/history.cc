@@ -95,7 +95,7 @@ void History::kept(const raft::Entry& entry, Term previous) {
     known_.resize(slot + 1);
   }
   const std::uint64_t digest = digest_of(entry);
-  for (const Known& one : known_[slot]) {
+  for (const StoredEntry& one : known_[slot]) {
     if (one.term == entry.id.term) {
       if (one.digest != digest || one.previous != previous) {
         fail("log matching: two logs differ at or before " + name(entry.id));
@@ -194,7 +194,7 @@ void History::applied(const raft::Entry& entry) {
   }
 }
 
-void History::stands_at(const Machined& machined) {
+void History::stands_at(const AppliedState& machined) {
   const Committed* one = at(machined.applied);
   if (one == nullptr || one->hash != machined.hash) {
     fail("state machine safety: two states differ at index " +

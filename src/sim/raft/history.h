@@ -38,7 +38,7 @@ class History {
   // A replica's state machine took an entry.
   void applied(const raft::Entry& entry);
   // A replica's state machine is this far, with this content (state machine safety).
-  void stands_at(const Machined& machined);
+  void stands_at(const AppliedState& machined);
   // A replica's configuration with everything up to here applied (configuration safety).
   void configured(raft::Index index, const raft::ConfState& conf);
   // A read of this floor (the last commit when it was asked) was told this index.
@@ -61,7 +61,7 @@ class History {
   [[nodiscard]] const std::string& broken() const { return broken_; }
 
  private:
-  struct Known {  // an entry that some disk was given
+  struct StoredEntry {  // an entry that some disk was given
     raft::Term term;
     raft::Term previous;
     std::uint64_t digest = 0;
@@ -78,8 +78,8 @@ class History {
 
   raft::Index base_;  // everything up to here was there from the beginning
   base::Duration stickiness_;
-  std::vector<std::vector<Known>> known_;  // by index after base_
-  std::vector<Committed> committed_;       // by index from base_ on
+  std::vector<std::vector<StoredEntry>> known_;  // by index after base_
+  std::vector<Committed> committed_;             // by index from base_ on
   std::map<raft::Term, raft::ReplicaId> leaders_;
   std::map<std::pair<raft::Term, raft::ReplicaId>, raft::ReplicaId> votes_;
   std::map<raft::Index, raft::ConfState> confs_;

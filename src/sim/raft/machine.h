@@ -19,7 +19,7 @@ struct RaftWorld::Machine {
 
   // What dies with the process.
   std::unique_ptr<raft::Core> core;  // null while down
-  Machined machined;
+  AppliedState machined;
   std::deque<RaftDisk::Write> writing;  // handed over, not durable
   std::size_t batch = 0;                // how many of them the disk works on now; 0: idle
   std::vector<raft::Persist> durable;   // not reacted to yet

@@ -22,7 +22,7 @@ constexpr std::size_t kUnderWayMax = 100'000;
 }  // namespace
 
 RaftWorld::RaftWorld(const RaftSetup& setup)
-    : setup_(setup), dice_(setup_.seed), fault_dice_(dice_.split()), client_dice_(dice_.split()) {
+    : setup_(setup), rng_(setup_.seed), fault_rng_(rng_.split()), client_rng_(rng_.split()) {
   // Founders start from a snapshot, not from an empty log: whoever joins later needs the
   // configuration that stands before the first entry, and only a snapshot carries it.
   raft::Snapshot first{.last = {.term = Term(1), .index = Index(1)}, .conf = {}, .state = {}};
@@ -183,7 +183,7 @@ void RaftWorld::boot(Machine& machine) {
                                     ? 0
                                     : base::load_le<std::uint64_t>(restored.snapshot.state.view())};
   }
-  machine.core = std::make_unique<raft::Core>(config, Prng(dice_.next()), restored, now_);
+  machine.core = std::make_unique<raft::Core>(config, Prng(rng_.next()), restored, now_);
   machine.commit_seen = machine.core->log().committed();
   machine.led = machine.elected = Term();
   machine.snapshot_at = restored.snapshot.last.index;
@@ -207,11 +207,11 @@ void RaftWorld::crash(Machine& machine) {
     return;
   }
   // Of the batch under way a first part had reached the disk already.
-  const auto reached = fault_dice_.below(machine.batch + 1);
+  const auto reached = fault_rng_.below(machine.batch + 1);
   for (std::size_t i = 0; i < reached; ++i) {
     machine.disk.write(machine.writing[i]);
   }
-  machine.disk.crash(fault_dice_);
+  machine.disk.crash(fault_rng_);
   chronicle_->stepped_down(machine.led);
   machine.core.reset();
   ++machine.life;
@@ -289,7 +289,7 @@ void RaftWorld::perform(Machine& machine, raft::Actions& actions) {
   for (const raft::ReadRefused& one : actions.reads_refused) {
     machine.reads.erase(one.ticket);
   }
-  for (const base::Note& note : actions.notes) {
+  for (const base::TraceEvent& note : actions.notes) {
     mix(note.a ^ (note.b << 20U) ^ (note.c << 40U));
   }
 }

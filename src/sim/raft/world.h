@@ -152,9 +152,9 @@ class RaftWorld {
   void mix(std::uint64_t value) { totals_.hash = (totals_.hash ^ value) * 0x100000001b3ULL; }
 
   RaftSetup setup_;
-  Prng dice_;         // the network and the disks
-  Prng fault_dice_;   // what goes wrong, and when
-  Prng client_dice_;  // what is asked
+  Prng rng_;         // the network and the disks
+  Prng fault_rng_;   // what goes wrong, and when
+  Prng client_rng_;  // what is asked
   TimePoint now_{base::seconds(1000)};
   std::uint64_t order_ = 0;
   std::vector<Event> events_;  // a heap

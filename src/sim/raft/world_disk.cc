@@ -14,7 +14,7 @@ using raft::Term;
 
 constexpr Duration kUnsynced = std::chrono::microseconds(5);
 
-base::Bytes state_bytes(const Machined& machined) {
+base::Bytes state_bytes(const AppliedState& machined) {
   std::string state;
   base::append_le(state, machined.hash);
   return base::Bytes(std::move(state));

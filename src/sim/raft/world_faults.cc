@@ -24,8 +24,8 @@ constexpr std::size_t kMembersMax = 7;
 constexpr std::size_t kMachinesMax = 24;
 
 template <class Set>
-ReplicaId pick(const Set& from, Prng& dice) {
-  return *std::next(from.begin(), static_cast<std::ptrdiff_t>(dice.below(from.size())));
+ReplicaId pick(const Set& from, Prng& rng) {
+  return *std::next(from.begin(), static_cast<std::ptrdiff_t>(rng.below(from.size())));
 }
 
 }  // namespace
@@ -33,11 +33,11 @@ ReplicaId pick(const Set& from, Prng& dice) {
 Duration RaftWorld::some(Duration most) {
   return most <= Duration::zero() ? Duration::zero()
                                   : Duration(static_cast<std::int64_t>(
-                                        dice_.below(static_cast<std::uint64_t>(most.count()))));
+                                        rng_.below(static_cast<std::uint64_t>(most.count()))));
 }
 
 Duration RaftWorld::exponential(Duration mean) {
-  const double uniform = (static_cast<double>(fault_dice_.below(1U << 30U)) + 1) / (1U << 30U);
+  const double uniform = (static_cast<double>(fault_rng_.below(1U << 30U)) + 1) / (1U << 30U);
   return Duration(
       static_cast<std::int64_t>(-std::log(uniform) * static_cast<double>(mean.count())));
 }
@@ -62,7 +62,7 @@ void RaftWorld::start_clients() {
 
 void RaftWorld::start_faults() {
   const auto victim = [this]() -> Machine& {
-    return *machines_[static_cast<std::size_t>(fault_dice_.below(machines_.size()))];
+    return *machines_[static_cast<std::size_t>(fault_rng_.below(machines_.size()))];
   };
   every(setup_.faults.crash_every, [this, victim] {
     Machine& machine = victim();
@@ -83,14 +83,14 @@ void RaftWorld::start_faults() {
 // One machine cut off, one direction of one path, or the world in two.
 void RaftWorld::partition() {
   const std::uint64_t all = (std::uint64_t{1} << machines_.size()) - 1;
-  std::uint64_t side = std::uint64_t{1} << fault_dice_.below(machines_.size());
-  const auto kind = fault_dice_.below(3);
+  std::uint64_t side = std::uint64_t{1} << fault_rng_.below(machines_.size());
+  const auto kind = fault_rng_.below(3);
   if (kind == 2) {
-    side = fault_dice_.next() & all;
+    side = fault_rng_.next() & all;
   }
   std::vector<std::pair<std::size_t, std::uint64_t>> cuts;
   if (kind == 1) {
-    cuts.emplace_back(fault_dice_.below(machines_.size()), side);
+    cuts.emplace_back(fault_rng_.below(machines_.size()), side);
   } else {
     for (std::size_t i = 0; i < machines_.size(); ++i) {
       const bool inside = (side >> i & 1U) != 0;
@@ -109,7 +109,7 @@ void RaftWorld::partition() {
 
 // Somebody who believes to lead; not always the right one.
 RaftWorld::Machine* RaftWorld::some_leader() {
-  const std::size_t first = client_dice_.below(machines_.size());
+  const std::size_t first = client_rng_.below(machines_.size());
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     Machine& machine = *machines_[(first + i) % machines_.size()];
     if (awake(machine) && machine.core->role() == raft::Role::kLeader) {
@@ -126,8 +126,8 @@ bool RaftWorld::propose() {
   }
   std::string data;
   base::append_le(data, totals_.proposed++);
-  if (client_dice_.below(16) == 0) {
-    data.append(client_dice_.below(400), 'x');
+  if (client_rng_.below(16) == 0) {
+    data.append(client_rng_.below(400), 'x');
   }
   step(*leader, raft::Propose{.data = base::Bytes(std::move(data)), .ticket = next_ticket_++});
   return true;
@@ -149,7 +149,7 @@ void RaftWorld::transfer() {
   if (leader == nullptr) {
     return;
   }
-  const ReplicaId to = pick(leader->core->membership().voters.ids(), client_dice_);
+  const ReplicaId to = pick(leader->core->membership().voters.ids(), client_rng_);
   if (to != leader->id) {
     chronicle_->transfer_asked(leader->core->term(), leader->core->log().last());
     step(*leader, raft::TransferTo{.replica = to});
@@ -160,11 +160,11 @@ std::optional<ConfChange> RaftWorld::draw_change(const raft::ConfState& conf) {
   if (!conf.voters_outgoing.empty()) {
     return conf.auto_leave ? std::nullopt : std::optional(ConfChange{});
   }
-  Prng& dice = client_dice_;
+  Prng& rng = client_rng_;
   const auto transition =
-      dice.below(2) == 0 ? Transition::kJointImplicit : Transition::kJointExplicit;
+      rng.below(2) == 0 ? Transition::kJointImplicit : Transition::kJointExplicit;
   const std::size_t members = conf.voters.size() + conf.learners.size();
-  switch (dice.below(5)) {
+  switch (rng.below(5)) {
     case 0:
       if (members < kMembersMax && machines_.size() < kMachinesMax) {
         Machine& fresh = add_machine();
@@ -176,27 +176,27 @@ std::optional<ConfChange> RaftWorld::draw_change(const raft::ConfState& conf) {
     case 1:
       if (!conf.learners.empty()) {
         return ConfChange{.transition = Transition::kAuto,
-                          .changes = {{ChangeKind::kAddVoter, pick(conf.learners, dice)}}};
+                          .changes = {{ChangeKind::kAddVoter, pick(conf.learners, rng)}}};
       }
       break;
     case 2:
       if (!conf.learners.empty()) {
         return ConfChange{.transition = transition,
-                          .changes = {{ChangeKind::kAddVoter, pick(conf.learners, dice)},
-                                      {ChangeKind::kRemove, pick(conf.voters, dice)}}};
+                          .changes = {{ChangeKind::kAddVoter, pick(conf.learners, rng)},
+                                      {ChangeKind::kRemove, pick(conf.voters, rng)}}};
       }
       break;
     case 3:
       if (conf.voters.size() > kVotersMin) {
         return ConfChange{.transition = Transition::kAuto,
-                          .changes = {{ChangeKind::kRemove, pick(conf.voters, dice)}}};
+                          .changes = {{ChangeKind::kRemove, pick(conf.voters, rng)}}};
       }
       break;
     default:
       if (!conf.learners.empty()) {
         return ConfChange{.transition = transition,
-                          .changes = {{ChangeKind::kAddVoter, pick(conf.learners, dice)},
-                                      {ChangeKind::kAddLearner, pick(conf.voters, dice)}}};
+                          .changes = {{ChangeKind::kAddVoter, pick(conf.learners, rng)},
+                                      {ChangeKind::kAddLearner, pick(conf.voters, rng)}}};
       }
       break;
   }
@@ -244,7 +244,7 @@ Duration RaftWorld::catching_up() const {
 bool RaftWorld::converge(Duration within) {
   faulty_ = false;
   const raft::ConfState conf = chronicle_->conf_at(chronicle_->last_committed());
-  const ReplicaId dead = fault_dice_.below(2) == 0 ? pick(conf.voters, fault_dice_) : ReplicaId();
+  const ReplicaId dead = fault_rng_.below(2) == 0 ? pick(conf.voters, fault_rng_) : ReplicaId();
   for (const auto& machine : machines_) {
     machine->deaf_to = 0;
     machine->paused_until = std::min(machine->paused_until, now_);

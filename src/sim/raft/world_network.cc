@@ -46,7 +46,7 @@ void RaftWorld::send(Machine& from, const raft::Message& message) {
   }
   const RaftFaults& faults = setup_.faults;
   const bool cut = faulty_ && (to->deaf_to & (std::uint64_t{1} << from.number)) != 0;
-  const bool lost = cut || (faulty_ && dice_.below(1000) < faults.loss_permille);
+  const bool lost = cut || (faulty_ && rng_.below(1000) < faults.loss_permille);
   if (setup_.report_snapshots && std::holds_alternative<raft::InstallSnapshot>(message.body)) {
     // A driver that streams snapshots learns how that ended.
     call(now_ + kStreamed,
@@ -59,9 +59,9 @@ void RaftWorld::send(Machine& from, const raft::Message& message) {
   if (lost) {
     return;
   }
-  const int copies = faulty_ && dice_.below(1000) < faults.double_permille ? 2 : 1;
+  const int copies = faulty_ && rng_.below(1000) < faults.double_permille ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
-    const bool slow = faulty_ && dice_.below(1000) < faults.slow_permille;
+    const bool slow = faulty_ && rng_.below(1000) < faults.slow_permille;
     const Duration delay = faults.delay_min + some(slow ? faults.slow_max : faults.delay_max);
     std::uint32_t slot = 0;
     if (free_letters_.empty()) {

@@ -12,35 +12,35 @@ using raft::ReplicaId;
 
 std::size_t Interaction::deliver_to(std::size_t index, bool drop, const std::string& kind) {
   const ReplicaId to(index + 1);  // a script may drop what is for a node that it adds later
-  std::vector<Parcel> mine;
-  std::deque<Parcel> rest;
-  for (Parcel& parcel : parcels_) {
+  std::vector<InFlightMessage> mine;
+  std::deque<InFlightMessage> rest;
+  for (InFlightMessage& in_flight : parcels_) {
     // A node's messages to itself and its threads' answers are never lost.
-    const bool wanted =
-        parcel.to == to && !(drop && parcel.local) && (kind.empty() || parcel.kind == kind);
+    const bool wanted = in_flight.to == to && !(drop && in_flight.local) &&
+                        (kind.empty() || in_flight.kind == kind);
     if (wanted) {
-      mine.push_back(std::move(parcel));
+      mine.push_back(std::move(in_flight));
     } else {
-      rest.push_back(std::move(parcel));
+      rest.push_back(std::move(in_flight));
     }
   }
   parcels_ = std::move(rest);
-  for (const Parcel& parcel : mine) {
-    print((drop ? "dropped: " : "") + parcel.text + "\n");
+  for (const InFlightMessage& in_flight : mine) {
+    print((drop ? "dropped: " : "") + in_flight.text + "\n");
     if (drop) {
       continue;
     }
     TranscriptNode& node = node_of(to);
-    if (const auto* message = std::get_if<raft::Message>(&parcel.content)) {
-      const bool reply = parcel.kind.ends_with("Resp");
-      if (reply && !parcel.local && !node.core->membership().progress.contains(message->from)) {
+    if (const auto* message = std::get_if<raft::Message>(&in_flight.content)) {
+      const bool reply = in_flight.kind.ends_with("Resp");
+      if (reply && !in_flight.local && !node.core->membership().progress.contains(message->from)) {
         print("raft: cannot step as peer not found\n");
       }
       step(node, *message);
-    } else if (const auto* stored = std::get_if<raft::Stored>(&parcel.content)) {
+    } else if (const auto* stored = std::get_if<raft::Stored>(&in_flight.content)) {
       step(node, *stored);
     } else {
-      step(node, std::get<raft::Applied>(parcel.content));
+      step(node, std::get<raft::Applied>(in_flight.content));
     }
   }
   return mine.size();
@@ -83,7 +83,9 @@ void Interaction::stabilize(const Directive& directive) {
       }
     }
     for (const std::size_t id : ids) {
-      const auto mine = [&](const Parcel& parcel) { return parcel.to == nodes_.at(id)->id; };
+      const auto mine = [&](const InFlightMessage& in_flight) {
+        return in_flight.to == nodes_.at(id)->id;
+      };
       if (std::any_of(parcels_.begin(), parcels_.end(), mine)) {
         done = false;
         section(id, " receiving messages\n");

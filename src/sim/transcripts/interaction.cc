@@ -372,9 +372,9 @@ void Interaction::apply(TranscriptNode& node, const std::vector<raft::Entry>& en
 
 // ---- the two threads ----
 
-std::vector<Parcel> Interaction::responses_of(const TranscriptNode& node,
-                                              const raft::Persist& work) const {
-  std::vector<Parcel> out;
+std::vector<InFlightMessage> Interaction::responses_of(const TranscriptNode& node,
+                                                       const raft::Persist& work) const {
+  std::vector<InFlightMessage> out;
   for (const raft::Message& message : work.then) {
     out.push_back({.to = message.to,
                    .kind = kind_of(message),
@@ -400,8 +400,8 @@ std::vector<Parcel> Interaction::responses_of(const TranscriptNode& node,
   return out;
 }
 
-Parcel Interaction::response_of(const TranscriptNode& node,
-                                const std::vector<raft::Entry>& entries) const {
+InFlightMessage Interaction::response_of(const TranscriptNode& node,
+                                         const std::vector<raft::Entry>& entries) const {
   return {.to = node.id,
           .kind = "MsgStorageApplyResp",
           .local = true,
@@ -429,8 +429,8 @@ std::string Interaction::describe_append(const TranscriptNode& node, const raft:
   const auto answers = responses_of(node, work);
   if (responses && !answers.empty()) {
     text += " Responses:[\n";
-    for (const Parcel& parcel : answers) {
-      text += indented(parcel.text, "  ");
+    for (const InFlightMessage& in_flight : answers) {
+      text += indented(in_flight.text, "  ");
     }
     text += "]";
   }
@@ -458,9 +458,9 @@ void Interaction::process_append(std::size_t index) {
   node.append_work.pop_front();
   print("Processing:\n" + describe_append(node, work.persist, false) + "\nResponses:\n");
   persist(node, work.persist);
-  for (Parcel& parcel : responses_of(node, work.persist)) {
-    print(parcel.text + "\n");
-    parcels_.push_back(std::move(parcel));
+  for (InFlightMessage& in_flight : responses_of(node, work.persist)) {
+    print(in_flight.text + "\n");
+    parcels_.push_back(std::move(in_flight));
   }
 }
 
@@ -474,9 +474,9 @@ void Interaction::process_apply(std::size_t index) {
   node.apply_work.pop_front();
   print("Processing:\n" + describe_apply(node, work.applied, false) + "\nResponses:\n");
   apply(node, work.applied);
-  Parcel parcel = response_of(node, work.applied);
-  print(parcel.text + "\n");
-  parcels_.push_back(std::move(parcel));
+  InFlightMessage in_flight = response_of(node, work.applied);
+  print(in_flight.text + "\n");
+  parcels_.push_back(std::move(in_flight));
 }
 
 void Interaction::process_thread(const Directive& directive, bool append) {

@@ -26,7 +26,7 @@ struct Work {
 };
 
 // A message between nodes, or a completion on its way back to its own node.
-struct Parcel {
+struct InFlightMessage {
   raft::ReplicaId to;
   std::string kind;
   bool local = false;
@@ -85,17 +85,17 @@ class Interaction {
   [[nodiscard]] std::string describe_apply(const TranscriptNode& node,
                                            const std::vector<raft::Entry>& entries,
                                            bool responses) const;
-  [[nodiscard]] std::vector<Parcel> responses_of(const TranscriptNode& node,
-                                                 const raft::Persist& work) const;
-  [[nodiscard]] Parcel response_of(const TranscriptNode& node,
-                                   const std::vector<raft::Entry>& entries) const;
+  [[nodiscard]] std::vector<InFlightMessage> responses_of(const TranscriptNode& node,
+                                                          const raft::Persist& work) const;
+  [[nodiscard]] InFlightMessage response_of(const TranscriptNode& node,
+                                            const std::vector<raft::Entry>& entries) const;
   void print(const std::string& text);
   void step(TranscriptNode& node, const raft::Input& input);
   [[nodiscard]] Ids targets(const Directive& directive) const;
   TranscriptNode& node_of(raft::ReplicaId id) { return *nodes_.at(id.value() - 1); }
 
   std::vector<std::unique_ptr<TranscriptNode>> nodes_;
-  std::deque<Parcel> parcels_;
+  std::deque<InFlightMessage> parcels_;
   std::string out_;
   std::string indent_;
   bool silent_ = false;

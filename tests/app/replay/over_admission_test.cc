@@ -44,32 +44,32 @@ Wide ceiling(Wide amount) {
   return amount > whole * kPerMicro ? whole + 1 : whole;
 }
 
-std::vector<Admission> random_case(base::Prng& dice) {
-  std::vector<Admission> admissions(dice.below(14));
-  const std::int64_t span = dice.chance(1, 2) ? 20 : 2'000'000'000;
+std::vector<Admission> random_case(base::Prng& rng) {
+  std::vector<Admission> admissions(rng.below(14));
+  const std::int64_t span = rng.chance(1, 2) ? 20 : 2'000'000'000;
   for (Admission& admission : admissions) {
-    admission.sent = Duration(dice.between(std::int64_t{0}, span));
-    admission.received = admission.sent + Duration(dice.between(std::int64_t{0}, span / 4));
-    admission.cost = Tokens::micro(dice.between(std::int64_t{0}, std::int64_t{3'000'000}));
+    admission.sent = Duration(rng.between(std::int64_t{0}, span));
+    admission.received = admission.sent + Duration(rng.between(std::int64_t{0}, span / 4));
+    admission.cost = Tokens::micro(rng.between(std::int64_t{0}, std::int64_t{3'000'000}));
   }
   return admissions;
 }
 
 // What a correct bucket admits, each decided somewhere between its send and its receipt.
-std::vector<Admission> lawful(base::Prng& dice, std::size_t count, Rate rate, Tokens burst) {
+std::vector<Admission> lawful(base::Prng& rng, std::size_t count, Rate rate, Tokens burst) {
   std::vector<Admission> admissions;
   Wide level = static_cast<Wide>(burst.micro()) * kPerMicro;
   Duration now{0};
   while (admissions.size() < count) {
-    const Duration passed(dice.between(std::int64_t{0}, std::int64_t{2'000'000}));
+    const Duration passed(rng.between(std::int64_t{0}, std::int64_t{2'000'000}));
     now += passed;
     level = std::min(level + static_cast<Wide>(rate.nano_per_second()) * passed.count(),
                      static_cast<Wide>(burst.micro()) * kPerMicro);
-    const Tokens cost = Tokens::micro(dice.between(std::int64_t{0}, std::int64_t{3'000'000}));
+    const Tokens cost = Tokens::micro(rng.between(std::int64_t{0}, std::int64_t{3'000'000}));
     if (level >= static_cast<Wide>(cost.micro()) * kPerMicro) {
       level -= static_cast<Wide>(cost.micro()) * kPerMicro;
       const auto delay = [&] {
-        return Duration(dice.between(std::int64_t{0}, std::int64_t{5'000'000}));
+        return Duration(rng.between(std::int64_t{0}, std::int64_t{5'000'000}));
       };
       admissions.push_back({.sent = now - delay(), .received = now + delay(), .cost = cost});
     }
@@ -79,13 +79,13 @@ std::vector<Admission> lawful(base::Prng& dice, std::size_t count, Rate rate, To
 
 TEST_SUITE("app/replay/over_admission") {
   TEST_CASE("the worst interval is the one that trying all intervals finds") {
-    base::Prng dice(20);
+    base::Prng rng(20);
     for (int i = 0; i < 20'000; ++i) {
-      const auto admissions = random_case(dice);
+      const auto admissions = random_case(rng);
       const Rate rate = Rate::nano_per_second(
-          dice.chance(1, 4) ? dice.between(std::int64_t{0}, std::int64_t{100})
-                            : dice.between(std::int64_t{0}, std::int64_t{1} << 40));
-      const Tokens burst = Tokens::micro(dice.between(std::int64_t{0}, std::int64_t{9'000'000}));
+          rng.chance(1, 4) ? rng.between(std::int64_t{0}, std::int64_t{100})
+                           : rng.between(std::int64_t{0}, std::int64_t{1} << 40));
+      const Tokens burst = Tokens::micro(rng.between(std::int64_t{0}, std::int64_t{9'000'000}));
       const Wide expected = brute_force(admissions, rate, burst);
       const OverAdmission found = worst_over_admission(admissions, rate, burst);
       CAPTURE(i);
@@ -113,16 +113,16 @@ TEST_SUITE("app/replay/over_admission") {
   }
 
   TEST_CASE("what a correct bucket admits is never above the bound, one token more is found") {
-    base::Prng dice(4);
+    base::Prng rng(4);
     for (int i = 0; i < 50; ++i) {
       const Rate rate = Rate::per_second(1000);
       const Tokens burst = Tokens::whole(20);
-      auto admissions = lawful(dice, 300, rate, burst);
+      auto admissions = lawful(rng, 300, rate, burst);
       REQUIRE(worst_over_admission(admissions, rate, burst).over <= Tokens{});
       // A burst and one micro-token at one moment.
       const Duration at = admissions[150].sent;
       admissions.push_back({.sent = at, .received = at, .cost = burst + Tokens::micro(1)});
-      dice.shuffle(admissions);
+      rng.shuffle(admissions);
       const auto found = worst_over_admission(admissions, rate, burst);
       REQUIRE(found.over >= Tokens::micro(1));
       REQUIRE(found.from <= at);

@@ -8,22 +8,22 @@ namespace brigade::replay::report_test {
 
 using cli::json;
 
-Findings findings_of(Fate last) {
-  const auto attempt = [](std::int64_t at_ms, Fate fate, std::uint16_t node) {
+ReplayResult result_of(Outcome last) {
+  const auto attempt = [](std::int64_t at_ms, Outcome outcome, std::uint16_t node) {
     return Attempt{.due = base::milliseconds(at_ms),
                    .sent = base::milliseconds(at_ms),
                    .received = base::milliseconds(at_ms) + Duration(1500),
                    .cost = Tokens::micro(2'500'000),
                    .node = node,
-                   .fate = fate,
+                   .outcome = outcome,
                    .source = Source::kBorrowed};
   };
-  return analyse({attempt(0, Fate::kAdmitted, 0), attempt(0, Fate::kAdmitted, 1),
-                  attempt(1, Fate::kNodeDown, 1), attempt(1000, last, 0)},
+  return analyse({attempt(0, Outcome::kAdmitted, 0), attempt(0, Outcome::kAdmitted, 1),
+                  attempt(1, Outcome::kNodeDown, 1), attempt(1000, last, 0)},
                  2, {.rate = Rate::per_second(1), .burst = Tokens::whole(5)});
 }
 
-Story story() {
+ReportContext context() {
   return {.trace = "t.csv",
           .limit = "api",
           .terms = {.rate = Rate::per_second(1), .burst = Tokens::whole(5)},
@@ -35,7 +35,7 @@ Story story() {
 
 TEST_SUITE("app/replay/report") {
   TEST_CASE("the JSON report has the names that scripts rely on, amounts in tokens") {
-    const json report = json::parse(report_json(findings_of(Fate::kRefused), story()));
+    const json report = json::parse(report_json(result_of(Outcome::kRefused), context()));
     CHECK(report["offered"] == 10);
     CHECK(report["admitted"] == 5);
     CHECK(report["refused"] == 2.5);
@@ -61,18 +61,18 @@ TEST_SUITE("app/replay/report") {
   }
 
   TEST_CASE("the text says whether the guarantee held") {
-    const std::string held = report_text(findings_of(Fate::kRefused), story());
+    const std::string held = report_text(result_of(Outcome::kRefused), context());
     CHECK(held.find("(held: not above 0)") != std::string::npos);
     CHECK(held.find("node down") != std::string::npos);
     CHECK(held.find("3 x ERR x") != std::string::npos);
-    const std::string broken = report_text(findings_of(Fate::kAdmitted), story());
+    const std::string broken = report_text(result_of(Outcome::kAdmitted), context());
     CHECK(broken.find("1.5 tokens ABOVE what the limit allows") != std::string::npos);
   }
 
   TEST_CASE("a report of nothing does not divide by it") {
-    const Findings nothing = analyse({}, 2, story().terms);
-    CHECK(json::parse(report_json(nothing, story()))["utilisation"].is_null());
-    CHECK(!report_text(nothing, story()).empty());
+    const ReplayResult nothing = analyse({}, 2, context().terms);
+    CHECK(json::parse(report_json(nothing, context()))["utilisation"].is_null());
+    CHECK(!report_text(nothing, context()).empty());
   }
 }
 

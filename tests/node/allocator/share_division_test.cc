@@ -25,13 +25,13 @@ struct Holder {
 
 Ledger ledger_of(const std::vector<Holder>& holders) {
   Ledger ledger(Rate::per_second(kRate), Tokens::whole(kRate),
-                {.spent = Tokens::whole(kRate), .owed = {}}, Stamp(0));
+                {.spent = Tokens::whole(kRate), .owed = {}}, ShardTime(0));
   for (const Holder& one : holders) {
     CHECK(ledger.grow({.ledger = {},
                        .account = one.account,
                        .more_rate = Rate::per_second(one.rate),
                        .more_size = Tokens::whole(one.size)},
-                      Epoch(1), Stamp(0)));
+                      Epoch(1), ShardTime(0)));
   }
   return ledger;
 }
@@ -89,14 +89,14 @@ TEST_CASE("what nobody needs goes to the leader's node, to the last token") {
   const Ledger ledger = ledger_of({{kA, 300, 300}, {kB, 300, 300}});
   const SharePlan one = plan(ledger, {{kA, asks(100)}, {kB, asks(100)}}, kB);
   CHECK(one.rest == kB);
-  const auto steps = plan_steps({}, ledger, Stamp(0), one, {});
+  const auto steps = plan_steps({}, ledger, ShardTime(0), one, {});
   REQUIRE(steps.size() == 1);
   CHECK(after(ledger, steps, kB) == Tokens::whole(700));
 }
 
 TEST_CASE("bounds in tokens become bounds in rates at the limit's own ratio") {
   bucket::LimitSpec spec = limit();
-  const Ledger ledger(Rate::per_second(kRate), Tokens::whole(100), {}, Stamp(0));
+  const Ledger ledger(Rate::per_second(kRate), Tokens::whole(100), {}, ShardTime(0));
   const auto planned = [&](const Reports& reports) {
     return plan_shares({.spec = spec, .ledger = ledger, .reports = reports}).targets;
   };
@@ -116,19 +116,19 @@ TEST_CASE("an operator's bounds hold for what nobody needs, too") {
   const SharePlan one = plan(ledger, reports, kB);
   CHECK(one.rest == kA);
   CHECK(one.targets.at(kB).size <= Tokens::whole(60));
-  CHECK(after(ledger, plan_steps({}, ledger, Stamp(0), one, {}), kB) <= Tokens::whole(60));
+  CHECK(after(ledger, plan_steps({}, ledger, ShardTime(0), one, {}), kB) <= Tokens::whole(60));
 }
 
 TEST_CASE("silence moves no share, and a new node gets an even one") {
   const Ledger ledger = ledger_of({{kA, 900, 900}, {kB, 100, 100}});
   const Reports silent{{kA, asks(1)}, {kB, asks(0)}};
-  CHECK(plan_steps({}, ledger, Stamp(0), plan(ledger, silent, kA), {}).empty());
+  CHECK(plan_steps({}, ledger, ShardTime(0), plan(ledger, silent, kA), {}).empty());
   Reports grown = silent;
   grown.emplace(kC, asks(0));
   const SharePlan one = plan(ledger, grown, kA);
   CHECK(one.targets.at(kC).lacks);
   CHECK(one.targets.at(kC).rate > Rate::per_second(200));
-  CHECK_FALSE(plan_steps({}, ledger, Stamp(0), one, {}).empty());
+  CHECK_FALSE(plan_steps({}, ledger, ShardTime(0), one, {}).empty());
 }
 
 TEST_CASE("in silence, who has less than it is asked for gets an even share") {
@@ -137,7 +137,7 @@ TEST_CASE("in silence, who has less than it is asked for gets an even share") {
   CHECK(one.silent);
   CHECK(one.targets.at(kB).lacks);
   CHECK(one.targets.at(kB).rate > Rate::per_second(300));
-  CHECK_FALSE(plan_steps({}, ledger, Stamp(0), one, {}).empty());
+  CHECK_FALSE(plan_steps({}, ledger, ShardTime(0), one, {}).empty());
 }
 
 TEST_CASE("a frozen share is no larger than the limit, and one that is new is not frozen yet") {
@@ -145,7 +145,7 @@ TEST_CASE("a frozen share is no larger than the limit, and one that is new is no
   Reports reports{{kA, asks(0)}, {kB, asks(0)}};
   reports.at(kA).rule = &rule;
   Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
-  ledger.configure(Rate::per_second(100), Tokens::whole(kRate), Stamp(0));
+  ledger.configure(Rate::per_second(100), Tokens::whole(kRate), ShardTime(0));
   const SharePlan lowered = plan(ledger, reports);
   CHECK(lowered.targets.at(kA).rate == Rate::per_second(100));
   CHECK(lowered.targets.at(kA).spares);
@@ -156,7 +156,7 @@ TEST_CASE("a frozen share is no larger than the limit, and one that is new is no
 TEST_CASE("shares of the largest limits follow load as well") {
   constexpr std::int64_t kMost = 4'000'000'000;
   const Ledger ledger(Rate::per_second(kMost), Tokens::whole(kMost),
-                      {.spent = Tokens::whole(kMost), .owed = {}}, Stamp(0));
+                      {.spent = Tokens::whole(kMost), .owed = {}}, ShardTime(0));
   const SharePlan one = plan(ledger, {{kA, asks(kMost)}, {kB, asks(kMost)}, {kC, asks(kMost)}});
   CHECK(one.overloaded);
   CHECK_FALSE(one.silent);
@@ -165,37 +165,37 @@ TEST_CASE("shares of the largest limits follow load as well") {
 TEST_CASE("room that came back too late for its rate follows, also in silence") {
   const Ledger ledger = ledger_of({{kA, 900, 400}, {kB, 100, 600}});
   const auto steps =
-      plan_steps({}, ledger, Stamp(0), plan(ledger, {{kA, asks(0)}, {kB, asks(0)}}), {});
+      plan_steps({}, ledger, ShardTime(0), plan(ledger, {{kA, asks(0)}, {kB, asks(0)}}), {});
   REQUIRE(steps.size() == 1);
   CHECK(after(ledger, steps, kB) == Tokens::whole(100));
 }
 
 TEST_CASE("a share shrinks only when somebody lacks it") {
   const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
-  CHECK(plan_steps({}, ledger, Stamp(0), plan(ledger, {{kA, asks(300)}, {kB, asks(20)}}), {})
+  CHECK(plan_steps({}, ledger, ShardTime(0), plan(ledger, {{kA, asks(300)}, {kB, asks(20)}}), {})
             .empty());
   const auto steps =
-      plan_steps({}, ledger, Stamp(0), plan(ledger, {{kA, asks(800)}, {kB, asks(20)}}), {});
+      plan_steps({}, ledger, ShardTime(0), plan(ledger, {{kA, asks(800)}, {kB, asks(20)}}), {});
   REQUIRE(steps.size() == 1);
   // Not all at once: nobody could spend it meanwhile.
   CHECK(after(ledger, steps, kB) == Tokens::whole(200));
   // What moves already is left alone.
-  CHECK(plan_steps({}, ledger, Stamp(0), plan(ledger, {{kA, asks(800)}, {kB, asks(20)}}), {kB})
+  CHECK(plan_steps({}, ledger, ShardTime(0), plan(ledger, {{kA, asks(800)}, {kB, asks(20)}}), {kB})
             .empty());
 }
 
 TEST_CASE("noise of the load moves nothing") {
   const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
   const Reports noisy{{kA, asks(480)}, {kB, asks(420)}};
-  CHECK(plan_steps({}, ledger, Stamp(0), plan(ledger, noisy), {}).empty());
+  CHECK(plan_steps({}, ledger, ShardTime(0), plan(ledger, noisy), {}).empty());
 }
 
 TEST_CASE("a small surplus is given up only to who lacks much") {
   const Ledger ledger = ledger_of({{kA, 560, 560}, {kB, 400, 400}, {kC, 40, 40}});
   const Reports little{{kA, asks(480)}, {kB, asks(400)}, {kC, asks(44)}};
-  CHECK(plan_steps({}, ledger, Stamp(0), plan(ledger, little), {}).empty());
+  CHECK(plan_steps({}, ledger, ShardTime(0), plan(ledger, little), {}).empty());
   const Reports much{{kA, asks(440)}, {kB, asks(400)}, {kC, asks(100)}};
-  const auto steps = plan_steps({}, ledger, Stamp(0), plan(ledger, much), {});
+  const auto steps = plan_steps({}, ledger, ShardTime(0), plan(ledger, much), {});
   REQUIRE(steps.size() == 1);
   CHECK(after(ledger, steps, kA) < Tokens::whole(520));
 }
@@ -204,16 +204,16 @@ TEST_CASE("who lacks most gets its share whole, not everybody a little") {
   const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 300, 300}, {kC, 20, 20}});
   const Reports reports{{kA, asks(600)}, {kB, asks(360)}, {kC, asks(200)}};
   const SharePlan one = plan(ledger, reports);
-  const auto steps = plan_steps({}, ledger, Stamp(0), one, {});
+  const auto steps = plan_steps({}, ledger, ShardTime(0), one, {});
   REQUIRE(steps.size() == 1);
   CHECK(std::get<GrowShare>(steps[0]).account == kC);
 }
 
 TEST_CASE("a limit that is lowered wants all back that is above it") {
   Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
-  ledger.configure(Rate::per_second(980), Tokens::whole(980), Stamp(0));
+  ledger.configure(Rate::per_second(980), Tokens::whole(980), ShardTime(0));
   const auto steps =
-      plan_steps({}, ledger, Stamp(0), plan(ledger, {{kA, asks(0)}, {kB, asks(0)}}), {});
+      plan_steps({}, ledger, ShardTime(0), plan(ledger, {{kA, asks(0)}, {kB, asks(0)}}), {});
   CHECK(after(ledger, steps, kA) + after(ledger, steps, kB) <= Tokens::whole(980));
 }
 
@@ -226,8 +226,8 @@ TEST_CASE("of a burst that is lowered, rooms without tokens come back first") {
     Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
     Reports reports{{kA, asks(0)}, {kB, asks(0)}};
     reports[kB].own.level = Tokens::whole(400);
-    ledger.configure(Rate::per_second(kRate), Tokens::whole(one.burst), Stamp(0));
-    const auto steps = plan_steps({}, ledger, Stamp(0), plan(ledger, reports), {});
+    ledger.configure(Rate::per_second(kRate), Tokens::whole(one.burst), ShardTime(0));
+    const auto steps = plan_steps({}, ledger, ShardTime(0), plan(ledger, reports), {});
     const Tokens a = after(ledger, steps, kA);
     const Tokens b = after(ledger, steps, kB);
     CHECK(a + b <= Tokens::whole(one.burst));
@@ -251,7 +251,7 @@ TEST_CASE("a node under pressure does not grow while another could") {
 
 TEST_CASE("everything comes back of a limit that has no shares any more") {
   const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 0, 1}});
-  const auto steps = plan_steps({}, ledger, Stamp(0), plan_return(ledger), {});
+  const auto steps = plan_steps({}, ledger, ShardTime(0), plan_return(ledger), {});
   CHECK(steps.size() == 2);
   CHECK(after(ledger, steps, kA) == Tokens{});
 }

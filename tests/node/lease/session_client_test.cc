@@ -149,7 +149,7 @@ TEST_CASE("a lapsed session is returned when the next one is open: its rights ar
   house.open(at(4010));
   REQUIRE(house.session.owed().size() == 1);
   CHECK(house.session.owed().front().account == first);
-  CHECK(house.session.owed().front().surrendered.empty());
+  CHECK(house.session.owed().front().returned.empty());
   house.session.returned(first);
   CHECK(house.session.owed().empty());
 }
@@ -286,10 +286,10 @@ TEST_CASE("a session that lapsed hands back that it is over, and no tokens") {
   house.open(at(1000));
   house.answer(1000, at(1010));
   house.grant(100, 50, 10, at(1010));
-  house.session.surrender(at(4000));
+  house.session.end_and_return(at(4000));
   REQUIRE(house.session.owed().size() == 1);
-  CHECK(house.session.owed().front().surrendered.empty());
-  house.session.surrender(at(4000));
+  CHECK(house.session.owed().front().returned.empty());
+  house.session.end_and_return(at(4000));
   CHECK(house.session.owed().size() == 1);
 }
 
@@ -298,12 +298,12 @@ TEST_CASE("a clean stop hands back what is left and ends the bucket first") {
   house.open(at(1000));
   house.answer(1000, at(1010));
   house.grant(100, 50, 10, at(1010));
-  house.session.surrender(at(1010));
+  house.session.end_and_return(at(1010));
   REQUIRE(house.session.owed().size() == 1);
   const ReturnSession& back = house.session.owed().front();
   CHECK(back.account == kAccount);
-  REQUIRE(back.surrendered.size() == 1);
-  CHECK(back.surrendered[0].tokens == whole(50));
+  REQUIRE(back.returned.size() == 1);
+  CHECK(back.returned[0].tokens == whole(50));
   CHECK_FALSE(house.own.valid(at(1010)));
   CHECK_FALSE(house.session.clear());
   house.session.returned(kAccount);

@@ -47,14 +47,14 @@ struct Limit {
                         at(0), kExact);
   }
   Decision acquire(std::int64_t cost, Instant now, const char* priority = "",
-                   SharedLimit::Fate fate = SharedLimit::Fate::kDecided) {
+                   SharedLimit::Status status = SharedLimit::Status::kDecided) {
     Decision decision;
     CHECK(limit.acquire({.limit = "api", .cost = whole(cost), .priority = priority}, now,
-                        decision) == fate);
+                        decision) == status);
     return decision;
   }
   Decision lacks(std::int64_t cost, Instant now, const char* priority = "") {
-    return acquire(cost, now, priority, SharedLimit::Fate::kShort);
+    return acquire(cost, now, priority, SharedLimit::Status::kShort);
   }
   // What it asks peers for.
   std::vector<LeaseRequest> requests() const {
@@ -193,10 +193,10 @@ TEST_CASE("a peek answers as if and takes nothing, even beyond what is there") {
   Limit one(50);
   Decision decision;
   const AcquireRequest peek{.limit = "api", .cost = whole(20), .peek = true};
-  CHECK(one.limit.acquire(peek, at(0), decision) == SharedLimit::Fate::kDecided);
+  CHECK(one.limit.acquire(peek, at(0), decision) == SharedLimit::Status::kDecided);
   CHECK(decision.admitted());
   CHECK(one.acquire(50, at(0)).admitted());
-  CHECK(one.limit.acquire(peek, at(0), decision) == SharedLimit::Fate::kDecided);
+  CHECK(one.limit.acquire(peek, at(0), decision) == SharedLimit::Status::kDecided);
   CHECK(decision.verdict == Verdict::kRefused);
 }
 

@@ -32,7 +32,7 @@ TEST_CASE("debt goes along in a handover; without one every key counts as fully 
   OwnedBuckets owner(store, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}}, at(0));
   owner.confirmed(at(0), at(0));
   CHECK(charge(owner, 13, 7).verdict == Verdict::kRefused);
-  CHECK(charge(owner, 13, 7).remaining == Tokens::whole(-3));  // the same ask again
+  CHECK(charge(owner, 13, 7).remaining == Tokens::whole(-3));  // the same request again
   const LedgerId id{.limit = kLimit, .key = kKey};
   CHECK(owner.level(id, at(0)) == Tokens::whole(-3));
   LeaseRequest request{.ledger = id, .number = 1};

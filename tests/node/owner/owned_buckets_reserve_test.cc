@@ -60,7 +60,7 @@ struct Leader {
   }
 };
 
-TEST_CASE("an ask that is repeated is charged once when it reserves") {
+TEST_CASE("a request that is repeated is charged once when it reserves") {
   Leader leader;
   CHECK(leader.reserve(1, 8, 0).verdict == Verdict::kAdmitted);
   const DecisionReply again = leader.reserve(1, 8, 0);
@@ -69,7 +69,7 @@ TEST_CASE("an ask that is repeated is charged once when it reserves") {
   CHECK(leader.level(0) == whole(2));
 }
 
-TEST_CASE("an ask that is repeated because its answer is late is charged once") {
+TEST_CASE("a request that is repeated because its answer is late is charged once") {
   Leader leader;
   DecisionRequest ask{.ticket = 7, .ledger = {.limit = kLimit, .key = kKey}, .cost = whole(8)};
   const DecisionReply first = leader.owner->decide(ask, at(0)).value();

@@ -18,9 +18,9 @@ bucket::LimitSpec hourly() {
 }
 
 // A store, its leader's owner, and a log that applies when the test says so.
-class Office {
+class Leader {
  public:
-  explicit Office(bucket::LimitSpec spec = hourly(), Bug bug = Bug::kNone)
+  explicit Leader(bucket::LimitSpec spec = hourly(), Bug bug = Bug::kNone)
       : spec_(std::move(spec)), bug_(bug) {
     configure(spec_);
     elect();
@@ -29,49 +29,49 @@ class Office {
   void configure(const bucket::LimitSpec& spec) {
     spec_ = spec;
     Configure entry{.stamp = {}, .limits = {spec}};
-    if (desk_) {
-      entry.credits = desk_->give_up({spec.name}, 10, now());
+    if (owner_) {
+      entry.credits = owner_->give_up({spec.name}, 10, now());
     }
     store_.apply(++index_, entry);
-    if (desk_) {
-      desk_->follow();
+    if (owner_) {
+      owner_->follow();
     }
   }
   // A new leader; what the old one had in memory is gone.
-  void elect() { desk_.emplace(store_, kNoDrift, bug_, now()); }
+  void elect() { owner_.emplace(store_, kNoDrift, bug_, now()); }
   void pass(base::Duration time) { time_ += time; }
 
   std::optional<DecisionReply> take(std::int64_t cost, bool peek = false,
                                     std::string_view priority = {}) {
     DecisionReply reply;
-    const bool decided = desk_->decide({.limit = base::HashedName(spec_.name),
-                                        .key = kAlice,
-                                        .cost = Tokens::whole(cost),
-                                        .priority = priority,
-                                        .peek = peek},
-                                       spec_, now(), reply);
+    const bool decided = owner_->decide({.limit = base::HashedName(spec_.name),
+                                         .key = kAlice,
+                                         .cost = Tokens::whole(cost),
+                                         .priority = priority,
+                                         .peek = peek},
+                                        spec_, now(), reply);
     return decided ? std::optional(reply) : std::nullopt;
   }
   void wait(Ticket ticket, std::int64_t cost, const KeyHash& key = kAlice) {
     waiting_.insert_or_assign({NodeId(1), ticket},
-                              HeldAsk{.ask = {.ticket = ticket,
-                                              .ledger = {.limit = spec_.name, .key = key},
-                                              .cost = Tokens::whole(cost)},
-                                      .since = now().slow});
+                              HeldRequest{.request = {.ticket = ticket,
+                                                      .ledger = {.limit = spec_.name, .key = key},
+                                                      .cost = Tokens::whole(cost)},
+                                          .since = now().slow});
   }
   // Logs what the owner wants logged; whole tokens of the key that were taken, -1: nothing to log.
   std::int64_t log() {
     const auto command = flush();
     return command ? apply(*command) : -1;
   }
-  std::optional<SpendAhead> flush() { return desk_->flush(waiting_, now()); }
+  std::optional<SpendAhead> flush() { return owner_->flush(waiting_, now()); }
   // Whoever waited is decided then.
   std::int64_t apply(const SpendAhead& command) {
-    desk_->applied(command, store_.apply(++index_, command), now());
+    owner_->applied(command, store_.apply(++index_, command), now());
     waiting_.clear();
     return command.spends.empty() ? 0 : command.spends.front().amount.floor();
   }
-  // An ask that waits for its chunk and is decided then.
+  // A request that waits for its chunk and is decided then.
   DecisionReply taken(std::int64_t cost) {
     auto told = take(cost);
     if (!told) {
@@ -82,368 +82,368 @@ class Office {
     REQUIRE(told);
     return *told;
   }
-  [[nodiscard]] Tokens credit() const { return desk_->credit(id(), now()); }
-  [[nodiscard]] Tokens total() const { return desk_->spendable(id(), now()); }
+  [[nodiscard]] Tokens credit() const { return owner_->credit(id(), now()); }
+  [[nodiscard]] Tokens total() const { return owner_->spendable(id(), now()); }
   [[nodiscard]] LedgerId id() const { return {.limit = spec_.name, .key = kAlice}; }
   [[nodiscard]] Instant now() const { return {.slow = time_, .fast = time_}; }
-  PrepaidBuckets& owner() { return *desk_; }
+  PrepaidBuckets& owner() { return *owner_; }
   TokenStore& store() { return store_; }
 
  private:
   bucket::LimitSpec spec_;
   Bug bug_;
   TokenStore store_{ShardId(0), 1};
-  std::optional<PrepaidBuckets> desk_;
-  HeldAsks waiting_;
+  std::optional<PrepaidBuckets> owner_;
+  HeldRequests waiting_;
   std::uint64_t index_ = 0;
   base::TimePoint time_{base::seconds(1000)};
 };
 
 TEST_SUITE("node/ahead_desk") {
   TEST_CASE("the first take waits for a chunk, the next ones do not") {
-    Office office;
-    CHECK_FALSE(office.take(1));
-    CHECK(office.total() == Tokens::whole(1000));
-    office.wait(1, 1);
-    CHECK(office.log() == 50);
+    Leader leader;
+    CHECK_FALSE(leader.take(1));
+    CHECK(leader.total() == Tokens::whole(1000));
+    leader.wait(1, 1);
+    CHECK(leader.log() == 50);
     for (int i = 1; i <= 50; ++i) {
-      const auto told = office.take(1);
+      const auto told = leader.take(1);
       REQUIRE(told);
       CHECK(told->verdict == Verdict::kAdmitted);
       CHECK(told->remaining == Tokens::whole(1000 - i));
     }
-    CHECK_FALSE(office.take(1));
+    CHECK_FALSE(leader.take(1));
   }
 
   TEST_CASE("before a term ends credits go back once, and the key keeps all that it has") {
-    Office office;
-    office.taken(10);
-    office.owner().return_credits();
-    auto command = office.flush();
+    Leader leader;
+    leader.taken(10);
+    leader.owner().return_credits();
+    auto command = leader.flush();
     REQUIRE(command);
     REQUIRE(command->spends.size() == 1);
     CHECK(command->spends[0].amount == -Tokens::whole(40));
-    CHECK(office.total() == Tokens::whole(990));
-    CHECK_FALSE(office.take(1));  // it waits, and is not refused
-    office.apply(*command);
-    CHECK(office.credit() == Tokens{});
-    CHECK(office.total() == Tokens::whole(990));
-    office.taken(1);
-    office.owner().return_credits();
-    CHECK(office.log() == -1);
-    office.owner().resume();
-    office.owner().return_credits();
-    office.wait(8, 60);  // who waits for more is not robbed of what is there
-    CHECK(office.log() == 12);
-    CHECK(office.credit() == Tokens::whole(61));
-    office.elect();
-    CHECK(office.total() == Tokens::whole(928));
+    CHECK(leader.total() == Tokens::whole(990));
+    CHECK_FALSE(leader.take(1));  // it waits, and is not refused
+    leader.apply(*command);
+    CHECK(leader.credit() == Tokens{});
+    CHECK(leader.total() == Tokens::whole(990));
+    leader.taken(1);
+    leader.owner().return_credits();
+    CHECK(leader.log() == -1);
+    leader.owner().resume();
+    leader.owner().return_credits();
+    leader.wait(8, 60);  // who waits for more is not robbed of what is there
+    CHECK(leader.log() == 12);
+    CHECK(leader.credit() == Tokens::whole(61));
+    leader.elect();
+    CHECK(leader.total() == Tokens::whole(928));
   }
 
   TEST_CASE("thousands of credits go back entry by entry, and a Handover has none left to take") {
-    Office office;
+    Leader leader;
     for (std::uint64_t i = 0; i < 3000; ++i) {
-      office.wait(i, 1, {.high = i + 2, .low = 0});
+      leader.wait(i, 1, {.high = i + 2, .low = 0});
       if (i % 1000 == 999) {
-        office.log();
+        leader.log();
       }
     }
-    office.owner().return_credits();
+    leader.owner().return_credits();
     std::size_t returned = 0;
-    while (const auto command = office.flush()) {
+    while (const auto command = leader.flush()) {
       CHECK(command->spends.size() <= PrepaidBuckets::kSpendsMax);
       returned += command->spends.size();
-      office.apply(*command);
+      leader.apply(*command);
     }
     CHECK(returned == 3000);
-    CHECK(office.owner().give_up(office.owner().limits(), 10'000, office.now()).empty());
+    CHECK(leader.owner().give_up(leader.owner().limits(), 10'000, leader.now()).empty());
   }
 
   TEST_CASE("steady traffic has its next chunk before it needs it") {
-    Office office;
-    office.taken(50);
-    office.taken(2);  // the second chunk
+    Leader leader;
+    leader.taken(50);
+    leader.taken(2);  // the second chunk
     int waited = 0;
     for (int i = 0; i < 500; ++i) {
-      waited += office.take(1) ? 0 : 1;
-      office.log();
+      waited += leader.take(1) ? 0 : 1;
+      leader.log();
     }
     CHECK(waited == 0);
-    CHECK(office.credit() <= Tokens::whole(50));
-    CHECK(office.total() == Tokens::whole(1000 - 552));
+    CHECK(leader.credit() <= Tokens::whole(50));
+    CHECK(leader.total() == Tokens::whole(1000 - 552));
   }
 
   TEST_CASE("a cost above a chunk takes what it needs and nothing beyond") {
-    Office office;
-    CHECK(office.taken(300).verdict == Verdict::kAdmitted);
-    CHECK(office.credit() == Tokens::whole(1));  // what a second mints
-    CHECK(office.total() == Tokens::whole(700));
+    Leader leader;
+    CHECK(leader.taken(300).verdict == Verdict::kAdmitted);
+    CHECK(leader.credit() == Tokens::whole(1));  // what a second mints
+    CHECK(leader.total() == Tokens::whole(700));
   }
 
   TEST_CASE("who cannot have it is refused at once, with the time it takes") {
-    Office office;
-    office.taken(990);
-    const auto told = office.take(15);
+    Leader leader;
+    leader.taken(990);
+    const auto told = leader.take(15);
     REQUIRE(told);
     CHECK(told->verdict == Verdict::kRefused);
     CHECK(told->remaining == Tokens::whole(10));
     CHECK(told->retry_after == base::seconds(5));
-    office.pass(told->retry_after);
-    CHECK(office.taken(15).verdict == Verdict::kAdmitted);
-    const auto never = office.take(1001);
+    leader.pass(told->retry_after);
+    CHECK(leader.taken(15).verdict == Verdict::kAdmitted);
+    const auto never = leader.take(1001);
     REQUIRE(never);
     CHECK(never->retry_after == base::Duration::max());
   }
 
   TEST_CASE("credit counts as much as level where they together suffice") {
-    Office office;
-    office.taken(949);  // level 51
-    office.taken(1);    // a chunk: level 1, credit 49
-    CHECK(office.total() == Tokens::whole(50));
-    CHECK(office.taken(50).verdict == Verdict::kAdmitted);
-    CHECK(office.total() == Tokens{});
+    Leader leader;
+    leader.taken(949);  // level 51
+    leader.taken(1);    // a chunk: level 1, credit 49
+    CHECK(leader.total() == Tokens::whole(50));
+    CHECK(leader.taken(50).verdict == Verdict::kAdmitted);
+    CHECK(leader.total() == Tokens{});
   }
 
   TEST_CASE("a look shows level and credit, and takes neither") {
-    Office office;
-    office.taken(1);
-    CHECK(office.credit() == Tokens::whole(49));
-    const auto told = office.take(900, true);
+    Leader leader;
+    leader.taken(1);
+    CHECK(leader.credit() == Tokens::whole(49));
+    const auto told = leader.take(900, true);
     REQUIRE(told);
     CHECK(told->verdict == Verdict::kAdmitted);
     CHECK(told->remaining == Tokens::whole(999));
-    CHECK(office.total() == Tokens::whole(999));
-    CHECK(office.take(0)->remaining == Tokens::whole(999));
+    CHECK(leader.total() == Tokens::whole(999));
+    CHECK(leader.take(0)->remaining == Tokens::whole(999));
   }
 
   TEST_CASE("a class leaves its reserve, of level and credit together") {
     bucket::LimitSpec spec = hourly();
     spec.priorities = {{.name = "batch", .reserved = 500}};
-    Office office(spec);
-    office.taken(400);
-    const auto told = office.take(101, false, "batch");
+    Leader leader(spec);
+    leader.taken(400);
+    const auto told = leader.take(101, false, "batch");
     REQUIRE(told);
     CHECK(told->verdict == Verdict::kRefused);
     CHECK(told->retry_after == base::seconds(1));
-    CHECK_FALSE(office.take(100, false, "batch"));
-    CHECK_FALSE(office.take(600));
+    CHECK_FALSE(leader.take(100, false, "batch"));
+    CHECK_FALSE(leader.take(600));
   }
 
   TEST_CASE("credit is cut as the bucket fills up") {
-    Office office;
-    office.taken(1);
-    CHECK(office.credit() == Tokens::whole(49));
-    office.pass(base::seconds(40));  // level 990
-    CHECK(office.credit() == Tokens::whole(10));
-    CHECK(office.total() == Tokens::whole(1000));
-    office.pass(base::seconds(3600));
-    CHECK(office.credit() == Tokens{});
-    CHECK(office.total() == Tokens::whole(1000));
+    Leader leader;
+    leader.taken(1);
+    CHECK(leader.credit() == Tokens::whole(49));
+    leader.pass(base::seconds(40));  // level 990
+    CHECK(leader.credit() == Tokens::whole(10));
+    CHECK(leader.total() == Tokens::whole(1000));
+    leader.pass(base::seconds(3600));
+    CHECK(leader.credit() == Tokens{});
+    CHECK(leader.total() == Tokens::whole(1000));
   }
 
   TEST_CASE("injected: credit that is not cut is more than the burst") {
-    Office office(hourly(), Bug::kCreditUncut);
-    office.taken(1);
-    office.pass(base::seconds(3600));
-    CHECK(office.total() > Tokens::whole(1000));
+    Leader leader(hourly(), Bug::kCreditUncut);
+    leader.taken(1);
+    leader.pass(base::seconds(3600));
+    CHECK(leader.total() > Tokens::whole(1000));
   }
 
   TEST_CASE("a chunk that is applied late is cut to what still fits") {
-    Office office;
-    office.wait(1, 1);
-    const auto command = office.flush();
+    Leader leader;
+    leader.wait(1, 1);
+    const auto command = leader.flush();
     REQUIRE(command);
-    office.pass(base::seconds(30));
-    office.apply(*command);
-    CHECK(office.total() == Tokens::whole(1000));
-    CHECK(office.credit() == Tokens::whole(20));
+    leader.pass(base::seconds(30));
+    leader.apply(*command);
+    CHECK(leader.total() == Tokens::whole(1000));
+    CHECK(leader.credit() == Tokens::whole(20));
   }
 
   TEST_CASE("a cost of the whole burst is admitted, however the bucket mints meanwhile") {
     bucket::LimitSpec tiny = hourly();
     tiny.burst = Tokens::whole(1);
     tiny.rate = Rate::of(Tokens::whole(1), base::seconds(60));
-    Office office(tiny);
-    office.wait(1, 1);
-    const auto command = office.flush();
+    Leader leader(tiny);
+    leader.wait(1, 1);
+    const auto command = leader.flush();
     REQUIRE(command);
-    office.pass(base::milliseconds(999));
-    office.apply(*command);
-    const auto told = office.take(1);
+    leader.pass(base::milliseconds(999));
+    leader.apply(*command);
+    const auto told = leader.take(1);
     REQUIRE(told);
     CHECK(told->verdict == Verdict::kAdmitted);
     CHECK(told->remaining == Tokens{});
-    CHECK(office.take(1)->verdict == Verdict::kRefused);
+    CHECK(leader.take(1)->verdict == Verdict::kRefused);
   }
 
   TEST_CASE("a new leader goes on from the log: at most a chunk is lost") {
-    Office office;
+    Leader leader;
     for (int i = 0; i < 300; ++i) {
-      office.taken(1);
-      office.log();
+      leader.taken(1);
+      leader.log();
     }
-    CHECK(office.total() == Tokens::whole(700));
-    office.elect();
-    CHECK(office.total() <= Tokens::whole(700));
-    CHECK(office.total() >= Tokens::whole(650));
-    CHECK(office.credit() == Tokens{});
+    CHECK(leader.total() == Tokens::whole(700));
+    leader.elect();
+    CHECK(leader.total() <= Tokens::whole(700));
+    CHECK(leader.total() >= Tokens::whole(650));
+    CHECK(leader.credit() == Tokens{});
   }
 
   TEST_CASE("injected: what is spent before it is logged is there again under the next leader") {
-    Office office(hourly(), Bug::kSpendBeforeLogged);
-    CHECK(office.take(1)->verdict == Verdict::kAdmitted);
-    CHECK(office.log() == 50);
-    CHECK(office.take(300)->verdict == Verdict::kAdmitted);
-    CHECK(office.total() == Tokens::whole(700));
-    office.elect();
-    CHECK(office.total() > Tokens::whole(700));
+    Leader leader(hourly(), Bug::kSpendBeforeLogged);
+    CHECK(leader.take(1)->verdict == Verdict::kAdmitted);
+    CHECK(leader.log() == 50);
+    CHECK(leader.take(300)->verdict == Verdict::kAdmitted);
+    CHECK(leader.total() == Tokens::whole(700));
+    leader.elect();
+    CHECK(leader.total() > Tokens::whole(700));
   }
 
   TEST_CASE("a handover gives credits back, and whoever gave them spends them no more") {
-    Office office;
-    office.taken(1);
+    Leader leader;
+    leader.taken(1);
     Handover handover;
-    handover.credits = office.owner().give_up({"hourly"}, 10, office.now());
-    CHECK(office.credit() == Tokens{});
-    office.store().apply(50, handover);
-    CHECK(office.total() == Tokens::whole(999));
-    office.elect();
-    CHECK(office.total() == Tokens::whole(999));
+    handover.credits = leader.owner().give_up({"hourly"}, 10, leader.now());
+    CHECK(leader.credit() == Tokens{});
+    leader.store().apply(50, handover);
+    CHECK(leader.total() == Tokens::whole(999));
+    leader.elect();
+    CHECK(leader.total() == Tokens::whole(999));
   }
 
   TEST_CASE("a handover without room loses credits, never doubles them") {
-    Office office;
-    office.taken(1);
+    Leader leader;
+    leader.taken(1);
     Handover handover;
-    handover.credits = office.owner().give_up({"hourly"}, 0, office.now());
+    handover.credits = leader.owner().give_up({"hourly"}, 0, leader.now());
     CHECK(handover.credits.empty());
-    office.store().apply(50, handover);
-    CHECK(office.total() == Tokens::whole(950));
+    leader.store().apply(50, handover);
+    CHECK(leader.total() == Tokens::whole(950));
   }
 
   TEST_CASE("several asks of one key share one chunk, and each counts once") {
-    Office office;
+    Leader leader;
     for (Ticket ticket = 1; ticket <= 3; ++ticket) {
-      office.wait(ticket, 40);
+      leader.wait(ticket, 40);
     }
-    office.wait(2, 40);  // repeated by its asker
-    CHECK(office.log() == 121);
+    leader.wait(2, 40);  // repeated by its requester
+    CHECK(leader.log() == 121);
     for (int i = 0; i < 3; ++i) {
-      CHECK(office.take(40));
+      CHECK(leader.take(40));
     }
   }
 
   TEST_CASE("who asks while a chunk is on its way waits for the next one") {
-    Office office;
-    office.wait(1, 1);
-    const auto first = office.flush();
+    Leader leader;
+    leader.wait(1, 1);
+    const auto first = leader.flush();
     REQUIRE(first);
-    office.wait(2, 1);
-    CHECK_FALSE(office.flush());
-    office.apply(*first);
-    CHECK(office.take(1));
-    CHECK(office.take(1));  // of the same key: the chunk serves both
+    leader.wait(2, 1);
+    CHECK_FALSE(leader.flush());
+    leader.apply(*first);
+    CHECK(leader.take(1));
+    CHECK(leader.take(1));  // of the same key: the chunk serves both
   }
 
   TEST_CASE("what is in no log credits nobody, and is asked for again") {
-    Office office;
-    office.wait(1, 1);
-    REQUIRE(office.flush());
-    office.owner().failed();
-    CHECK(office.credit() == Tokens{});
-    CHECK(office.log() == 50);
+    Leader leader;
+    leader.wait(1, 1);
+    REQUIRE(leader.flush());
+    leader.owner().failed();
+    CHECK(leader.credit() == Tokens{});
+    CHECK(leader.log() == 50);
   }
 
   TEST_CASE("a refund goes back into the bucket, and whoever needs it meanwhile waits for that") {
-    Office office;
-    office.taken(900);
-    office.owner().refund(office.id(), Tokens::whole(500), office.now());
-    CHECK(office.total() == Tokens::whole(600));
-    const auto command = office.flush();
+    Leader leader;
+    leader.taken(900);
+    leader.owner().refund(leader.id(), Tokens::whole(500), leader.now());
+    CHECK(leader.total() == Tokens::whole(600));
+    const auto command = leader.flush();
     REQUIRE(command);
     CHECK(command->spends.front().amount < Tokens{});
-    CHECK(office.total() == Tokens::whole(600));
-    CHECK_FALSE(office.take(590));
-    office.wait(3, 590);
-    office.apply(*command);
-    CHECK(office.total() == Tokens::whole(600));
-    CHECK(office.credit() <= Tokens::whole(50));
-    CHECK(office.taken(590).verdict == Verdict::kAdmitted);
-    CHECK(office.take(11)->verdict == Verdict::kRefused);
+    CHECK(leader.total() == Tokens::whole(600));
+    CHECK_FALSE(leader.take(590));
+    leader.wait(3, 590);
+    leader.apply(*command);
+    CHECK(leader.total() == Tokens::whole(600));
+    CHECK(leader.credit() <= Tokens::whole(50));
+    CHECK(leader.taken(590).verdict == Verdict::kAdmitted);
+    CHECK(leader.take(11)->verdict == Verdict::kRefused);
   }
 
   TEST_CASE("a limit that changes gives credits back") {
-    Office office;
-    office.taken(1);
+    Leader leader;
+    leader.taken(1);
     bucket::LimitSpec raised = hourly();
     raised.burst = Tokens::whole(2000);
-    office.configure(raised);
-    CHECK(office.credit() == Tokens{});
-    CHECK(office.total() == Tokens::whole(1999));
+    leader.configure(raised);
+    CHECK(leader.credit() == Tokens{});
+    CHECK(leader.total() == Tokens::whole(1999));
   }
 
   TEST_CASE("a chunk that was on its way when the limit was deleted credits nobody") {
-    Office office;
-    office.wait(1, 1);
-    const auto command = office.flush();
+    Leader leader;
+    leader.wait(1, 1);
+    const auto command = leader.flush();
     REQUIRE(command);
-    office.store().apply(50, Configure{.stamp = {}, .dropped = {"hourly"}});
-    office.owner().follow();
-    office.apply(*command);
-    CHECK(office.credit() == Tokens{});
-    CHECK(office.take(1)->verdict == Verdict::kUnknownLimit);
+    leader.store().apply(50, Configure{.stamp = {}, .dropped = {"hourly"}});
+    leader.owner().follow();
+    leader.apply(*command);
+    CHECK(leader.credit() == Tokens{});
+    CHECK(leader.take(1)->verdict == Verdict::kUnknownLimit);
   }
 
   TEST_CASE("new keys are refused where the node's memory has no room") {
-    Office office;
-    office.owner().allow(0);
-    const auto told = office.take(1);
+    Leader leader;
+    leader.owner().allow(0);
+    const auto told = leader.take(1);
     REQUIRE(told);
     CHECK(told->verdict == Verdict::kTooManyKeys);
     CHECK(told->remaining == Tokens::whole(1000));
-    CHECK(office.take(1, true)->verdict == Verdict::kTooManyKeys);
+    CHECK(leader.take(1, true)->verdict == Verdict::kTooManyKeys);
   }
 
   TEST_CASE("shard time is logged once a second while a key is not full, and then no more") {
-    Office office;
-    CHECK(office.owner().next_deadline(office.now()) == base::kNever);
-    office.taken(1);
-    CHECK(office.log() == -1);
+    Leader leader;
+    CHECK(leader.owner().next_deadline(leader.now()) == base::kNever);
+    leader.taken(1);
+    CHECK(leader.log() == -1);
     int stamps = 0;
     for (int second = 0; second < 60; ++second) {
-      office.pass(base::seconds(1));
-      stamps += office.log() == 0 ? 1 : 0;
+      leader.pass(base::seconds(1));
+      stamps += leader.log() == 0 ? 1 : 0;
     }
     CHECK(stamps == 50);
-    CHECK(office.owner().next_deadline(office.now()) == base::kNever);
-    CHECK(office.store().buckets().keys() == 0);
+    CHECK(leader.owner().next_deadline(leader.now()) == base::kNever);
+    CHECK(leader.store().buckets().keys() == 0);
   }
 
   TEST_CASE("time under a leader that logged nothing else is not lost with it") {
-    Office office;
-    office.taken(1000);
+    Leader leader;
+    leader.taken(1000);
     for (int second = 0; second < 100; ++second) {
-      office.pass(base::seconds(1));
-      office.log();
+      leader.pass(base::seconds(1));
+      leader.log();
     }
-    office.elect();
-    CHECK(office.total() == Tokens::whole(99));  // a second was overdrawn
+    leader.elect();
+    CHECK(leader.total() == Tokens::whole(99));  // a second was overdrawn
   }
 
   TEST_CASE("what a strict limit mints is not lost with its leader either") {
     bucket::LimitSpec spec = hourly();
     spec.mode = bucket::Mode::kStrict;
-    Office office(spec);
+    Leader leader(spec);
     StrictBatch batch{.stamp = {}, .takes = {}};
     batch.takes.push_back(
-        {.ledger = office.id(), .id = {.high = 0, .low = 7}, .cost = Tokens::whole(1000)});
-    office.store().apply(100, batch);
-    REQUIRE(office.store().buckets().level(office.id(), {}) == Tokens{});
+        {.ledger = leader.id(), .id = {.high = 0, .low = 7}, .cost = Tokens::whole(1000)});
+    leader.store().apply(100, batch);
+    REQUIRE(leader.store().buckets().level(leader.id(), {}) == Tokens{});
     for (int second = 0; second < 100; ++second) {
-      office.pass(base::seconds(1));
-      office.log();
+      leader.pass(base::seconds(1));
+      leader.log();
     }
-    CHECK(office.store().buckets().level(office.id(), office.store().meta().stamp) ==
+    CHECK(leader.store().buckets().level(leader.id(), leader.store().meta().stamp) ==
           Tokens::whole(100));
   }
 }

@@ -24,13 +24,13 @@ bucket::LimitSpec limit(bucket::Fairness fairness = bucket::Fairness::kProportio
 // Each of three holds 200 tokens/s and 200 tokens.
 Ledger ledger() {
   Ledger ledger(Rate::per_second(kRate), Tokens::whole(kRate),
-                {.spent = Tokens::whole(kRate), .owed = {}}, Stamp(0));
+                {.spent = Tokens::whole(kRate), .owed = {}}, ShardTime(0));
   for (const Account account : {kA, kB, kC}) {
     CHECK(ledger.grow({.ledger = {},
                        .account = account,
                        .more_rate = Rate::per_second(200),
                        .more_size = Tokens::whole(200)},
-                      Epoch(1), Stamp(0)));
+                      Epoch(1), ShardTime(0)));
   }
   return ledger;
 }
@@ -74,7 +74,7 @@ TEST_CASE("a pinned bucket has the pinned size and rate, whatever is asked of it
 
 TEST_CASE("a pin is met to the last token, below what else is worth a log entry") {
   const auto made = plan(100, 100, 100, {{kA, {.pin = Tokens::whole(203)}}});
-  const auto steps = plan_steps({}, ledger(), Stamp(0), made, {kB, kC});
+  const auto steps = plan_steps({}, ledger(), ShardTime(0), made, {kB, kC});
   REQUIRE(steps.size() == 1);
   CHECK(std::get<GrowShare>(steps[0]).more_size == Tokens::whole(3));
 }
@@ -85,7 +85,7 @@ TEST_CASE("a frozen bucket stays as it is") {
     CHECK(made.targets.at(account).size == Tokens::whole(200));
     CHECK(made.targets.at(account).rate == Rate::per_second(200));
   }
-  CHECK(plan_steps({}, ledger(), Stamp(0), made, {kC}).empty());
+  CHECK(plan_steps({}, ledger(), ShardTime(0), made, {kC}).empty());
 }
 
 TEST_CASE("a bucket stays within an operator's least and most") {

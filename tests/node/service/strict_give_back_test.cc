@@ -21,7 +21,7 @@ Tokens whole(std::int64_t value) {
 struct Shard {
   TokenStore store{ShardId(0), 1};
   std::uint64_t index = 0;
-  Stamp stamp{0};
+  ShardTime stamp{0};
 
   Shard() { configure(1); }
   void configure(std::int64_t rate) {
@@ -89,7 +89,7 @@ TEST_CASE("what was taken under another rate comes back, too") {
 
 // What was used of one take, at its time.
 struct Use {
-  Stamp at{0};
+  ShardTime at{0};
   std::uint64_t id = 0;
   std::int64_t cost = 0;
   bool reserved = false;
@@ -112,20 +112,20 @@ TEST_CASE("whatever is called off, no interval sees more than burst and rate all
   Tokens refunded;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     Shard shard;
-    base::Prng dice(seed);
+    base::Prng rng(seed);
     std::vector<Use> uses;
     for (std::uint64_t id = 2; id < 400; id += 2) {
-      shard.stamp += base::milliseconds(dice.below(3) == 0 ? dice.between(0, 6000) : 0);
-      if (Use* one = uses.empty() ? nullptr : &uses[dice.below(uses.size())];
-          one != nullptr && one->used && dice.below(2) == 0) {
+      shard.stamp += base::milliseconds(rng.below(3) == 0 ? rng.between(0, 6000) : 0);
+      if (Use* one = uses.empty() ? nullptr : &uses[rng.below(uses.size())];
+          one != nullptr && one->used && rng.below(2) == 0) {
         one->used = false;
         refunded += shard.call_off(one->id, one->reserved ? 0 : one->cost);
         continue;
       }
       const Use use{.at = shard.stamp,
                     .id = id,
-                    .cost = 1 + static_cast<std::int64_t>(dice.below(8)),
-                    .reserved = dice.below(3) == 0};
+                    .cost = 1 + static_cast<std::int64_t>(rng.below(8)),
+                    .reserved = rng.below(3) == 0};
       if (shard.take(id, use.cost, use.reserved)) {
         uses.push_back(use);
       }

@@ -13,9 +13,9 @@ namespace brigade::node::unanswered_test {
 
 constexpr NodeId kLeader(2);
 
-class Asker {
+class Requester {
  public:
-  Asker() : node_(config(), codec_, base::Prng(7), now()) {
+  Requester() : node_(config(), codec_, base::Prng(7), now()) {
     node_.seen({.id = kLeader, .name = "n2", .state = "alive", .live = true}, now());
     node_.heard(kLeader, {.leads = {{.shard = ShardId(0), .term = 1}}}, now());
     RenewReply limits{.shard = ShardId(0), .boot = {1, 1}, .config_version = Version(9)};
@@ -102,75 +102,75 @@ TEST_CASE("what a silent leader may have charged is told as uncertain, whatever 
   for (const AcquireRequest& request :
        {of_key("quick", "x", 1), of_key("slow", "x", 1), of("few", 1), with_id(of("strict", 1))}) {
     CAPTURE(request.limit);
-    Asker asker;
-    REQUIRE_FALSE(asker.node().acquire(request, 1, asker.now()));
-    CHECK(asker.after(kPatience, 1).verdict == Verdict::kUncertain);
-    CHECK(asker.take<SettlementRequest>().empty());
+    Requester requester;
+    REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+    CHECK(requester.after(kPatience, 1).verdict == Verdict::kUncertain);
+    CHECK(requester.take<SettlementRequest>().empty());
   }
-  Asker asker;
+  Requester requester;
   const ThrottleRequest throttle{.key = "x", .max_burst = 5, .count = 1, .period_s = 60};
-  REQUIRE_FALSE(asker.node().throttle(throttle, 1, asker.now()));
-  CHECK(asker.after(kPatience, 1).verdict == Verdict::kUncertain);
+  REQUIRE_FALSE(requester.node().throttle(throttle, 1, requester.now()));
+  CHECK(requester.after(kPatience, 1).verdict == Verdict::kUncertain);
 }
 
 TEST_CASE("what nobody took is told as such: another node may decide it") {
   for (const AcquireRequest& request :
        {of_key("quick", "x", 1), of_key("slow", "x", 1), of("few", 1), with_id(of("strict", 1))}) {
     CAPTURE(request.limit);
-    Asker asker;
-    REQUIRE_FALSE(asker.node().acquire(request, 1, asker.now()));
+    Requester requester;
+    REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
     for (int ms = 0; ms < 1100; ++ms) {
-      asker.run(base::milliseconds(1));
-      for (const DecisionRequest& ask : asker.take_asks()) {
-        asker.tell(DecisionReply{.ticket = ask.ticket, .elsewhere = true});
+      requester.run(base::milliseconds(1));
+      for (const DecisionRequest& ask : requester.take_asks()) {
+        requester.tell(DecisionReply{.ticket = ask.ticket, .elsewhere = true});
       }
     }
-    CHECK(asker.after({}, 1).verdict == Verdict::kNoRights);
+    CHECK(requester.after({}, 1).verdict == Verdict::kNoRights);
   }
 }
 
 TEST_CASE("an ask that its leader logged and lost sight of may be charged") {
-  Asker asker;
-  REQUIRE_FALSE(asker.node().acquire(with_id(of("strict", 1)), 1, asker.now()));
-  asker.run({});
-  const auto asks = asker.take_asks();
+  Requester requester;
+  REQUIRE_FALSE(requester.node().acquire(with_id(of("strict", 1)), 1, requester.now()));
+  requester.run({});
+  const auto asks = requester.take_asks();
   REQUIRE(asks.size() == 1);
-  asker.tell(DecisionReply{.ticket = asks[0].ticket, .unknown = true});
+  requester.tell(DecisionReply{.ticket = asks[0].ticket, .unknown = true});
   for (int ms = 0; ms < 1100; ++ms) {
-    asker.run(base::milliseconds(1));
-    for (const DecisionRequest& ask : asker.take_asks()) {
-      asker.tell(DecisionReply{.ticket = ask.ticket, .elsewhere = true});
+    requester.run(base::milliseconds(1));
+    for (const DecisionRequest& ask : requester.take_asks()) {
+      requester.tell(DecisionReply{.ticket = ask.ticket, .elsewhere = true});
     }
   }
-  CHECK(asker.after({}, 1).verdict == Verdict::kUncertain);
+  CHECK(requester.after({}, 1).verdict == Verdict::kUncertain);
 }
 
 // Its leader may know already that it is: there, asks with the same id would be charged once.
 TEST_CASE("each ask has an id of its own, also of limits that are not strict") {
-  Asker asker;
+  Requester requester;
   std::set<KeyHash> ids{KeyHash{}};
   const auto kinds = {of_key("quick", "x", 1), of_key("slow", "x", 1), of("few", 1),
                       of("strict", 1)};
   Ticket ticket = 0;
   for (const AcquireRequest& request : kinds) {
-    REQUIRE_FALSE(asker.node().acquire(request, ++ticket, asker.now()));
-    REQUIRE_FALSE(asker.node().acquire(request, ++ticket, asker.now()));
+    REQUIRE_FALSE(requester.node().acquire(request, ++ticket, requester.now()));
+    REQUIRE_FALSE(requester.node().acquire(request, ++ticket, requester.now()));
   }
   const ThrottleRequest throttle{.key = "x", .max_burst = 5, .count = 1, .period_s = 60};
-  REQUIRE_FALSE(asker.node().throttle(throttle, ++ticket, asker.now()));
-  asker.run({});
-  for (const DecisionRequest& ask : asker.take_asks()) {
+  REQUIRE_FALSE(requester.node().throttle(throttle, ++ticket, requester.now()));
+  requester.run({});
+  for (const DecisionRequest& ask : requester.take_asks()) {
     ids.insert(ask.id);
   }
   CHECK(ids.size() == ticket + 1);
 }
 
 TEST_CASE("looking takes nothing, whoever answers") {
-  Asker asker;
+  Requester requester;
   AcquireRequest peek = of("strict", 1);
   peek.peek = true;
-  REQUIRE_FALSE(asker.node().acquire(peek, 1, asker.now()));
-  CHECK(asker.after(kPatience, 1).verdict == Verdict::kNoRights);
+  REQUIRE_FALSE(requester.node().acquire(peek, 1, requester.now()));
+  CHECK(requester.after(kPatience, 1).verdict == Verdict::kNoRights);
 }
 
 TEST_CASE("what may be charged for nothing is called off until a leader has answered") {
@@ -187,41 +187,41 @@ TEST_CASE("what may be charged for nothing is called off until a leader has answ
   SUBCASE("several limits") {
     requests = {of("other", 1), of("few", 1)};
   }
-  Asker asker;
+  Requester requester;
   const bool several = requests.size() > 1;
-  const auto decided = several ? asker.node().acquire_all(requests, 1, asker.now())
-                               : asker.node().acquire(requests.front(), 1, asker.now());
+  const auto decided = several ? requester.node().acquire_all(requests, 1, requester.now())
+                               : requester.node().acquire(requests.front(), 1, requester.now());
   REQUIRE_FALSE(decided);
-  CHECK(asker.after(kPatience, 1).verdict == Verdict::kNoRights);
-  asker.run(std::chrono::minutes(9));
-  const auto asks = asker.take<SettlementRequest>();
+  CHECK(requester.after(kPatience, 1).verdict == Verdict::kNoRights);
+  requester.run(std::chrono::minutes(9));
+  const auto asks = requester.take<SettlementRequest>();
   CHECK(asks.size() > 100);
   CHECK(asks.size() < 300);
-  asker.run(base::seconds(5));
-  const auto more = asker.take<SettlementRequest>();
+  requester.run(base::seconds(5));
+  const auto more = requester.take<SettlementRequest>();
   REQUIRE_FALSE(more.empty());
   CHECK(more.back().actual == Tokens{});
-  asker.tell(SettlementReply{.ticket = more.back().ticket});
-  asker.run(base::seconds(30));
-  CHECK(asker.take<SettlementRequest>().empty());
+  requester.tell(SettlementReply{.ticket = more.back().ticket});
+  requester.run(base::seconds(30));
+  CHECK(requester.take<SettlementRequest>().empty());
 }
 
 TEST_CASE("what a class never gets of a key, others may") {
-  Asker asker;
+  Requester requester;
   const auto told = [&](const AcquireRequest& request, Verdict verdict) {
     static Ticket ticket = 0;
-    const auto decision = asker.node().acquire(request, ++ticket, asker.now());
+    const auto decision = requester.node().acquire(request, ++ticket, requester.now());
     if (decision) {
       return *decision;
     }
-    asker.run(base::milliseconds(10));
-    for (const DecisionRequest& ask : asker.take_asks()) {
-      asker.tell(DecisionReply{.ticket = ask.ticket,
-                               .verdict = verdict,
-                               .remaining = Tokens::whole(100),
-                               .retry_after = Duration::max()});
+    requester.run(base::milliseconds(10));
+    for (const DecisionRequest& ask : requester.take_asks()) {
+      requester.tell(DecisionReply{.ticket = ask.ticket,
+                                   .verdict = verdict,
+                                   .remaining = Tokens::whole(100),
+                                   .retry_after = Duration::max()});
     }
-    return asker.after(Duration{}, ticket);
+    return requester.after(Duration{}, ticket);
   };
   for (int i = 0; i < 50; ++i) {
     CHECK(told(of_key("classes", "x", 1), Verdict::kAdmitted).admitted());

@@ -60,7 +60,7 @@ struct Link {
   std::optional<SnapshotReceiver> learner{std::in_place, TokenStore(kShard, 1), codec};
   std::vector<Send> travelling;
   base::TimePoint now{base::seconds(1)};
-  base::Prng dice{1};
+  base::Prng rng{1};
   std::uint64_t lose_percent = 0;
   std::uint64_t double_percent = 0;
   std::uint64_t delivered = 0;
@@ -85,10 +85,10 @@ struct Link {
   void turn() {
     std::vector<Send> out;
     for (const Send& send : travelling) {
-      if (dice.below(100) >= lose_percent) {
+      if (rng.below(100) >= lose_percent) {
         deliver(send, out);
       }
-      if (dice.below(100) < double_percent) {
+      if (rng.below(100) < double_percent) {
         deliver(send, out);
       }
     }
@@ -146,7 +146,7 @@ TEST_SUITE("node/snapshots") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
       CAPTURE(seed);
       Link link;
-      link.dice = base::Prng(seed);
+      link.rng = base::Prng(seed);
       link.lose_percent = 20;
       link.double_percent = 20;
       link.begin(store);

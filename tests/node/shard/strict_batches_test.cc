@@ -13,12 +13,12 @@ SettlementRequest settle(Ticket ticket) {
 
 TEST_CASE("all that wait are one entry, and the next one follows when that has ended") {
   StrictBatches strict;
-  CHECK_FALSE(strict.next(Stamp(1)));
+  CHECK_FALSE(strict.next(ShardTime(1)));
   strict.add(NodeId(1), take(11), Tokens::whole(5));
   strict.add(NodeId(2), settle(21));
-  const auto first = strict.next(Stamp(2));
+  const auto first = strict.next(ShardTime(2));
   REQUIRE(first);
-  CHECK(first->command.stamp == Stamp(2));
+  CHECK(first->command.stamp == ShardTime(2));
   REQUIRE(first->command.takes.size() == 1);
   CHECK(first->command.takes[0].floor == Tokens::whole(5));
   CHECK(first->command.takes[0].holder == 11);
@@ -26,9 +26,9 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
   CHECK(first->takes[0].node == NodeId(1));
   CHECK(first->settles[0].ticket == 21);
   strict.add(NodeId(1), take(12), {});
-  CHECK_FALSE(strict.next(Stamp(3)));
+  CHECK_FALSE(strict.next(ShardTime(3)));
   strict.ended();
-  CHECK(strict.next(Stamp(3))->takes[0].ticket == 12);
+  CHECK(strict.next(ShardTime(3))->takes[0].ticket == 12);
 }
 
 TEST_CASE("an entry takes so many, in the order in which they came") {
@@ -36,11 +36,11 @@ TEST_CASE("an entry takes so many, in the order in which they came") {
   for (Ticket i = 0; i < StrictBatches::kBatchMax + 3; ++i) {
     strict.add(NodeId(1), take(i), {});
   }
-  CHECK(strict.next(Stamp(1))->takes.size() == StrictBatches::kBatchMax);
+  CHECK(strict.next(ShardTime(1))->takes.size() == StrictBatches::kBatchMax);
   const StrictBatches::Batch rest = strict.clear();
   REQUIRE(rest.takes.size() == 3);
   CHECK(rest.takes[0].ticket == StrictBatches::kBatchMax);
-  CHECK_FALSE(strict.next(Stamp(1)));
+  CHECK_FALSE(strict.next(ShardTime(1)));
 }
 
 }  // namespace brigade::node::strict_batches_test

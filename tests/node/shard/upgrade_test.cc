@@ -88,8 +88,9 @@ struct Shard {
     core.emplace(raft::Config{.self = replica_id(NodeId(1), 0)}, base::Prng(1), founded, kNow.slow);
     changes.emplace(*core, store, check);
   }
-  static Site site(std::uint64_t node, ClusterVersion version, Standing standing) {
-    return {.node = NodeId(node), .standing = standing, .version = version};
+  static PlacementCandidate candidate(std::uint64_t node, ClusterVersion version,
+                                      Eligibility eligibility) {
+    return {.node = NodeId(node), .eligibility = eligibility, .version = version};
   }
   TokenStore store{ShardId(0), 1};
   StateCheck check;
@@ -99,19 +100,19 @@ struct Shard {
 
 TEST_CASE("the cluster is at what all know who are members or may come back") {
   Shard shard;
-  const auto known = [&](std::vector<Site> sites) {
-    return shard.changes->known_by_all({.sites = std::move(sites)});
+  const auto known = [&](std::vector<PlacementCandidate> candidates) {
+    return shard.changes->known_by_all({.candidates = std::move(candidates)});
   };
-  const Site self = Shard::site(1, 3, Standing::kWelcome);
-  CHECK(known({self, Shard::site(2, 3, Standing::kWelcome)}) == 3);
-  CHECK(known({self, Shard::site(2, 2, Standing::kWelcome)}) == 2);
+  const PlacementCandidate self = Shard::candidate(1, 3, Eligibility::kEligible);
+  CHECK(known({self, Shard::candidate(2, 3, Eligibility::kEligible)}) == 3);
+  CHECK(known({self, Shard::candidate(2, 2, Eligibility::kEligible)}) == 2);
   // A voter counts also when it is missed for long, until it is replaced.
-  CHECK(known({self, Shard::site(2, 2, Standing::kLost)}) == 2);
-  const Site voter = Shard::site(2, 3, Standing::kWelcome);
-  CHECK(known({self, voter, Shard::site(3, 1, Standing::kKept)}) == 1);
-  CHECK(known({self, voter, Shard::site(3, 1, Standing::kLost)}) == 3);
+  CHECK(known({self, Shard::candidate(2, 2, Eligibility::kLost)}) == 2);
+  const PlacementCandidate voter = Shard::candidate(2, 3, Eligibility::kEligible);
+  CHECK(known({self, voter, Shard::candidate(3, 1, Eligibility::kKept)}) == 1);
+  CHECK(known({self, voter, Shard::candidate(3, 1, Eligibility::kLost)}) == 3);
   shard.store.apply(2, RemoveNode{.node = NodeId(3)});
-  CHECK(known({self, voter, Shard::site(3, 1, Standing::kKept)}) == 3);
+  CHECK(known({self, voter, Shard::candidate(3, 1, Eligibility::kKept)}) == 3);
 }
 
 TEST_CASE("a cluster rises to the version that all of its programs know") {

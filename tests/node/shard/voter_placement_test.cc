@@ -16,8 +16,10 @@ using raft::ReplicaId;
 // A shard's configuration and the nodes around it; every step that is asked for happens.
 class Shard {
  public:
-  void node(std::uint64_t id, Standing standing = Standing::kWelcome, std::string zone = {}) {
-    sites_[id] = {.node = NodeId(id), .zone = std::move(zone), .standing = standing, .fresh = {}};
+  void node(std::uint64_t id, Eligibility eligibility = Eligibility::kEligible,
+            std::string zone = {}) {
+    candidates_[id] = {
+        .node = NodeId(id), .zone = std::move(zone), .eligibility = eligibility, .fresh = {}};
   }
   void voter(std::uint64_t id) { view_.voters.insert(replica_id(NodeId(id), 0)); }
   void learner(std::uint64_t id) { view_.learners.insert(replica_id(NodeId(id), 0)); }
@@ -26,13 +28,13 @@ class Shard {
   void want(std::size_t replicas) { view_.replicas = replicas; }
   void balance() { view_.balance = true; }
   // Of all shards.
-  void has(std::uint64_t id, std::size_t replicas) { sites_[id].replicas = replicas; }
+  void has(std::uint64_t id, std::size_t replicas) { candidates_[id].replicas = replicas; }
 
   std::optional<raft::ConfChange> next() {
-    view_.sites.clear();
-    for (auto& [id, site] : sites_) {
-      site.fresh = replica_id(NodeId(id), static_cast<std::uint16_t>(generations_[id] + 1));
-      view_.sites.push_back(site);
+    view_.candidates.clear();
+    for (auto& [id, candidate] : candidates_) {
+      candidate.fresh = replica_id(NodeId(id), static_cast<std::uint16_t>(generations_[id] + 1));
+      view_.candidates.push_back(candidate);
     }
     return next_placement(view_);
   }
@@ -59,7 +61,7 @@ class Shard {
   [[nodiscard]] std::size_t zones() const {
     std::set<std::string> names;
     for (const ReplicaId id : view_.voters) {
-      names.insert(sites_.at(node_of(id).value()).zone);
+      names.insert(candidates_.at(node_of(id).value()).zone);
     }
     return names.size();
   }
@@ -70,14 +72,14 @@ class Shard {
     for (const raft::SingleChange& one : change.changes) {
       REQUIRE(node_of(one.replica) != (one.kind == ChangeKind::kRemove ? view_.leader : NodeId()));
       if (one.kind == ChangeKind::kRemove) {
-        --sites_[node_of(one.replica).value()].replicas;
+        --candidates_[node_of(one.replica).value()].replicas;
       }
       view_.voters.erase(one.replica);
       view_.learners.erase(one.replica);
       if (one.kind == ChangeKind::kAddVoter) {
         view_.voters.insert(one.replica);
       } else if (one.kind == ChangeKind::kAddLearner) {
-        ++sites_[node_of(one.replica).value()].replicas;
+        ++candidates_[node_of(one.replica).value()].replicas;
         view_.learners.insert(one.replica);
         generations_[node_of(one.replica).value()] = generation_of(one.replica);
       }
@@ -86,7 +88,7 @@ class Shard {
   }
 
   PlacementView view_;
-  std::map<std::uint64_t, Site> sites_;
+  std::map<std::uint64_t, PlacementCandidate> candidates_;
   std::map<std::uint64_t, std::uint16_t> generations_;
   std::size_t least_ = 99;
 };
@@ -145,13 +147,13 @@ TEST_SUITE("node/placement") {
 
   TEST_CASE("a voter missed for less than the grace period is left alone") {
     Shard shard = three_voters_of(5);
-    shard.node(2, Standing::kKept);
+    shard.node(2, Eligibility::kKept);
     CHECK_FALSE(shard.next());
   }
 
   TEST_CASE("a lost voter is swapped against another node in one joint step") {
     Shard shard = three_voters_of(4);
-    shard.node(3, Standing::kLost);
+    shard.node(3, Eligibility::kLost);
     CHECK(shard.settle() == 2);
     CHECK(shard.voters() == std::vector<std::uint64_t>{1, 2, 4});
     CHECK(shard.least_voters() == 3);
@@ -159,16 +161,16 @@ TEST_SUITE("node/placement") {
 
   TEST_CASE("a lost voter without a successor keeps its vote, an expelled one does not") {
     Shard shard = three_voters_of(3);
-    shard.node(3, Standing::kLost);
+    shard.node(3, Eligibility::kLost);
     CHECK_FALSE(shard.next());
-    shard.node(3, Standing::kExpelled);
+    shard.node(3, Eligibility::kExcluded);
     CHECK(shard.settle() == 1);
     CHECK(shard.voters() == std::vector<std::uint64_t>{1, 2});
   }
 
   TEST_CASE("a leader that must go is never removed while it leads, but its successors come") {
     Shard shard = three_voters_of(4);
-    shard.node(1, Standing::kExpelled);
+    shard.node(1, Eligibility::kExcluded);
     shard.settle();
     CHECK(shard.voters() == std::vector<std::uint64_t>{1, 2, 3, 4});
     shard.lead(2);
@@ -178,7 +180,7 @@ TEST_SUITE("node/placement") {
 
   TEST_CASE("the only voter hands over to a newcomer before it leaves") {
     Shard shard;
-    shard.node(1, Standing::kExpelled);
+    shard.node(1, Eligibility::kExcluded);
     shard.voter(1);
     shard.lead(1);
     CHECK(shard.settle() == 0);
@@ -193,7 +195,7 @@ TEST_SUITE("node/placement") {
   TEST_CASE("a learner whose node goes away makes room for another") {
     Shard shard;
     shard.node(1);
-    shard.node(2, Standing::kKept);
+    shard.node(2, Eligibility::kKept);
     shard.node(3);
     shard.voter(1);
     shard.learner(2);
@@ -208,12 +210,12 @@ TEST_SUITE("node/placement") {
 
   TEST_CASE("new voters prefer zones that have none") {
     Shard shard;
-    shard.node(1, Standing::kWelcome, "a");
+    shard.node(1, Eligibility::kEligible, "a");
     for (std::uint64_t id = 2; id <= 6; ++id) {
-      shard.node(id, Standing::kWelcome, "a");
+      shard.node(id, Eligibility::kEligible, "a");
     }
-    shard.node(7, Standing::kWelcome, "b");
-    shard.node(8, Standing::kWelcome, "c");
+    shard.node(7, Eligibility::kEligible, "b");
+    shard.node(8, Eligibility::kEligible, "c");
     shard.voter(1);
     shard.lead(1);
     shard.settle();
@@ -224,13 +226,13 @@ TEST_SUITE("node/placement") {
       "zones that come later are used, one voter at a time, and then nothing moves any more") {
     Shard shard;
     for (std::uint64_t id = 1; id <= 3; ++id) {
-      shard.node(id, Standing::kWelcome, "a");
+      shard.node(id, Eligibility::kEligible, "a");
       shard.voter(id);
     }
     shard.lead(2);
-    shard.node(4, Standing::kWelcome, "b");
-    shard.node(5, Standing::kWelcome, "c");
-    shard.node(6, Standing::kWelcome, "c");
+    shard.node(4, Eligibility::kEligible, "b");
+    shard.node(5, Eligibility::kEligible, "c");
+    shard.node(6, Eligibility::kEligible, "c");
     CHECK(shard.settle() == 4);
     CHECK(shard.zones() == 3);
     CHECK(shard.voters().size() == 3);
@@ -257,12 +259,12 @@ TEST_SUITE("node/placement") {
     Shard shard = three_voters_of(3);
     shard.balance();
     for (std::uint64_t id = 1; id <= 3; ++id) {
-      shard.node(id, Standing::kWelcome, std::string(1, static_cast<char>('a' + id)));
+      shard.node(id, Eligibility::kEligible, std::string(1, static_cast<char>('a' + id)));
       shard.has(id, 9);
     }
-    shard.node(4, Standing::kWelcome, "b");  // that of 1, which leads
+    shard.node(4, Eligibility::kEligible, "b");  // that of 1, which leads
     CHECK_FALSE(shard.next());
-    shard.node(5, Standing::kWelcome, "c");  // that of 2
+    shard.node(5, Eligibility::kEligible, "c");  // that of 2
     CHECK(shard.settle() == 2);
     CHECK(shard.voters() == std::vector<std::uint64_t>{1, 3, 5});
     CHECK(shard.zones() == 3);
@@ -274,9 +276,9 @@ TEST_SUITE("node/placement") {
       Shard shard;
       std::size_t welcome = 0;
       for (std::uint64_t id = 1; id <= 6; ++id) {
-        const auto standing = static_cast<Standing>(mask >> (2 * (id - 1)) & 3U);
-        shard.node(id, standing, id % 2 == 0 ? "even" : "odd");
-        welcome += standing == Standing::kWelcome ? 1 : 0;
+        const auto eligibility = static_cast<Eligibility>(mask >> (2 * (id - 1)) & 3U);
+        shard.node(id, eligibility, id % 2 == 0 ? "even" : "odd");
+        welcome += eligibility == Eligibility::kEligible ? 1 : 0;
       }
       shard.node(1);  // the leader
       shard.voter(1);

@@ -11,10 +11,10 @@ namespace brigade::node::deleted_limits_test {
 
 constexpr int kNames = 3000;
 
-Configure declares(const bucket::LimitSpec& spec, Stamp stamp) {
+Configure declares(const bucket::LimitSpec& spec, ShardTime stamp) {
   return {.stamp = stamp, .limits = {spec}, .dropped = {}};
 }
-Configure deletes(const std::string& name, Stamp stamp) {
+Configure deletes(const std::string& name, ShardTime stamp) {
   return {.stamp = stamp, .limits = {}, .dropped = {name}};
 }
 

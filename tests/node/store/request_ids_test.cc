@@ -8,12 +8,12 @@
 
 namespace brigade::node::request_ids_test {
 
-constexpr Stamp kLate = RequestIds::kWindow;
+constexpr ShardTime kLate = RequestIds::kWindow;
 
 // Odd numbers are clients' ids.
 StrictIdRecord id_of(std::uint64_t number, std::int64_t applied) {
   return {.id = {.high = number, .low = number},
-          .applied = Stamp(applied),
+          .applied = ShardTime(applied),
           .remaining = Tokens::whole(static_cast<std::int64_t>(number))};
 }
 
@@ -34,12 +34,12 @@ TEST_CASE("an id is known until it is too old, and added once") {
   CHECK_FALSE(ids.add(id_of(2, 30)));
   CHECK(ids.find(id_of(2, 0).id) == id_of(2, 10));
 
-  CHECK(ids.take_old(kLate + Stamp(10)).empty());
+  CHECK(ids.take_old(kLate + ShardTime(10)).empty());
   RequestIds slower = ids;
   for (const std::size_t taken : {1U, 1U, 1U, 0U}) {
-    CHECK(slower.take_old(kLate + Stamp(21), 1).size() == taken);
+    CHECK(slower.take_old(kLate + ShardTime(21), 1).size() == taken);
   }
-  CHECK(ids.take_old(kLate + Stamp(11)).size() == 2);
+  CHECK(ids.take_old(kLate + ShardTime(11)).size() == 2);
   CHECK_FALSE(ids.find(id_of(1, 0).id));
   CHECK(ids.find(id_of(3, 0).id));
   ids.check_invariants();
@@ -51,7 +51,7 @@ TEST_CASE("ids come back from records in any order and are listed in the same on
     REQUIRE(ids.add(id_of(number, 100 - static_cast<std::int64_t>(number))));
   }
   CHECK(all(ids) == std::vector{id_of(1, 99), id_of(3, 97), id_of(5, 95), id_of(9, 91)});
-  CHECK(ids.take_old(kLate + Stamp(96)) == std::vector{id_of(9, 91), id_of(5, 95)});
+  CHECK(ids.take_old(kLate + ShardTime(96)) == std::vector{id_of(9, 91), id_of(5, 95)});
 }
 
 TEST_CASE("too many ids that nodes made do not push out those of clients") {
@@ -59,17 +59,17 @@ TEST_CASE("too many ids that nodes made do not push out those of clients") {
   for (std::uint64_t number = 1; number <= 8; ++number) {
     REQUIRE(ids.add(id_of(number, static_cast<std::int64_t>(number))));
   }
-  CHECK(ids.take_old(Stamp(8)) == std::vector{id_of(2, 2), id_of(4, 4)});
+  CHECK(ids.take_old(ShardTime(8)) == std::vector{id_of(2, 2), id_of(4, 4)});
   REQUIRE(ids.add(id_of(9, 9)));
-  CHECK(ids.take_old(Stamp(9)) == std::vector{id_of(1, 1)});
+  CHECK(ids.take_old(ShardTime(9)) == std::vector{id_of(1, 1)});
   CHECK(all(ids).size() == 6);
 }
 
 TEST_CASE("an id takes 75 bytes at most") {
   RequestIds ids;
-  base::Prng dice(1);
+  base::Prng rng(1);
   for (std::int64_t i = 0; i < 100'000; ++i) {
-    ids.add({.id = {dice.next(), dice.next()}, .applied = Stamp(i), .remaining = {}});
+    ids.add({.id = {rng.next(), rng.next()}, .applied = ShardTime(i), .remaining = {}});
     if (i > 10'000) {
       REQUIRE(ids.memory() <= ids.count() * 75);
     }

@@ -96,7 +96,7 @@ TEST_CASE("a return gives tokens back once, only by its own process, never after
   const Account account = shard.open(1);
   REQUIRE(shard.grow(account, 100, 100) == Applied::kDone);
   const ReturnSession back{
-      .account = account, .boot = kBoot, .surrendered = {{.ledger = kApi, .tokens = whole(30)}}};
+      .account = account, .boot = kBoot, .returned = {{.ledger = kApi, .tokens = whole(30)}}};
   ReturnSession foreign = back;
   foreign.boot = {9, 9};
   CHECK(shard.apply(foreign).applied == Applied::kRefused);
@@ -111,7 +111,7 @@ TEST_CASE("a return gives tokens back once, only by its own process, never after
   CHECK(shard.pool().size == whole(100));
   CHECK(shard.pool().level == Tokens{});
   const ReturnSession late{
-      .account = second, .boot = kBoot, .surrendered = {{.ledger = kApi, .tokens = whole(30)}}};
+      .account = second, .boot = kBoot, .returned = {{.ledger = kApi, .tokens = whole(30)}}};
   CHECK(shard.apply(late).applied == Applied::kDuplicate);
   CHECK(shard.pool().level == Tokens{});
 }
@@ -127,11 +127,11 @@ TEST_CASE("a return brings back what was on its way between the ledger and its h
   // It heard of 50 of the 60 tokens, and cut 30 of them when it shrank.
   ReturnSession back{.account = account,
                      .boot = kBoot,
-                     .surrendered = {{.ledger = kApi,
-                                      .tokens = whole(20),
-                                      .granted = whole(50),
-                                      .epoch = shrink,
-                                      .surplus = whole(30)}}};
+                     .returned = {{.ledger = kApi,
+                                   .tokens = whole(20),
+                                   .granted = whole(50),
+                                   .epoch = shrink,
+                                   .surplus = whole(30)}}};
   SUBCASE("once") {
     CHECK(shard.apply(back).applied == Applied::kDone);
     CHECK(shard.pool().level == whole(20 + 10 + 30));
@@ -141,7 +141,7 @@ TEST_CASE("a return brings back what was on its way between the ledger and its h
                 .ledger = kApi, .account = account, .epoch = shrink, .surplus = whole(30)}) ==
             Applied::kDone);
     CHECK(shard.pool().level == whole(30));
-    back.surrendered.front().granted = whole(60);
+    back.returned.front().granted = whole(60);
     CHECK(shard.apply(back).applied == Applied::kDone);
     CHECK(shard.pool().level == whole(30 + 20));
   }

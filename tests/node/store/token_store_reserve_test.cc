@@ -92,7 +92,7 @@ TEST_CASE(
     "a client's id that was given back may be used anew; what came in between stays charged") {
   Shard shard;
   REQUIRE(shard.reserve(1, 8, 5).admitted);
-  CHECK(shard.reserve(1, 8, 5).applied == Applied::kDone);  // the same ask, repeated
+  CHECK(shard.reserve(1, 8, 5).applied == Applied::kDone);  // the same request, repeated
   CHECK(shard.settle(1, 0, 5).refunded == whole(8));
   CHECK(shard.level() == whole(10));
   REQUIRE(shard.reserve(1, 8, 6).admitted);

@@ -17,7 +17,7 @@ Tokens whole(std::int64_t value) {
 Rate per_second(std::int64_t value) {
   return Rate::per_second(value);
 }
-Stamp at(std::int64_t ms) {
+ShardTime at(std::int64_t ms) {
   return base::milliseconds(ms);
 }
 

@@ -11,12 +11,12 @@ namespace brigade::gossip {
 void Core::State::add_to_order(NodeId id) {
   if (std::find(order.begin(), order.end(), id) == order.end()) {
     const std::size_t rest = order.size() - order_next;
-    const auto place = order_next + static_cast<std::size_t>(dice.below(rest + 1));
+    const auto place = order_next + static_cast<std::size_t>(rng.below(rest + 1));
     order.insert(order.begin() + static_cast<std::ptrdiff_t>(place), id);
   }
   if (probe_at == base::kNever && !round && stage == Stage::kStaying) {
     // Nodes that start together should not probe together.
-    probe_at = now + dice.between(Duration{1}, config.probe_interval);
+    probe_at = now + rng.between(Duration{1}, config.probe_interval);
   }
 }
 
@@ -31,7 +31,7 @@ NodeId Core::State::next_target() {
       }
     }
     order = members.live();
-    dice.shuffle(order);
+    rng.shuffle(order);
     order_next = 0;
   }
   return {};
@@ -72,7 +72,7 @@ void Core::State::widen_probe() {
     return;
   }
   const std::string address = target->member.address;
-  round->helpers = members.pick_alive(config.indirect_probes, round->target, dice);
+  round->helpers = members.pick_alive(config.indirect_probes, round->target, rng);
   for (const NodeId id : round->helpers) {
     send(members.find(id)->member.address, id, PingRequest{round->seq, round->target, address});
   }
@@ -140,7 +140,7 @@ void Core::State::answer(const DatagramReceived& input, const PingRequest& reque
     return;
   }
   const ProbeSeq seq(++last_seq);
-  // The Nack leaves in time to arrive before the asker's round ends.
+  // The Nack leaves in time to arrive before the requester's round ends.
   relays[seq] = Relay{input.from,
                       from,
                       request.seq,

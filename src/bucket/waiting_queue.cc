@@ -1,4 +1,4 @@
-#include "bucket/waiting.h"
+#include "bucket/waiting_queue.h"
 
 #include <algorithm>
 

@@ -6,18 +6,18 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "gossip/founding_messages.h"
+#include "gossip/bootstrap_messages.h"
 
 namespace brigade::wire {
 
-std::string encode(const gossip::FoundingMessage& message);
+std::string encode(const gossip::BootstrapMessage& message);
 // For storage: what a node voted for, and what it founded.
-std::string encode(const gossip::Charter& charter);
+std::string encode(const gossip::InitialCluster& initial_cluster);
 std::string encode(const gossip::Vote& vote);
 std::string encode(const gossip::Ballot& ballot);
 
-base::Result<gossip::FoundingMessage> decode_founding(std::string_view bytes);
-base::Result<gossip::Charter> decode_charter(std::string_view bytes);
+base::Result<gossip::BootstrapMessage> decode_bootstrap(std::string_view bytes);
+base::Result<gossip::InitialCluster> decode_initial_cluster(std::string_view bytes);
 base::Result<gossip::Vote> decode_vote(std::string_view bytes);
 base::Result<gossip::Ballot> decode_ballot(std::string_view bytes);
 

@@ -1,7 +1,7 @@
 // The ballot: proposer and acceptor.
 #include <algorithm>
 
-#include "gossip/founding.h"
+#include "gossip/bootstrap.h"
 
 namespace brigade::gossip {
 namespace {
@@ -12,14 +12,14 @@ constexpr std::uint32_t kDoublings = 4;
 
 // ---- acceptor ----
 
-void Founding::on(const Founder& from, const Prepare& prepare, TimePoint now,
-                  FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const Prepare& prepare, TimePoint now,
+                   BootstrapActions& out) {
   highest_round_ = std::max(highest_round_, prepare.ballot.round);
   if (member()) {
     send(from.address, who_i_am(), out);
     return;
   }
-  if (prepare.ballot < record_.promised && config_.bug != FoundingBug::kPromisesTwice) {
+  if (prepare.ballot < record_.promised && config_.bug != BootstrapBug::kPromisesTwice) {
     send(from.address, BallotRejected{record_.promised}, out);
     return;
   }
@@ -29,18 +29,19 @@ void Founding::on(const Founder& from, const Prepare& prepare, TimePoint now,
           {to(from.address, Promise{.ballot = prepare.ballot, .accepted = record_.accepted})}, out);
 }
 
-void Founding::on(const Founder& from, const Accept& accept, TimePoint now, FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const Accept& accept, TimePoint now,
+                   BootstrapActions& out) {
   const Ballot& ballot = accept.vote.ballot;
   highest_round_ = std::max(highest_round_, ballot.round);
   if (member()) {
     send(from.address, who_i_am(), out);
     return;
   }
-  if (ballot < record_.promised && config_.bug != FoundingBug::kPromisesTwice) {
+  if (ballot < record_.promised && config_.bug != BootstrapBug::kPromisesTwice) {
     send(from.address, BallotRejected{record_.promised}, out);
     return;
   }
-  const auto& founders = accept.vote.charter.founders;
+  const auto& founders = accept.vote.initial_cluster.founders;
   if (std::none_of(founders.begin(), founders.end(),
                    [&](const Founder& one) { return one.id == config_.self.id; })) {
     return;
@@ -52,14 +53,14 @@ void Founding::on(const Founder& from, const Accept& accept, TimePoint now, Foun
 }
 
 // Somebody else's ballot is under way: ours gives way for as long as it may take.
-void Founding::yield(TimePoint now) {
+void Bootstrap::yield(TimePoint now) {
   round_.reset();
   propose_at_ = now + back_off();
 }
 
 // ---- proposer ----
 
-Duration Founding::back_off() {
+Duration Bootstrap::back_off() {
   const auto all = founders();
   const auto self = std::find_if(all.begin(), all.end(), [this](const Founder& founder) {
     return founder.id == config_.self.id;
@@ -67,10 +68,10 @@ Duration Founding::back_off() {
   const auto rank = std::min<std::ptrdiff_t>(self - all.begin(), 8);
   const Duration base = config_.patience * (1 + rank);
   const Duration stretched = base * (1 << std::min(lost_rounds_, kDoublings));
-  return stretched + dice_.between(Duration::zero(), config_.patience);
+  return stretched + rng_.between(Duration::zero(), config_.patience);
 }
 
-void Founding::consider_proposing(TimePoint now, FoundingActions& out) {
+void Bootstrap::consider_proposing(TimePoint now, BootstrapActions& out) {
   if (!founder_ || round_) {
     return;
   }
@@ -78,7 +79,7 @@ void Founding::consider_proposing(TimePoint now, FoundingActions& out) {
   if (all.size() < wanted()) {
     propose_at_ = base::kNever;
     if (unanswered().empty()) {
-      refuse(FoundingObstacle::kTooFewFounders, config_.self.address, out);
+      refuse(BootstrapObstacle::kTooFewFounders, config_.self.address, out);
     }
     return;
   }
@@ -94,20 +95,20 @@ void Founding::consider_proposing(TimePoint now, FoundingActions& out) {
   }
 }
 
-void Founding::propose(TimePoint now, FoundingActions& out) {
+void Bootstrap::propose(TimePoint now, BootstrapActions& out) {
   Round round{.ballot = {.round = std::max(highest_round_, record_.promised.round) + 1,
                          .proposer = config_.self.id},
-              .charter = {.cluster = {dice_.next(), dice_.next()},
-                          .cluster_name = config_.cluster_name,
-                          .founders = founders(),
-                          .settings = config_.settings},
+              .initial_cluster = {.cluster = {rng_.next(), rng_.next()},
+                                  .cluster_name = config_.cluster_name,
+                                  .founders = founders(),
+                                  .settings = config_.settings},
               .deadline = now + 2 * back_off()};
-  for (const Founder& founder : round.charter.founders) {
+  for (const Founder& founder : round.initial_cluster.founders) {
     round.needed.emplace(founder.id, founder);
   }
   highest_round_ = round.ballot.round;
   record_.promised = round.ballot;
-  std::vector<SendFounding> then;
+  std::vector<SendBootstrap> then;
   for (const auto& [id, founder] : round.needed) {
     if (id != config_.self.id) {
       then.push_back(to(founder.address, Prepare{round.ballot}));
@@ -118,14 +119,15 @@ void Founding::propose(TimePoint now, FoundingActions& out) {
 }
 
 // Messages may be lost: whoever has not answered is asked again.
-void Founding::repeat_round(FoundingActions& out) const {
+void Bootstrap::repeat_round(BootstrapActions& out) const {
   if (!round_ || !round_->answered.contains(config_.self.id)) {
     return;
   }
   for (const auto& [id, founder] : round_->needed) {
     if (!round_->answered.contains(id)) {
       if (round_->proposing) {
-        send(founder.address, Accept{{.ballot = round_->ballot, .charter = round_->charter}}, out);
+        send(founder.address,
+             Accept{{.ballot = round_->ballot, .initial_cluster = round_->initial_cluster}}, out);
       } else {
         send(founder.address, Prepare{round_->ballot}, out);
       }
@@ -133,43 +135,43 @@ void Founding::repeat_round(FoundingActions& out) const {
   }
 }
 
-void Founding::on(const Founder& from, const Promise& promise, TimePoint, FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const Promise& promise, TimePoint, BootstrapActions& out) {
   if (round_ && !round_->proposing && promise.ballot == round_->ballot &&
       round_->needed.contains(from.id)) {
     promised_by(from, promise.accepted, out);
   }
 }
 
-void Founding::promised_by(const Founder& from, const std::optional<Vote>& accepted,
-                           FoundingActions& out) {
+void Bootstrap::promised_by(const Founder& from, const std::optional<Vote>& accepted,
+                            BootstrapActions& out) {
   Round& round = *round_;
   round.answered.insert(from.id);
   if (accepted && (!round.highest || round.highest->ballot < accepted->ballot) &&
-      config_.bug != FoundingBug::kIgnoresAccepted) {
+      config_.bug != BootstrapBug::kIgnoresAccepted) {
     round.highest = accepted;
     // Whoever founds what may have been chosen already must promise as well.
-    for (const Founder& founder : accepted->charter.founders) {
+    for (const Founder& founder : accepted->initial_cluster.founders) {
       if (round.needed.emplace(founder.id, founder).second) {
         send(founder.address, Prepare{round.ballot}, out);
       }
     }
   }
-  const bool majority = config_.bug == FoundingBug::kMajorityIsEnough &&
+  const bool majority = config_.bug == BootstrapBug::kMajorityIsEnough &&
                         2 * round.answered.size() > round.needed.size();
   if (round.answered.size() == round.needed.size() || majority) {
     begin_phase_two(out);
   }
 }
 
-void Founding::begin_phase_two(FoundingActions& out) {
+void Bootstrap::begin_phase_two(BootstrapActions& out) {
   Round& round = *round_;
   if (round.highest) {
-    round.charter = round.highest->charter;
+    round.initial_cluster = round.highest->initial_cluster;
   }
   round.proposing = true;
   round.answered.clear();
   round.needed.clear();
-  for (const Founder& founder : round.charter.founders) {
+  for (const Founder& founder : round.initial_cluster.founders) {
     round.needed.emplace(founder.id, founder);
   }
   if (!round.needed.contains(config_.self.id)) {
@@ -177,8 +179,8 @@ void Founding::begin_phase_two(FoundingActions& out) {
     round_.reset();
     return;
   }
-  record_.accepted = Vote{.ballot = round.ballot, .charter = round.charter};
-  std::vector<SendFounding> then;
+  record_.accepted = Vote{.ballot = round.ballot, .initial_cluster = round.initial_cluster};
+  std::vector<SendBootstrap> then;
   for (const auto& [id, founder] : round.needed) {
     if (id != config_.self.id) {
       then.push_back(to(founder.address, Accept{*record_.accepted}));
@@ -187,25 +189,26 @@ void Founding::begin_phase_two(FoundingActions& out) {
   persist(Pending::kOwnVote, std::move(then), out);
 }
 
-void Founding::on(const Founder& from, const Accepted& accepted, TimePoint, FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const Accepted& accepted, TimePoint,
+                   BootstrapActions& out) {
   if (round_ && round_->proposing && accepted.ballot == round_->ballot &&
       round_->needed.contains(from.id)) {
     voted_by(from.id, out);
   }
 }
 
-void Founding::voted_by(NodeId from, FoundingActions& out) {
+void Bootstrap::voted_by(NodeId from, BootstrapActions& out) {
   Round& round = *round_;
   round.answered.insert(from);
-  const bool majority = config_.bug == FoundingBug::kMajorityIsEnough &&
+  const bool majority = config_.bug == BootstrapBug::kMajorityIsEnough &&
                         2 * round.answered.size() > round.needed.size();
   if (round.answered.size() == round.needed.size() || majority) {
-    const Charter charter = round.charter;
-    decide(charter, out);
+    const InitialCluster initial_cluster = round.initial_cluster;
+    decide(initial_cluster, out);
   }
 }
 
-void Founding::on(const Founder&, const BallotRejected& outbid, TimePoint now, FoundingActions&) {
+void Bootstrap::on(const Founder&, const BallotRejected& outbid, TimePoint now, BootstrapActions&) {
   highest_round_ = std::max(highest_round_, outbid.promised.round);
   if (round_ && round_->ballot < outbid.promised) {
     ++lost_rounds_;

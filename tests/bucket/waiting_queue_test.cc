@@ -1,4 +1,4 @@
-#include "bucket/waiting.h"
+#include "bucket/waiting_queue.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 #include "base/prng.h"
 
-namespace brigade::waiting_test {
+namespace brigade::waiting_queue_test {
 
 using namespace brigade::bucket;
 using namespace brigade::base;
@@ -247,4 +247,4 @@ TEST_SUITE("bucket/waiting") {
   }
 }
 
-}  // namespace brigade::waiting_test
+}  // namespace brigade::waiting_queue_test

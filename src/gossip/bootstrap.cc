@@ -1,4 +1,4 @@
-#include "gossip/founding.h"
+#include "gossip/bootstrap.h"
 
 #include <algorithm>
 
@@ -11,15 +11,15 @@ namespace {
 constexpr std::size_t kPeersMax = 256;
 constexpr std::size_t kAskedInTurn = 5;
 
-bool includes(const Charter& charter, NodeId id) {
-  return std::any_of(charter.founders.begin(), charter.founders.end(),
+bool includes(const InitialCluster& initial_cluster, NodeId id) {
+  return std::any_of(initial_cluster.founders.begin(), initial_cluster.founders.end(),
                      [id](const Founder& founder) { return founder.id == id; });
 }
 
 }  // namespace
 
-Founding::Founding(FoundingConfig config, FoundingRecord record, base::Prng dice, TimePoint now)
-    : config_(std::move(config)), record_(std::move(record)), dice_(dice), ask_at_(now) {
+Bootstrap::Bootstrap(BootstrapConfig config, BootstrapRecord record, base::Prng rng, TimePoint now)
+    : config_(std::move(config)), record_(std::move(record)), rng_(rng), ask_at_(now) {
   BRIGADE_CHECK(config_.expect == 0 || std::size_t{2} * config_.expect > config_.seeds.size());
   std::sort(config_.seeds.begin(), config_.seeds.end());
   config_.seeds.erase(std::unique(config_.seeds.begin(), config_.seeds.end()), config_.seeds.end());
@@ -29,13 +29,13 @@ Founding::Founding(FoundingConfig config, FoundingRecord record, base::Prng dice
 
 // ---- inputs ----
 
-void Founding::step(const FoundingInput& input, TimePoint now, FoundingActions& out) {
-  if (const auto* received = std::get_if<FoundingReceived>(&input)) {
-    const FoundingMessage& message = received->message;
+void Bootstrap::step(const BootstrapInput& input, TimePoint now, BootstrapActions& out) {
+  if (const auto* received = std::get_if<BootstrapReceived>(&input)) {
+    const BootstrapMessage& message = received->message;
     if (well_formed(message) && message.from.id != config_.self.id && meet(message, out)) {
       std::visit([&](const auto& body) { on(message.from, body, now, out); }, message.body);
     }
-  } else if (const auto* persisted = std::get_if<FoundingPersisted>(&input)) {
+  } else if (const auto* persisted = std::get_if<BootstrapPersisted>(&input)) {
     while (!pending_.empty() && pending_.begin()->first <= persisted->sequence) {
       const Pending pending = pending_.begin()->second;
       pending_.erase(pending_.begin());
@@ -45,7 +45,7 @@ void Founding::step(const FoundingInput& input, TimePoint now, FoundingActions& 
   time_passes(now, out);
 }
 
-TimePoint Founding::next_deadline() const {
+TimePoint Bootstrap::next_deadline() const {
   TimePoint next = ask_at_;
   if (!member()) {
     next = std::min(next, round_ ? round_->deadline : founder_ ? propose_at_ : base::kNever);
@@ -53,14 +53,14 @@ TimePoint Founding::next_deadline() const {
   return next;
 }
 
-void Founding::time_passes(TimePoint now, FoundingActions& out) {
+void Bootstrap::time_passes(TimePoint now, BootstrapActions& out) {
   if (member()) {
     // A restart: what is durable is told again, to this process for the first time.
     if (!told_ && pending_.empty() && record_.founded) {
       told_ = true;
       out.emplace_back(ClusterFounded{*record_.founded});
     }
-    // One that only joined still needs somebody to learn the cluster's charter from.
+    // One that only joined still needs somebody to learn the cluster's initial cluster from.
     if (told_ || record_.founded) {
       ask_at_ = base::kNever;
     } else if (now >= ask_at_) {
@@ -75,7 +75,7 @@ void Founding::time_passes(TimePoint now, FoundingActions& out) {
     ask_at_ = now + config_.ask_interval;
   }
   if (round_ && now >= round_->deadline) {
-    out.emplace_back(base::Note{"founding-round-lost", round_->ballot.round});
+    out.emplace_back(base::TraceEvent{"founding-round-lost", round_->ballot.round});
     ++lost_rounds_;
     round_.reset();
     propose_at_ = now + back_off();
@@ -84,24 +84,24 @@ void Founding::time_passes(TimePoint now, FoundingActions& out) {
 }
 
 // Remembers who spoke; false when the message must not be looked at.
-bool Founding::meet(const FoundingMessage& message, FoundingActions& out) {
+bool Bootstrap::meet(const BootstrapMessage& message, BootstrapActions& out) {
   const Founder& from = message.from;
-  const bool refusal = std::holds_alternative<FoundingRefusal>(message.body);
+  const bool refusal = std::holds_alternative<BootstrapRefusal>(message.body);
   if (message.cluster_name != config_.cluster_name) {
     if (!refusal) {
-      send(from.address, FoundingRefusal{FoundingObstacle::kOtherClusterName}, out);
+      send(from.address, BootstrapRefusal{BootstrapObstacle::kOtherClusterName}, out);
     }
     if (is_seed(from.address)) {
-      refuse(FoundingObstacle::kOtherClusterName, from.address, out);
+      refuse(BootstrapObstacle::kOtherClusterName, from.address, out);
     }
     return false;
   }
   if (from.name == config_.self.name && !member()) {
     if (!refusal) {
-      send(from.address, FoundingRefusal{FoundingObstacle::kNameTaken}, out);
+      send(from.address, BootstrapRefusal{BootstrapObstacle::kNameTaken}, out);
     }
     if (is_seed(from.address)) {
-      refuse(FoundingObstacle::kNameTaken, from.address, out);
+      refuse(BootstrapObstacle::kNameTaken, from.address, out);
     }
     return false;
   }
@@ -111,18 +111,18 @@ bool Founding::meet(const FoundingMessage& message, FoundingActions& out) {
   return true;
 }
 
-void Founding::on(const Founder& from, const IdentityRequest&, TimePoint, FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const IdentityRequest&, TimePoint, BootstrapActions& out) {
   send(from.address, who_i_am(), out);
 }
 
-void Founding::on(const Founder& from, const IdentityReply& answer, TimePoint,
-                  FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const IdentityReply& answer, TimePoint,
+                   BootstrapActions& out) {
   const auto peer = peers_.find(from.address);
   if (peer != peers_.end()) {
-    peer->second.votes = answer.stage != FoundingStage::kInitialised;
+    peer->second.votes = answer.stage != BootstrapStage::kInitialised;
     peer->second.stage = answer.stage;
   }
-  if (answer.stage != FoundingStage::kInitialised) {
+  if (answer.stage != BootstrapStage::kInitialised) {
     return;
   }
   if (member()) {
@@ -132,22 +132,22 @@ void Founding::on(const Founder& from, const IdentityReply& answer, TimePoint,
     }
     return;
   }
-  // A chosen charter has our vote, if we are in it: nobody else's word is needed.
-  if (record_.accepted && record_.accepted->charter.cluster == answer.cluster) {
-    decide(record_.accepted->charter, out);
-  } else if (answer.charter && includes(*answer.charter, config_.self.id)) {
-    out.emplace_back(base::Note{"founding-strange-charter"});
+  // A chosen initial cluster has our vote, if we are in it: nobody else's word is needed.
+  if (record_.accepted && record_.accepted->initial_cluster.cluster == answer.cluster) {
+    decide(record_.accepted->initial_cluster, out);
+  } else if (answer.initial_cluster && includes(*answer.initial_cluster, config_.self.id)) {
+    out.emplace_back(base::TraceEvent{"founding-strange-charter"});
   } else if (!is_seed(from.address)) {
     return;
   } else if (record_.accepted) {
-    refuse(FoundingObstacle::kVotedElsewhere, from.address, out);
+    refuse(BootstrapObstacle::kVotedElsewhere, from.address, out);
   } else {
     join(answer.cluster, from.address, out);
   }
 }
 
-void Founding::on(const Founder& from, const FoundingRefusal& refusal, TimePoint,
-                  FoundingActions& out) {
+void Bootstrap::on(const Founder& from, const BootstrapRefusal& refusal, TimePoint,
+                   BootstrapActions& out) {
   if (!member() && is_seed(from.address)) {
     refuse(refusal.reason, from.address, out);
   }
@@ -155,42 +155,42 @@ void Founding::on(const Founder& from, const FoundingRefusal& refusal, TimePoint
 
 // ---- this node ----
 
-bool Founding::member() const {
+bool Bootstrap::member() const {
   return record_.founded.has_value() || record_.joined != ClusterId();
 }
 
-IdentityReply Founding::who_i_am() const {
+IdentityReply Bootstrap::who_i_am() const {
   // Only what is durable is said: a decision that is being written may still be lost.
   if (member() && pending_.empty()) {
-    return record_.founded ? IdentityReply{.stage = FoundingStage::kInitialised,
+    return record_.founded ? IdentityReply{.stage = BootstrapStage::kInitialised,
                                            .cluster = record_.founded->cluster,
-                                           .charter = record_.founded}
-                           : IdentityReply{.stage = FoundingStage::kInitialised,
+                                           .initial_cluster = record_.founded}
+                           : IdentityReply{.stage = BootstrapStage::kInitialised,
                                            .cluster = record_.joined,
-                                           .charter = std::nullopt};
+                                           .initial_cluster = std::nullopt};
   }
-  return {.stage = founder_ ? FoundingStage::kFounder : FoundingStage::kJoining,
+  return {.stage = founder_ ? BootstrapStage::kFounder : BootstrapStage::kJoining,
           .cluster = {},
-          .charter = std::nullopt};
+          .initial_cluster = std::nullopt};
 }
 
-void Founding::decide(const Charter& charter, FoundingActions& out) {
+void Bootstrap::decide(const InitialCluster& initial_cluster, BootstrapActions& out) {
   round_.reset();
-  record_.founded = charter;
-  std::vector<SendFounding> then;
-  for (const Founder& founder : charter.founders) {
+  record_.founded = initial_cluster;
+  std::vector<SendBootstrap> then;
+  for (const Founder& founder : initial_cluster.founders) {
     if (founder.id != config_.self.id) {
-      then.push_back(to(founder.address, IdentityReply{.stage = FoundingStage::kInitialised,
-                                                       .cluster = charter.cluster,
-                                                       .charter = charter}));
+      then.push_back(to(founder.address, IdentityReply{.stage = BootstrapStage::kInitialised,
+                                                       .cluster = initial_cluster.cluster,
+                                                       .initial_cluster = initial_cluster}));
     }
   }
   persist(Pending::kDecision, std::move(then), out);
 }
 
-void Founding::join(ClusterId cluster, const std::string& address, FoundingActions& out) {
+void Bootstrap::join(ClusterId cluster, const std::string& address, BootstrapActions& out) {
   if (record_.joined != ClusterId() && record_.joined != cluster) {
-    refuse(FoundingObstacle::kDifferentClusters, address, out);
+    refuse(BootstrapObstacle::kDifferentClusters, address, out);
     return;
   }
   round_.reset();
@@ -199,25 +199,26 @@ void Founding::join(ClusterId cluster, const std::string& address, FoundingActio
   persist(Pending::kDecision, {}, out);
 }
 
-void Founding::refuse(FoundingObstacle reason, const std::string& address, FoundingActions& out) {
+void Bootstrap::refuse(BootstrapObstacle reason, const std::string& address,
+                       BootstrapActions& out) {
   if (refusals_told_.emplace(address, reason).second) {
-    out.emplace_back(FoundingRefused{.reason = reason, .address = address});
+    out.emplace_back(BootstrapRefused{.reason = reason, .address = address});
   }
 }
 
-void Founding::persist(Pending pending, std::vector<SendFounding> then, FoundingActions& out) {
-  if (config_.bug == FoundingBug::kSpeaksBeforeDurable) {
-    for (SendFounding& message : then) {
+void Bootstrap::persist(Pending pending, std::vector<SendBootstrap> then, BootstrapActions& out) {
+  if (config_.bug == BootstrapBug::kSpeaksBeforeDurable) {
+    for (SendBootstrap& message : then) {
       out.emplace_back(std::move(message));
     }
     then.clear();
   }
   pending_.emplace(next_sequence_, pending);
   out.emplace_back(
-      PersistFounding{.sequence = next_sequence_++, .record = record_, .then = std::move(then)});
+      PersistBootstrap{.sequence = next_sequence_++, .record = record_, .then = std::move(then)});
 }
 
-void Founding::durable(Pending pending, FoundingActions& out) {
+void Bootstrap::durable(Pending pending, BootstrapActions& out) {
   switch (pending) {
     case Pending::kVote:
       return;
@@ -247,30 +248,31 @@ void Founding::durable(Pending pending, FoundingActions& out) {
 
 // ---- others ----
 
-bool Founding::is_seed(const std::string& address) const {
+bool Bootstrap::is_seed(const std::string& address) const {
   return std::binary_search(config_.seeds.begin(), config_.seeds.end(), address);
 }
 
-bool Founding::may_found(const std::string& address) const {
+bool Bootstrap::may_found(const std::string& address) const {
   const auto end = config_.seeds.begin() +
                    static_cast<std::ptrdiff_t>(std::min(config_.seeds.size(), kFoundersMax));
   return std::binary_search(config_.seeds.begin(), end, address);
 }
 
-SendFounding Founding::to(const std::string& address, decltype(FoundingMessage::body) body) const {
+SendBootstrap Bootstrap::to(const std::string& address,
+                            decltype(BootstrapMessage::body) body) const {
   return {.address = address,
           .message = {
               .from = config_.self, .cluster_name = config_.cluster_name, .body = std::move(body)}};
 }
 
-void Founding::send(const std::string& address, decltype(FoundingMessage::body) body,
-                    FoundingActions& out) const {
+void Bootstrap::send(const std::string& address, decltype(BootstrapMessage::body) body,
+                     BootstrapActions& out) const {
   out.emplace_back(to(address, std::move(body)));
 }
 
 // A founder asks all founders each time. Who else is asked, or asks, has its turn: a hundred nodes
-// that wait would keep those few from founding anything.
-void Founding::ask(FoundingActions& out) {
+// that wait would keep those few from bootstrap anything.
+void Bootstrap::ask(BootstrapActions& out) {
   const std::size_t always = founder_ ? std::min(config_.seeds.size(), kFoundersMax) : 0;
   const std::size_t others = config_.seeds.size() - always;
   for (std::size_t i = 0; i < always + std::min(others, kAskedInTurn); ++i) {
@@ -281,7 +283,7 @@ void Founding::ask(FoundingActions& out) {
   }
 }
 
-std::vector<std::string> Founding::unanswered() const {
+std::vector<std::string> Bootstrap::unanswered() const {
   std::vector<std::string> missing;
   for (const std::string& seed : config_.seeds) {
     const auto peer = peers_.find(seed);
@@ -293,7 +295,7 @@ std::vector<std::string> Founding::unanswered() const {
   return missing;
 }
 
-std::vector<Founder> Founding::founders() const {
+std::vector<Founder> Bootstrap::founders() const {
   std::map<NodeId, Founder> distinct;
   distinct.emplace(config_.self.id, config_.self);
   for (const auto& [address, peer] : peers_) {
@@ -309,44 +311,45 @@ std::vector<Founder> Founding::founders() const {
   return all;
 }
 
-std::size_t Founding::wanted() const {
+std::size_t Bootstrap::wanted() const {
   const std::size_t all = std::clamp<std::size_t>(config_.seeds.size(), 1, kFoundersMax);
   return config_.expect == 0 ? all : std::min<std::size_t>(all, config_.expect);
 }
 
-FoundingProgress Founding::progress() const {
-  FoundingProgress progress{.founder = founder_,
-                            .present = {},
-                            .wanted = wanted(),
-                            .unanswered = unanswered(),
-                            .undecided = {}};
+BootstrapProgress Bootstrap::progress() const {
+  BootstrapProgress progress{.founder = founder_,
+                             .present = {},
+                             .wanted = wanted(),
+                             .unanswered = unanswered(),
+                             .undecided = {}};
   for (const auto& [address, peer] : peers_) {
     if (peer.stage && may_found(address)) {
       progress.present.push_back({.seed = peer.founder, .stage = *peer.stage});
     }
   }
   if (member()) {
-    progress.phase = told_ ? FoundingProgress::Phase::kDone : FoundingProgress::Phase::kPersisting;
+    progress.phase =
+        told_ ? BootstrapProgress::Phase::kDone : BootstrapProgress::Phase::kPersisting;
     progress.unanswered.clear();
   } else if (round_) {
-    progress.phase = round_->proposing ? FoundingProgress::Phase::kProposing
-                                       : FoundingProgress::Phase::kPreparing;
+    progress.phase = round_->proposing ? BootstrapProgress::Phase::kProposing
+                                       : BootstrapProgress::Phase::kPreparing;
     for (const auto& [id, founder] : round_->needed) {
       if (!round_->answered.contains(id)) {
         progress.undecided.push_back(founder);
       }
     }
   } else if (propose_at_ != base::kNever) {
-    progress.phase = FoundingProgress::Phase::kListening;
+    progress.phase = BootstrapProgress::Phase::kListening;
   }
   return progress;
 }
 
-void Founding::check_invariants() const {
+void Bootstrap::check_invariants() const {
   BRIGADE_CHECK(!record_.founded || includes(*record_.founded, config_.self.id));
   BRIGADE_CHECK(!record_.founded || record_.joined == ClusterId());
   BRIGADE_CHECK(!round_ || !member());
-  if (config_.bug == FoundingBug::kNone) {
+  if (config_.bug == BootstrapBug::kNone) {
     BRIGADE_CHECK(!record_.accepted || record_.accepted->ballot <= record_.promised);
     BRIGADE_CHECK(!round_ || record_.promised == round_->ballot);
   }

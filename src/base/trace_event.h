@@ -6,7 +6,7 @@
 
 namespace brigade::base {
 
-struct Note {
+struct TraceEvent {
   const char* event = "";  // a string literal: the event's name, lower case, words joined by '-'
   std::uint64_t a = 0;     // up to three ids or amounts; their meaning is documented at the event
   std::uint64_t b = 0;

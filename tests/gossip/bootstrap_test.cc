@@ -1,19 +1,19 @@
-#include "gossip/founding.h"
+#include "gossip/bootstrap.h"
 
 #include <numeric>
 
 #include <doctest/doctest.h>
 
-#include "sim/gossip/founding_world.h"
+#include "sim/gossip/bootstrap_world.h"
 
-namespace brigade::founding_test {
+namespace brigade::bootstrap_test {
 
 namespace {
 
 using namespace brigade;  // NOLINT
-using gossip::FoundingBug;
-using gossip::FoundingObstacle;
-using sim::FoundingWorld;
+using gossip::BootstrapBug;
+using gossip::BootstrapObstacle;
+using sim::BootstrapWorld;
 
 std::vector<std::size_t> first(std::size_t count) {
   std::vector<std::size_t> all(count);
@@ -23,35 +23,35 @@ std::vector<std::size_t> first(std::size_t count) {
 
 struct Storm {
   std::uint64_t seed = 1;
-  FoundingBug bug = FoundingBug::kNone;
+  BootstrapBug bug = BootstrapBug::kNone;
   bool same_lists = false;  // otherwise the machines' seed lists differ, and overlap
 };
 
 // Five founders under every fault for a while, then calm. Returns what went wrong, or nothing.
 std::string run(const Storm& storm, std::uint64_t* hash = nullptr) {
   const auto [seed, bug, same_lists] = storm;
-  FoundingWorld world(seed, bug);
-  base::Prng dice(seed * 7919);
+  BootstrapWorld world(seed, bug);
+  base::Prng rng(seed * 7919);
   const auto all = first(5);
   for (std::size_t i = 0; i < 5; ++i) {
     std::vector<std::size_t> seeds;
     for (const std::size_t seed_of : all) {
-      if (same_lists || seed_of == i || dice.below(2) == 0) {
+      if (same_lists || seed_of == i || rng.below(2) == 0) {
         seeds.push_back(seed_of);
       }
     }
     world.add(seeds);
   }
-  world.set_faults({.loss_permille = static_cast<std::uint32_t>(dice.below(400)),
+  world.set_faults({.loss_permille = static_cast<std::uint32_t>(rng.below(400)),
                     .double_permille = 100,
-                    .delay_max = base::milliseconds(dice.between(5, 2500)),
-                    .disk_max = base::milliseconds(dice.between(5, 1000))});
+                    .delay_max = base::milliseconds(rng.between(5, 2500)),
+                    .disk_max = base::milliseconds(rng.between(5, 1000))});
   for (std::size_t i = 0; i < 5; ++i) {
     world.start(i);
   }
   for (int round = 0; round < 60 && world.broken().empty(); ++round) {
-    const std::size_t machine = dice.below(5);
-    if (dice.below(3) == 0) {
+    const std::size_t machine = rng.below(5);
+    if (rng.below(3) == 0) {
       world.running(machine) ? world.crash(machine) : world.start(machine);
     }
     world.run_for(base::milliseconds(700));
@@ -69,7 +69,7 @@ std::string run(const Storm& storm, std::uint64_t* hash = nullptr) {
   return !world.broken().empty() || !same_lists ? world.broken() : world.apart(all);
 }
 
-bool caught(FoundingBug bug, std::uint64_t seeds) {
+bool caught(BootstrapBug bug, std::uint64_t seeds) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     if (!run({.seed = seed, .bug = bug}).empty()) {
       return true;
@@ -82,7 +82,7 @@ bool caught(FoundingBug bug, std::uint64_t seeds) {
 
 TEST_SUITE("gossip/founding") {
   TEST_CASE("a node without seeds founds a cluster of its own") {
-    FoundingWorld world(1, FoundingBug::kNone);
+    BootstrapWorld world(1, BootstrapBug::kNone);
     world.add({});
     world.start(0);
     world.run_for(base::milliseconds(100));
@@ -92,7 +92,7 @@ TEST_SUITE("gossip/founding") {
 
   TEST_CASE("five founders that start within two seconds found one cluster within three more") {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-      FoundingWorld world(seed, FoundingBug::kNone);
+      BootstrapWorld world(seed, BootstrapBug::kNone);
       for (std::size_t i = 0; i < 5; ++i) {
         world.add(first(5));
       }
@@ -107,7 +107,7 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("of a hundred seeds the first sixteen found the cluster, and the others join it") {
-    FoundingWorld world(1, FoundingBug::kNone);
+    BootstrapWorld world(1, BootstrapBug::kNone);
     const auto all = first(100);
     for (std::size_t i = 0; i < 100; ++i) {
       world.add(all);
@@ -126,7 +126,7 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("nothing is founded while a seed is missing, and progress names it") {
-    FoundingWorld world(3, FoundingBug::kNone);
+    BootstrapWorld world(3, BootstrapBug::kNone);
     for (std::size_t i = 0; i < 3; ++i) {
       world.add(first(3));
     }
@@ -134,19 +134,19 @@ TEST_SUITE("gossip/founding") {
     world.start(1);
     world.run_for(base::seconds(30));
     CHECK(world.cluster(0) == base::ClusterId());
-    const gossip::FoundingProgress progress = world.core(0).progress();
+    const gossip::BootstrapProgress progress = world.core(0).progress();
     CHECK(progress.unanswered == std::vector<std::string>{"10.0.0.2:7420"});
     CHECK(progress.wanted == 3);
     REQUIRE(progress.present.size() == 1);
     CHECK(progress.present[0].seed.address == "10.0.0.1:7420");
-    CHECK(progress.present[0].stage == gossip::FoundingStage::kFounder);
+    CHECK(progress.present[0].stage == gossip::BootstrapStage::kFounder);
     world.start(2);
     world.run_for(base::seconds(3));
     CHECK(world.apart(first(3)) == "");
   }
 
   TEST_CASE("fewer founders than seeds suffice when they are told so") {
-    FoundingWorld world(4, FoundingBug::kNone);
+    BootstrapWorld world(4, BootstrapBug::kNone);
     for (std::size_t i = 0; i < 3; ++i) {
       world.add(first(3), 2);
     }
@@ -161,7 +161,7 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("a node that is no seed waits for the cluster and joins it") {
-    FoundingWorld world(5, FoundingBug::kNone);
+    BootstrapWorld world(5, BootstrapBug::kNone);
     world.add(first(2));
     world.add(first(2));
     world.add(first(2));
@@ -177,7 +177,7 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("a founder that lost its disk joins its old cluster as somebody new") {
-    FoundingWorld world(6, FoundingBug::kNone);
+    BootstrapWorld world(6, BootstrapBug::kNone);
     for (std::size_t i = 0; i < 3; ++i) {
       world.add(first(3));
       world.start(i);
@@ -192,7 +192,7 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("all restart at once and are told again") {
-    FoundingWorld world(7, FoundingBug::kNone);
+    BootstrapWorld world(7, BootstrapBug::kNone);
     for (std::size_t i = 0; i < 3; ++i) {
       world.add(first(3));
       world.start(i);
@@ -205,11 +205,11 @@ TEST_SUITE("gossip/founding") {
     }
     world.run_for(base::seconds(1));
     CHECK(world.cluster(0) == cluster);
-    CHECK(world.core(0).progress().phase == gossip::FoundingProgress::Phase::kDone);
+    CHECK(world.core(0).progress().phase == gossip::BootstrapProgress::Phase::kDone);
   }
 
   TEST_CASE("another cluster name and a clashing node name are told to both") {
-    FoundingWorld world(8, FoundingBug::kNone);
+    BootstrapWorld world(8, BootstrapBug::kNone);
     world.add(first(2), 0, "a");
     world.add(first(2), 0, "b");
     world.start(0);
@@ -217,9 +217,9 @@ TEST_SUITE("gossip/founding") {
     world.run_for(base::seconds(2));
     for (std::size_t i = 0; i < 2; ++i) {
       REQUIRE(world.refusals(i).size() == 1);
-      CHECK(world.refusals(i)[0].reason == FoundingObstacle::kOtherClusterName);
+      CHECK(world.refusals(i)[0].reason == BootstrapObstacle::kOtherClusterName);
     }
-    FoundingWorld twins(9, FoundingBug::kNone);
+    BootstrapWorld twins(9, BootstrapBug::kNone);
     twins.add(first(2));
     twins.add(first(2));
     twins.rename(1, "n0");
@@ -228,7 +228,7 @@ TEST_SUITE("gossip/founding") {
     twins.run_for(base::seconds(2));
     for (std::size_t i = 0; i < 2; ++i) {
       REQUIRE(twins.refusals(i).size() == 1);
-      CHECK(twins.refusals(i)[0].reason == FoundingObstacle::kNameTaken);
+      CHECK(twins.refusals(i)[0].reason == BootstrapObstacle::kNameTaken);
     }
   }
 
@@ -247,10 +247,10 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("every injected bug is caught") {
-    CHECK(caught(FoundingBug::kPromisesTwice, 2000));
-    CHECK(caught(FoundingBug::kIgnoresAccepted, 2000));
-    CHECK(caught(FoundingBug::kSpeaksBeforeDurable, 2000));
-    CHECK(caught(FoundingBug::kMajorityIsEnough, 2000));
+    CHECK(caught(BootstrapBug::kPromisesTwice, 2000));
+    CHECK(caught(BootstrapBug::kIgnoresAccepted, 2000));
+    CHECK(caught(BootstrapBug::kSpeaksBeforeDurable, 2000));
+    CHECK(caught(BootstrapBug::kMajorityIsEnough, 2000));
   }
 
   TEST_CASE("the same seed gives the same run") {
@@ -262,4 +262,4 @@ TEST_SUITE("gossip/founding") {
   }
 }
 
-}  // namespace brigade::founding_test
+}  // namespace brigade::bootstrap_test

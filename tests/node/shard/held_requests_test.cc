@@ -5,7 +5,7 @@
 
 #include "tests/node/alone.h"
 
-namespace brigade::node::held_asks_test {
+namespace brigade::node::held_requests_test {
 
 constexpr NodeId kAsker(7);
 
@@ -45,7 +45,7 @@ struct Leader {
   }
 };
 
-TEST_CASE("an ask that is repeated while it waits is decided and charged once") {
+TEST_CASE("a request that is repeated while it waits is decided and charged once") {
   Leader leader;
   leader.ask(1);
   leader.alone.run(200);
@@ -59,7 +59,7 @@ TEST_CASE("an ask that is repeated while it waits is decided and charged once") 
   CHECK(leader.left() == 980);
 }
 
-TEST_CASE("an ask that waited too long is not charged: its asker has given up") {
+TEST_CASE("a request that waited too long is not charged: its sender has given up") {
   Leader leader;
   leader.ask(1);
   leader.alone.run(1100);
@@ -69,4 +69,4 @@ TEST_CASE("an ask that waited too long is not charged: its asker has given up") 
   CHECK(leader.left() == 1000);
 }
 
-}  // namespace brigade::node::held_asks_test
+}  // namespace brigade::node::held_requests_test

@@ -1,5 +1,5 @@
 // What seeds say to each other before there is a cluster. One-way messages to an address; any may
-// be lost, repeated or reordered. A charter may exceed a datagram: send them on a stream.
+// be lost, repeated or reordered. A initial cluster may exceed a datagram: send them on a stream.
 #pragma once
 
 #include <compare>
@@ -19,7 +19,7 @@ namespace brigade::gossip {
 // Of a longer seed list the first ones by address vote, and the others join: a ballot of all would
 // take messages in the square of their number, and wait for the slowest of a hundred machines.
 constexpr std::size_t kFoundersMax = 16;
-constexpr std::size_t kCharterMax = 64;  // founders; earlier versions made such
+constexpr std::size_t kStoredFoundersMax = 64;  // earlier versions had so many
 constexpr std::size_t kSettingsMax = 1024;
 
 // Larger wins; a proposer never uses one twice, crashes included.
@@ -37,21 +37,21 @@ struct Founder {
 };
 
 // What the ballot is about: the cluster that will exist.
-struct Charter {
+struct InitialCluster {
   ClusterId cluster;
   std::string cluster_name;
-  std::vector<Founder> founders;  // ascending ids, not empty, <= kCharterMax
+  std::vector<Founder> founders;  // ascending ids, not empty, <= kStoredFoundersMax
   Bytes settings;                 // the proposer's, opaque, <= kSettingsMax: shards, replicas
-  friend bool operator==(const Charter&, const Charter&) = default;
+  friend bool operator==(const InitialCluster&, const InitialCluster&) = default;
 };
 
 struct Vote {
   Ballot ballot;
-  Charter charter;
+  InitialCluster initial_cluster;
   friend bool operator==(const Vote&, const Vote&) = default;
 };
 
-enum class FoundingStage : std::uint8_t {
+enum class BootstrapStage : std::uint8_t {
   kJoining,      // not in its own seed list: waits for a cluster to join
   kFounder,      // in its own seed list, nothing decided yet
   kInitialised,  // belongs to a cluster
@@ -62,9 +62,9 @@ struct IdentityRequest {
   friend bool operator==(const IdentityRequest&, const IdentityRequest&) = default;
 };
 struct IdentityReply {
-  FoundingStage stage = FoundingStage::kJoining;
-  ClusterId cluster;               // when kInitialised
-  std::optional<Charter> charter;  // when it was a founder of that cluster
+  BootstrapStage stage = BootstrapStage::kJoining;
+  ClusterId cluster;                              // when kInitialised
+  std::optional<InitialCluster> initial_cluster;  // when it was a founder of that cluster
   friend bool operator==(const IdentityReply&, const IdentityReply&) = default;
 };
 // Paxos phase 1.
@@ -91,28 +91,28 @@ struct BallotRejected {
   Ballot promised;
   friend bool operator==(const BallotRejected&, const BallotRejected&) = default;
 };
-enum class FoundingObstacle : std::uint8_t {
+enum class BootstrapObstacle : std::uint8_t {
   kOtherClusterName,   // a seed has another --cluster name
   kNameTaken,          // a seed has our node name
   kTooFewFounders,     // all seeds answered, but they are fewer nodes than expected
   kDifferentClusters,  // seeds belong to different clusters
-  kVotedElsewhere,     // we voted for a charter, and a seed belongs to another cluster
+  kVotedElsewhere,     // we voted for an initial cluster, and a seed belongs to another cluster
 };
-struct FoundingRefusal {
-  FoundingObstacle reason = FoundingObstacle::kOtherClusterName;
-  friend bool operator==(const FoundingRefusal&, const FoundingRefusal&) = default;
+struct BootstrapRefusal {
+  BootstrapObstacle reason = BootstrapObstacle::kOtherClusterName;
+  friend bool operator==(const BootstrapRefusal&, const BootstrapRefusal&) = default;
 };
 
-struct FoundingMessage {
+struct BootstrapMessage {
   Founder from;
   std::string cluster_name;
   std::variant<IdentityRequest, IdentityReply, Prepare, Promise, Accept, Accepted, BallotRejected,
-               FoundingRefusal>
+               BootstrapRefusal>
       body;
-  friend bool operator==(const FoundingMessage&, const FoundingMessage&) = default;
+  friend bool operator==(const BootstrapMessage&, const BootstrapMessage&) = default;
 };
 
-[[nodiscard]] bool well_formed(const FoundingMessage& message);
-[[nodiscard]] bool well_formed(const Charter& charter);
+[[nodiscard]] bool well_formed(const BootstrapMessage& message);
+[[nodiscard]] bool well_formed(const InitialCluster& initial_cluster);
 
 }  // namespace brigade::gossip
