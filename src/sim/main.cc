@@ -105,7 +105,7 @@ int run_cluster(const ClusterOptions& options) {
     }
     std::printf(
         "seed %llu: %s, admitted %.0f of %.0f (central %.0f), W-b <= %.3f, %llu events, hash "
-        "%016llx, %llu offices, keyed %.0f of %.0f (central %.0f, in advance %.0f), refunded "
+        "%016llx, %llu leaders, keyed %.0f of %.0f (central %.0f, in advance %.0f), refunded "
         "%.0f\n",
         static_cast<unsigned long long>(seed),
         !verdict.held             ? "BROKEN"
@@ -114,7 +114,7 @@ int run_cluster(const ClusterOptions& options) {
         totals.admitted.as_double(), totals.offered.as_double(), totals.central.as_double(),
         totals.worst.as_double(), static_cast<unsigned long long>(totals.events),
         static_cast<unsigned long long>(totals.hash),
-        static_cast<unsigned long long>(totals.offices), keyed.admitted.as_double(),
+        static_cast<unsigned long long>(totals.elections), keyed.admitted.as_double(),
         keyed.offered.as_double(), keyed.central.as_double(), totals.in_advance.as_double(),
         totals.refunded.as_double());
     print_parts(totals);

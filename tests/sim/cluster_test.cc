@@ -78,7 +78,7 @@ TEST_CASE("leaders change by plan and nobody is refused for it") {
   const auto verdict = try_cluster(
       {.seed = 3, .lasts = base::seconds(20), .bms_term = base::seconds(2), .overload = 0.7});
   CHECK_MESSAGE(verdict.held, verdict.broken);
-  CHECK(verdict.totals.offices >= 16);
+  CHECK(verdict.totals.elections >= 16);
   for (const auto& [limit, counted] : verdict.totals.limits) {
     CAPTURE(limit);
     CHECK(counted.offered > Tokens{});

@@ -58,9 +58,9 @@ TEST_CASE("a hot key survives its shard's leader") {
   Tenants tenants;
   tenants.load(1.2, base::seconds(0), base::seconds(20));
   tenants.utilisation_until(base::seconds(6));
-  const std::uint64_t offices = tenants.world.totals().offices;
+  const std::uint64_t elections = tenants.world.totals().elections;
   for (std::size_t victim = 1; victim < kMachines; ++victim) {
-    if (tenants.world.totals().offices == offices) {
+    if (tenants.world.totals().elections == elections) {
       tenants.world.crash(victim);
       tenants.utilisation_until(base::seconds(6) +
                                 base::milliseconds(1500) * static_cast<std::int64_t>(victim));

@@ -221,7 +221,7 @@ TEST_CASE("a shard whose voters are all drained keeps its leader until one takes
   const Totals before = world.totals();
   run(20);
   const Totals& after = world.totals();
-  CHECK(after.offices == before.offices);
+  CHECK(after.elections == before.elections);
   const auto tokens = [](Tokens amount) { return amount.micro() / 1'000'000; };
   CHECK(tokens(after.places[3].admitted - before.places[3].admitted) >=
         tokens(after.places[3].offered - before.places[3].offered) * 99 / 100);

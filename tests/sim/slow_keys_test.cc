@@ -76,7 +76,7 @@ TEST_CASE("planned changes of leaders take no more of a slow key with them than 
     const auto verdict = try_cluster(
         {.seed = seed, .slow = true, .lasts = base::seconds(20), .bms_term = base::seconds(2)});
     CHECK_MESSAGE(verdict.held, verdict.broken);
-    CHECK(verdict.totals.offices >= 16);
+    CHECK(verdict.totals.elections >= 16);
     // A request that is under way while its leader hands over may stay charged.
     CHECK(verdict.totals.worst_loss <= Tokens::whole(1));
   }

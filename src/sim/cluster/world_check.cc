@@ -92,7 +92,7 @@ void World::look_at(Machine& machine) {
       leads = leads || replica->owned() != nullptr;
       if (replica->serves() && replica->core().term().value() > terms_[shard]) {
         terms_[shard] = replica->core().term().value();
-        ++totals_.offices;
+        ++totals_.elections;
       }
     }
     for (const Watched& one : watched_) {
