@@ -3,6 +3,7 @@ import csv
 import pathlib
 import socket
 import subprocess
+import time
 
 from measure import alternate, cheaper, cpu_seconds, less, median, more, resident_bytes
 from servers import HOST, Bench, CannotRun, tool
@@ -120,10 +121,13 @@ def row_6(options):
         node.apply([{"name": "users", "rate": "100/d", "burst": 100, "per": "key", "max_keys": 4 * keys}])
         redis = bench.redis()
         script = load_script(redis)
-        grown = []
+        grown, idle = [], []
         for port, pid, words in ((node.redis, node.pid, lambda i: ("BRIGADE.ACQUIRE", "users", "KEY", f"user:{i:012}")),
                                  (redis.port, redis.pid, lambda i: ("EVALSHA", script, "1", f"user:{i:012}", *terms))):
             before = resident_bytes(pid)
             fill(port, keys, lambda i, words=words: Client.command(*words(i)))
             grown.append((resident_bytes(pid) - before) / keys)
-    return [less(6, f"memory per idle key, {keys} keys, beside the script's", *grown, "bytes", 0.5)]
+            time.sleep(5)  # what 20,000 requests at once took is given back
+            idle.append((resident_bytes(pid) - before) / keys)
+    return [less(6, f"memory per idle key, {keys} keys, beside the script's", *grown, "bytes", 0.5),
+            less(6, "the same 5 s after the last request", *idle, "bytes", 0.5)]

@@ -4,7 +4,7 @@ function(brigade_together target)
 endfunction()
 
 # brigade_room(NAME SOURCES ... [HOT sources ...] [DEPS rooms and libraries ...]): one static library per folder of src/.
-# HOT: sources that every request or every turn passes through. A release compiles them with -O2, together and apart from the others;
+# HOT: sources that requests pass through. A release compiles them with -O2, together and apart from the others;
 # not vectorized, because a load of two fields that were just stored one by one stalls the processor.
 function(brigade_room name)
   cmake_parse_arguments(ROOM "" "" "SOURCES;HOT;DEPS;PRIVATE_DEPS" ${ARGN})

@@ -1,12 +1,12 @@
 brigade_room(node
   SOURCES
     allocator/fairness_meter.cc
+    allocator/lender_index.cc
     allocator/load_forecasts.cc
     allocator/session_expiry.cc
     allocator/session_server.cc
     allocator/share_allocator.cc
     allocator/share_division.cc
-    allocator/token_index.cc
     lease/peer_table.cc
     lease/quota_share.cc
     lease/session_client.cc
@@ -32,9 +32,7 @@ brigade_room(node
     service/sessions.cc
     service/shard_recovery.cc
     shard/recovered_shard.cc
-    shard/replica.cc
     shard/replica_checks.cc
-    shard/replica_leadership.cc
     shard/replica_conf_changes.cc
     shard/replica_snapshots.cc
     shard/snapshot_receiver.cc
@@ -44,14 +42,10 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/key_limits.cc
-    store/request_ids.cc
-    store/token_store.cc
     store/token_store_image.cc
     store/token_store_keys.cc
-    store/token_store_strict.cc
     types/decision.cc
     types/ledger.cc
-    types/records.cc
     types/reservations.cc
   HOT
     lease/key_borrower.cc
@@ -63,6 +57,12 @@ brigade_room(node
     service/local_limits.cc
     service/node.cc
     service/throttle_limits.cc
+    shard/replica.cc
+    shard/replica_leadership.cc
     store/logged_buckets.cc
+    store/request_ids.cc
+    store/token_store.cc
     store/token_store_buckets.cc
+    store/token_store_strict.cc
+    types/records.cc
   DEPS brigade_base brigade_bucket brigade_forecast brigade_raft brigade_gossip)

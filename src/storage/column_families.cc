@@ -1,12 +1,14 @@
 #include "storage/column_families.h"
 
+#include <memory>
 #include <vector>
 
 #include <rocksdb/env.h>
+#include <rocksdb/memtablerep.h>
 
 #include "base/check.h"
 #include "storage/error_hints.h"
-#include "storage/rocksdb_log.h"
+#include "storage/rocksdb_logger.h"
 
 namespace brigade::storage {
 namespace {
@@ -29,6 +31,10 @@ rocksdb::Options store_options(bool create, rocksdb::Env* env) {
   // No limit: Disk flushes all families together, which frees every log but the newest.
   options.max_total_wal_size = UINT64_MAX;
   options.write_buffer_size = kFamilyBufferBytes;
+  // The store is read at a start only: writes are appended in memory, and sorted when they are
+  // flushed.
+  options.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
+  options.allow_concurrent_memtable_write = false;
   options.arena_block_size = kArenaBytes;
   options.max_background_jobs = 2;
   // Else the kernel writes a whole table at once, and a commit waits for that.
@@ -54,7 +60,7 @@ ColumnFamilies::~ColumnFamilies() {
 rocksdb::Status open_families(const std::string& path, bool create, rocksdb::Env* env,
                               ColumnFamilies& out) {
   rocksdb::Options options = store_options(create, env);
-  options.info_log = open_rocksdb_log(path);
+  options.info_log = open_rocksdb_logger(path);
   const rocksdb::ColumnFamilyOptions family(options);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;

@@ -4,7 +4,7 @@
 // generated code.
 #pragma once
 
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 #include "bucket/limit_spec.h"
 #include "node/types/rights.h"
 #include "wire/envelope.h"

@@ -4,7 +4,7 @@ brigade_test(node
     allocator/load_forecasts_test.cc
     allocator/session_expiry_test.cc
     allocator/share_division_test.cc
-    allocator/token_index_test.cc
+    allocator/lender_index_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc
     lease/session_client_test.cc

@@ -15,7 +15,7 @@
 #include "node/allocator/share_allocator.h"
 #include "node/store/token_store.h"
 #include "node/types/actions.h"
-#include "node/types/injected_bugs.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

@@ -14,13 +14,13 @@
 
 #include "base/time.h"
 #include "node/allocator/fairness_meter.h"
+#include "node/allocator/lender_index.h"
 #include "node/allocator/load_forecasts.h"
 #include "node/allocator/session_expiry.h"
 #include "node/allocator/share_division.h"
-#include "node/allocator/token_index.h"
 #include "node/store/token_store.h"
 #include "node/types/actions.h"
-#include "node/types/injected_bugs.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 
@@ -72,7 +72,7 @@ class ShareAllocator {
     Tokens lowered_to;
     base::TimePoint lowered_at;
     SharePlan plan;
-    TokenIndex index;
+    LenderIndex index;
     FairnessMeter fairness;
     base::TimePoint sized_at = base::TimePoint::min();
     base::TimePoint due = base::kNever;  // when it is planned next

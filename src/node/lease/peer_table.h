@@ -10,7 +10,7 @@
 
 #include "base/circuit_breaker.h"
 #include "base/time.h"
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 #include "node/types/admin.h"
 
 namespace brigade::node {

@@ -14,6 +14,7 @@
 
 #include "node/lease/share_bucket.h"
 #include "node/types/assignment.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

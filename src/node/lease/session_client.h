@@ -15,8 +15,8 @@
 
 #include "base/time.h"
 #include "node/lease/share_bucket.h"
-#include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

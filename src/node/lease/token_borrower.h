@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 #include "bucket/token_lease.h"
 #include "node/lease/peer_table.h"
 #include "node/types/actions.h"

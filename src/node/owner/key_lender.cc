@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "base/key_hash.h"
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 
 namespace brigade::node {
 namespace {

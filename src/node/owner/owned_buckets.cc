@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "base/int128.h"
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {

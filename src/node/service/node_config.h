@@ -8,6 +8,7 @@
 #include "node/lease/session_client.h"
 #include "node/lease/token_borrower.h"
 #include "node/shard/replica.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

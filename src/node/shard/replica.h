@@ -23,6 +23,7 @@
 #include "node/store/token_store.h"
 #include "node/types/actions.h"
 #include "node/types/replica_id.h"
+#include "node/types/rules.h"
 #include "raft/core.h"
 
 namespace brigade::node {

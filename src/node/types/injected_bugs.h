@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "base/time.h"
 #include "bucket/token_lease.h"
 
 namespace brigade::node {
@@ -77,17 +76,6 @@ enum class Bug : std::uint8_t {
   kAssignedUncharged,      // a proxy's bucket starts full of tokens that nobody gave up
   kAssignedAgain,          // a proxy whose assignment may have ended begins again for nothing
   kAssignmentsCutShort,    // a share shrinks to less than proxies have of it
-};
-
-// What all of a cluster's nodes go by; only tests set it.
-struct Rules {
-  base::Duration tau = base::seconds(3);  // length of a session
-  base::Drift drift;
-  // How long a proxy uses what it was assigned, and how long that may be on its way to it.
-  base::Duration assignment = base::seconds(15);
-  base::Duration assignment_way = base::seconds(5);
-  bool predicts = true;  // else shares are planned with the latest reports alone
-  Bug bug = Bug::kNone;
 };
 
 // What a lease table has to do about it, on either side.

@@ -14,7 +14,7 @@
 
 #include "base/hashed_name.h"
 #include "base/time.h"
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 #include "bucket/token_lease.h"
 #include "node/types/commands.h"
 #include "node/types/decision.h"

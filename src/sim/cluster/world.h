@@ -99,7 +99,7 @@ struct Totals {
   };
   std::vector<Place> places;  // by machine
   std::uint64_t hash = 0;
-  std::uint64_t elections = 0;      // how often a shard got a new leader
+  std::uint64_t elections = 0;    // how often a shard got a new leader
   std::uint64_t assignments = 0;  // that proxies received
   Tokens by_proxies;              // admitted
   std::uint64_t resets = 0;       // of buckets, by hand

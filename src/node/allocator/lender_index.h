@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "base/time.h"
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
 
-class TokenIndex {
+class LenderIndex {
  public:
   // Peers named in one answer, and told of tokens that turned up.
   static constexpr std::size_t kNamedMost = 16;

@@ -1,4 +1,4 @@
-#include "node/allocator/token_index.h"
+#include "node/allocator/lender_index.h"
 
 #include <algorithm>
 #include <utility>
@@ -16,7 +16,7 @@ constexpr base::Duration kWorthTelling = base::milliseconds(2);
 
 }  // namespace
 
-void TokenIndex::granted(NodeId node, const GrowShare& grow, base::TimePoint now) {
+void LenderIndex::granted(NodeId node, const GrowShare& grow, base::TimePoint now) {
   bucket::BucketState& state =
       known_.try_emplace(node, Known{.state = {}, .at = now}).first->second.state;
   state.rate += grow.more_rate;
@@ -24,7 +24,7 @@ void TokenIndex::granted(NodeId node, const GrowShare& grow, base::TimePoint now
   state.level += grow.tokens;
 }
 
-void TokenIndex::answer(const Question& question, base::TimePoint now, LeaseReply& reply) {
+void LenderIndex::answer(const Question& question, base::TimePoint now, LeaseReply& reply) {
   Tokens all;
   std::vector<std::pair<Tokens, NodeId>> rich;
   for (const auto& [id, known] : known_) {
@@ -49,7 +49,7 @@ void TokenIndex::answer(const Question& question, base::TimePoint now, LeaseRepl
   }
 }
 
-std::vector<NodeId> TokenIndex::found_at(NodeId node, Rate rate, base::TimePoint now) {
+std::vector<NodeId> LenderIndex::found_at(NodeId node, Rate rate, base::TimePoint now) {
   std::erase_if(sent_away_, [&](const auto& one) { return now - one.second > kSentAway; });
   const auto known = known_.find(node);
   if (known == known_.end() || sent_away_.empty()) {
@@ -78,12 +78,12 @@ std::vector<NodeId> TokenIndex::found_at(NodeId node, Rate rate, base::TimePoint
   return told;
 }
 
-PeerBucket TokenIndex::bucket_of(NodeId node, base::TimePoint now) const {
+PeerBucket LenderIndex::bucket_of(NodeId node, base::TimePoint now) const {
   const Known& known = known_.at(node);
   return {.node = node, .state = known.state, .age = now - known.at};
 }
 
-void TokenIndex::forget(const std::function<bool(NodeId)>& gone) {
+void LenderIndex::forget(const std::function<bool(NodeId)>& gone) {
   std::erase_if(known_, [&](const auto& one) { return gone(one.first); });
   std::erase_if(sent_away_, [&](const auto& one) { return gone(one.first); });
 }

@@ -14,6 +14,6 @@ namespace brigade::storage {
 constexpr std::size_t kRocksdbLogBytesMax = std::size_t{1} << 20;
 
 // `folder` is the store's; when it cannot be written, notes go nowhere.
-std::shared_ptr<rocksdb::Logger> open_rocksdb_log(const std::string& folder);
+std::shared_ptr<rocksdb::Logger> open_rocksdb_logger(const std::string& folder);
 
 }  // namespace brigade::storage

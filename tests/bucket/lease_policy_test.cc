@@ -1,11 +1,11 @@
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 
 #include <cstdint>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-namespace brigade::bucket::lending_policy_test {
+namespace brigade::bucket::lease_policy_test {
 
 using base::Duration;
 using base::milliseconds;
@@ -122,4 +122,4 @@ TEST_CASE("less than all comes in whole requests of the borrower's") {
   CHECK(lendable(lender, {.want = whole(50), .least = {}, .unit = {}}) == whole(17));
 }
 
-}  // namespace brigade::bucket::lending_policy_test
+}  // namespace brigade::bucket::lease_policy_test

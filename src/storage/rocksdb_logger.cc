@@ -1,4 +1,4 @@
-#include "storage/rocksdb_log.h"
+#include "storage/rocksdb_logger.h"
 
 #include <algorithm>
 #include <array>
@@ -45,7 +45,7 @@ class RocksLogger final : public rocksdb::Logger {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::Logger> open_rocksdb_log(const std::string& folder) {
+std::shared_ptr<rocksdb::Logger> open_rocksdb_logger(const std::string& folder) {
   namespace fs = std::filesystem;
   std::error_code ignored;
   fs::create_directories(folder, ignored);

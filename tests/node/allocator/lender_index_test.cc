@@ -1,8 +1,8 @@
-#include "node/allocator/token_index.h"
+#include "node/allocator/lender_index.h"
 
 #include <doctest/doctest.h>
 
-namespace brigade::node::token_index_test {
+namespace brigade::node::lender_index_test {
 
 base::TimePoint at(std::int64_t ms) {
   return base::TimePoint(base::milliseconds(ms));
@@ -15,7 +15,7 @@ bucket::BucketState has(std::int64_t level, std::int64_t demand = 0) {
 }
 constexpr Rate kRate = Rate::per_second(1000);
 
-LeaseReply asked(TokenIndex& index, std::uint64_t from, std::int64_t ms, bool served = false) {
+LeaseReply asked(LenderIndex& index, std::uint64_t from, std::int64_t ms, bool served = false) {
   LeaseReply reply;
   index.answer({.from = NodeId(from), .rate = kRate, .unit = Tokens::whole(1), .served = served},
                at(ms), reply);
@@ -23,7 +23,7 @@ LeaseReply asked(TokenIndex& index, std::uint64_t from, std::int64_t ms, bool se
 }
 
 TEST_CASE("whoever asks hears who has tokens, most first, but for itself") {
-  TokenIndex index;
+  LenderIndex index;
   index.heard(NodeId(1), has(500), at(0));
   index.heard(NodeId(2), has(10), at(0));
   index.heard(NodeId(3), has(80), at(0));
@@ -37,7 +37,7 @@ TEST_CASE("whoever asks hears who has tokens, most first, but for itself") {
 }
 
 TEST_CASE("less than some milliseconds of the rate is nothing, the more so for who has its share") {
-  TokenIndex index;
+  LenderIndex index;
   index.heard(NodeId(2), has(4), at(0));
   CHECK(asked(index, 1, 0).dry);
   index.heard(NodeId(2), has(20), at(0));
@@ -46,7 +46,7 @@ TEST_CASE("less than some milliseconds of the rate is nothing, the more so for w
 }
 
 TEST_CASE("a node has what it was granted before it says so") {
-  TokenIndex index;
+  LenderIndex index;
   index.heard(NodeId(2), {}, at(0));
   REQUIRE(asked(index, 1, 0).dry);
   const GrowShare grow{
@@ -59,7 +59,7 @@ TEST_CASE("a node has what it was granted before it says so") {
 }
 
 TEST_CASE("who was sent away hears when tokens turn up, once") {
-  TokenIndex index;
+  LenderIndex index;
   index.heard(NodeId(1), has(0, 100), at(0));
   index.heard(NodeId(2), has(0, 900), at(0));
   index.heard(NodeId(3), has(0), at(0));
@@ -75,7 +75,7 @@ TEST_CASE("who was sent away hears when tokens turn up, once") {
 }
 
 TEST_CASE("what a node had is not counted on when it is gone") {
-  TokenIndex index;
+  LenderIndex index;
   index.heard(NodeId(2), has(500), at(0));
   index.heard(NodeId(3), {}, at(0));
   index.forget([](NodeId node) { return node == NodeId(2); });
@@ -84,4 +84,4 @@ TEST_CASE("what a node had is not counted on when it is gone") {
   CHECK(reply.others.empty());
 }
 
-}  // namespace brigade::node::token_index_test
+}  // namespace brigade::node::lender_index_test

@@ -1,4 +1,4 @@
-#include "bucket/lending_policy.h"
+#include "bucket/lease_policy.h"
 
 #include <algorithm>
 

@@ -1,0 +1,21 @@
+// The times that all nodes of a cluster rely on: how long a session lasts, how far clocks may
+// drift.
+#pragma once
+
+#include "base/time.h"
+#include "node/types/injected_bugs.h"
+
+namespace brigade::node {
+
+// The same at all nodes. Only tests change it.
+struct Rules {
+  base::Duration tau = base::seconds(3);  // length of a session
+  base::Drift drift;
+  // How long a proxy uses what it was assigned, and how long that may be on its way to it.
+  base::Duration assignment = base::seconds(15);
+  base::Duration assignment_way = base::seconds(5);
+  bool predicts = true;  // else shares are planned with the latest reports alone
+  Bug bug = Bug::kNone;
+};
+
+}  // namespace brigade::node
