@@ -60,7 +60,7 @@ void Bootstrap::time_passes(TimePoint now, BootstrapActions& out) {
       told_ = true;
       out.emplace_back(ClusterFounded{*record_.founded});
     }
-    // One that only joined still needs somebody to learn the cluster's initial cluster from.
+    // One that only joined still needs somebody to learn the initial cluster from.
     if (told_ || record_.founded) {
       ask_at_ = base::kNever;
     } else if (now >= ask_at_) {
@@ -271,7 +271,7 @@ void Bootstrap::send(const std::string& address, decltype(BootstrapMessage::body
 }
 
 // A founder asks all founders each time. Who else is asked, or asks, has its turn: a hundred nodes
-// that wait would keep those few from bootstrap anything.
+// that wait would keep those few from founding anything.
 void Bootstrap::ask(BootstrapActions& out) {
   const std::size_t always = founder_ ? std::min(config_.seeds.size(), kFoundersMax) : 0;
   const std::size_t others = config_.seeds.size() - always;

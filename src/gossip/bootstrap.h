@@ -5,7 +5,7 @@
 // Threads: single-threaded (owner: the node). Owner: starts it unless the data directory is
 // initialised, and then as well: it answers the seeds that ask.
 // Invariants: (1) votes are for ballots >= every promise given before; (2) a proposer brings
-// forward an initial cluster only after all of the initial cluster's founders promised, and then
+// forward an initial cluster only after all of its founders promised, and then
 // the one accepted at the highest ballot that they reported, if any; (3) an initialised node never
 // votes. Why it is safe although seed lists may differ: if initial cluster v is chosen, every
 // founder of v has accepted it; a later proposal of v' != v whose founders share F with v needs F's

@@ -1,5 +1,5 @@
 // What seeds say to each other before there is a cluster. One-way messages to an address; any may
-// be lost, repeated or reordered. A initial cluster may exceed a datagram: send them on a stream.
+// be lost, repeated or reordered. An initial cluster may exceed a datagram: send them on a stream.
 #pragma once
 
 #include <compare>

@@ -97,7 +97,7 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
            SingleRequest::Done done);
 
   // Asks the node that `claim` names, at `address`, whether it opened the connection that was
-  // greeted so. Requires that this is still open. `done` is called as that of request(), with why
+  // greeted so. Requires that this is still open. `done` is called as that of ask(), with why
   // not.
   void check(const Handshake& claim, const std::string& address, base::Duration patience,
              std::function<void(const std::optional<Refused>&)> done);

@@ -13,7 +13,7 @@ namespace brigade::wire {
 // Every ask copies its limit's name: no name may be long.
 constexpr std::size_t kAskedNameMax = 256;
 
-// Which entry of `limits` (asks that were the first of their limit) this request's limit is, if
+// Which entry of `limits` (requests that were the first of their limit) this request's limit is, if
 // any.
 inline std::size_t find_limit(const std::vector<const node::DecisionRequest*>& limits,
                               const node::DecisionRequest& ask) {

@@ -41,7 +41,7 @@ class PeerInbox {
   virtual void requested(gossip::StreamMessage message, net::Answer answer) = 0;
   // Another process has this node's id (net::MeshEvents::duplicate_id).
   virtual void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) = 0;
-  // The initial cluster of the cluster that this node belongs to, for one that wants to join.
+  // The initial cluster as this node has it, for one that wants to join.
   virtual std::optional<gossip::InitialCluster> initial_cluster() = 0;
 };
 

@@ -94,7 +94,7 @@ class DecisionClient {
   }
   // Leases of keys are given back, and all is settled.
   [[nodiscard]] bool holds_nothing() const { return reservations_.idle() && keys_.count() == 0; }
-  // For checkers: whether a request waits for the answer to this request.
+  // For checkers: whether a client waits for the reply with this ticket.
   [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
   // CL.THROTTLE, whatever its limits.
   [[nodiscard]] Rate throttled(Instant now) const { return throttled_.rate(now.slow); }

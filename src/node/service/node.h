@@ -122,7 +122,7 @@ class Node {
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now) { return limits_.buckets(now); }
   [[nodiscard]] const KeyBorrower& key_borrower() const { return key_borrower_; }
   [[nodiscard]] const PeerTable& peer_table() const { return limits_.peers(); }
-  // For checkers: whether a request here waits for the answer to this request.
+  // For checkers: whether a client here waits for the reply with this ticket.
   [[nodiscard]] bool awaits(Ticket request) const { return decisions_.awaits(request); }
   // For checkers: what an acquire of several limits keeps here while it asks for its other parts,
   // by part; empty when it does not.
