@@ -5,6 +5,7 @@
 
 #include <asio/error.hpp>
 #include <asio/ip/address.hpp>
+#include <asio/ip/v6_only.hpp>
 
 namespace brigade::net {
 
@@ -39,8 +40,21 @@ asio::ip::address resolve(asio::io_context& io, const std::string& host, asio::e
   return error || results.empty() ? asio::ip::address() : results.begin()->endpoint().address();
 }
 
+bool is_any_v6(const asio::ip::address& address) {
+  return address.is_v6() && address.is_unspecified();
+}
+
+// [::] serves IPv4 as well, whatever the machine's default (net.ipv6.bindv6only) is.
+template <class Socket, class Endpoint>
+void open_for(Socket& socket, const Endpoint& endpoint, asio::error_code& error) {
+  socket.open(endpoint.protocol(), error);
+  if (!error && is_any_v6(endpoint.address())) {
+    socket.set_option(asio::ip::v6_only(false), error);
+  }
+}
+
 void listen(tcp::acceptor& acceptor, const tcp::endpoint& endpoint, asio::error_code& error) {
-  acceptor.open(endpoint.protocol(), error);
+  open_for(acceptor, endpoint, error);
   if (!error) {
     // A restarted node takes its port over from connections that linger in TIME_WAIT.
     acceptor.set_option(asio::socket_base::reuse_address(true), error);
@@ -63,6 +77,12 @@ base::Result<tcp::acceptor> bind_tcp(asio::io_context& io, const HostPort& wante
   if (!error) {
     listen(acceptor, {address, wanted.port}, error);
   }
+  const bool no_ipv6 = error.value() == EAFNOSUPPORT || error.value() == EPROTONOSUPPORT ||
+                       error.value() == EADDRNOTAVAIL;
+  if (no_ipv6 && is_any_v6(address)) {
+    acceptor = tcp::acceptor(io);
+    listen(acceptor, {asio::ip::address_v4::any(), wanted.port}, error);
+  }
   if (error) {
     return bind_error(wanted, error, option);
   }
@@ -82,7 +102,7 @@ base::Result<PeerSockets> bind_peer_sockets(asio::io_context& io, const HostPort
     udp::socket udp(io);
     const udp::endpoint endpoint(local.address(), local.port());
     if (!error) {
-      udp.open(endpoint.protocol(), error);
+      open_for(udp, endpoint, error);
     }
     if (!error) {
       udp.bind(endpoint, error);

@@ -20,7 +20,8 @@ struct PeerSockets {
 // started the node: what is in the way and which option changes it.
 base::Result<PeerSockets> bind_peer_sockets(asio::io_context& io, const HostPort& wanted);
 
-// One listener for a client protocol; `option` is named in the error.
+// One listener for a client protocol; `option` is named in the error. The host `::` means
+// IPv6 and IPv4, or IPv4 alone on a machine without IPv6.
 base::Result<asio::ip::tcp::acceptor> bind_tcp(asio::io_context& io, const HostPort& wanted,
                                                const char* option);
 
