@@ -95,6 +95,10 @@ class DecisionService {
                               std::string_view /*why*/) {}
   // Whether this limit has a bucket for each key; false when there is no such limit.
   virtual bool is_per_key(const std::string& /*limit*/) const { return false; }
+  // The limit as this node knows it, valid until the next turn; null when there is none.
+  [[nodiscard]] virtual const bucket::LimitSpec* declared_limit(const std::string& /*name*/) const {
+    return nullptr;
+  }
   // A proxy at this address got no decision about its visitor.
   virtual void undecided(std::string_view /*address*/, std::string_view /*why*/) {}
   virtual bool ready() const = 0;

@@ -393,11 +393,16 @@ void Gateway::refused_client(api::Protocol protocol, std::string_view address,
 }
 
 bool Gateway::is_per_key(const std::string& limit) const {
+  const bucket::LimitSpec* const spec = declared_limit(limit);
+  return spec != nullptr && spec->per_key;
+}
+
+const bucket::LimitSpec* Gateway::declared_limit(const std::string& name) const {
   if (node_ == nullptr) {
-    return false;
+    return nullptr;
   }
-  const auto found = node_->limits().find(limit);
-  return found != node_->limits().end() && found->second.spec.per_key;
+  const auto found = node_->limits().find(name);
+  return found == node_->limits().end() ? nullptr : &found->second.spec;
 }
 
 void Gateway::undecided(std::string_view address, std::string_view why) {

@@ -95,6 +95,7 @@ class Gateway final : public api::DecisionService {
   void refused_client(api::Protocol protocol, std::string_view address,
                       std::string_view why) override;
   bool is_per_key(const std::string& limit) const override;
+  [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
   void undecided(std::string_view address, std::string_view why) override;
   bool ready() const override;
   std::string not_ready_because() const override;

@@ -40,6 +40,14 @@ struct EnvoyOptions {
   bool merge_domains = false;
   bool shadow = false;
   std::array<std::string, 3> headers;  // names for limit, remaining and reset; empty: none
+  bool quota = false;                  // every limit is in quota mode
+  bool dynamic_metadata = false;       // answers carry it
+  bool config_siblings = false;        // paths that begin with `config` and a dot have rules, too
+  bool healthy_without_rules = false;  // before the first rules have come
+  bool healthy_needs_domain = false;   // an empty set of rules is unhealthy
+  double near_limit_ratio = 0.8;
+  std::string metrics_path;           // besides /metrics
+  std::vector<std::string> warnings;  // for the log, which is not set up while these are read
 
   [[nodiscard]] bool opens() const { return !listen.empty() && listen.front() != "off"; }
 };
