@@ -1,6 +1,7 @@
 """What the checks share: the source files and how a violation is told."""
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -18,6 +19,8 @@ def sources(suffixes=(".h", ".cc"), folders=FOLDERS, root=ROOT):
 
 
 def git(*words):
+    if shutil.which("git") is None:
+        return None
     done = subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True)
     return done.stdout.strip() if done.returncode == 0 else None
 
@@ -37,3 +40,8 @@ def report(rule, violations):
         print(f"{rule}: {violation}")
     if violations:
         sys.exit(1)
+
+
+def skipped(rule, reason):
+    """Reports work that was not done, in the form that scripts/test counts."""
+    print(f"SKIPPED: {rule}: {reason}")

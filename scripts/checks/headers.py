@@ -7,8 +7,9 @@ import subprocess
 import sys
 import time
 
-from common import ROOT, SECONDS, changed, report, sources
+from common import ROOT, SECONDS, changed, report, skipped, sources
 from layers import ROOMS
+from new_files import new_files
 
 
 def by_room(header):
@@ -37,13 +38,15 @@ def main():
     headers = None if everything else changed("src/*.h")
     if headers is None:
         headers = [str(h.relative_to(ROOT)) for h in sources(suffixes=(".h",), folders=("src",))]
+    if not everything:
+        headers = list(set(headers) - set(new_files("c++")))  # tidy_new.py compiles those, without a deadline
     headers.sort(key=by_room)
     deadline = float("inf") if everything else time.monotonic() + SECONDS
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         wrong = list(pool.map(lambda header: compile_alone(header, deadline), headers))
     late = [header for header, what in zip(headers, wrong) if what is None]
     if late:
-        print(f"headers: no time for {len(late)} of {len(headers)} changed headers: {' '.join(late)}")
+        skipped("headers", f"no time for {len(late)} of {len(headers)} changed old headers: {' '.join(late)}")
     report("headers", [f"{header}: {what}" for header, what in zip(headers, wrong) if what])
 
 

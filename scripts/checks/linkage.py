@@ -2,7 +2,7 @@
 import re
 import subprocess
 
-from common import ROOT, report
+from common import ROOT, report, skipped
 
 ALLOWED = re.compile(r"^(libc\.so\.\d+|libm\.so\.\d+|ld-linux[\w.-]*)$")
 
@@ -10,6 +10,7 @@ ALLOWED = re.compile(r"^(libc\.so\.\d+|libm\.so\.\d+|ld-linux[\w.-]*)$")
 def violations():
     program = ROOT / "build" / "release" / "brigade"
     if not program.exists():
+        skipped("linkage", "build/release/brigade is not built")
         return []
     listing = subprocess.run(["readelf", "-d", str(program)], capture_output=True, text=True)
     needed = re.findall(r"\(NEEDED\).*\[(.+)\]", listing.stdout)

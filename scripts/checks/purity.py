@@ -2,7 +2,7 @@
 import re
 import subprocess
 
-from common import ROOT, report
+from common import ROOT, report, skipped
 
 PURE = ("base", "bucket", "forecast", "gossip", "raft", "node", "access")
 BANNED = re.compile(
@@ -14,10 +14,11 @@ ALLOWED = {"base": {"fprintf", "stderr"}}
 
 
 def violations():
-    found = []
+    found, unbuilt = [], []
     for room in PURE:
         library = ROOT / "build" / "release" / "src" / room / f"libbrigade_{room}.a"
         if not library.exists():
+            unbuilt.append(room)
             continue
         symbols = subprocess.run(["nm", "-C", "-u", str(library)], capture_output=True, text=True)
         for line in symbols.stdout.splitlines():
@@ -26,6 +27,8 @@ def violations():
             match = BANNED.search(line)
             if match and match.group(1) not in ALLOWED.get(room, set()):
                 found.append(f"{room} refers to {line.split('U', 1)[-1].strip()}")
+    if unbuilt:
+        skipped("purity", f"not built in build/release: {', '.join(unbuilt)}")
     return found
 
 

@@ -1,5 +1,5 @@
-"""clang-tidy on the sources that changed (CHECK_BASE names the commit since which); as many as fit into CHECK_SECONDS,
-45 at most, and says which did not."""
+"""clang-tidy on the old sources that changed (CHECK_BASE names the commit since which); as many as fit into CHECK_SECONDS,
+45 at most, and says which did not. New files are in tidy_new.py."""
 import concurrent.futures
 import json
 import os
@@ -8,7 +8,8 @@ import shutil
 import subprocess
 import time
 
-from common import ROOT, SECONDS, changed, report
+from common import ROOT, SECONDS, changed, report, skipped
+from new_files import new_files
 
 SECONDS_MAX = 45
 TOOL = "clang-tidy-19"
@@ -49,15 +50,16 @@ def tidy(name, deadline):
 def main():
     names = changed("src/*.cc")
     if names is None:
-        print("tidy: git does not know what has changed, skipped")
+        skipped("tidy", "git does not know which old files have changed")
+    names = sorted(set(names or ()) - set(new_files("c++")))
     if not names:
         return
     if shutil.which(TOOL) is None:
-        print(f"tidy: {TOOL} is not installed, skipped")
+        skipped("tidy", f"{TOOL} is not installed")
         return
     commands = compile_commands()
     if commands is None:
-        print("tidy: nothing is built that says how files are compiled, skipped")
+        skipped("tidy", "nothing is built that says how old files are compiled")
         return
     DATABASE.parent.mkdir(parents=True, exist_ok=True)
     DATABASE.write_text(json.dumps(commands))
@@ -68,7 +70,7 @@ def main():
         results = list(pool.map(lambda name: tidy(name, deadline), names))
     late = [name for name, found in zip(names, results) if found is None]
     if late:
-        print(f"tidy: no time for {len(late)} of {len(names)} changed files: {' '.join(late)}")
+        skipped("tidy", f"no time for {len(late)} of {len(names)} changed old files: {' '.join(late)}")
     report("tidy", sorted({line for found in results for line in found or []}))
 
 

@@ -1,0 +1,121 @@
+"""Lints the new files that are not C++, and type-checks those that are not tests.
+
+    python3 scripts/checks/lint.py [PATH...]    only the new files at or under these paths
+"""
+
+import re
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from common import ROOT, report
+from linters import CACHE, NODE_MODULES, SETTINGS, ToolError, node_tool, output_of, python_tool, run
+from new_files import new_files
+
+TEST = re.compile(r"(^|/)tests?/|[._]test\.\w+$")
+# The libraries that an adapter imports are installed by its users, so their types are unknown here.
+ABSENT_LIBRARY = re.compile(r"TS2307: Cannot find module '(?!\.|node:)")
+
+
+def findings(*command: str | Path, folder: Path = ROOT) -> list[str]:
+    done = run(*command, folder=folder)
+    if done.returncode == 0:
+        return []
+    return [line for line in done.stdout.splitlines() if line.strip()] or [f"exit code {done.returncode}"]
+
+
+def without_other_files(lines: list[str], names: list[str], suffix: str) -> list[str]:
+    """Drops findings, and their indented continuations, about files that the tool read along with `names`."""
+    kept, wanted = [], True
+    for line in lines:
+        if not line[0].isspace():
+            place = re.match(rf"(?:\./)?(\S+{suffix})[(:]\d", line)
+            wanted = place is None or place[1] in names
+        if wanted:
+            kept.append(line)
+    return kept
+
+
+def by_folder(names: list[str]) -> dict[Path, list[str]]:
+    folders: dict[Path, list[str]] = {}
+    for name in names:
+        folders.setdefault(Path(name).parent, []).append(name)
+    return folders
+
+
+def ruff(names: list[str]) -> list[str]:
+    return findings(*python_tool("ruff"), "check", "--quiet", "--no-cache", "--output-format=concise", *names)
+
+
+def mypy(names: list[str]) -> list[str]:
+    """Checks one folder at a time, since scripts in different folders may have the same module name."""
+    return [line for folder, files in by_folder(names).items()
+            for line in findings(*python_tool("mypy"), "--config-file", SETTINGS / "mypy.ini", "--no-error-summary",
+                                 "--cache-dir", CACHE / "mypy" / folder, *files)]
+
+
+def shellcheck(names: list[str]) -> list[str]:
+    return findings("shellcheck", "--format=gcc", "--external-sources", "--source-path=SCRIPTDIR",
+                    "--enable=quote-safe-variables", *names)
+
+
+def eslint(names: list[str]) -> list[str]:
+    return findings(*node_tool("eslint"), "--config", SETTINGS / "eslint.config.cjs", "--max-warnings=0", *names)
+
+
+def tsc(names: list[str]) -> list[str]:
+    options = ["--allowJs", "--checkJs", "--noEmit", "--strict", "--target", "es2022", "--module", "node16",
+               "--types", "node", "--typeRoots", str(NODE_MODULES / "@types"), "--pretty", "false"]
+    found = [f"{name}: tsc cannot read a file without an extension: name it {name}.js" for name in names if not Path(name).suffix]
+    if with_suffix := [name for name in names if Path(name).suffix]:
+        lines = [line for line in findings(*node_tool("tsc"), *options, *with_suffix) if not ABSENT_LIBRARY.search(line)]
+        found += without_other_files(lines, with_suffix, r"\.[cm]?[jt]s")
+    return found
+
+
+def gofmt(names: list[str]) -> list[str]:
+    return [f"{name}: run gofmt -w on it" for name in output_of("gofmt", "-l", *names).splitlines()]
+
+
+def go_vet(names: list[str]) -> list[str]:
+    """Vets each file with its package, or alone where it has none: outside a module, or excluded by a build tag."""
+    found = []
+    for folder, files in by_folder(names).items():
+        own = [Path(name).name for name in files]
+        package = run("go", "list", "-f", "{{.GoFiles}} {{.CgoFiles}} {{.TestGoFiles}} {{.XTestGoFiles}}", folder=ROOT / folder)
+        members = re.findall(r"[^][\s]+", package.stdout) if package.returncode == 0 else []
+        for target in sorted({"." if name in members else name for name in own}):
+            lines = [line for line in findings("go", "vet", target, folder=ROOT / folder) if not line.startswith("#")]
+            # Depending on the version, paths are relative to the package or to the module.
+            lines = [re.sub(r"^\S*/(?=[^/\s]+\.go:\d)", "", line) for line in lines]
+            found += [f"{folder}: {line}" for line in without_other_files(lines, own, r"\.go")]
+    return found
+
+
+# The tool, the languages that it reads, and whether it reads tests too.
+TOOLS: list[tuple[Callable[[list[str]], list[str]], tuple[str, ...], bool]] = [
+    (ruff, ("python",), True),
+    (shellcheck, ("shell",), True),
+    (eslint, ("javascript",), True),
+    (gofmt, ("go",), True),
+    (go_vet, ("go",), True),
+    (mypy, ("python",), False),
+    (tsc, ("javascript", "typescript"), False),
+]
+
+
+def violations(paths: list[Path]) -> list[str]:
+    found = []
+    for tool, languages, reads_tests in TOOLS:
+        names = [name for name in new_files(*languages)
+                 if (reads_tests or not TEST.search(name)) and any((ROOT / name).is_relative_to(path) for path in paths)]
+        try:
+            found += [f"{tool.__name__}: {line}" for line in (tool(names) if names else [])]
+        except ToolError as error:
+            found.append(f"{tool.__name__}: {error}")
+    return found
+
+
+if __name__ == "__main__":
+    chosen = [Path(word).resolve(strict=True) for word in sys.argv[1:]]
+    report("lint", violations(chosen or [ROOT]))

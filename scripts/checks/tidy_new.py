@@ -1,0 +1,89 @@
+"""Runs clang-tidy on every new C++ file, however long that takes. A header is compiled by itself, which also shows that it
+is self-contained. Needs no build. Results are cached by the contents of a file and of the project headers that it includes."""
+
+import concurrent.futures
+import hashlib
+import os
+import re
+from pathlib import Path
+
+from common import ROOT, report
+from linters import CACHE, ToolError, output_of, run
+from new_files import new_files
+
+TOOL = "clang-tidy-19"
+GENERATED = CACHE / "generated"
+RESULTS = CACHE / "tidy"
+# The build's include paths and definitions, for all targets together.
+FLAGS = ["-xc++", "-std=c++20", "-Isrc", "-I.", "-isystem", str(GENERATED),
+         "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DFMT_HEADER_ONLY=1", "-DSPDLOG_FMT_EXTERNAL",
+         '-DBRIGADE_VERSION="0"', '-DBRIGADE_PROCESSOR="any"', "-Wno-pragma-once-outside-header"]
+CAPNP = re.compile(rb"#\s*include\s+<(capnp|kj)/")
+INCLUDE = re.compile(rb'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
+FINDING = re.compile(r"(?:(\S+):\d+:\d+: )?(?:fatal error|error|warning): ")
+
+
+def generate_schema_headers() -> None:
+    GENERATED.mkdir(parents=True, exist_ok=True)
+    if schemas := sorted(path.relative_to(ROOT) for path in ROOT.glob("schema/*.capnp")):
+        output_of("capnp", "compile", f"-oc++:{GENERATED}", *schemas)
+
+
+def inputs(source: Path) -> list[Path]:
+    """Returns the file and every project header that it includes, directly or not."""
+    found = [source]
+    for path in found:
+        for name in INCLUDE.findall(path.read_bytes()):
+            candidates = (folder / name.decode() for folder in (path.parent, ROOT / "src", ROOT, GENERATED))
+            header = next((one.resolve() for one in candidates if one.is_file()), None)
+            if header and header not in found:
+                found.append(header)
+    return found
+
+
+def tidy(name: str, version: str) -> list[str]:
+    contents = [path.read_bytes() for path in inputs(ROOT / name)]
+    command = [TOOL, "--quiet", "--config-file=.clang-tidy", "--header-filter=.*", name, "--", *FLAGS]
+    if any(CAPNP.search(text) for text in contents):
+        command += ["-include", "cmake/kj_for_clang.h"]
+    digest = hashlib.sha256(repr((version, command, (ROOT / ".clang-tidy").read_text(), contents)).encode())
+    result = RESULTS / digest.hexdigest()
+    if result.exists():
+        return result.read_text().splitlines()
+    done = run(*command)
+    lines = [line for line in done.stdout.splitlines() if FINDING.match(line)]
+    if done.returncode not in (0, 1) or (done.returncode and not lines):
+        raise ToolError(f"{TOOL} failed on {name} with exit code {done.returncode}:\n{done.stdout}")
+    # A compile error may come from a missing library, which can be installed without changing any input.
+    if not any("[clang-diagnostic-error]" in line for line in lines):
+        partial = result.with_suffix(f".{os.getpid()}")
+        partial.write_text("\n".join(lines))
+        partial.replace(result)
+    return lines
+
+
+def counts(line: str, names: list[str]) -> bool:
+    """Findings in old headers do not count, unless they stop the new file from compiling."""
+    place = FINDING.match(line)
+    if place is None or place[1] is None or "[clang-diagnostic-error]" in line:
+        return True
+    return os.path.relpath(ROOT / place[1], ROOT) in names
+
+
+def violations() -> list[str]:
+    names = new_files("c++")
+    if not names:
+        return []
+    try:
+        version = output_of(TOOL, "--version")
+        generate_schema_headers()
+        RESULTS.mkdir(parents=True, exist_ok=True)
+        with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+            results = list(pool.map(lambda name: tidy(name, version), names))
+    except ToolError as error:
+        return [str(error)]
+    return sorted({line.removeprefix(f"{ROOT}/") for lines in results for line in lines if counts(line, names)})
+
+
+if __name__ == "__main__":
+    report("tidy_new", violations())
