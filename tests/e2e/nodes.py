@@ -19,8 +19,10 @@ import urllib.request
 LIBRARIES = pathlib.Path(__file__).resolve().parents[2] / "build/libraries"
 BRIGADE = os.path.abspath(os.environ.get("BRIGADE_BIN", "build/release/brigade"))
 HOST = "127.0.0.1"
-READY_WITHIN = 30.0
-ENDS_WITHIN = 15.0
+# Hang guards, in seconds. They are long, so that a busy machine does not trip them.
+PATIENCE = 60.0
+READY_WITHIN = 90.0
+ENDS_WITHIN = 60.0
 HANDED_OUT = set()  # ports
 
 
@@ -36,7 +38,7 @@ def free_ports(count):
     return ports
 
 
-def until(condition, what, within=15.0):
+def until(condition, what, within=PATIENCE):
     deadline = time.monotonic() + within
     while not (met := condition()):
         assert time.monotonic() < deadline, f"not within {within:g} s: {what}"
@@ -63,7 +65,7 @@ class Node:
         with open(self.log, "a") as log:
             self.process = subprocess.Popen(self.command, stderr=log)
 
-    def get(self, path, timeout=5):
+    def get(self, path, timeout=PATIENCE):
         """The answer's text; a value when the path is one of the interface's."""
         with urllib.request.urlopen(f"http://{self.http}{path}", timeout=timeout) as reply:
             return json.load(reply) if path.startswith("/v1/") else reply.read().decode()
@@ -79,7 +81,7 @@ class Node:
 
     def run(self, *words, stdin=None):
         """A client command to this node: its exit code, what it printed, and its complaints."""
-        done = subprocess.run([BRIGADE, *words], capture_output=True, text=True, timeout=60, input=stdin,
+        done = subprocess.run([BRIGADE, *words], capture_output=True, text=True, timeout=2 * PATIENCE, input=stdin,
                               env={**os.environ, "BRIGADE_NODE": self.http})
         return done.returncode, done.stdout, done.stderr
 
@@ -130,7 +132,7 @@ def ask(node, body, path="/v1/acquire"):
     """POST: the status, the headers and the answer."""
     request = urllib.request.Request(f"http://{node.http}{path}", data=json.dumps(body).encode(), method="POST")
     try:
-        with urllib.request.urlopen(request, timeout=10) as reply:
+        with urllib.request.urlopen(request, timeout=PATIENCE) as reply:
             return reply.status, reply.headers, json.load(reply)
     except urllib.error.HTTPError as refusal:
         with refusal:
