@@ -166,7 +166,7 @@ TEST_CASE("odd label values are escaped") {
 
 TEST_CASE("promtool finds nothing wrong with the exposition") {
   if (std::system("command -v promtool >/dev/null 2>&1") != 0) {
-    MESSAGE("promtool is not installed: not checked");
+    MESSAGE("SKIPPED: the format of metrics: promtool is not installed");
     return;
   }
   FILE* tool = popen("promtool check metrics", "w");

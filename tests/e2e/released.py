@@ -14,16 +14,13 @@ import threading
 
 import debian
 import nodes
+from skips import skip_part
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PACKAGES = ROOT / "build/packages"
 USER = 65532
 PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64"}
 HOST_BY_DNS = "node.brigade.test"
-
-
-def skip(what, why):
-    print(f"packages: {what}: skipped, {why}")
 
 
 def section(title):
@@ -140,7 +137,7 @@ def ask(machine):
 def on_debian():
     why = debian.lacking()
     if why:
-        return skip("on a fresh Debian", why)
+        return skip_part("on a fresh Debian", why)
     with debian.debian() as machine:
         for path in [*PACKAGES.glob("*.deb"), *PACKAGES.glob("*.tar.gz")]:
             shutil.copy(path, machine.root / "root")
@@ -192,7 +189,7 @@ def containers(image):
     if subprocess.run("docker version", shell=True, capture_output=True).returncode:
         if os.geteuid() == 0 and shutil.which("buildah"):
             return built_by_buildah(image)
-        return skip("the image in a container", "neither docker nor buildah runs here")
+        return skip_part("the image in a container", "neither docker nor buildah runs here")
     try:
         for command in section("Container"):
             subprocess.run(command, shell=True, check=True, cwd=ROOT)
@@ -209,11 +206,11 @@ def main():
     for machine, processor in PROCESSORS.items():
         emulator = None if machine == platform.machine() else shutil.which(f"qemu-{machine}-static")
         if os.geteuid() != 0:
-            skip(f"the program for {processor} in an empty root", "it takes root")
+            skip_part(f"the program for {processor} in an empty root", "it takes root")
         elif not (image / processor).exists():
-            skip(f"the program for {processor}", "no release was built for it")
+            skip_part(f"the program for {processor}", "no release was built for it")
         elif machine != platform.machine() and not emulator:
-            skip(f"the program for {processor}", "qemu-user-static is not installed")
+            skip_part(f"the program for {processor}", "qemu-user-static is not installed")
         else:
             empty_root(image, machine, emulator)
     containers(image)
