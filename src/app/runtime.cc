@@ -354,6 +354,8 @@ void Runtime::publish(base::Instant now) {
     return;
   }
   publish_at_ = now.slow + kPublishEvery;
+  // Before any other work: the node carries this reading forward from `now`.
+  node_->wall_clock(host::Clock::wall_ms(), now);
   const host::LoadReading load = load_.sample(now.slow);
   const api::DecisionMetrics::RequestTime time = gateway_.take_p99();
   gateway_.follow_limits();
@@ -368,7 +370,6 @@ void Runtime::publish(base::Instant now) {
                  .http_ms_p99 = in_ms(time.http),
                  .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero()))},
                 now);
-  node_->wall_clock(host::Clock::wall_ms(), now);
   membership_->publish(node_->digest(now));
 }
 

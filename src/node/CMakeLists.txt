@@ -12,6 +12,7 @@ brigade_room(node
     lease/session_client.cc
     lease/shared_limit_leases.cc
     lease/token_borrower.cc
+    owner/calendar_windows.cc
     owner/key_lender.cc
     owner/owned_buckets_changes.cc
     service/admin_operations.cc
@@ -56,6 +57,7 @@ brigade_room(node
     service/decision_client.cc
     service/local_limits.cc
     service/node.cc
+    service/owner_decision.cc
     service/throttle_limits.cc
     shard/replica.cc
     shard/replica_leadership.cc

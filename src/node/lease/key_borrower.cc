@@ -63,7 +63,9 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   if (most >= cost) {
     return std::nullopt;
   }
-  return Decided{.remaining = most, .retry_after = rate.time_for(cost - most), .own = key.own};
+  // The refusal goes by the most that the key can have, the wait by the least that its leader has.
+  const Tokens least = key.level + rate.over(std::max(Duration::zero(), ago - key.level_took));
+  return Decided{.remaining = most, .retry_after = rate.time_for(cost - least), .own = key.own};
 }
 
 void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
@@ -74,6 +76,7 @@ void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
   Key& known = found->second;
   known.level = word.level;
   known.level_at = word.asked;
+  known.level_took = word.took;
   known.own = word.own;
   if (word.never) {
     known.never = std::min(known.never.value_or(word.cost), word.cost);

@@ -74,7 +74,8 @@ class KeyBorrower {
   struct OwnerReport {
     Tokens level;
     TimePoint asked;
-    BucketTerms own;  // as in Decided
+    Duration took{0};  // until the answer came
+    BucketTerms own;   // as in Decided
     Tokens cost;
     bool never = false;  // the key can never have so much
   };
@@ -108,7 +109,8 @@ class KeyBorrower {
     bucket::HeldLeases held;
     Tokens level;                           // at its leader
     TimePoint level_at = TimePoint::min();  // fast line
-    BucketTerms own;                        // likewise
+    Duration level_took{0};                 // the leader had that level at most this much later
+    BucketTerms own;                        // at its leader
     std::optional<Tokens> never;            // the least cost that it refused for good
     NodeId giver;                           // of the latest lease
     std::uint64_t asked = 0;                // the request that is not answered yet; zero: none

@@ -65,8 +65,14 @@ void SharedLimit::fill(Decision& out, Tokens cost, std::size_t index, Instant no
     const Tokens size = std::max(share_.bucket().size(), Tokens::micro(1));
     const Tokens reserved = config_.spec.burst.scaled(
         std::max(Tokens{}, floor_of(index) - level).micro(), size.micro());
-    out.retry_after =
-        config_.spec.rate.time_for(cost + reserved + queue_.cost() - available(index, now));
+    const Tokens missing = cost + reserved + queue_.cost() - available(index, now);
+    base::Duration minting = config_.spec.rate.time_for(missing);
+    if (!config_.spec.lend.enabled) {
+      // Nothing comes from other nodes. A share that is too small for the cost must grow first.
+      const base::Duration here = share_.bucket().wait_for(cost, floor_of(index));
+      minting = here == base::Duration::max() ? minting : std::max(minting, here);
+    }
+    out.retry_after = wait_to_tell(minting, rules_.drift);
   }
 }
 

@@ -104,6 +104,7 @@ class OwnedBuckets {
   void end_change() {
     changed_.reset();
     changed_keys_.clear();
+    ahead_.windows().end_change();
   }
   [[nodiscard]] bool change_under_way() const { return changed_.has_value(); }
   // Chunks or a change are on their way to the log: a Handover would speak of buckets as they were

@@ -30,6 +30,7 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       bug_(bug),
       won_(now.slow),
       stamp_at_win_(store.meta().stamp),
+      windows_(store, bug, now),
       next_stamp_(now.slow + kStampEvery) {
   store_.buckets().forget_prepaid();  // of an earlier term
 }
@@ -99,7 +100,7 @@ bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::
 
 bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
                             DecisionReply& reply) {
-  if (!beginning_.empty() && beginning_.contains(take.limit.text)) {
+  if (spec.has_windows() && !windows_.is_logged(spec, now)) {
     return false;  // what is left of the last window ends with it, however long it takes
   }
   const auto view = look(take.limit, take.key, implicit_terms(take.implicit), now);
@@ -125,7 +126,8 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
   const Tokens total = std::min(size, view->level + ours);
   const Tokens floor = spec.kept_from(take.priority, size);
   const auto wait_for = [&](Tokens tokens) {
-    return view->terms.rate.derated(drift_).time_for(tokens);
+    return spec.has_windows() ? windows_.wait_for(spec, tokens, now)
+                              : view->terms.rate.derated(drift_).time_for(tokens);
   };
   const bool looks = take.peek || take.cost == Tokens{};
   const bool over = take.cost > Tokens{} && total - take.cost < floor;
@@ -192,33 +194,6 @@ Tokens PrepaidBuckets::chunk_for(const AheadSpend& need, Tokens missing, Tokens 
   return std::clamp(target - left, Tokens{}, std::max(Tokens{}, view->level + over + debt));
 }
 
-void PrepaidBuckets::begin_windows(std::int64_t wall_ms) {
-  if (in_flight_ && !beginning_.empty()) {
-    return;  // it may be on its way
-  }
-  forget_windows();
-  const auto look_at = [&](const ConfigRecord& config) {
-    const bucket::LimitSpec& spec = config.spec;
-    if (!spec.has_windows() || spec.blocked()) {
-      return;
-    }
-    const LoggedBuckets::Limit* known =
-        store_.buckets().find(spec.name, spec.per_key ? kSomeKey : KeyHash{});
-    const std::int64_t window = bucket::window_at(spec.window, wall_ms).begins_ms;
-    if (known != nullptr && (window > known->window || bug_ == Bug::kWindowAgain)) {
-      beginning_.insert(spec.name);
-      windows_.push_back({.ledger = {.limit = spec.name, .key = {}},
-                          .implicit = {},
-                          .amount = {},
-                          .window = window});
-    }
-  };
-  for (const auto& [name, config] : store_.limits()) {
-    look_at(config);
-  }
-  store_.key_limits().for_each(look_at);
-}
-
 std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Instant now) {
   if (in_flight_) {
     return std::nullopt;
@@ -242,10 +217,7 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     needs.try_emplace(id, Need{.implicit = implicit, .missing = {}});
   }
   SpendAhead command{.stamp = stamp(now), .spends = {}};
-  while (!windows_.empty() && command.spends.size() < kSpendsMax) {
-    command.spends.push_back(std::move(windows_.back()));
-    windows_.pop_back();
-  }
+  windows_.add_due(command.spends, kSpendsMax, now);
   for (auto it = needs.begin(); it != needs.end() && command.spends.size() < kSpendsMax; ++it) {
     AheadSpend spend{.ledger = it->first, .implicit = it->second.implicit, .amount = {}};
     spend.amount = chunk_for(spend, it->second.missing, it->second.debt, now);
@@ -345,7 +317,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
   for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
     const AheadSpend& spend = command.spends[i];
     if (spend.window != 0) {
-      beginning_.erase(spend.ledger.limit);
+      windows_.applied(spend.ledger.limit);
     }
     if (outcome.changes[i] != Applied::kDone) {
       continue;
@@ -366,7 +338,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
 
 void PrepaidBuckets::failed() {
   answered();
-  forget_windows();  // the next look finds them again
+  windows_.failed();
   for (const auto& [id, implicit] : wanted_) {
     if (bucket::Prepaid* credit = credit_of(id)) {
       credit->set_wanted(false);
@@ -436,7 +408,7 @@ base::TimePoint PrepaidBuckets::next_deadline(Instant now) const {
   if (in_flight_) {
     return base::kNever;
   }
-  if (!wanted_.empty() || !windows_.empty() || next_return_) {
+  if (!wanted_.empty() || windows_.has_due() || next_return_) {
     return now.slow;
   }
   return store_.buckets().keys() > 0 ? next_stamp_ : base::kNever;

@@ -31,6 +31,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "node/owner/calendar_windows.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
@@ -74,13 +75,8 @@ class PrepaidBuckets {
   // outcome comes to applied() or failed().
   std::optional<SpendAhead> flush(const HeldRequests& waiting, Instant now);
   [[nodiscard]] bool in_flight() const { return in_flight_; }
-  // By this leader's clock: the windows that have begun are logged with the next entry.
-  void begin_windows(std::int64_t wall_ms);
-  // Limits change: what was found of their windows may be of others.
-  void forget_windows() {
-    windows_.clear();
-    beginning_.clear();
-  }
+  // Windows that have begun are logged with the next entry.
+  [[nodiscard]] CalendarWindows& windows() { return windows_; }
   // Credits what was taken: the requests that waited for it can be decided.
   void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
   // It is in no log.
@@ -141,10 +137,9 @@ class PrepaidBuckets {
   Bug bug_;
   base::TimePoint won_;
   ShardTime stamp_at_win_;
+  CalendarWindows windows_;
   Limits limits_;
   std::map<LedgerId, BucketTerms> wanted_;  // chunks ahead of their need
-  std::vector<AheadSpend> windows_;         // that have begun, to be logged
-  Limits beginning_;                        // limits whose window has begun, not in the store yet
   std::vector<LedgerId> asked_;             // by the entry on its way
   std::map<LedgerId, Tokens> returning_;    // with it, into their buckets
   std::optional<LedgerId> next_return_;     // where return_credits() goes on

@@ -13,48 +13,10 @@ namespace {
 constexpr Duration kAskAgain = base::milliseconds(200);
 // A leader that moved is asked for at this pace.
 constexpr Duration kLookAgain = base::milliseconds(20);
-// A new key finds no room: keys are dropped all the time, and nobody knows when the next one is.
-constexpr Duration kRoomForKeys = base::seconds(1);
 constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
 Source source_of(const bucket::LimitSpec& spec) {
   return spec.mode == bucket::Mode::kStrict ? Source::kStrict : Source::kHome;
-}
-
-// Requires: `out` is new.
-void fill(Decision& out, const PendingDecision::Terms& terms, const DecisionReply& reply) {
-  out.verdict = reply.verdict;
-  out.source = terms.source;
-  out.remaining = reply.remaining;
-  const bool own = reply.own.size > Tokens{};  // of the key
-  out.burst = own ? reply.own.size : terms.burst;
-  out.rate = own ? reply.own.rate : terms.rate;
-  out.window_left = terms.window_left;
-  if (reply.verdict == Verdict::kAdmitted && !terms.never && !terms.charge) [[likely]] {
-    return;
-  }
-  const Tokens missing = terms.charge ? Tokens{} : terms.cost;
-  const Tokens needed = missing + out.burst.scaled(terms.reserved, 1000);
-  // Between windows nothing is minted: their end helps.
-  const bool next_window =
-      terms.window_left > Duration::zero() && out.rate > Rate{} && needed <= out.burst;
-  const bool hopeless =
-      reply.verdict == Verdict::kRefused && reply.retry_after == Duration::max() && !next_window;
-  if (terms.never || hopeless) {
-    out.verdict = Verdict::kNever;
-    return;
-  }
-  if (reply.verdict == Verdict::kTooManyKeys) {
-    out.retry_after = kRoomForKeys;
-    return;
-  }
-  if (terms.charge && (reply.verdict == Verdict::kAdmitted || reply.verdict == Verdict::kRefused)) {
-    out.overdraft = reply.overdraft;
-  }
-  // Whoever decided knows when its clock, which may be slow, has minted it, or that it never will.
-  out.retry_after = next_window && reply.verdict == Verdict::kRefused
-                        ? terms.window_left
-                        : std::min(reply.retry_after, out.rate.time_for(needed - reply.remaining));
 }
 
 // No time helps. A key may have terms of its own, which only its leader knows.
@@ -168,12 +130,15 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
   const ThrottleLimit& implicit = implicit_.of(request);
   const bucket::LimitSpec& spec = *implicit.spec;
   const Tokens cost = Tokens::whole(request.quantity);
-  throttled_.offer(cost, now.slow);
-  const bool never = cost > spec.burst;  // what is left is told all the same
+  if (!request.peek) {
+    throttled_.offer(cost, now.slow);
+  }
+  const bool never = !request.charge && cost > spec.burst;  // what is left is told all the same
   const AcquireRequest asked{.limit = spec.name,
                              .key = request.key,
                              .cost = never ? Tokens{} : cost,
-                             .peek = never || request.quantity == 0};
+                             .peek = never || request.peek || request.quantity == 0,
+                             .charge = request.charge};
   return resolve({.spec = spec,
                   .keys = implicit.keys,
                   .request = asked,
@@ -192,6 +157,31 @@ std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
   PendingDecision pending =
       pending_for({.spec = spec, .keys = served.keys, .request = request}, now);
   pending.multi = multi;
+  return begin(std::move(pending), now)
+             ? std::nullopt
+             : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
+}
+
+std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
+                                                     const AcquireRequest& request, Ticket multi,
+                                                     std::size_t part, Instant now) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (auto refusal = never(spec, request)) {
+    return refusal;
+  }
+  const AcquireRequest look{.limit = request.limit,
+                            .key = request.key,
+                            .cost = request.cost,
+                            .priority = request.priority,
+                            .peek = true};
+  const Question question{
+      .spec = spec, .keys = served.keys, .request = look, .patience = kAskAgain};
+  if (Decision decision; decide_as_owner(question, now, decision)) {
+    return decision;
+  }
+  PendingDecision pending = pending_for(question, now);
+  pending.multi = multi;
+  pending.looks_at = part;
   return begin(std::move(pending), now)
              ? std::nullopt
              : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
@@ -216,24 +206,18 @@ void DecisionClient::abandon(Ticket ticket, Instant now) {
   pending_of_.erase(found);
 }
 
-PendingDecision::Terms DecisionClient::terms_of(const Question& question, Instant now) const {
+DecisionTerms DecisionClient::terms_of(const Question& question) {
   const bucket::LimitSpec& spec = question.spec;
   const AcquireRequest& request = question.request;
-  PendingDecision::Terms terms{
-      .source = source_of(spec),
-      .shadow = spec.shadow,
-      .never = question.never,
-      .burst = spec.burst,
-      .rate = spec.rate,
-      .cost = request.cost,
-      .reserved = request.priority.empty() ? 0 : spec.reserved(request.priority),
-      .charge = request.charge};
-  if (spec.has_windows()) {
-    const std::int64_t wall_ms = wall_ms_ + (now.slow - wall_at_) / base::milliseconds(1);
-    terms.window_left =
-        base::milliseconds(bucket::window_at(spec.window, wall_ms).ends_ms - wall_ms);
-  }
-  return terms;
+  return {.source = source_of(spec),
+          .shadow = spec.shadow,
+          .never = question.never,
+          .burst = spec.burst,
+          .rate = spec.rate,
+          .cost = request.cost,
+          .reserved = request.priority.empty() ? 0 : spec.reserved(request.priority),
+          .charge = request.charge,
+          .window = spec.window};
 }
 
 // ---- decided here ----
@@ -267,7 +251,7 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
   if (!reply || wait) {
     return false;  // worth waiting for
   }
-  fill(out, terms_of(question, now), *reply);
+  fill_decision(out, terms_of(question), *reply, wall_clock_, node_.config.rules.drift, now);
   out.valid_until = replica->second->owned()->until();
   if (reserve && out.admitted()) {
     const SettlementRequest settlement{
@@ -302,7 +286,9 @@ bool DecisionClient::decide_from_leases(const Question& question, Instant now, D
   out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
   out.source = decided->taken ? Source::kBorrowed : Source::kHome;
   out.remaining = decided->remaining;
-  out.retry_after = blocked ? Duration::zero() : decided->retry_after;
+  out.retry_after = blocked || decided->taken
+                        ? Duration::zero()
+                        : wait_to_tell(decided->retry_after, node_.config.rules.drift);
   const bool own = decided->own.size > Tokens{};  // of the key
   out.burst = own ? decided->own.size : spec.burst;
   out.rate = own ? decided->own.rate : spec.rate;
@@ -339,7 +325,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .look_again = now.slow,
                           .wait_until = now.slow,
                           .key = std::string(implicit == nullptr ? request.key : ""),
-                          .terms = terms_of(question, now)};
+                          .terms = terms_of(question)};
   pending.request.shard = keys.home(key, node_.config.shards);
   if (request.wait > Duration::zero()) {
     pending.wait_until = now.slow + std::min(request.wait, spec.queue.max_wait);
@@ -428,12 +414,13 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
     return;
   }
   Decision decision;
-  fill(decision, pending.terms, reply);
+  fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
   if (pending.terms.source == Source::kHome &&
       (reply.verdict == Verdict::kAdmitted || reply.verdict == Verdict::kRefused)) {
     keys_.heard(pending.request.ledger.key,
                 {.level = reply.remaining,
                  .asked = pending.asked,
+                 .took = now.fast - pending.asked,
                  .own = reply.own,
                  .cost = pending.request.cost,
                  // What a class never gets, others may.
@@ -551,7 +538,7 @@ void DecisionClient::end_waits(Instant now) {
     pending.wait_until = std::min(pending.wait_until, now.slow);  // the next refusal is the last
   }
   for (const Ticket ticket : over) {
-    const PendingDecision::Terms& terms = pending_.at(ticket).terms;
+    const DecisionTerms& terms = pending_.at(ticket).terms;
     finish(ticket,
            {.verdict = Verdict::kDraining,
             .source = terms.source,

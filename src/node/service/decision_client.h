@@ -12,26 +12,15 @@
 #include <optional>
 #include <string>
 
+#include "node/service/owner_decision.h"
 #include "node/service/reservation_client.h"
 #include "node/service/throttle_limits.h"
+#include "node/types/wall_clock.h"
 
 namespace brigade::node {
 
 // A decision that a shard's leader, perhaps this node, takes for us.
 struct PendingDecision {
-  // What a limit says about a decision that was taken for it.
-  struct Terms {
-    Source source = Source::kHome;
-    bool shadow = false;
-    bool never = false;  // whatever is left, it is refused
-    Tokens burst;
-    Rate rate;
-    Tokens cost;
-    bucket::Permille reserved = 0;  // of the bucket, kept from this class
-    bool charge = false;
-    Duration window_left{0};  // as Decision has it
-  };
-
   DecisionRequest request;
   Ticket client = 0;  // whom it is for; or `multi`, an acquire of several limits
   Ticket multi = 0;
@@ -45,7 +34,8 @@ struct PendingDecision {
   bool pointed = false;          // asked where the last answer pointed to
   bool waits = false;            // counted among those that wait for its limit
   std::string key;               // as the client wrote it
-  Terms terms;
+  DecisionTerms terms;
+  std::optional<std::size_t> looks_at;                  // the part of `multi` that it only looks at
   std::optional<ReservationClient::Overdraft> settles;  // charges it: nobody else waits
 
   // What settles it, or calls it off.
@@ -71,6 +61,10 @@ class DecisionClient {
   // For an acquire of several limits: a part that can be called off. Nullopt: it ends at on_part().
   std::optional<Decision> acquire_part(ServedLimit& served, const AcquireRequest& request,
                                        Ticket multi, Instant now);
+  // For one that is refused already: what this part would be told. It takes nothing, and an owner
+  // that does not answer soon is not waited for. Nullopt: it ends at on_part().
+  std::optional<Decision> look_at_part(const ServedLimit& served, const AcquireRequest& request,
+                                       Ticket multi, std::size_t part, Instant now);
   // `ours`: it was charged for this acquire, not for another one with the same id.
   using PartDone = std::function<void(const PendingDecision&, Decision, bool ours, Instant)>;
   void on_part(PartDone done) { part_done_ = std::move(done); }
@@ -88,10 +82,7 @@ class DecisionClient {
   void run_keys(Instant now);
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
   // What a wall clock shows: when windows end.
-  void wall_clock(std::int64_t wall_ms, Instant now) {
-    wall_ms_ = wall_ms;
-    wall_at_ = now.slow;
-  }
+  void wall_clock(const WallClock& clock) { wall_clock_ = clock; }
   // Leases of keys are given back, and all is settled.
   [[nodiscard]] bool holds_nothing() const { return reservations_.idle() && keys_.count() == 0; }
   // For checkers: whether a client waits for the reply with this ticket.
@@ -112,7 +103,7 @@ class DecisionClient {
     Duration patience = kPendingPatience;
   };
 
-  [[nodiscard]] PendingDecision::Terms terms_of(const Question& question, Instant now) const;
+  [[nodiscard]] static DecisionTerms terms_of(const Question& question);
   // What was used above a reservation.
   void charge(const ReservationClient::Overdraft& used, Instant now);
   // Decides here. False: the leader was asked.
@@ -151,8 +142,7 @@ class DecisionClient {
   // Pending decisions that wait for tokens still to be minted, by limit.
   std::map<std::string, std::uint32_t> waiting_;
   bool draining_ = false;
-  std::int64_t wall_ms_ = 0;
-  TimePoint wall_at_;
+  WallClock wall_clock_;
 };
 
 }  // namespace brigade::node

@@ -116,8 +116,10 @@ void Node::loaded(const LoadReport& load, Instant now) {
 }
 
 void Node::wall_clock(std::int64_t wall_ms, Instant now) {
-  decisions_.wall_clock(wall_ms, now);
+  wall_clock_ = {.read_ms = wall_ms, .read_at = now.slow};
+  decisions_.wall_clock(wall_clock_);
   for (auto& [shard, replica] : replicas_) {
+    replica->follow_calendar(wall_clock_, now);
     replica->expire_overrides(wall_ms);
   }
 }
@@ -284,6 +286,7 @@ void Node::share_memory(Instant now) {
 
 void Node::run_replicas(Instant now, Actions& out) {
   for (auto& [shard, replica] : replicas_) {
+    replica->follow_calendar(wall_clock_, now);
     replica->settle(now, out);
     if (replica->serves()) {
       note_leader(shard, config_.id, replica->core().term().value(), now);

@@ -79,7 +79,8 @@ class Node {
   void heard(NodeId peer, const NodeDigest& digest, Instant now);
   // A sample of the load monitoring agent; offered load and pressure are the node's own findings.
   void loaded(const LoadReport& load, Instant now);
-  // What the wall clock shows: ends overrides and begins calendar windows, by way of the log.
+  // What the wall clock shows: ends overrides and begins calendar windows, by way of the log. No
+  // limit with windows is decided here before the first call.
   void wall_clock(std::int64_t wall_ms, Instant now);
   void admin(const AdminRequest& request, Ticket ticket, Instant now) {
     admin_.begin(request, ticket, now);
@@ -160,6 +161,7 @@ class Node {
   MultiAcquires multi_acquires_;
   ReplicaHost replica_host_;
   Lifecycle lifecycle_;
+  WallClock wall_clock_;
   LoadReport load_;
   OverloadDetector overload_;
   AdminOperations admin_;

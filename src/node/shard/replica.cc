@@ -60,9 +60,6 @@ void Replica::expire_overrides(std::int64_t wall_ms) {
           ClearOverride{.limit = one.limit, .node = one.node, .expires_ms = expires_ms});
     }
   }
-  if (!owned_->change_under_way()) {
-    owned_->ahead().begin_windows(wall_ms);
-  }
   Configure change{.keys = store_.key_limits().ended(wall_ms)};
   if (!change.keys.empty() && changes_.empty() && !owned_->change_under_way()) {
     changes_.emplace_back(std::nullopt, std::move(change));
@@ -122,12 +119,14 @@ void Replica::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   held_.erase({from, request.ticket});  // the same request waits once
   if (serves() && rotation_ == Rotation::kNone) {
     const ConfigRecord* config = store_.policy_of(request.ledger.limit, request.ledger.key);
-    if (config != nullptr && config->spec.mode == bucket::Mode::kStrict) {
+    const bool strict = config != nullptr && config->spec.mode == bucket::Mode::kStrict;
+    if (strict &&
+        (!config->spec.has_windows() || owned_->ahead().windows().is_logged(config->spec, now))) {
       strict_.add(from, request, config->spec.kept_from(request.priority, config->spec.burst));
       return;
     }
     owned_->want(now);
-    if (owned_->in_authority(now)) {
+    if (!strict && owned_->in_authority(now)) {
       if (owned_->changing(request.ledger.limit, request.ledger.key)) {
         return;  // it is asked again; kept, it would be charged when nobody waits for it any more
       }
@@ -301,8 +300,7 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
     return;
   }
   if (const auto* check = std::get_if<CheckState>(&command)) {
-    look_at_state(entry.id, *check, now);
-    return;
+    return look_at_state(entry.id, *check, now);
   }
   if (const auto* found = std::get_if<StateChecked>(&command)) {
     compare_state(*found);
@@ -314,7 +312,8 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
     command = CancelHandover();
   }
   const std::size_t ledgers = store_.ledgers().size();
-  const Outcome outcome = store_.apply(entry.id.index.value(), command);
+  Outcome outcome = store_.apply(entry.id.index.value(), command);
+  add_window_waits(command, outcome, now);
   if (owned_ && std::holds_alternative<Configure>(command)) {
     owned_->follow_keys(now);
   }

@@ -124,6 +124,8 @@ class Replica {
 
   // What the wall clock shows; only ends overrides.
   void expire_overrides(std::int64_t wall_ms);
+  // Has the calendar windows logged that have begun. Call before every settle().
+  void follow_calendar(const WallClock& clock, Instant now);
   // Timers, the allocator's turn, then everything that consensus wants done.
   void settle(Instant now, Actions& out);
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
@@ -207,6 +209,8 @@ class Replica {
   void stop_leading();
   void finish_read(Instant now);
   void flush_strict(Instant now);
+  // The store has no calendar: adds to strict refusals when a window brings what they lack.
+  void add_window_waits(const Command& command, Outcome& outcome, Instant now);
   void flush_changes(Instant now);
   void flush_ahead(Instant now);
   void begin_read(Instant now);
@@ -241,6 +245,7 @@ class Replica {
   TokenStore store_;
   std::optional<SessionServer> session_server_;
   std::optional<OwnedBuckets> owned_;
+  WallClock wall_clock_;
   base::TimePoint leader_since_{};
   std::uint64_t decided_ = 0;
   base::TimePoint next_rotation_ = base::kNever;

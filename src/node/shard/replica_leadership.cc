@@ -50,6 +50,7 @@ void Replica::start_leading(Instant now) {
                            .drift = config_.rules.drift,
                            .bug = config_.rules.bug},
                  now);
+  follow_calendar(wall_clock_, now);
   next_home_round_ = now.slow;
   // Not at once: it was handed over by one that had not heard yet that this node drains.
   next_rotation_ = leaving_ ? now.slow + kLeaveAgain : term_end(now);
@@ -154,6 +155,34 @@ void Replica::flush_ahead(Instant now) {
   }
 }
 
+// ---- calendar windows ----
+
+void Replica::follow_calendar(const WallClock& clock, Instant now) {
+  wall_clock_ = clock;
+  if (owned_) {
+    owned_->ahead().windows().follow(clock, now);
+  }
+}
+
+void Replica::add_window_waits(const Command& command, Outcome& outcome, Instant now) {
+  const auto* batch = owned_ ? std::get_if<StrictBatch>(&command) : nullptr;
+  for (std::size_t i = 0; batch != nullptr && i < batch->takes.size(); ++i) {
+    const StrictTake& take = batch->takes[i];
+    StrictAnswer& one = outcome.answers[i];
+    const ConfigRecord* config = one.retry_after == base::Duration::max()
+                                     ? store_.policy_of(take.ledger.limit, take.ledger.key)
+                                     : nullptr;
+    if (config == nullptr || !config->spec.has_windows() || config->spec.blocked()) {
+      continue;
+    }
+    const bucket::LimitSpec& spec = config->spec;
+    const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor;
+    if (needed <= spec.burst) {
+      one.retry_after = owned_->ahead().windows().wait_for(spec, needed - one.remaining, now);
+    }
+  }
+}
+
 // ---- planned rotation ----
 
 void Replica::begin_step_down(bool process_ends, Instant now) {
@@ -198,8 +227,9 @@ void Replica::cancel_step_down(Instant now) {
 }
 
 // One after the other, since each says what is in memory here. What is under way of limits comes
-// first: chunks on their way to the log, and leases of keys, beside which the log's buckets would
-// mint. A Handover that is due goes before them: changes without end would put it off for ever.
+// first: chunks and windows on their way to the log, and leases of keys, beside which the log's
+// buckets would mint. A Handover that is due goes before them: changes without end would put it off
+// for ever.
 void Replica::flush_changes(Instant now) {
   while (!changes_.empty() && !owned_->change_under_way()) {
     if (rotation_ == Rotation::kNone) {
@@ -208,7 +238,8 @@ void Replica::flush_changes(Instant now) {
         return;
       }
       next_change_ = owned_->stop_lending(now) ? base::kNever : now.slow + kLeasesAgain;
-      if (next_change_ != base::kNever || owned_->ahead().in_flight()) {
+      if (next_change_ != base::kNever || owned_->ahead().in_flight() ||
+          owned_->ahead().windows().has_due()) {
         return;
       }
     }

@@ -62,6 +62,12 @@ bool parse(std::string_view text, ReservationId& out) {
   return at == end && out.sequence != 0;
 }
 
+Duration wait_to_tell(Duration minting, base::Drift drift) {
+  // A node's slow line may be held back this much between two full readings of its clocks.
+  constexpr Duration kHeldBack = std::chrono::microseconds(125);
+  return minting > Duration::max() / 2 ? minting : drift.outlast(minting) + kHeldBack;
+}
+
 bool cast_shadow(Decision& decision) {
   switch (decision.verdict) {
     case Verdict::kRefused:

@@ -76,8 +76,7 @@ struct Decision {
   Verdict verdict = Verdict::kRefused;
   Source source = Source::kLocal;
   Tokens remaining;  // the deciding bucket's level afterwards; below zero: in debt
-  // kRefused: what the limit's rate, as it is declared, needs for what is missing here. A node may
-  // mint later by what clocks may be wrong by.
+  // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};
   Tokens burst;  // the limit's configured burst and rate, for headers
   base::Rate rate;
@@ -87,8 +86,9 @@ struct Decision {
   // admission reads the clock first, and refuses when it is past: the tokens died with the session
   // (protocol 3.5).
   base::TimePoint valid_until = base::kNever;
-  std::uint32_t refused_by = 0;  // several limits: index of the first one that refused
-  // Several limits: each one's own decision, in request order; empty for a single one.
+  std::uint32_t refused_by = 0;  // several limits: index of the one with the longest wait
+  // Several limits: each one's own decision, in request order; empty for a single one. In a
+  // refusal none is admitted: a limit that had enough has kRefused and no retry_after.
   std::vector<Decision> each;
 
   // Of a charge that was decided: what was not taken, since no debt is deeper than a burst. A
@@ -115,6 +115,10 @@ struct Decision {
   }
 };
 
+// The wait that a client is told, where the declared rate needs `minting` for what is missing.
+// Buckets mint as if their clock were fast, and that clock may be slow (protocol 6.6).
+Duration wait_to_tell(Duration minting, base::Drift drift);
+
 // What a limit that only counts (`shadow`) makes of its own refusal, whatever the reason: an
 // admission that took nothing. False when it is no refusal of the limit: then nothing changes.
 bool cast_shadow(Decision& decision);
@@ -126,6 +130,8 @@ struct ThrottleRequest {
   std::int64_t count = 1;      // > 0 tokens ...
   std::int64_t period_s = 1;   // ... per this many seconds, > 0
   std::int64_t quantity = 1;   // >= 0; 0 peeks
+  bool peek = false;           // answer as if, take nothing
+  bool charge = false;         // used already: takes what is there of it
 };
 
 enum class SettleVerdict : std::uint8_t {

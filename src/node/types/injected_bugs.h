@@ -66,6 +66,7 @@ enum class Bug : std::uint8_t {
   kSameRequestId,          // all requests about limits that were not strict yet have the same id
   kDebtUnbounded,          // a cost known afterwards is charged however deep the debt is
   kWindowAgain,            // a window that began before begins again
+  kWindowUnlogged,         // a new leader decides before it has looked at the calendar
   kAdmittedInDebt,         // requests of a known cost are taken below zero, too
   kDebtForgotten,          // a new leader takes keys for empty that may be in debt
   kChangeMissed,           // one node's replicas take changes of limits for entries without effect

@@ -118,6 +118,7 @@ struct World::Machine {
   bool stopping = false;          // its process ends when it is drained
   std::set<std::size_t> deaf_to;  // one-way partitions
   Duration wall_ahead{0};         // of true time
+  node::WallClock wall_clock;     // what it showed last
   TimePoint wakes = base::kNever;
   bool committing = false;
   std::vector<node::GroupWrite> to_write;  // waits for the commit that is under way

@@ -107,6 +107,9 @@ void World::boot(Machine& machine) {
   machine.node.begin(
       std::make_unique<node::Node>(std::move(config), codec_, Prng(rng_.next()), now));
   boot_replicas(machine, now);
+  if (machine.wall_clock.known()) {
+    machine.node->wall_clock(machine.wall_clock.ms_at(now), now);
+  }
   meet(machine);
   settle(machine);
 }

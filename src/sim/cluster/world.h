@@ -177,6 +177,8 @@ class World {
   // world_windows.cc
   // From now on wall clocks show a day in so much time, and some of them jump now and then.
   void run_wall_clocks(Duration day);
+  // All wall clocks show this now, also those of machines that are down, and go on in true time.
+  void set_wall_clocks(std::int64_t wall_ms);
   // Who leads this shard now, if anybody.
   [[nodiscard]] std::optional<std::size_t> leader(node::ShardId shard) const;
   // To whom its leader is giving this shard's leadership just now.
@@ -432,6 +434,8 @@ class World {
   [[nodiscard]] Tokens free_for(const Watched& one, bucket::Permille reserved) const;
   void check_classes(const Watched& one);
   // world_windows.cc
+  void show_wall_clock(Machine& machine, std::int64_t wall_ms);
+  void check_window(const Bucket& bucket);
   void note_windows(node::ShardId shard, const node::SpendAhead& entry);
   // world_slow.cc
   [[nodiscard]] std::optional<Tokens> logged_since(const node::Replica& replica, raft::Index index,

@@ -118,6 +118,7 @@ void World::check_debt(const Bucket& bucket) {
 void World::spent(const Bucket& bucket, Tokens cost) {
   queues_[bucket].add(now_, cost);
   check_debt(bucket);
+  check_window(bucket);
   if (const auto known = bursts_.find(bucket); known != bursts_.end()) {
     for (Lowering& lowering : known->second.lowerings) {
       lowering.queue.add(now_, cost);

@@ -234,6 +234,18 @@ TEST_CASE("a cost above what the leader has left is refused here, until that may
   CHECK_FALSE(holder.decide(5));
 }
 
+TEST_CASE("a wait that is told here does not count the time that the leader's answer took") {
+  Holder holder;
+  holder.warm_up();
+  CHECK_FALSE(holder.decide(50));
+  const Duration took = base::milliseconds(20);
+  holder.time += took;
+  holder.keys.heard(kKey, {.level = whole(2), .asked = holder.time - took, .took = took});
+  const auto refused = holder.decide(50);
+  REQUIRE(refused);
+  CHECK(refused->retry_after == base::milliseconds(48));
+}
+
 TEST_CASE("a cost that a key can never have is refused for good here as well") {
   Holder holder;
   holder.warm_up();

@@ -17,6 +17,9 @@ Instant at(std::int64_t ms) {
   const TimePoint when{base::milliseconds(ms)};
   return {.slow = when, .fast = when};
 }
+Duration told(std::int64_t minting_ms) {
+  return wait_to_tell(base::milliseconds(minting_ms), {});
+}
 ConfigRecord config() {
   ConfigRecord record{.spec = {}, .version = Version(3)};
   record.spec.name = "api";
@@ -106,7 +109,7 @@ TEST_CASE("a short request takes nothing and is told when it can come again") {
   Limit one(10);
   const Decision refused = one.lacks(20, at(0));
   CHECK(refused.verdict == Verdict::kRefused);
-  CHECK(refused.retry_after == base::milliseconds(10));
+  CHECK(refused.retry_after == told(10));
   CHECK(one.acquire(10, at(0)).admitted());
 }
 
@@ -118,17 +121,25 @@ TEST_CASE("how long to wait is counted at the limit's rate, however little of it
       {.ledger = ledger, .rate = Rate::nano_per_second(1), .size = whole(20), .epoch = Epoch(2)},
       at(0), kExact);
   // It shrank with its tokens: 2 are left.
-  CHECK(one.lacks(11, at(0)).retry_after == base::milliseconds(9));
-  CHECK(one.lacks(1000, at(0)).retry_after == base::milliseconds(998));  // more than fits here
+  CHECK(one.lacks(11, at(0)).retry_after == told(9));
+  CHECK(one.lacks(1000, at(0)).retry_after == told(998));  // more than fits here
+}
+
+TEST_CASE("without lending, the wait is that of the node's own share") {
+  ConfigRecord record = config();
+  record.spec.lend.enabled = false;
+  Limit one(10, record);
+  CHECK(one.lacks(20, at(0)).retry_after == told(100));
+  CHECK(one.lacks(510, at(0)).retry_after == told(500));  // the share must grow first
 }
 
 TEST_CASE("before a request come what is kept from its class, and who waits already") {
   Limit one(0);
   // 500 of the limit's 1000 are kept, here 50 of 100.
-  CHECK(one.lacks(1, at(0), "low").retry_after == base::milliseconds(501));
-  CHECK(one.lacks(1, at(0), "high").retry_after == base::milliseconds(1));
+  CHECK(one.lacks(1, at(0), "low").retry_after == told(501));
+  CHECK(one.lacks(1, at(0), "high").retry_after == told(1));
   REQUIRE(one.park(50, 1, base::seconds(1), at(0)));
-  CHECK(one.lacks(1, at(0), "high").retry_after == base::milliseconds(51));
+  CHECK(one.lacks(1, at(0), "high").retry_after == told(51));
 }
 
 TEST_CASE("without rights nothing is admitted") {

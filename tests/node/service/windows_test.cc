@@ -64,7 +64,7 @@ TEST_CASE("a quota is there again when the next day begins, and not before") {
     CHECK(days.ask(kind, kQuota + 1).verdict == Verdict::kNever);
   }
   days.pass(base::seconds(3600));
-  days.clock_shows(kMonday + kDayMs - 1);
+  days.clock_shows(kMonday + kDayMs - 1000);
   for (const Kind& kind : kKinds) {
     CAPTURE(kind.limit);
     CHECK(days.left(kind) == 8);
@@ -94,6 +94,80 @@ TEST_CASE("what is left of a day ends with it, however slow the disk is") {
   for (const Kind& kind : kKinds) {
     CAPTURE(kind.limit);
     CHECK(days.decided(std::nullopt, ++ticket).remaining.floor() == kQuota - 1);
+  }
+}
+
+TEST_CASE("a day begins on time between two readings of the clock") {
+  for (const Kind& kind : kKinds) {
+    CAPTURE(kind.limit);
+    Days days;
+    CHECK(days.ask(kind, kQuota - 8).admitted());
+    days.clock_shows(kMonday + kDayMs - 500);
+    const Decision refused = days.ask(kind, 9);
+    REQUIRE(refused.verdict == Verdict::kRefused);
+    CHECK(refused.retry_after < base::milliseconds(500));
+    days.pass(refused.retry_after);
+    CHECK(days.ask(kind, 1).remaining.floor() == kQuota - 1);
+  }
+}
+
+TEST_CASE("nothing is decided of a window before the node has read its clock") {
+  for (const Kind& kind : kKinds) {
+    CAPTURE(kind.limit);
+    Alone alone;
+    alone.declare({quota(kind)});
+    CHECK_FALSE(alone.node().acquire(of_key(kind.limit, kind.key, 1), 1000, alone.now()));
+    alone.run(100);
+    alone.node().wall_clock(kMonday, alone.now());
+    CHECK(alone.decided(std::nullopt, 1000).admitted());
+  }
+}
+
+TEST_CASE("a quota that is declared and spent in the last second of a day is whole on the next") {
+  for (const Kind& kind : kKinds) {
+    CAPTURE(kind.limit);
+    Alone alone;
+    alone.node().wall_clock(kMonday - 800, alone.now());
+    alone.declare({quota(kind)});
+    CHECK(alone.acquire(of_key(kind.limit, kind.key, kQuota)).admitted());
+    alone.run(1500);
+    CHECK(alone.acquire(of_key(kind.limit, kind.key, kQuota)).admitted());
+  }
+}
+
+TEST_CASE("a request may wait for the next day") {
+  for (const Kind& kind : kKinds) {
+    CAPTURE(kind.limit);
+    Days days;
+    bucket::LimitSpec spec = quota(kind);
+    spec.queue.max_wait = base::seconds(10);
+    days.declare({spec});
+    CHECK(days.ask(kind, kQuota).admitted());
+    days.clock_shows(kMonday + kDayMs - 2000);
+    AcquireRequest waits = of_key(kind.limit, kind.key, 1);
+    waits.wait = base::seconds(1);
+    CHECK(days.acquire(waits).verdict == Verdict::kRefused);
+    waits.wait = base::seconds(3);
+    CHECK(days.acquire(waits).remaining.floor() == kQuota - 1);
+  }
+}
+
+TEST_CASE("a wait lasts until the debt is paid, and by the latest window that was logged") {
+  const auto hours = [](const Decision& refusal) {
+    return std::lround(std::chrono::duration<double>(refusal.retry_after).count() / 3600);
+  };
+  for (const Kind& kind : kKinds) {
+    CAPTURE(kind.limit);
+    Days days;
+    AcquireRequest charge = of_key(kind.limit, kind.key, kQuota + 20);
+    charge.charge = true;
+    CHECK(hours(days.acquire(charge)) == 14);
+    CHECK(hours(days.ask(kind, kQuota - 20)) == 14);
+    CHECK(hours(days.ask(kind, kQuota - 19)) == 14 + 24);
+    CHECK(hours(days.acquire(charge)) == 14 + 24);
+    CHECK(hours(days.ask(kind, 0)) == 14 + 24);
+    days.clock_shows(kMonday - kDayMs + 10 * kHourMs);  // set back by a day
+    CHECK(hours(days.ask(kind, 0)) == 14 + 48);
   }
 }
 

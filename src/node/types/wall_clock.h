@@ -1,0 +1,20 @@
+// The wall clock as cores know it: one reading, carried forward by the node's own clock.
+#pragma once
+
+#include <cstdint>
+
+#include "base/time.h"
+
+namespace brigade::node {
+
+struct WallClock {
+  std::int64_t read_ms = 0;  // Unix time; 0: the clock was not read yet
+  base::TimePoint read_at;   // slow line
+
+  [[nodiscard]] bool known() const { return read_ms != 0; }
+  [[nodiscard]] std::int64_t ms_at(base::Instant now) const {
+    return read_ms + (now.slow - read_at) / base::milliseconds(1);
+  }
+};
+
+}  // namespace brigade::node
