@@ -34,6 +34,7 @@ brigade_test(node
     service/status_test.cc
     service/strict_give_back_test.cc
     service/unanswered_test.cc
+    service/waits_test.cc
     service/windows_test.cc
     shard/held_requests_test.cc
     shard/voter_placement_test.cc

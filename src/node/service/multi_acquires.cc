@@ -10,6 +10,22 @@ namespace {
 
 constexpr std::size_t kTexts = 4;  // limit, key, priority, id of each request
 
+// The limit said no, as opposed to nobody deciding.
+bool is_refusal(const Decision& decision) {
+  return decision.refused() || decision.verdict == Verdict::kNever;
+}
+
+Duration wait_of(const Decision& decision) {
+  return decision.verdict == Verdict::kNever ? Duration::max() : decision.retry_after;
+}
+
+// A look that nobody answered tells nothing.
+void keep_look(Decision& part, Decision look) {
+  if (look.admitted() || is_refusal(look)) {
+    part = std::move(look);
+  }
+}
+
 }  // namespace
 
 MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
@@ -47,11 +63,16 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   multi.decisions.resize(requests.size());
   multi.accounts.resize(requests.size());
   multi.begun = now.slow;
+  return std::nullopt;
+}
+
+std::optional<std::size_t> MultiAcquires::find_hopeless(Acquire& multi) {
   for (const std::size_t i : multi.remote) {
-    const bucket::LimitSpec& spec = limits_.find(requests[i].limit)->config.spec;
-    if (auto refusal = spec.shadow ? std::nullopt : DecisionClient::never(spec, requests[i])) {
+    const AcquireRequest& request = multi.requests[i];
+    const bucket::LimitSpec& spec = limits_.find(request.limit)->config.spec;
+    if (auto refusal = spec.shadow ? std::nullopt : DecisionClient::never(spec, request)) {
       multi.decisions[i] = *std::move(refusal);
-      return refuse(multi, i);
+      return i;
     }
   }
   return std::nullopt;
@@ -140,7 +161,46 @@ Decision MultiAcquires::sum_up(const Acquire& multi) {
   return sum;
 }
 
-Decision MultiAcquires::refuse(const Acquire& multi, std::size_t at) {
+std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std::size_t at,
+                                              Instant now) {
+  multi.refused_by = at;
+  for (std::size_t i = 0; i < multi.decisions.size() && is_refusal(multi.decisions[at]); ++i) {
+    Decision& part = multi.decisions[i];
+    if (part.admitted()) {
+      const bool taken = part.source != Source::kShadow && !multi.requests[i].peek;
+      part.remaining =
+          std::min(part.burst, part.remaining + (taken ? multi.requests[i].cost : Tokens{}));
+    } else if (i != at) {
+      auto look = look_at(ticket, multi, i, now);
+      multi.looks += look ? 0 : 1;
+      keep_look(part, std::move(look).value_or(Decision{}));
+    }
+  }
+  return multi.looks == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
+}
+
+std::optional<Decision> MultiAcquires::look_at(Ticket ticket, const Acquire& multi, std::size_t at,
+                                               Instant now) {
+  AcquireRequest request = multi.requests[at];
+  const ServedLimit* const served = limits_.find(request.limit);
+  Decision look;
+  if (limits_.refusal(served, request) || served->config.spec.shadow) {
+    return look;
+  }
+  if (served->has_owner) {
+    return decisions_.look_at_part(*served, request, ticket, at, now);
+  }
+  request.peek = true;
+  (void)served->shared->acquire(request, now, look);
+  return look;
+}
+
+Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
+  std::size_t at = *multi.refused_by;
+  for (std::size_t i = 0; i < multi.decisions.size() && is_refusal(multi.decisions[at]); ++i) {
+    const Decision& part = multi.decisions[i];
+    at = is_refusal(part) && wait_of(part) > wait_of(multi.decisions[at]) ? i : at;
+  }
   Decision refusal = multi.decisions[at];
   refusal.refused_by = static_cast<std::uint32_t>(at);
   refusal.each = multi.decisions;
@@ -159,12 +219,12 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
     if (auto refusal = limits_.refusal(limits_.find(request.limit), request)) {
       COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
       multi.decisions[short_at] = {.verdict = *refusal};
-      return refuse(multi, short_at);
+      return refuse(ticket, multi, short_at, now);
     }
     const Decision& decision = multi.decisions[short_at];
     SharedLimit* const limit = limits_.bucket(multi.ledgers[short_at]);
     if (limit == nullptr || decision.verdict == Verdict::kNever) {
-      return refuse(multi, short_at);
+      return refuse(ticket, multi, short_at, now);
     }
     // As long as it would wait alone.
     const TimePoint until = multi.begun + std::max(request.wait, kBorrowTimeout);
@@ -172,7 +232,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
                          limit->minted_after(request) <= multi.begun + request.wait - now.slow;
     if (now.slow >= until || !hopeful) {
       limit->share().totals().refused += request.cost;
-      return refuse(multi, short_at);
+      return refuse(ticket, multi, short_at, now);
     }
     limit->wish(request, until);
     return std::nullopt;
@@ -194,7 +254,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
 std::vector<ReservationId> MultiAcquires::keeping(Ticket ticket) const {
   std::vector<ReservationId> kept;
   const auto found = acquires_.find(ticket);
-  if (found != acquires_.end() && found->second.asking) {
+  if (found != acquires_.end() && found->second.asking && !found->second.refused_by) {
     for (const Decision& one : found->second.decisions) {
       kept.push_back(one.reservation);
     }
@@ -212,7 +272,7 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
       COVERED("one of several limits is deleted while the others are asked");
       multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
       give_back(multi, now);
-      return refuse(multi, at);
+      return refuse(ticket, multi, at, now);
     }
     auto refusal = decisions_.acquire_part(*served, request, ticket, now);
     if (!refusal) {
@@ -221,7 +281,7 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
     multi.decisions[at] = *std::move(refusal);
     if (!served->config.spec.shadow || !cast_shadow(multi.decisions[at])) {
       give_back(multi, now);
-      return refuse(multi, at);
+      return refuse(ticket, multi, at, now);
     }
     served->count(multi.decisions[at], request.cost);
   }
@@ -234,7 +294,8 @@ std::optional<Decision> MultiAcquires::acquire(std::span<const AcquireRequest> r
   if (auto refusal = begin(requests, multi, now)) {
     return refusal;
   }
-  auto decided = advance(ticket, multi, now);
+  const auto hopeless = find_hopeless(multi);
+  auto decided = hopeless ? refuse(ticket, multi, *hopeless, now) : advance(ticket, multi, now);
   if (!decided) {
     acquires_.emplace(ticket, std::move(multi));
   }
@@ -248,19 +309,24 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
     return;
   }
   Acquire& multi = found->second;
-  const std::size_t at = multi.remote[multi.next];
   std::optional<Decision> decided;
-  multi.decisions[at] = std::move(decision);
-  if (multi.decisions[at].admitted()) {
-    if (multi.decisions[at].source != Source::kShadow) {
+  if (pending.looks_at) {
+    keep_look(multi.decisions[*pending.looks_at], std::move(decision));
+    if (--multi.looks == 0) {
+      decided = sum_up_refusal(multi);
+    }
+  } else if (const std::size_t at = multi.remote[multi.next]; decision.admitted()) {
+    if (decision.source != Source::kShadow) {
       multi.parts[at] = {.settle = pending.settlement(), .ours = ours};
     }
+    multi.decisions[at] = std::move(decision);
     ++multi.next;
     decided = ask_next(found->first, multi, now);
   } else {
     COVERED("an acquire of several limits gives back what it took here");
+    multi.decisions[at] = std::move(decision);
     give_back(multi, now);
-    decided = refuse(multi, at);
+    decided = refuse(found->first, multi, at, now);
   }
   if (decided) {
     outbox_.answer(Answer{.ticket = found->first, .decision = std::move(*decided)});
@@ -286,7 +352,7 @@ void MultiAcquires::prove(Acquire& multi, Instant now) {
 
 void MultiAcquires::run(Instant now) {
   for (auto it = acquires_.begin(); it != acquires_.end();) {
-    if (it->second.asking) {
+    if (it->second.asking || it->second.refused_by) {
       prove(it->second, now);
       ++it;
       continue;
@@ -302,8 +368,9 @@ void MultiAcquires::run(Instant now) {
 }
 
 TimePoint MultiAcquires::next_deadline(Instant now) const {
-  const bool taking = std::any_of(acquires_.begin(), acquires_.end(),
-                                  [](const auto& one) { return !one.second.asking; });
+  const bool taking = std::any_of(acquires_.begin(), acquires_.end(), [](const auto& one) {
+    return !one.second.asking && !one.second.refused_by;
+  });
   return taking ? now.slow + base::milliseconds(2) : base::kNever;
 }
 

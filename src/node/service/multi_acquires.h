@@ -1,6 +1,7 @@
 // Several limits in one acquire, all or nothing (protocol 6.10): nothing local is held while it is
 // parked; limits with an owner are asked last, one after the other, each as a reservation. What was
 // charged is kept refundable meanwhile, and settled with nothing used on a refusal.
+// A refusal then looks at the limits that were not asked, all at once, to tell the longest wait.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
 #pragma once
@@ -50,12 +51,14 @@ class MultiAcquires {
       SettlementRequest settle;
       bool ours = true;  // charged by this acquire, not by another one with the same id
     };
-    std::map<std::size_t, Part> parts;  // by request: charged at shards' leaders
+    std::map<std::size_t, Part> parts;      // by request: charged at shards' leaders
+    std::optional<std::size_t> refused_by;  // the first part that refused
+    std::size_t looks = 0;                  // at other parts after that, not answered yet
     TimePoint begun;
     TimePoint taken;  // fast line: when the locals were, at the latest
   };
 
-  // Why it is refused at once; nullopt: it is not.
+  // Why it is no request that can be decided; nullopt: it is one.
   std::optional<Decision> begin(std::span<const AcquireRequest> requests, Acquire& multi,
                                 Instant now);
   std::optional<Decision> advance(Ticket ticket, Acquire& multi, Instant now);
@@ -70,7 +73,12 @@ class MultiAcquires {
   // What was charged is now either a reservation of the client's or used.
   Decision admit(Acquire& multi, Instant now);
   [[nodiscard]] static Decision sum_up(const Acquire& multi);
-  [[nodiscard]] static Decision refuse(const Acquire& multi, std::size_t at);
+  // The part that no wait can help, if there is one. It gets its refusal.
+  std::optional<std::size_t> find_hopeless(Acquire& multi);
+  // Part `at` was not admitted, and nothing is held. Nullopt: owners are asked about other parts.
+  std::optional<Decision> refuse(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
+  std::optional<Decision> look_at(Ticket ticket, const Acquire& multi, std::size_t at, Instant now);
+  [[nodiscard]] static Decision sum_up_refusal(const Acquire& multi);
   void on_part(const PendingDecision& pending, Decision decision, bool ours, Instant now);
 
   LocalLimits& limits_;

@@ -1,0 +1,142 @@
+// The wait that a refusal tells is long enough, and not much longer (protocol 6.6).
+#include <cstdint>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "tests/node/alone.h"
+
+namespace brigade::node::waits_test {
+
+struct Kind {
+  bucket::LimitSpec spec;
+  const char* key = "";
+};
+
+// Each mints a token a second.
+std::vector<Kind> kinds() {
+  bucket::LimitSpec strict_keys = strict_limit("strict-keys", 5);
+  strict_keys.per_key = true;
+  return {{limit("spread", 5)},        {owned_limit("few", 5)},
+          {owned_limit("slow", 40)},   {keyed_limit("keys", 5), "ann"},
+          {strict_limit("strict", 5)}, {keyed_limit("slow-keys", 40), "ann"},
+          {strict_keys, "ann"}};
+}
+
+// A client whose clock is as fast as the bound on drift allows.
+void wait_as_told(Alone& alone, const Decision& refusal) {
+  REQUIRE(refusal.verdict == Verdict::kRefused);
+  alone.pass(base::Drift{}.derate(refusal.retry_after));
+}
+
+TEST_CASE("a client that waits as long as it was told is admitted, by every kind of limit") {
+  for (const Kind& kind : kinds()) {
+    CAPTURE(kind.spec.name);
+    Alone alone;
+    alone.declare({kind.spec});
+    const char* const name = kind.spec.name.c_str();
+    REQUIRE(alone.acquire(of_key(name, kind.key, kind.spec.burst.floor())).admitted());
+    for (const std::int64_t cost : {1, 4, 2, 4}) {
+      const Decision refusal = alone.acquire(of_key(name, kind.key, cost));
+      CHECK(refusal.retry_after <= base::milliseconds(cost * 1003));
+      wait_as_told(alone, refusal);
+      CHECK(alone.acquire(of_key(name, kind.key, cost)).admitted());
+    }
+  }
+}
+
+TEST_CASE("a client of CL.THROTTLE that waits as long as it was told is admitted") {
+  for (const std::int64_t period_s : {2, 60}) {
+    Alone alone;
+    Ticket ticket = 1000;
+    const auto throttle = [&] {
+      const ThrottleRequest request{.key = "ann", .count = 1, .period_s = period_s};
+      ++ticket;
+      return alone.decided(alone.node().throttle(request, ticket, alone.now()), ticket);
+    };
+    REQUIRE(throttle().admitted());
+    for (int i = 0; i < 3; ++i) {
+      wait_as_told(alone, throttle());
+      CHECK(throttle().admitted());
+    }
+  }
+}
+
+TEST_CASE("a wait that no time can hold stays without an end") {
+  CHECK(wait_to_tell(Duration::max(), {}) == Duration::max());
+  CHECK(wait_to_tell(Duration::max() - Duration(1), {}) > Duration::zero());
+}
+
+TEST_CASE("several limits tell the longest wait, whatever their kinds, names and order") {
+  Alone alone;
+  std::vector<bucket::LimitSpec> specs;
+  for (const Kind& kind : kinds()) {
+    specs.push_back(kind.spec);
+  }
+  alone.declare(specs);
+  const auto use_up = [&](const Kind& kind) {
+    while (alone.acquire(of_key(kind.spec.name.c_str(), kind.key, 1)).admitted()) {
+    }
+  };
+  const std::vector<Kind> all = kinds();
+  for (const Kind& sooner : all) {
+    for (const Kind& later : all) {
+      if (&sooner == &later) {
+        continue;
+      }
+      CAPTURE(sooner.spec.name);
+      CAPTURE(later.spec.name);
+      use_up(sooner);
+      use_up(later);
+      const std::vector<AcquireRequest> both{of_key(sooner.spec.name.c_str(), sooner.key, 2),
+                                             of_key(later.spec.name.c_str(), later.key, 4)};
+      const Decision refusal = alone.acquire_all(both);
+      CHECK(refusal.refused_by == 1);
+      REQUIRE(refusal.each.size() == 2);
+      CHECK(refusal.each[0].retry_after > Duration::zero());
+      CHECK(refusal.each[0].retry_after < refusal.each[1].retry_after);
+      wait_as_told(alone, refusal);
+      CHECK(alone.acquire_all(both).admitted());
+    }
+  }
+}
+
+TEST_CASE("a refusal of several limits tells what each has left") {
+  Alone alone;
+  alone.declare({keyed_limit("a", 40), keyed_limit("b", 5), strict_limit("c", 30)});
+  REQUIRE(alone.acquire(of_key("b", "ann", 5)).admitted());
+  REQUIRE(alone.acquire(of("c", 10)).admitted());
+  const Decision refusal =
+      alone.acquire_all({of_key("a", "ann", 3), of_key("b", "ann", 3), of("c", 3)});
+  REQUIRE(refusal.each.size() == 3);
+  CHECK(refusal.refused_by == 1);
+  CHECK(refusal.each[0].remaining.floor() == 40);
+  CHECK(refusal.each[2].remaining.floor() == 20);
+  CHECK(refusal.each[0].retry_after == Duration::zero());
+  CHECK(refusal.each[2].retry_after == Duration::zero());
+  CHECK(alone.remaining("c").floor() == 20);
+}
+
+TEST_CASE("a limit that no wait can satisfy wins over one that tells a wait") {
+  Alone alone;
+  alone.declare({limit("a", 5), keyed_limit("b", 5), strict_limit("c", 5)});
+  REQUIRE(alone.acquire(of("a", 5)).admitted());
+  for (const AcquireRequest& hopeless : {of_key("b", "ann", 6), of("c", 6)}) {
+    const Decision refusal = alone.acquire_all({of("a", 2), hopeless});
+    CHECK(refusal.verdict == Verdict::kNever);
+    CHECK(refusal.refused_by == 1);
+    CHECK(refusal.each[0].retry_after > Duration::zero());
+  }
+}
+
+TEST_CASE("a refusal stays one when the owner of another limit does not answer") {
+  Alone alone;
+  alone.declare({limit("a", 5), strict_limit("c", 5)});
+  REQUIRE(alone.acquire(of("a", 5)).admitted());
+  alone.stall_disk(true);
+  const Decision refusal = alone.acquire_all({of("c", 1), of("a", 2)});
+  CHECK(refusal.verdict == Verdict::kRefused);
+  CHECK(refusal.refused_by == 1);
+}
+
+}  // namespace brigade::node::waits_test
