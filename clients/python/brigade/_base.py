@@ -6,6 +6,8 @@ import threading
 import time
 import typing
 
+from ._costs import cost_word, whole_word
+from ._keys import key_bytes
 from ._resp import Failure
 
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
@@ -95,18 +97,19 @@ class BaseClient:
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
         used already, and are taken below zero, too."""
-        words = ["BRIGADE.ACQUIRE", limit, *_options(KEY=key, COST=cost, PRIORITY=priority, ID=id)]
+        words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge
         # Whoever is asked second charges it as well.
         return self._run(self._decide(words, _acquired, wait_ms / 1000, max(CHARGING, self._timeout) if charge else self._timeout))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
-        return self._run(self._decide(["BRIGADE.PEEK", limit, *_options(KEY=key, COST=cost, PRIORITY=priority)], _acquired))
+        return self._run(self._decide(["BRIGADE.PEEK", limit, *_options(key, cost, priority)], _acquired))
 
     def throttle(self, key, max_burst, count, period, quantity=1):
         """A bucket of max_burst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared."""
-        return self._run(self._decide(["CL.THROTTLE", key, max_burst, count, period, quantity], _throttled))
+        numbers = map(whole_word, (max_burst, count, period, quantity))
+        return self._run(self._decide(["CL.THROTTLE", key_bytes(key), *numbers], _throttled))
 
     def settle(self, decision, cost):
         """Gives back what `cost` left of a reservation. Does nothing when the decision reserved nothing."""
@@ -133,7 +136,7 @@ class BaseClient:
         nodes = sorted(self._nodes, key=lambda node: node.address != decision.node)
         answer = None
         try:
-            _, answer = yield from self._ask(nodes, ["BRIGADE.SETTLE", decision.reservation, cost], SETTLING)
+            _, answer = yield from self._ask(nodes, ["BRIGADE.SETTLE", decision.reservation, cost_word(cost)], SETTLING)
         except RequestError as error:
             if error.code == "CONFLICT":
                 return Settlement(settled=False)
@@ -184,8 +187,15 @@ class BaseClient:
             self._counts[what] += 1
 
 
-def _options(**options):
-    return [word for name, value in options.items() if value not in (None, "") for word in (name, value)]
+def _options(key, cost, priority, id=None):
+    key, id = (None if one is None else key_bytes(one) or None for one in (key, id))
+    options = {"KEY": key, "COST": cost_word(cost), "PRIORITY": priority, "ID": id}
+    return [word for name, value in options.items() if value is not None and value != "" for word in (name, value)]
+
+
+def forbids_key(error):
+    """Whether the client's user may use the limit, but not this key, which a visitor may have chosen."""
+    return error.code == "NOPERM" and " may not use the key " in str(error)
 
 
 def _acquired(answer, node):

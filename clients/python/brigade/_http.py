@@ -3,7 +3,8 @@
 import logging
 import time
 
-from ._base import RequestError
+from ._base import Decision, RequestError, forbids_key
+from ._keys import key_bytes
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 
@@ -17,11 +18,17 @@ class HttpLimit:
         """Visitors without a key share one: without any the limit could not count them."""
         return self.key(request) or "-" if self.key else None
 
+    def _sent_key(self, key):
+        """`key` is the result of key_of(), awaited if it had to be."""
+        return None if key is None and not self.key else key_bytes(key or "-") or "-"
+
     def undecided(self, error: RequestError):
-        """A limit that somebody deleted must not take the whole site down."""
+        """A limit that somebody deleted must not take the whole site down. A forbidden key must not get a visitor in."""
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:
             self._said = time.monotonic()
             logging.getLogger("brigade").error("limit %s: %s", self.limit, error)
+        if forbids_key(error):
+            return Decision(decided=True, admitted=False, retry_after_ms=-2)
         return self.client.undecided()
 
 

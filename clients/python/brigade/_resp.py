@@ -15,7 +15,7 @@ class Failure(str):
 
 
 def encode(words):
-    texts = [str(word).encode() for word in words]
+    texts = [word if isinstance(word, bytes) else str(word).encode() for word in words]
     return b"*%d\r\n" % len(texts) + b"".join(b"$%d\r\n%s\r\n" % (len(text), text) for text in texts)
 
 
@@ -31,7 +31,7 @@ def decode(data, at=0):
 
 def _value(data, at):
     end = data.index(b"\r\n", at)
-    kind, text, at = data[at:at + 1], data[at + 1:end].decode(), end + 2
+    kind, text, at = data[at:at + 1], data[at + 1:end].decode(errors="replace"), end + 2
     if kind == b"*":
         items = []
         for _ in range(int(text)):
@@ -44,7 +44,7 @@ def _value(data, at):
         end = at + int(text)
         if len(data) < end + 2:
             raise ValueError("incomplete")
-        return data[at:end].decode(), end + 2
+        return data[at:end].decode(errors="replace"), end + 2
     if kind == b":":
         return int(text), at
     return (Failure(text) if kind == b"-" else text), at

@@ -3,56 +3,154 @@
 cluster; nothing has to be declared.
 """
 
+import logging
 import time
+import urllib.parse
+import weakref
 
 from limits.storage import Storage
 from limits.strategies import STRATEGIES, RateLimiter
 from limits.util import WindowStats
 
+from . import _fallback
+from ._base import Decision, RequestError, forbids_key
+from ._keys import is_pending, key_text, wait_for
+from ._quota import Quota
 from .client import Client
+
+CLIENT_OPTIONS = ("timeout_ms", "undecided", "token", "tls")
 
 
 class BrigadeStorage(Storage):
-    """Keeps no counters: only BrigadeStrategy can use it."""
+    """Keeps no counters: only BrigadeStrategy can use it. `options` are the client's; `undecided` may also be "raise"."""
     STORAGE_SCHEME = ["brigade"]
 
     def __init__(self, uri, wrap_exceptions=False, **options):
         super().__init__(uri, wrap_exceptions=wrap_exceptions)
-        self.client = Client(uri.partition("://")[2], **options)
+        self._warned = set()
+        for name in options.keys() - CLIENT_OPTIONS:
+            self._warn(f"the storage option {name} has no effect; Brigade's options are {', '.join(CLIENT_OPTIONS)}")
+            del options[name]
+        self._raises = options.get("undecided") == "raise"
+        if self._raises:
+            options["undecided"] = "refuse"
+        login, _, nodes = uri.partition("://")[2].rpartition("@")
+        if login:  # as in redis://:password@host
+            options.setdefault("token", urllib.parse.unquote(login.rpartition(":")[2]))
+        self.client = Client(nodes, **options)
 
     @property
     def base_exceptions(self):
         return OSError
 
     def check(self):
-        return self.client.throttle("check", 0, 1, 1, 0).decided
+        try:
+            return self.client.throttle("check", 0, 1, 1, 0).decided
+        except RequestError as error:
+            return forbids_key(error)  # a node has answered, and knows the token
+
+    def _warn(self, message):
+        if message not in self._warned:
+            self._warned.add(message)
+            logging.getLogger("brigade").warning("brigade: WARNING: %s", message)
+
+    def _impossible(self, message):
+        self._warn(message)  # Flask-Limiter may swallow the exception, and its own logger prints nothing by default
+        raise NotImplementedError(message)
 
     def _no_counters(self, *_, **__):
-        raise NotImplementedError('Brigade keeps no counters: use strategy="brigade"')
+        self._impossible('Brigade keeps no counters: use strategy="brigade"')
 
-    incr = get = get_expiry = reset = clear = _no_counters
+    def _no_reset(self, *_, **__):
+        self._impossible("reset() and clear() are not possible: a bucket only refills with time")
+
+    incr = get = get_expiry = _no_counters
+    reset = clear = _no_reset
 
 
 class BrigadeStrategy(RateLimiter):
-    def _throttle(self, item, identifiers, quantity):
-        return self.storage.client.throttle(item.key_for(*identifiers), item.amount - 1, item.amount, item.get_expiry(),
-                                            quantity)
+    """On any other storage, such as that of Flask-Limiter's in-memory fallback, it is the library's fixed window."""
+
+    def __init__(self, storage):
+        super().__init__(storage)
+        self._counters = None if isinstance(storage, BrigadeStorage) else STRATEGIES["fixed-window"](storage)
 
     def hit(self, item, *identifiers, cost=1):
-        return self._throttle(item, identifiers, cost).admitted
+        return self._admits("hit", item, identifiers, cost)
 
     def test(self, item, *identifiers, cost=1):
-        decision = self._throttle(item, identifiers, 0)
-        return decision.remaining >= cost if decision.decided else decision.admitted
+        return self._admits("test", item, identifiers, cost)
 
     def get_window_stats(self, item, *identifiers):
         """When all of it is there again; of a limit that is used up, when the next request passes: that is told as
         Retry-After."""
-        decision = self._throttle(item, identifiers, 0)
+        identifiers = _texts(identifiers)
+        if self._counters:
+            return self._counters.get_window_stats(item, *identifiers)
+        if item.amount < 1:
+            return WindowStats(time.time() + item.get_expiry(), 0)
+        quota = Quota(item.amount, item.get_expiry())
+        decision = self._throttle(quota, item.key_for(*identifiers), 0)
+        if not decision.decided and (fallback := self._fallback("get_window_stats", item)):
+            return fallback.get_window_stats(item, *identifiers)
         left = max(0, decision.reset_after_ms) / 1000
         if decision.decided and decision.remaining < 1:
-            left -= (item.amount - 1) * item.get_expiry() / item.amount
-        return WindowStats(time.time() + max(0, left), decision.remaining)
+            left -= quota.seconds_for(quota.tokens - 1)
+        return WindowStats(time.time() + max(0, left), decision.remaining * quota.unit)
+
+    def _admits(self, method, item, identifiers, cost):
+        identifiers = _texts(identifiers)
+        cost = float(cost) if isinstance(cost, str) else cost
+        if not 0 <= cost <= item.amount:  # a cost function may pass on any number that a visitor has sent
+            return False
+        if self._counters:
+            return getattr(self._counters, method)(item, *identifiers, cost=cost)
+        if item.amount < 1:
+            return True  # it costs nothing
+        if cost != int(cost):
+            self.storage._warn("a cost that is not a whole number is rounded up")
+        quota = Quota(item.amount, item.get_expiry())
+        quantity = quota.quantity(cost)
+        decision = self._throttle(quota, item.key_for(*identifiers), quantity if method == "hit" else 0)
+        if not decision.decided and (fallback := self._fallback(method, item)):
+            return getattr(fallback, method)(item, *identifiers, cost=cost)
+        return decision.remaining >= quantity if method == "test" and decision.decided else decision.admitted
+
+    def _throttle(self, quota, key, quantity):
+        try:
+            return self.storage.client.throttle(key, quota.tokens - 1, quota.count, quota.period, quantity)
+        except RequestError as error:
+            if not forbids_key(error):
+                raise
+            self.storage._warn("requests are refused because their keys are not among the `keys` of this token's user")
+            return Decision(decided=True, admitted=False)
+
+    def _fallback(self, method, item):
+        """No node has decided: the strategy to ask instead, or None to go by the client's `undecided`."""
+        extension = _fallback.extension_with_fallback(self.storage)
+        if extension and not _fallback.starts_over_on_error(extension, method, item):
+            return _fallback.start_fallback(extension)
+        if not extension and not self.storage._raises:
+            return None
+        error = ConnectionError("no Brigade node decided")
+        if self.storage.wrap_exceptions:
+            from limits.errors import StorageError
+            raise StorageError(error) from error
+        raise error
+
+
+# Flask-Limiter passes the result of an async key_func on as it is, and more than once for one request.
+_awaited = weakref.WeakKeyDictionary()
+
+
+def _texts(identifiers):
+    return [key_text(_result(one) if is_pending(one) else one) for one in identifiers]
+
+
+def _result(pending):
+    if pending not in _awaited:
+        _awaited[pending] = wait_for(pending)
+    return _awaited[pending]
 
 
 STRATEGIES["brigade"] = BrigadeStrategy
