@@ -24,8 +24,10 @@ export interface Settlement {
   overdraft: number;
 }
 
+export type Key = string | number | bigint | Uint8Array;
+
 export interface Asked {
-  key?: string | number;
+  key?: Key;
   cost?: number;
   priority?: string;
 }
@@ -39,7 +41,7 @@ export class Client {
   readonly counts: {undecided: number; failovers: number; unsettled: number};
   acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
   peek(limit: string, options?: Asked): Promise<Decision>;
-  throttle(key: string, maxBurst: number, count: number, period: number, quantity?: number): Promise<Decision>;
+  throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number): Promise<Decision>;
   settle(decision: Decision, cost: number): Promise<Settlement>;
   undecided(): Decision;
   close(): void;

@@ -1,5 +1,7 @@
 'use strict';
 const {Node} = require('./connection');
+const {costWord} = require('./costs');
+const {keyWord} = require('./keys');
 const {Failure, encode} = require('./resp');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
@@ -35,8 +37,8 @@ class Client {
 
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too.
-  acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false} = {}) {
-    const words = ['BRIGADE.ACQUIRE', limit, ...options({KEY: key, COST: cost, PRIORITY: priority, ID: id})];
+  async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false} = {}) {
+    const words = ['BRIGADE.ACQUIRE', limit, ...options(key, cost, priority, id)];
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     // Whoever is asked second charges it as well.
@@ -44,13 +46,13 @@ class Client {
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
-  peek(limit, {key, cost = 1, priority} = {}) {
-    return this.#decide(['BRIGADE.PEEK', limit, ...options({KEY: key, COST: cost, PRIORITY: priority})], acquired);
+  async peek(limit, {key, cost = 1, priority} = {}) {
+    return this.#decide(['BRIGADE.PEEK', limit, ...options(key, cost, priority)], acquired);
   }
 
   // A bucket of maxBurst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared.
-  throttle(key, maxBurst, count, period, quantity = 1) {
-    return this.#decide(['CL.THROTTLE', key, maxBurst, count, period, quantity], throttled);
+  async throttle(key, maxBurst, count, period, quantity = 1) {
+    return this.#decide(['CL.THROTTLE', keyWord(key), maxBurst, count, period, quantity], throttled);
   }
 
   // Gives back what `cost` left of a reservation. Does nothing when the decision reserved nothing.
@@ -61,7 +63,7 @@ class Client {
     const nodes = [...this.nodes.filter(isGiver), ...this.nodes.filter((node) => !isGiver(node))];
     let found;
     try {
-      found = await this.#ask(nodes, ['BRIGADE.SETTLE', decision.reservation, cost], SETTLING_MS);
+      found = await this.#ask(nodes, ['BRIGADE.SETTLE', decision.reservation, costWord(cost)], SETTLING_MS);
     } catch (error) {
       if (error.code === 'CONFLICT') return not;
       if (!error.message.includes('no such reservation')) throw error;
@@ -125,8 +127,9 @@ class Client {
   }
 }
 
-function options(named) {
-  return Object.entries(named).filter(([, value]) => value !== undefined && value !== null && value !== '').flat();
+function options(key, cost, priority, id) {
+  const named = {KEY: keyWord(key ?? ''), COST: costWord(cost), PRIORITY: priority, ID: keyWord(id ?? '')};
+  return Object.entries(named).filter(([, value]) => value !== undefined && value !== null && value.length !== 0).flat();
 }
 
 function acquired([admitted, remaining, retryAfterMs, source, reservation]) {

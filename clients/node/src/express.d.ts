@@ -1,4 +1,4 @@
-import type {Client} from './client.js';
+import type {Client, Key} from './client.js';
 
-export function rateLimit(options: {client: Client; limit: string; key?: (request: any) => string | undefined}):
+export function rateLimit(options: {client: Client; limit: string; key?: (request: any) => Key | undefined | Promise<Key | undefined>}):
   (request: any, response: any, next: (error?: unknown) => void) => Promise<void>;

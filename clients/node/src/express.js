@@ -1,28 +1,36 @@
 'use strict';
-// Middleware for Express. `key` is given the request and says who is limited, for a limit with `per: key`:
+// Middleware for Express. `key` is given the request and says who is limited, for a limit with `per: key`. It may be async:
 //   app.use(rateLimit({client, limit: 'web', key: (req) => req.ip}));
 const {RequestError} = require('./client');
+const {forbidsKey, keyWord} = require('./keys');
+const {Warnings} = require('./warnings');
 
 const SAID_AGAIN_AFTER_MS = 60_000;
 
-function rateLimit({client, limit, key}) {
+function rateLimit({client, limit, key, ...others}) {
+  new Warnings(`rateLimit (${limit})`).ignored(others);
   let said = -Infinity;
 
-  // A limit that somebody deleted must not take the whole site down.
+  // A limit that somebody deleted must not take the whole site down. A forbidden key must not get a visitor in.
   function undecided(error) {
     if (!(error instanceof RequestError)) throw error;
     if (performance.now() - said > SAID_AGAIN_AFTER_MS) {
       said = performance.now();
       console.error(`brigade: limit ${limit}: ${error.message}`);
     }
-    return client.undecided();
+    return forbidsKey(error) ? {decided: true, admitted: false, retryAfterMs: -2} : client.undecided();
+  }
+
+  // Visitors without a key share one: without any the limit could not count them.
+  async function keyOf(req) {
+    const word = keyWord((await key(req)) || '-');
+    return word.length > 0 ? word : '-';
   }
 
   return async (req, res, next) => {
     let decision;
     try {
-      // Visitors without a key share one: without any the limit could not count them.
-      decision = await client.acquire(limit, {key: key && (key(req) || '-')}).catch(undecided);
+      decision = await client.acquire(limit, {key: key && await keyOf(req)}).catch(undecided);
     } catch (error) {
       return next(error);
     }

@@ -2,4 +2,15 @@ import type {Client} from './client.js';
 
 // What it returns is the library's own RateLimiterCompatibleAbstract.
 export function brigadeLimiter(library: any,
-  options: {client: Client; points: number; duration: number; keyPrefix?: string}): any;
+  options: {
+    client: Client;
+    points: number;
+    duration: number;
+    keyPrefix?: string;
+    insuranceLimiter?: any;
+    rejectIfRedisNotReady?: boolean;
+    execEvenly?: boolean;
+    execEvenlyMinDelayMs?: number;
+    inMemoryBlockOnConsumed?: number;
+    inMemoryBlockDuration?: number;
+  }): any;

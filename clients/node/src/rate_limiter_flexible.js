@@ -2,46 +2,133 @@
 // A limiter for rate-limiter-flexible (5 and newer), beside its RateLimiterRedis: {points: 5, duration: 60} is a bucket of 5
 // tokens for each key in the whole cluster, and 5 more in a minute. Nothing has to be declared. The library is handed in:
 // this package may lie where it is not found.
-const IMPOSSIBLE = ['penalty', 'reward', 'set', 'block', 'delete'];
+const {setTimeout: sleep} = require('node:timers/promises');
+const {RequestError} = require('./client');
+const {keyWord} = require('./keys');
+const {MemoryBlocks} = require('./memory_blocks');
+const {Quota} = require('./quota');
+const {Warnings} = require('./warnings');
 
-function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterRes}, {client, points, duration, keyPrefix = 'rlflx'}) {
-  if (!(duration >= 1 && Number.isInteger(duration))) throw new TypeError('brigade: duration must be whole seconds');
+const IMPOSSIBLE = ['penalty', 'reward', 'set', 'block', 'delete'];
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
+class Undecided extends Error {
+  constructor() {
+    super('brigade: no node decided');
+  }
+}
+
+function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateLimiterRes}, options) {
+  const {client, points, duration, keyPrefix = 'rlflx', blockDuration, blockOnConsumed, execEvenly, execEvenlyMinDelayMs,
+    inMemoryBlockOnConsumed, inMemoryBlockDuration, insuranceLimiter, rejectIfRedisNotReady, ...others} = options;
+  if (typeof duration !== 'number' || !(duration >= 0)) throw new TypeError('brigade: duration must be seconds, 0 or more');
+  const warnings = new Warnings(`rate-limiter-flexible (${keyPrefix})`);
+  warnings.ignored(others);
+  if (Number.isNaN(Number(points))) warnings.say('points is not a number: everything is refused');
+  if (blockOnConsumed > 0) warnings.say('blockOnConsumed has no effect: Brigade does not block keys');
+  if (inMemoryBlockDuration > 0 && !(inMemoryBlockOnConsumed > 0)) {
+    warnings.say('inMemoryBlockDuration has no effect without inMemoryBlockOnConsumed');
+  }
+  const newBlocks = () => (inMemoryBlockOnConsumed > 0 ? new MemoryBlocks(RateLimiterMemory) : undefined);
 
   class RateLimiterBrigade extends RateLimiterCompatibleAbstract {
-    get keyPrefix() { return keyPrefix; }
-
-    get points() { return points; }
+    // A program may change these later, as with the library's own limiters.
+    keyPrefix = keyPrefix;
+    points = points;
+    duration = duration;
+    execEvenly = Boolean(execEvenly);
+    execEvenlyMinDelayMs = execEvenlyMinDelayMs;
+    #insurance;
+    #blocks = newBlocks();
 
     get blockDuration() { return 0; }
 
-    set blockDuration(_) {}
+    set blockDuration(seconds) {
+      if (seconds > 0) warnings.say('blockDuration has no effect: a refused key is admitted again as soon as its bucket has refilled');
+    }
 
-    get execEvenly() { return false; }
+    get insuranceLimiter() { return this.#insurance; }
 
-    set execEvenly(_) {}
+    set insuranceLimiter(limiter) {
+      this.#insurance = typeof limiter?.consume === 'function' ? limiter : undefined;
+      if (this.#insurance) Object.assign(limiter, {blockDuration: blockDuration ?? 0, execEvenly: this.execEvenly});
+      else if (limiter) warnings.say('insuranceLimiter has no effect: it is not a limiter');
+    }
 
     // Rejects with a RateLimiterRes when refused, with an Error when nobody decided and the client refuses then.
-    async consume(key, pointsToConsume = 1) {
-      const {decision, result} = await ask(key, pointsToConsume);
-      if (decision.admitted) return result;
-      throw decision.decided ? result : new Error('brigade: no node decided');
+    consume(key, pointsToConsume = 1, callOptions = {}) {
+      return this.#insured(this.#consume(key, Number(pointsToConsume), this.#seconds(callOptions)),
+        (limiter) => limiter.consume(key, pointsToConsume, callOptions));
     }
 
-    async get(key) {
-      const {decision, result} = await ask(key, 0);
-      if (!decision.admitted) throw new Error('brigade: no node decided');
+    get(key, callOptions = {}) {
+      return this.#insured(this.#ask(key, 0, this.#seconds(callOptions)).then(({result}) => result),
+        (limiter) => limiter.get(key, callOptions));
+    }
+
+    deleteInMemoryBlockedAll() {
+      this.#blocks = newBlocks();
+    }
+
+    #insured(asked, askInsurance) {
+      return asked.catch((error) => {
+        if (this.#insurance && (error instanceof Undecided || error instanceof RequestError)) return askInsurance(this.#insurance);
+        throw error;
+      });
+    }
+
+    // The library's 0 means that points never come back.
+    #seconds(callOptions) {
+      return Number(callOptions?.customDuration >= 0 ? callOptions.customDuration : this.duration) || Infinity;
+    }
+
+    async #consume(key, cost, seconds) {
+      if (!(cost >= 0)) throw new RequestError({code: 'ERR', text: 'ERR expected points to consume of at least 0'});
+      if (cost % 1 > 0) warnings.say('points to consume that are not a whole number are rounded up');
+      const blocks = this.#blocks;
+      const name = blocks && Buffer.from(keyWord(key)).toString('latin1');
+      const blockedMs = blocks ? await blocks.msLeft(name) : 0;
+      if (blockedMs > 0) throw new RateLimiterRes(0, blockedMs);
+      const {admitted, result, ahead = 0, msPerToken = 0} = await this.#ask(key, cost, seconds);
+      if (!admitted) {
+        const refused = blocks && await blocks.countRefused(name, cost, seconds === Infinity ? 0 : seconds);
+        if (blocks && result.consumedPoints - cost + refused >= inMemoryBlockOnConsumed) {
+          if (inMemoryBlockDuration > 0) result.msBeforeNext = 1000 * inMemoryBlockDuration;
+          await blocks.block(name, result.msBeforeNext);
+        }
+        throw result;
+      }
+      if (this.execEvenly && ahead > 0 && seconds < Infinity) { // each waits for the tokens that were taken before it
+        const delay = Math.min(ahead * Math.max(msPerToken, this.execEvenlyMinDelayMs ?? 0), TIMER_MAX_MS);
+        result.msBeforeNext = Math.max(0, Math.ceil(result.msBeforeNext - delay));
+        await sleep(delay);
+      }
       return result;
     }
-  }
 
-  async function ask(key, quantity) {
-    const decision = await client.throttle(`${keyPrefix}:${key}`, points - 1, points, duration, quantity);
-    const wait = Math.max(0, decision.admitted ? decision.resetAfterMs : decision.retryAfterMs);
-    const {decided, admitted, remaining} = decision;
     // The library counts what is refused, too: above `points` it blocks. get() says so when consume() would refuse.
-    const more = admitted ? Number(quantity === 0 && remaining <= 0) : quantity;
-    const consumed = decided ? points - remaining + more : quantity;
-    return {decision, result: new RateLimiterRes(decided ? remaining : points, wait, consumed, consumed === quantity)};
+    async #ask(key, cost, seconds) {
+      const word = keyWord(key, `${this.keyPrefix}:`);
+      const amount = Number(this.points);
+      const windowMs = seconds === Infinity ? -1 : Math.ceil(1000 * seconds);
+      if (amount === Infinity) return {admitted: true, result: new RateLimiterRes(amount, 0, cost, true)};
+      if (!(amount >= 1)) return {admitted: cost === 0 && amount >= 0, result: new RateLimiterRes(0, windowMs, cost || 1, false)};
+      const quota = new Quota(amount, seconds);
+      const fits = cost <= amount;
+      const quantity = fits ? quota.quantity(cost) : 0;
+      const decision = await client.throttle(word, quota.tokens - 1, quota.count, quota.period, quantity);
+      const {decided, remaining} = decision;
+      if (!decided && (!decision.admitted || this.#insurance || rejectIfRedisNotReady)) throw new Undecided();
+      if (!decided) return {admitted: fits, result: new RateLimiterRes(amount, fits ? 0 : windowMs, cost, true)};
+      const admitted = decision.admitted && fits;
+      const used = quota.tokens - remaining;
+      let wait = windowMs;
+      if (admitted && seconds < Infinity) wait = quota.waitMs(decision.resetAfterMs, used);
+      else if (decision.retryAfterMs >= 0 && seconds < Infinity) wait = quota.waitMs(decision.retryAfterMs, quantity - remaining);
+      const consumed = used * quota.unit + (admitted ? Number(cost === 0 && remaining <= 0) : cost);
+      const result = new RateLimiterRes(remaining * quota.unit, wait, consumed, admitted ? used === quantity : used === 0);
+      return {admitted, result, ahead: used - quantity, msPerToken: quota.msFor(1)};
+    }
   }
 
   for (const name of IMPOSSIBLE) {
@@ -49,7 +136,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterRes}, {client
       throw new Error(`brigade: ${name}() is not possible: a bucket is changed by consume() alone`);
     };
   }
-  return new RateLimiterBrigade();
+  return Object.assign(new RateLimiterBrigade(), {blockDuration, insuranceLimiter});
 }
 
 module.exports = {brigadeLimiter};

@@ -14,6 +14,11 @@ class Failure {
 }
 
 function encode(words) {
+  if (words.some(Buffer.isBuffer)) {
+    const parts = words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word))));
+    const lines = parts.flatMap((part) => [Buffer.from(`$${part.length}\r\n`), part, Buffer.from('\r\n')]);
+    return Buffer.concat([Buffer.from(`*${parts.length}\r\n`), ...lines]);
+  }
   const texts = words.map(String);
   return `*${texts.length}\r\n` + texts.map((text) => `$${Buffer.byteLength(text)}\r\n${text}\r\n`).join('');
 }
