@@ -82,6 +82,9 @@ type Request struct {
 	Reserve  bool // the unused part can be given back with Settle
 	ID       string
 	Charge   bool // the tokens were used already, and are taken below zero, too
+
+	// CostFloat, if set, replaces Cost. It may be 0 or a fraction, and is rounded up to a millionth: Float(0.25).
+	CostFloat *float64
 }
 
 // Client may be used by many goroutines at once.
@@ -114,7 +117,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 func (c *Client) Acquire(ctx context.Context, limit string, request Request) (Decision, error) {
 	words := append([]string{"BRIGADE.ACQUIRE", limit}, request.options()...)
 	if request.ID != "" {
-		words = append(words, "ID", request.ID)
+		words = append(words, "ID", keyWord(request.ID))
 	}
 	if request.Reserve {
 		words = append(words, "RESERVE")
@@ -137,7 +140,7 @@ func (c *Client) Peek(ctx context.Context, limit string, request Request) (Decis
 
 // Throttle asks a bucket of maxBurst + 1 tokens for the key, count more in period seconds; nothing has to be declared.
 func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, period, quantity int) (Decision, error) {
-	words := []string{"CL.THROTTLE", key}
+	words := []string{"CL.THROTTLE", keyWord(key)}
 	for _, number := range []int{maxBurst, count, period, quantity} {
 		words = append(words, strconv.Itoa(number))
 	}
@@ -146,12 +149,21 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 
 // Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing.
 func (c *Client) Settle(ctx context.Context, decision Decision, cost int) (Settlement, error) {
+	return c.settle(ctx, decision, strconv.Itoa(cost))
+}
+
+// SettleFloat is Settle for a cost with a fraction, which is rounded up to a millionth.
+func (c *Client) SettleFloat(ctx context.Context, decision Decision, cost float64) (Settlement, error) {
+	return c.settle(ctx, decision, costWord(cost))
+}
+
+func (c *Client) settle(ctx context.Context, decision Decision, cost string) (Settlement, error) {
 	if decision.Reservation == "" {
 		return Settlement{}, nil
 	}
 	nodes := append([]*node(nil), c.nodes...)
 	sort.SliceStable(nodes, func(i, j int) bool { return nodes[i].address == decision.Node && nodes[j].address != decision.Node })
-	words := []string{"BRIGADE.SETTLE", decision.Reservation, strconv.Itoa(cost)}
+	words := []string{"BRIGADE.SETTLE", decision.Reservation, cost}
 	_, answer, err := c.ask(ctx, nodes, words, settling, 0)
 	if wrong, is := err.(*RequestError); is && wrong.Code == "CONFLICT" {
 		return Settlement{}, nil
@@ -284,9 +296,11 @@ func (c *Client) inOrder() []*node {
 func (r Request) options() []string {
 	words := []string{}
 	if r.Key != "" {
-		words = append(words, "KEY", r.Key)
+		words = append(words, "KEY", keyWord(r.Key))
 	}
-	if r.Cost != 0 {
+	if r.CostFloat != nil {
+		words = append(words, "COST", costWord(*r.CostFloat))
+	} else if r.Cost != 0 {
 		words = append(words, "COST", strconv.Itoa(r.Cost))
 	}
 	if r.Priority != "" {

@@ -2,9 +2,11 @@
 package brigadehttp
 
 import (
+	"errors"
 	"log"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,11 +28,16 @@ func RateLimit(client *brigade.Client, limit string, key func(*http.Request) str
 				}
 			}
 			decision, err := client.Acquire(r.Context(), limit, request)
-			if r.Context().Err() != nil { // the visitor is gone
+			if r.Context().Err() != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
+				http.Error(w, "no decision", http.StatusServiceUnavailable)
 				return
 			}
 			if err != nil { // a limit that somebody deleted must not take the whole site down
-				decision = client.NoDecision()
+				if forbidsKey(err) { // a visitor may have chosen it
+					decision = brigade.Decision{Decided: true}
+				} else {
+					decision = client.NoDecision()
+				}
 				now := time.Now().UnixNano()
 				if last := said.Load(); now-last > int64(saidAgainAfter) && said.CompareAndSwap(last, now) {
 					log.Printf("brigade: limit %s: %v", limit, err)
@@ -49,4 +56,10 @@ func RateLimit(client *brigade.Client, limit string, key func(*http.Request) str
 			}
 		})
 	}
+}
+
+// forbidsKey is whether the client's user may use the limit, but not this key.
+func forbidsKey(err error) bool {
+	var wrong *brigade.RequestError
+	return errors.As(err, &wrong) && wrong.Code == "NOPERM" && strings.Contains(wrong.Message, " may not use the key ")
 }

@@ -11,7 +11,7 @@ import (
 	"brigade"
 )
 
-// Limit is a bucket of Burst tokens for each key, and Rate more in each Period, which is whole seconds.
+// Limit is a bucket of Burst tokens for each key, and Rate more in each Period.
 type Limit struct {
 	Rate   int
 	Burst  int
@@ -34,7 +34,6 @@ type Result struct {
 	Remaining  int
 	RetryAfter time.Duration // -1: allowed, or it never can be
 	ResetAfter time.Duration // until the bucket is full again
-	decided    bool
 }
 
 type Limiter struct {
@@ -48,45 +47,51 @@ func (l Limiter) Allow(ctx context.Context, key string, limit Limit) (*Result, e
 }
 
 func (l Limiter) AllowN(ctx context.Context, key string, limit Limit, n int) (*Result, error) {
-	if limit.Period < time.Second || limit.Period%time.Second != 0 {
-		return nil, fmt.Errorf("expected a period of whole seconds: %s", limit)
+	result := &Result{Limit: limit, RetryAfter: -1}
+	if limit.Burst < 1 {
+		return result, nil
 	}
-	seconds := int(limit.Period / time.Second)
-	decision, err := l.client.Throttle(ctx, "rate:"+key, limit.Burst-1, limit.Rate, seconds, n)
+	if limit.Period <= 0 || limit.Rate < 0 {
+		return nil, fmt.Errorf("expected a period above 0 and a rate of at least 0: %s", limit)
+	}
+	quota := newQuota(limit)
+	fits, quantity := n <= limit.Burst, 0 // what can never fit only asks how much is left
+	if fits {
+		quantity = quota.quantity(n)
+	}
+	decision, err := l.client.Throttle(ctx, "rate:"+key, quota.tokens-1, quota.count, quota.period, quantity)
 	if err != nil {
 		return nil, err
 	}
-	result := &Result{Limit: limit, Remaining: decision.Remaining, RetryAfter: -1, decided: decision.Decided}
-	if decision.Admitted {
+	result.Remaining = decision.Remaining * quota.unit
+	if decision.Admitted && fits {
 		result.Allowed = n
 	}
-	if decision.RetryAfterMs >= 0 {
-		// Told in whole seconds; what is missing may come sooner.
-		missing := time.Duration(n-decision.Remaining) * limit.Period / time.Duration(limit.Rate)
-		result.RetryAfter = time.Duration(decision.RetryAfterMs) * time.Millisecond
-		if missing < result.RetryAfter {
-			result.RetryAfter = missing
-		}
+	if decision.RetryAfterMs >= 0 && limit.Rate > 0 {
+		result.RetryAfter = quota.wait(decision.RetryAfterMs, quantity-decision.Remaining)
 	}
 	if decision.Decided {
-		result.ResetAfter = time.Duration(decision.ResetAfterMs) * time.Millisecond
+		result.ResetAfter = quota.wait(decision.ResetAfterMs, quota.tokens-decision.Remaining)
 	}
 	return result, nil
 }
 
 // AllowAtMost takes what is left, up to n.
 func (l Limiter) AllowAtMost(ctx context.Context, key string, limit Limit, n int) (*Result, error) {
-	left, err := l.AllowN(ctx, key, limit, 0)
-	if err != nil || n <= 0 {
-		return left, err
+	if n > limit.Burst {
+		n = limit.Burst
+	} else if n < 0 {
+		n = 0
 	}
-	if left.decided && left.Remaining < n {
-		n = left.Remaining
+	for { // n falls with each try: others may take tokens in between
+		result, err := l.AllowN(ctx, key, limit, n)
+		if err != nil || result.Allowed > 0 || n <= 1 || result.Remaining >= n {
+			return result, err
+		}
+		if n = result.Remaining; n < 1 {
+			n = 1 // when will the next one be there?
+		}
 	}
-	if n < 1 {
-		n = 1 // when will the next one be there?
-	}
-	return l.AllowN(ctx, key, limit, n)
 }
 
 func (l *Limiter) Reset(context.Context, string) error {
