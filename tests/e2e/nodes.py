@@ -98,6 +98,15 @@ class Node:
         self.process.send_signal(how)
         return self.process.wait(timeout=ENDS_WITHIN)
 
+    def reread(self):
+        """Sends SIGHUP. The node logs the signal and reads its files in one step, so later requests see the new ones."""
+        def heard():
+            return pathlib.Path(self.log).read_text(errors="replace").count("SIGHUP: ")
+
+        before = heard()
+        self.process.send_signal(signal.SIGHUP)
+        until(lambda: heard() > before, f"{self.name} logs SIGHUP")
+
     def said(self):
         with open(self.log, errors="replace") as log:
             return log.read()[-3000:]
@@ -113,7 +122,7 @@ class Redis:
     def ask(self, *words, lines):
         try:
             if self.file is None:
-                self.file = socket.create_connection(self.address, timeout=5).makefile("rwb")
+                self.file = socket.create_connection(self.address, timeout=PATIENCE).makefile("rwb")
             self.file.write(b"*%d\r\n" % len(words) + b"".join(
                 b"$%d\r\n%s\r\n" % (len(w), w.encode()) for w in words))
             self.file.flush()
