@@ -3,8 +3,10 @@
 // or what an xDS server sends, as a message or in frames.
 #include "envoy/grpc_conversation.h"
 #include "envoy/grpc_stream.h"
+#include "envoy/header_trimmer.h"
 #include "envoy/http_conversation.h"
 #include "envoy/json_messages.h"
+#include "envoy/message_cutter.h"
 #include "envoy/quota_stream.h"
 #include "envoy/rules_files.h"
 #include "envoy/rules_subscription.h"
@@ -54,6 +56,32 @@ void report(envoy::RateLimitService& service, std::string_view message) {
   fuzz::require(actions.empty() || !envoy::encode(actions).empty());
 }
 
+// Random bytes seldom make a stream with a long message, or a header block of several frames.
+void cut(std::string_view bytes, std::uint8_t recipe) {
+  using Kind = envoy::MessageCutter::Piece::Kind;
+  envoy::MessageCutter cutter;
+  cutter.add({"\0\0\x40\0\0", 5});
+  for (const std::string_view piece : fuzz::pieces(bytes, recipe)) {
+    cutter.add(piece);
+    for (Kind kind = cutter.next().kind; kind != Kind::kNone; kind = cutter.next().kind) {
+      if (kind == Kind::kMalformed || kind == Kind::kCompressed) {
+        return;
+      }
+    }
+    fuzz::require(cutter.held() <= bytes.size());
+  }
+}
+
+void trim(std::string_view bytes, std::uint8_t recipe) {
+  envoy::TrimmedBlock at_once;
+  envoy::TrimmedBlock in_pieces;
+  bool fits = at_once.add(bytes);
+  for (const std::string_view piece : fuzz::pieces(bytes, recipe)) {
+    fits = fits && in_pieces.add(piece);
+  }
+  fuzz::require(!fits || at_once.bytes() == in_pieces.bytes());
+}
+
 void converse(envoy::Conversation& conversation, std::string_view bytes, std::uint8_t recipe) {
   std::string out;
   for (const std::string_view piece : fuzz::pieces(bytes, recipe)) {
@@ -101,7 +129,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view rest = fuzz::text(data, size).substr(2);
   envoy::CountingService decisions;
   decisions.bursts["envoy/d/k"] = 1;
-  envoy::RateLimitService service(decisions, {}, [] {});
+  envoy::RateLimitService service(decisions, {.dynamic_metadata = data[0] >= 128}, [] {});
   service.use(rules());
   if (data[0] % 6 == 0) {
     ask(service, rest);
@@ -111,9 +139,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     subscribe(rest, data[1]);
   } else if (data[0] % 6 == 5) {
     report(service, rest);
+    cut(rest, data[1]);
   } else if (data[0] % 6 == 1) {
     envoy::GrpcConversation grpc(service, [] {});
     converse(grpc, rest, data[1]);
+    trim(rest, data[1]);
   } else {
     envoy::HttpConversation http(service, [] {});
     converse(http, rest, data[1]);

@@ -1,15 +1,21 @@
 brigade_room(envoy
   SOURCES
+    call_decider.cc
+    call_part.cc
+    call_response.cc
+    dynamic_metadata.cc
     grpc_conversation.cc
     grpc_session.cc
     grpc_stream.cc
+    header_trimmer.cc
     http_conversation.cc
     json_messages.cc
+    message_cutter.cc
     messages.cc
     quota_messages.cc
     quota_stream.cc
-    rate_limit_metrics.cc
     rate_limit_service.cc
+    rule_counters.cc
     rules.cc
     rules_files.cc
     rules_subscription.cc

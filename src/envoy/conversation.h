@@ -36,6 +36,9 @@ class Conversation {
   [[nodiscard]] virtual std::size_t requests() const = 0;
   // Memory for the client, in bytes.
   [[nodiscard]] virtual std::size_t held() const = 0;
+  // While the port is short of memory, large requests are refused unread. Closing the connection
+  // instead would make Envoy let all of its requests pass.
+  virtual void set_short_of_memory(bool is_short) = 0;
 };
 
 }  // namespace brigade::envoy

@@ -1,5 +1,7 @@
 #include "envoy/grpc_conversation.h"
 
+#include "envoy/call_response.h"
+
 namespace brigade::envoy {
 namespace {
 
@@ -42,7 +44,7 @@ bool GrpcConversation::receive(std::string_view bytes, base::TimePoint now) {
 }
 
 std::size_t GrpcConversation::held() const {
-  std::size_t held = session_.held();
+  std::size_t held = session_.held() + waiting_bytes_;
   for (const auto& [stream, quotas] : quotas_) {
     held += quotas.stream->held();
   }
@@ -70,7 +72,8 @@ void GrpcConversation::called(const GrpcSession::Call& call) {
 }
 
 void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
-  const auto request = read_rate_limit_request(call.message);
+  const auto request = call.too_large ? std::optional(RateLimitRequest{.too_large = true})
+                                      : read_rate_limit_request(call.message);
   if (!request) {
     session_.finish(call.stream, GrpcStatus::kInvalidArgument, "expected a RateLimitRequest");
     return;
@@ -82,7 +85,8 @@ void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
   if (ticket == 0) {
     return;
   }
-  Waiting waiting{.ticket = ticket, .deadline = deadlines_.end()};
+  Waiting waiting{.ticket = ticket, .deadline = deadlines_.end(), .bytes = call.message.size()};
+  waiting_bytes_ += waiting.bytes;
   if (call.timeout) {
     // A third is for the way back: an answer that comes late is none.
     waiting.deadline = deadlines_.emplace(now_ + *call.timeout / 3 * 2, stream);
@@ -90,16 +94,27 @@ void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
   waiting_.emplace(stream, waiting);
 }
 
-void GrpcConversation::answer(StreamId stream, const RateLimitReply& reply) {
-  if (const auto waiting = waiting_.extract(stream)) {
-    if (waiting.mapped().deadline != deadlines_.end()) {
-      deadlines_.erase(waiting.mapped().deadline);
-    }
+RateLimitService::Ticket GrpcConversation::end_wait(StreamId stream) {
+  const auto waiting = waiting_.extract(stream);
+  if (!waiting) {
+    return 0;
   }
+  if (waiting.mapped().deadline != deadlines_.end()) {
+    deadlines_.erase(waiting.mapped().deadline);
+  }
+  waiting_bytes_ -= waiting.mapped().bytes;
+  return waiting.mapped().ticket;
+}
+
+void GrpcConversation::answer(StreamId stream, const RateLimitReply& reply) {
+  end_wait(stream);
   if (const auto* failure = std::get_if<RateLimitFailure>(&reply)) {
     session_.finish(stream, failure->status, failure->message);
+  } else if (const auto& response = std::get<RateLimitResponse>(reply); response.wait_s) {
+    session_.send(stream, encode(with_wait_where_envoy_reads_it(response)));
+    session_.finish(stream);
   } else {
-    session_.send(stream, encode(std::get<RateLimitResponse>(reply)));
+    session_.send(stream, encode(response));
     session_.finish(stream);
   }
   if (!receiving_) {
@@ -110,11 +125,8 @@ void GrpcConversation::answer(StreamId stream, const RateLimitReply& reply) {
 void GrpcConversation::ended(StreamId stream) {
   watching_.erase(stream);
   quotas_.erase(stream);
-  if (const auto waiting = waiting_.extract(stream)) {
-    service_.forget(waiting.mapped().ticket);
-    if (waiting.mapped().deadline != deadlines_.end()) {
-      deadlines_.erase(waiting.mapped().deadline);
-    }
+  if (const auto ticket = end_wait(stream); ticket != 0) {
+    service_.forget(ticket);
   }
 }
 
@@ -137,6 +149,10 @@ void GrpcConversation::take_report(const GrpcSession::Call& call) {
     session_.finish(call.stream, GrpcStatus::kUnavailable, "ask another node");
     return;
   }
+  if (call.too_large) {
+    service_.note_too_large("a quota bucket with a name of more than 1 MiB gets no assignment");
+    return;
+  }
   Quotas& quotas = quotas_[call.stream];
   if (!quotas.stream) {
     quotas.stream = std::make_unique<QuotaStream>(service_);
@@ -145,7 +161,8 @@ void GrpcConversation::take_report(const GrpcSession::Call& call) {
   if (quotas.stuck_since && session_.unsent(call.stream)) {
     return;
   }
-  const std::vector<QuotaAction> actions = quotas.stream->report(*reports, now_);
+  const std::vector<QuotaAction> actions =
+      quotas.stream->report(*reports, now_, session_.short_of_memory());
   if (!actions.empty()) {
     session_.send(call.stream, encode(actions));
   }
@@ -179,11 +196,11 @@ bool GrpcConversation::tell_news(base::TimePoint now) {
 // ---- health ----
 
 Health GrpcConversation::health() const {
-  return service_.serves() && !stopping_ ? Health::kServing : Health::kNotServing;
+  return service_.healthy() && !stopping_ ? Health::kServing : Health::kNotServing;
 }
 
 void GrpcConversation::check_health(const GrpcSession::Call& call, bool watch) {
-  const auto name = read_health_request(call.message);
+  const auto name = call.too_large ? std::nullopt : read_health_request(call.message);
   if (!name) {
     session_.finish(call.stream, GrpcStatus::kInvalidArgument, "expected a HealthCheckRequest");
     return;

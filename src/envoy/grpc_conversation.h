@@ -39,6 +39,7 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   [[nodiscard]] bool busy() const override { return !waiting_.empty() || !quotas_.empty(); }
   [[nodiscard]] std::size_t requests() const override { return requests_; }
   [[nodiscard]] std::size_t held() const override;
+  void set_short_of_memory(bool is_short) override { session_.set_short_of_memory(is_short); }
 
  private:
   using StreamId = GrpcSession::StreamId;
@@ -46,6 +47,7 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   struct Waiting {
     RateLimitService::Ticket ticket = 0;
     Deadlines::iterator deadline;
+    std::size_t bytes = 0;  // of its message, of which keys are kept
   };
 
   // An Envoy's buckets, and since when it has not taken what it was told.
@@ -64,6 +66,8 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   bool tell_news(base::TimePoint now);
   void check_health(const GrpcSession::Call& call, bool watch);
   void answer(StreamId stream, const RateLimitReply& reply);
+  // Its ticket; 0 when the call did not wait.
+  RateLimitService::Ticket end_wait(StreamId stream);
   [[nodiscard]] Health health() const;
 
   RateLimitService& service_;
@@ -74,6 +78,7 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   bool stopping_ = false;
   std::size_t requests_ = 0;
   std::unordered_map<StreamId, Waiting> waiting_;  // for a decision
+  std::size_t waiting_bytes_ = 0;
   Deadlines deadlines_;
   std::map<StreamId, Quotas> quotas_;
   base::TimePoint next_news_{};

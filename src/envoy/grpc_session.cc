@@ -8,6 +8,7 @@
 
 #include "base/printable.h"
 #include "envoy/grpc_framing.h"
+#include "envoy/message_cutter.h"
 
 namespace brigade::envoy {
 namespace {
@@ -18,7 +19,8 @@ constexpr std::uint64_t kResetsAtOnce = 20'000;
 constexpr std::uint64_t kResetsPerSecond = 2'000;
 // Answers to PING and SETTINGS in one pass: who makes more only keeps the node busy.
 constexpr std::size_t kAcksMax = 100;
-constexpr std::size_t kHeaderCost = 32;  // RFC 9113, 6.5.2
+constexpr std::size_t kHeaderCost = 32;      // RFC 9113, 6.5.2
+constexpr std::size_t kKeptOfHeader = 4096;  // no method or token is longer
 
 // gRPC's percent encoding of `grpc-message`.
 std::string percent_encoded(std::string_view text) {
@@ -69,7 +71,8 @@ struct GrpcSession::Stream {
   std::string authorization;
   std::optional<std::chrono::nanoseconds> timeout;
   std::size_t head = 0;
-  std::string in;
+  std::string in;        // of a call with one message
+  MessageCutter cutter;  // of one with several
   std::string out;
   std::size_t sent = 0;
   bool is_grpc = false;
@@ -81,7 +84,7 @@ struct GrpcSession::Stream {
   std::string text;
 
   [[nodiscard]] std::size_t held() const {
-    return in.size() + out.size() + method.size() + authorization.size();
+    return in.size() + cutter.held() + out.size() + method.size() + authorization.size();
   }
 };
 
@@ -108,6 +111,7 @@ struct GrpcSession::Callbacks {
       return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;  // resets the stream
     }
     const std::string_view key = http2_text(name, name_size);
+    value_size = std::min(value_size, kKeptOfHeader);
     const std::size_t before = stream->held();
     if (key == ":path") {
       stream->method = http2_text(value, value_size);
@@ -122,21 +126,19 @@ struct GrpcSession::Callbacks {
     return 0;
   }
 
-  static int data(nghttp2_session* session, std::uint8_t, std::int32_t id,
-                  const std::uint8_t* bytes, std::size_t size, void* data) {
+  // Skipped: nghttp2 would reset the stream.
+  static int invalid_header(nghttp2_session*, const nghttp2_frame*, const std::uint8_t*,
+                            std::size_t, const std::uint8_t*, std::size_t, std::uint8_t, void*) {
+    return 0;
+  }
+
+  static int data(nghttp2_session*, std::uint8_t, std::int32_t id, const std::uint8_t* bytes,
+                  std::size_t size, void* data) {
     Stream* const stream = self(data).find(id);
-    if (stream == nullptr || (stream->streams ? stream->finished : stream->called)) {
-      return 0;
-    }
-    const GrpcLimits& limits = self(data).limits_;
-    const std::size_t most = stream->streams ? limits.report : limits.message;
-    if (stream->in.size() + size > most + kGrpcPrefix) {
-      return nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_ENHANCE_YOUR_CALM);
-    }
-    stream->in.append(http2_text(bytes, size));
-    self(data).held_ += size;
-    if (stream->streams) {
-      self(data).take_messages(*stream);
+    if (stream != nullptr && stream->streams && !stream->finished) {
+      self(data).take_messages(*stream, http2_text(bytes, size));
+    } else if (stream != nullptr && !stream->called) {
+      self(data).take_data(*stream, http2_text(bytes, size));
     }
     return 0;
   }
@@ -199,6 +201,7 @@ struct GrpcSession::Callbacks {
     nghttp2_session_callbacks_new(&all);
     nghttp2_session_callbacks_set_on_begin_headers_callback(all, begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(all, header);
+    nghttp2_session_callbacks_set_on_invalid_header_callback(all, invalid_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(all, data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(all, frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(all, closed);
@@ -206,7 +209,11 @@ struct GrpcSession::Callbacks {
   }
 };
 
-GrpcSession::GrpcSession(Calls& calls, const GrpcLimits& limits) : calls_(calls), limits_(limits) {
+GrpcSession::GrpcSession(Calls& calls, const GrpcLimits& limits)
+    : calls_(calls), limits_(limits), trimmer_([this](std::string_view bytes) {
+        const auto* const data = reinterpret_cast<const std::uint8_t*>(bytes.data());
+        return nghttp2_session_mem_recv(session_, data, bytes.size()) >= 0;
+      }) {
   nghttp2_session_callbacks* const callbacks = Callbacks::make();
   nghttp2_option* options = nullptr;
   nghttp2_option_new(&options);
@@ -216,11 +223,10 @@ GrpcSession::GrpcSession(Calls& calls, const GrpcLimits& limits) : calls_(calls)
   nghttp2_session_server_new2(&session_, callbacks, this, options);
   nghttp2_option_del(options);
   nghttp2_session_callbacks_del(callbacks);
-  const std::array<nghttp2_settings_entry, 2> settings{
-      {{.settings_id = NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, .value = limits.streams},
-       {.settings_id = NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE,
-        .value = static_cast<std::uint32_t>(limits.head)}}};
-  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
+  // No SETTINGS_MAX_HEADER_LIST_SIZE: a client that obeys it would fail the call by itself.
+  const nghttp2_settings_entry streams{.settings_id = NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+                                       .value = limits.streams};
+  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &streams, 1);
   // Many small calls share a connection: its window must not be what they wait for.
   constexpr std::int32_t kWindow = 1 << 20;
   nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kWindow);
@@ -237,34 +243,60 @@ GrpcSession::Stream* GrpcSession::find(StreamId stream) {
 }
 
 bool GrpcSession::receive(std::string_view bytes) {
-  const ssize_t read = nghttp2_session_mem_recv(
-      session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
-  return read >= 0;
+  return trimmer_.receive(bytes);
 }
 
-// Each call may be answered, and ended, before it returns; the stream stays.
-void GrpcSession::take_messages(Stream& stream) {
-  std::size_t taken = 0;
-  while (!stream.finished && stream.in.size() - taken >= kGrpcPrefix) {
-    const std::string_view rest = std::string_view(stream.in).substr(taken);
-    const GrpcPrefix prefix = read_grpc_prefix(rest);
-    if (prefix.compressed || prefix.size > limits_.report) {
-      finish(stream.id, prefix.compressed ? GrpcStatus::kUnimplemented : GrpcStatus::kInternal,
-             prefix.compressed ? "compressed messages are not supported" : "too long a message");
-    } else if (rest.size() - kGrpcPrefix < prefix.size) {
-      break;
-    } else {
-      calls_.called({.stream = stream.id,
-                     .method = stream.method,
-                     .message = rest.substr(kGrpcPrefix, prefix.size),
-                     .authorization = stream.authorization,
-                     .timeout = stream.timeout});
-    }
-    taken += kGrpcPrefix + prefix.size;
+// The call may be answered, but not ended, before this returns.
+void GrpcSession::call(const Stream& stream, std::string_view message, bool too_large) {
+  calls_.called({.stream = stream.id,
+                 .method = stream.method,
+                 .message = message,
+                 .authorization = stream.authorization,
+                 .timeout = stream.timeout,
+                 .too_large = too_large});
+}
+
+void GrpcSession::take_data(Stream& stream, std::string_view bytes) {
+  const bool had_prefix = stream.in.size() >= kGrpcPrefix;
+  stream.in += bytes;
+  held_ += bytes.size();
+  if (stream.in.size() < kGrpcPrefix) {
+    return;
   }
-  taken = stream.finished ? stream.in.size() : taken;
-  held_ -= taken;
-  stream.in.erase(0, taken);
+  const std::size_t size = read_grpc_prefix(stream.in).size;
+  const bool whole = stream.in.size() >= kGrpcPrefix + size;
+  if (stream.in.size() > kGrpcPrefix + size) {
+    complete(stream);  // with an error
+  } else if (size > limits_.message || (short_of_memory_ && size > limits_.small && !whole)) {
+    // At once, so that the answer is in time however long the rest takes.
+    stream.called = true;
+    held_ -= stream.in.size();
+    std::string().swap(stream.in);
+    call(stream, {}, true);
+  } else if (!had_prefix && size > NGHTTP2_INITIAL_WINDOW_SIZE - kGrpcPrefix) {
+    // One round trip for the rest, not one for each 32 KiB.
+    nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, stream.id,
+                                          static_cast<std::int32_t>(kGrpcPrefix + size));
+  }
+}
+
+void GrpcSession::take_messages(Stream& stream, std::string_view bytes) {
+  using Kind = MessageCutter::Piece::Kind;
+  held_ -= stream.cutter.held();
+  stream.cutter.add(bytes);
+  for (auto piece = stream.cutter.next(); piece.kind != Kind::kNone; piece = stream.cutter.next()) {
+    if (piece.kind == Kind::kCompressed) {
+      finish(stream.id, GrpcStatus::kUnimplemented, "compressed messages are not supported");
+    } else if (piece.kind == Kind::kMalformed) {
+      finish(stream.id, GrpcStatus::kInvalidArgument, "expected a protobuf message");
+    } else {
+      call(stream, piece.bytes, piece.kind == Kind::kSkipped);
+    }
+    if (stream.finished) {
+      stream.cutter = {};
+    }
+  }
+  held_ += stream.cutter.held();
 }
 
 void GrpcSession::begin(Stream& stream) {
@@ -289,7 +321,9 @@ void GrpcSession::complete(Stream& stream) {
     finish(id);
     return;
   }
-  stream.called = true;
+  if (std::exchange(stream.called, true)) {
+    return;
+  }
   if (stream.in.size() < kGrpcPrefix) {
     finish(id, GrpcStatus::kInternal, "expected a message");
     return;
@@ -300,12 +334,7 @@ void GrpcSession::complete(Stream& stream) {
   } else if (prefix.size != stream.in.size() - kGrpcPrefix) {
     finish(id, GrpcStatus::kInternal, "expected one message and its length");
   } else {
-    // The call may be answered, but not ended, before this returns.
-    calls_.called({.stream = id,
-                   .method = stream.method,
-                   .message = std::string_view(stream.in).substr(kGrpcPrefix),
-                   .authorization = stream.authorization,
-                   .timeout = stream.timeout});
+    call(stream, std::string_view(stream.in).substr(kGrpcPrefix), false);
   }
   held_ -= stream.in.size();
   std::string().swap(stream.in);

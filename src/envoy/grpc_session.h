@@ -1,9 +1,10 @@
 // One gRPC connection: HTTP/2 bytes in, calls out, answers in, bytes out. Knows no socket and no
 // method. HTTP/2 itself is nghttp2's (RFC 9113).
 //
-// Threads: single-threaded. Limits: GrpcLimits; a stream beyond them is reset, and so is one whose
-// headers or message are too large. A peer that breaks the protocol, or resets streams as in an
-// attack, is told so in a last frame, and its connection is over.
+// Threads: single-threaded. Limits: GrpcLimits. A message beyond them becomes a call that says so,
+// and is dropped as it arrives. Long headers are trimmed (header_trimmer.h). A peer that breaks the
+// protocol, or resets streams as in an attack, is told so in a last frame, and its connection is
+// over.
 #pragma once
 
 #include <chrono>
@@ -13,6 +14,9 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+
+#include "envoy/header_trimmer.h"
+#include "envoy/messages.h"
 
 struct nghttp2_session;
 
@@ -32,11 +36,12 @@ enum class GrpcStatus : std::uint8_t {
 };
 
 struct GrpcLimits {
-  std::uint32_t streams = 1024;                  // open at once
-  std::size_t head = std::size_t{8} << 10U;      // of a call, as HTTP/2 counts: 32 more a header
-  std::size_t message = std::size_t{64} << 10U;  // of a call
-  std::size_t report = std::size_t{1} << 20U;    // a message of a call that sends several
-  std::size_t unsent = std::size_t{256} << 10U;  // what one take_output() yields, about
+  std::uint32_t streams = 1024;  // open at once
+  // Trimmed headers decode to more than this only if they are an HPACK bomb: the stream is reset.
+  std::size_t head = std::size_t{512} << 10U;
+  std::size_t message = RateLimitRequest::kBytesMax;  // of a call
+  std::size_t small = std::size_t{16} << 10U;         // the same while memory is short
+  std::size_t unsent = std::size_t{256} << 10U;       // what one take_output() yields, about
 };
 
 class GrpcSession {
@@ -48,6 +53,7 @@ class GrpcSession {
     std::string_view message;
     std::string_view authorization;                   // the header; empty when not sent
     std::optional<std::chrono::nanoseconds> timeout;  // within which the client wants the answer
+    bool too_large = false;                           // there is no `message`
   };
   // Called within receive() only. Views live for the call.
   class Calls {
@@ -57,7 +63,7 @@ class GrpcSession {
     // Others are refused before their message is there: who streams it may never end it.
     [[nodiscard]] virtual bool knows(std::string_view /*method*/) const { return true; }
     // Whether clients send any number of messages to this method: each comes as a call of its own,
-    // with the same stream.
+    // with the same stream, and a long one as several (message_cutter.h).
     [[nodiscard]] virtual bool streams(std::string_view /*method*/) const { return false; }
     // Nobody waits for this stream's answer any more; also after it was sent.
     virtual void ended(StreamId stream) = 0;
@@ -87,7 +93,9 @@ class GrpcSession {
   // Nothing is expected and nothing is to be sent any more.
   [[nodiscard]] bool over() const;
   // Memory for calls and answers, in bytes.
-  [[nodiscard]] std::size_t held() const { return held_; }
+  [[nodiscard]] std::size_t held() const { return held_ + trimmer_.held(); }
+  void set_short_of_memory(bool is_short) { short_of_memory_ = is_short; }
+  [[nodiscard]] bool short_of_memory() const { return short_of_memory_; }
   [[nodiscard]] std::size_t streams() const { return streams_.size(); }
 
  private:
@@ -97,14 +105,18 @@ class GrpcSession {
   Stream* find(StreamId stream);
   void begin(Stream& stream);
   void complete(Stream& stream);
-  void take_messages(Stream& stream);
+  void take_data(Stream& stream, std::string_view bytes);
+  void take_messages(Stream& stream, std::string_view bytes);
+  void call(const Stream& stream, std::string_view message, bool too_large);
   void submit(Stream& stream);
 
   Calls& calls_;
   GrpcLimits limits_;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<StreamId, Stream> streams_;
+  HeaderTrimmer trimmer_;
   std::size_t held_ = 0;
+  bool short_of_memory_ = false;
 };
 
 // "20m" is 20 ms: gRPC's header `grpc-timeout`. Nullopt when it is none.

@@ -1,7 +1,9 @@
 #include "envoy/http_conversation.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "api/memory_budget.h"
 #include "envoy/json_messages.h"
 
 namespace brigade::envoy {
@@ -9,7 +11,9 @@ namespace {
 
 using api::HttpResponse;
 
-constexpr std::size_t kBodyMax = std::size_t{64} << 10U;
+constexpr api::HttpReadLimits kReadLimits{.body = RateLimitRequest::kBytesMax,
+                                          .head = std::size_t{64} << 10U};
+constexpr std::string_view kJsonRequest = "POST /json";
 constexpr std::size_t kAheadMax = std::size_t{64} << 10U;  // received while a request is decided
 constexpr const char* kText = "text/plain; charset=utf-8";
 
@@ -59,7 +63,9 @@ HttpResponse json_response(const RateLimitReply& reply) {
 }  // namespace
 
 HttpConversation::HttpConversation(RateLimitService& service, Answered answered)
-    : service_(service), answered_(std::move(answered)), reader_({.body = kBodyMax}) {}
+    : service_(service),
+      answered_(std::move(answered)),
+      reader_(std::make_unique<api::HttpRequestReader>(kReadLimits)) {}
 
 HttpConversation::~HttpConversation() {
   service_.forget(ticket_);
@@ -80,31 +86,49 @@ void HttpConversation::process() {
   using State = api::HttpRequestReader::State;
   processing_ = true;
   while (!busy() && !last_ && !pending_.empty()) {
-    const auto fed = reader_.feed(pending_);
+    const auto fed = reader_->feed(pending_);
+    beginning_.append(pending_, 0, std::min(fed.used, kJsonRequest.size() - beginning_.size()));
     pending_.erase(0, fed.used);
-    if (reader_.take_expectation()) {
+    if (reader_->take_expectation()) {
       out_ += "HTTP/1.1 100 Continue\r\n\r\n";
     }
-    if (fed.state == State::kRefused) {
+    const int refusal = fed.state == State::kRefused ? reader_->refusal().status : 0;
+    const bool no_room = fed.state == State::kMore && short_of_memory_ &&
+                         reader_->held() > api::MemoryBudget::kSmall / 2;
+    if (beginning_ == kJsonRequest && (refusal == 413 || refusal == 431 || no_room)) {
+      refuse_unread();
+    } else if (fed.state == State::kRefused) {
       last_ = true;
-      answer(reader_.refusal());
+      answer(reader_->refusal());
     } else if (fed.state == State::kRequest) {
       ++requests_;
-      last_ = !reader_.keep_alive();
-      handle(reader_.request());
+      beginning_.clear();
+      last_ = !reader_->keep_alive();
+      handle(reader_->request());
     }
+  }
+  if (!busy() && !last_) {
+    reader_->feed({});  // lets go of the body of a request that is answered
   }
   processing_ = false;
 }
 
+void HttpConversation::refuse_unread() {
+  last_ = true;
+  reader_ = std::make_unique<api::HttpRequestReader>(kReadLimits);
+  ask({.too_large = true}, {});
+}
+
 void HttpConversation::handle(const api::HttpRequest& request) {
   const bool reads = request.method == "GET" || request.method == "HEAD";
+  const std::string& own_path = service_.options().metrics_path;
+  const std::string_view metrics_path = own_path.empty() ? "/metrics" : std::string_view(own_path);
   if (request.path == "/json") {
     limit(request);
   } else if (!reads) {
     answer({.status = 405, .content_type = kText, .body = "expected GET\n"});
   } else if (request.path == "/healthcheck") {
-    const bool healthy = service_.serves() && !stopping_;
+    const bool healthy = service_.healthy() && !stopping_;
     answer({.status = healthy ? 200 : 500,
             .content_type = kText,
             .body = healthy ? "OK" : "not ready, or without rules"});
@@ -115,7 +139,8 @@ void HttpConversation::handle(const api::HttpRequest& request) {
     }
     answer({.content_type = kText,
             .body = service_.rules() == nullptr ? std::string() : service_.rules()->text()});
-  } else if (request.path == "/metrics" || request.path == "/stats") {
+  } else if (request.path == "/metrics" || request.path == "/stats" ||
+             request.path == metrics_path) {
     if (const auto refusal =
             service_.refusal(request.authorization, access::Permission::kMetrics)) {
       answer(failure_response(*refusal));
@@ -140,6 +165,10 @@ void HttpConversation::limit(const api::HttpRequest& request) {
     answer({.status = 403, .content_type = kText, .body = "not for web pages\n"});
     return;
   }
+  if (has_too_many_values(request.body)) {
+    ask({.too_large = true}, {});
+    return;
+  }
   const auto bytes = rate_limit_request_of_json(request.body);
   const auto message = bytes ? read_rate_limit_request(*bytes) : std::nullopt;
   if (!message) {
@@ -147,20 +176,24 @@ void HttpConversation::limit(const api::HttpRequest& request) {
     answer({.status = 400, .content_type = kText, .body = why + "\n"});
     return;
   }
-  ticket_ = service_.ask(*message, request.authorization, [this](const RateLimitReply& reply) {
+  ask(*message, request.authorization);
+}
+
+void HttpConversation::ask(const RateLimitRequest& request, std::string_view authorization) {
+  ticket_ = service_.ask(request, authorization, [this](const RateLimitReply& reply) {
     ticket_ = 0;
     answer(json_response(reply));
   });
 }
 
 void HttpConversation::answer(const HttpResponse& response) {
-  const bool without_body = reader_.request().method == "HEAD";
+  const bool without_body = reader_->request().method == "HEAD";
   out_ += "HTTP/1.1 " + std::to_string(response.status) + ' ' + phrase_of(response.status) +
           "\r\nContent-Type: " + response.content_type +
           "\r\nContent-Length: " + std::to_string(response.body.size());
-  out_ += last_                ? "\r\nConnection: close\r\n\r\n"
-          : reader_.http_1_0() ? "\r\nConnection: keep-alive\r\n\r\n"
-                               : "\r\n\r\n";
+  out_ += last_                 ? "\r\nConnection: close\r\n\r\n"
+          : reader_->http_1_0() ? "\r\nConnection: keep-alive\r\n\r\n"
+                                : "\r\n\r\n";
   out_ += without_body ? std::string() : response.body;
   if (!processing_) {
     process();

@@ -4,6 +4,7 @@
 // Threads: single-threaded (the loop's).
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "api/http_request_reader.h"
@@ -29,25 +30,31 @@ class HttpConversation final : public Conversation {
   [[nodiscard]] bool busy() const override { return ticket_ != 0; }
   [[nodiscard]] std::size_t requests() const override { return requests_; }
   [[nodiscard]] std::size_t held() const override {
-    return pending_.size() + out_.size() + reader_.held();
+    return pending_.size() + out_.size() + reader_->held();
   }
+  void set_short_of_memory(bool is_short) override { short_of_memory_ = is_short; }
 
  private:
   void process();
   void handle(const api::HttpRequest& request);
   void limit(const api::HttpRequest& request);
+  void ask(const RateLimitRequest& request, std::string_view authorization);
+  // Ends the connection with OVER_LIMIT, and reads no more.
+  void refuse_unread();
   void answer(const api::HttpResponse& response);
 
   RateLimitService& service_;
   Answered answered_;
-  api::HttpRequestReader reader_;
-  std::string pending_;  // received, not yet read
+  std::unique_ptr<api::HttpRequestReader> reader_;
+  std::string beginning_;  // the first bytes of the request that is read
+  std::string pending_;    // received, not yet read
   std::string out_;
   RateLimitService::Ticket ticket_ = 0;  // of the request that is decided
   std::size_t requests_ = 0;
   bool processing_ = false;
   bool last_ = false;  // no request is read any more
   bool stopping_ = false;
+  bool short_of_memory_ = false;
 };
 
 }  // namespace brigade::envoy

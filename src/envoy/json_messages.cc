@@ -1,5 +1,6 @@
 #include "envoy/json_messages.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdint>
@@ -13,6 +14,7 @@
 
 #include "api/json_fields.h"
 #include "api/json_text.h"
+#include "envoy/utf8.h"
 
 namespace brigade::envoy {
 namespace {
@@ -51,29 +53,23 @@ class MessageWriter {
       string != nullptr ? out.add_string(tag, *string) : fail("expected a text");
     };
   }
-  // Numbers may be texts: JSON's own are not exact above 2^53.
-  Field number(std::uint32_t tag, std::uint64_t most = kUint32Max) {
-    return [this, tag, most](protozero::pbf_writer& out, const json& value) {
-      std::uint64_t count = 0;
-      if (const auto* const string = value.get_ptr<const std::string*>()) {
-        const char* const end = string->data() + string->size();
-        const auto read = std::from_chars(string->data(), end, count);
-        if (read.ec != std::errc() || read.ptr != end) {
-          fail("expected a whole number");
-        }
-      } else if (value.is_number_unsigned()) {
-        count = value.get<std::uint64_t>();
-      } else {
-        fail("expected a whole number");
-      }
-      if (count > most) {
-        fail("expected at most " + std::to_string(most));
+  Field number(std::uint32_t tag) {
+    return [this, tag](protozero::pbf_writer& out, const json& value) {
+      const std::uint64_t count = whole_number(value);
+      if (count > kUint32Max) {
+        fail("expected at most " + std::to_string(kUint32Max));
       }
       out.add_uint64(tag, count);
     };
   }
-  Field wrapped(std::uint32_t tag, std::uint64_t most) {
-    return [inner = number(1, most), tag](protozero::pbf_writer& out, const json& value) {
+  // A visitor may choose the cost of a request: too high a one is refused by the limit, not here.
+  Field hits(std::uint32_t tag, std::uint64_t most) {
+    return [this, tag, most](protozero::pbf_writer& out, const json& value) {
+      out.add_uint64(tag, std::min(whole_number(value), most));
+    };
+  }
+  static Field wrapped(std::uint32_t tag, Field inner) {
+    return [inner = std::move(inner), tag](protozero::pbf_writer& out, const json& value) {
       std::string bytes;
       protozero::pbf_writer number(bytes);
       inner(number, value);
@@ -117,6 +113,25 @@ class MessageWriter {
   }
 
  private:
+  // Saturates. Numbers may be texts: JSON's own are not exact above 2^53.
+  std::uint64_t whole_number(const json& value) {
+    if (value.is_number_unsigned()) {
+      return value.get<std::uint64_t>();
+    }
+    if (value.is_number_float() && value.get<double>() > static_cast<double>(kUint32Max)) {
+      return kUint64Max;
+    }
+    if (const auto* const string = value.get_ptr<const std::string*>()) {
+      std::uint64_t count = kUint64Max;  // stays when the number is out of range
+      const char* const end = string->data() + string->size();
+      const auto read = std::from_chars(string->data(), end, count);
+      if (read.ec != std::errc::invalid_argument && read.ptr == end) {
+        return count;
+      }
+    }
+    fail("expected a whole number");
+    return 0;
+  }
   // Fields may be called as in the .proto file.
   static std::string camel(std::string_view name) {
     std::string out;
@@ -140,10 +155,54 @@ class MessageWriter {
   std::optional<base::Error> error_;
 };
 
+// Of the escape `\uXXXX` at `at`; 0 when there is none.
+unsigned escaped_unit(std::string_view text, std::size_t at) {
+  unsigned unit = 0;
+  if (at + 6 <= text.size() && text.substr(at, 2) == "\\u") {
+    std::from_chars(text.data() + at + 2, text.data() + at + 6, unit, 16);
+  }
+  return unit;
+}
+
+// Callers write a visitor's invalid bytes as they are, or as escapes of lone surrogates.
+std::string with_valid_strings(std::string_view text) {
+  constexpr unsigned kHigh = 0xd800;
+  constexpr unsigned kLow = 0xdc00;
+  constexpr unsigned kKind = 0xfc00;
+  std::string valid = as_utf8(text);
+  for (std::size_t at = valid.find('\\'); at != std::string::npos; at = valid.find('\\', at + 2)) {
+    const unsigned kind = escaped_unit(valid, at) & kKind;
+    if (kind == kHigh && (escaped_unit(valid, at + 6) & kKind) == kLow) {
+      at += 6;
+    } else if (kind == kHigh || kind == kLow) {
+      valid.replace(at + 2, 4, "fffd");
+    }
+  }
+  return valid;
+}
+
 }  // namespace
 
+bool has_too_many_values(std::string_view text) {
+  // An entry has a bracket and two commas; a descriptor has a few more.
+  constexpr std::size_t kMarksMax =
+      3 * RateLimitRequest::kEntriesMax + 12 * RateLimitRequest::kDescriptorsMax;
+  std::size_t marks = 0;
+  bool in_string = false;
+  for (std::size_t at = 0; at < text.size() && marks <= kMarksMax; ++at) {
+    const char c = text[at];
+    at += c == '\\' ? 1 : 0;
+    in_string = in_string != (c == '"');
+    marks += !in_string && (c == ',' || c == '{' || c == '[') ? 1 : 0;
+  }
+  return marks > kMarksMax;
+}
+
 base::Result<std::string> rate_limit_request_of_json(std::string_view text) {
-  const auto object = api::parse_json_object(text);
+  auto object = api::parse_json_object(text);
+  if (!object) {
+    object = api::parse_json_object(with_valid_strings(text));
+  }
   if (!object) {
     return object.error();
   }
@@ -152,14 +211,14 @@ base::Result<std::string> rate_limit_request_of_json(std::string_view text) {
   const Fields entry{{"key", writer.text(1)}, {"value", writer.text(2)}};
   const Fields limit{{"requestsPerUnit", writer.number(1)},
                      {"unit", writer.unit(2)},
-                     {"unitMultiplier", writer.wrapped(3, kUint32Max)}};
+                     {"unitMultiplier", MessageWriter::wrapped(3, writer.number(1))}};
   const Fields descriptor{{"entries", writer.messages(1, entry)},
                           {"limit", writer.message(2, limit)},
-                          {"hitsAddend", writer.wrapped(3, kUint64Max)},
+                          {"hitsAddend", MessageWriter::wrapped(3, writer.hits(1, kUint64Max))},
                           {"isNegativeHits", writer.flag(4)}};
   const Fields request{{"domain", writer.text(1)},
                        {"descriptors", writer.messages(2, descriptor)},
-                       {"hitsAddend", writer.number(3)}};
+                       {"hitsAddend", writer.hits(3, kUint32Max)}};
   std::string bytes;
   protozero::pbf_writer out(bytes);
   writer.write(out, *object, request);
@@ -207,6 +266,9 @@ std::string to_json(const RateLimitResponse& response) {
       out += '}';
     }
     out += ']';
+  }
+  if (response.dynamic_metadata) {
+    out += R"(,"dynamicMetadata":)" + response.dynamic_metadata->dump();
   }
   return out + '}';
 }

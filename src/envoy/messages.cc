@@ -3,6 +3,8 @@
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 
+#include "envoy/dynamic_metadata.h"
+
 namespace brigade::envoy {
 namespace {
 
@@ -63,9 +65,10 @@ LimitOverride read_override(pbf_reader message) {
   return limit;
 }
 
+// Stops at the first entry that is one too many for a request.
 Descriptor read_descriptor(pbf_reader message) {
   Descriptor descriptor;
-  while (message.next()) {
+  while (descriptor.entries.size() <= RateLimitRequest::kEntriesMax && message.next()) {
     switch (message.tag_and_type()) {
       case protozero::tag_and_type(1, protozero::pbf_wire_type::length_delimited):
         descriptor.entries.push_back(read_entry(message.get_message()));
@@ -120,6 +123,7 @@ void add(pbf_writer& out, const DescriptorStatus& status) {
 std::optional<RateLimitRequest> read_rate_limit_request(std::string_view bytes) {
   try {
     RateLimitRequest request;
+    std::size_t entries = 0;
     pbf_reader message(bytes.data(), bytes.size());
     while (message.next()) {
       switch (message.tag_and_type()) {
@@ -128,6 +132,11 @@ std::optional<RateLimitRequest> read_rate_limit_request(std::string_view bytes) 
           break;
         case protozero::tag_and_type(2, protozero::pbf_wire_type::length_delimited):
           request.descriptors.push_back(read_descriptor(message.get_message()));
+          entries += request.descriptors.back().entries.size();
+          if (request.descriptors.size() > RateLimitRequest::kDescriptorsMax ||
+              entries > RateLimitRequest::kEntriesMax) {
+            return RateLimitRequest{.too_large = true};
+          }
           break;
         case protozero::tag_and_type(3, protozero::pbf_wire_type::varint):
           request.hits = message.get_uint32();
@@ -154,6 +163,9 @@ std::string encode(const RateLimitResponse& response) {
     pbf_writer one(out, 3);
     one.add_string(1, header.name);
     one.add_string(2, header.value);
+  }
+  if (response.dynamic_metadata) {
+    out.add_message(6, encode_struct(*response.dynamic_metadata));
   }
   return bytes;
 }

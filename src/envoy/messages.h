@@ -4,11 +4,15 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include <nlohmann/json_fwd.hpp>
 
 namespace brigade::envoy {
 
@@ -44,9 +48,14 @@ struct Descriptor {
   bool gives_back = false;            // `is_negative_hits`
 };
 struct RateLimitRequest {
+  static constexpr std::size_t kBytesMax = std::size_t{4} << 20U;  // as gRPC's servers take
+  static constexpr std::size_t kDescriptorsMax = 1024;
+  static constexpr std::size_t kEntriesMax = 8192;  // of all descriptors
+
   std::string_view domain;
   std::vector<Descriptor> descriptors;
   std::uint32_t hits = 0;  // 0: one
+  bool too_large = false;  // it was not read, and has no descriptors
 };
 // Nullopt when the bytes are no such message.
 std::optional<RateLimitRequest> read_rate_limit_request(std::string_view bytes);
@@ -72,6 +81,9 @@ struct RateLimitResponse {
   Code code = Code::kOk;
   std::vector<DescriptorStatus> statuses;
   std::vector<Header> headers;  // for the client's response
+  std::shared_ptr<const nlohmann::json> dynamic_metadata = nullptr;
+  // Of a refusal: until the whole request may pass. No field of the message.
+  std::optional<std::int64_t> wait_s = std::nullopt;
 };
 std::string encode(const RateLimitResponse& response);
 

@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "envoy/utf8.h"
+
 namespace brigade::envoy {
 namespace {
 
@@ -52,6 +54,12 @@ bool has_name(const QuotaUsage& usage) {
          size <= QuotaStream::kNameMax;
 }
 
+// Envoy would drop a whole answer that repeats another name.
+bool has_utf8_name(const QuotaUsage& usage) {
+  return std::all_of(usage.bucket.begin(), usage.bucket.end(),
+                     [](const Entry& entry) { return is_utf8(entry.key) && is_utf8(entry.value); });
+}
+
 BucketName name_of(const QuotaUsage& usage) {
   BucketName name;
   for (const Entry& entry : usage.bucket) {
@@ -77,7 +85,7 @@ void QuotaStream::leave(Bucket& bucket) {
 
 // Envoy may write the entries of one name in any order.
 QuotaStream::Buckets::iterator QuotaStream::bucket_of(const QuotaUsage& usage,
-                                                      base::TimePoint now) {
+                                                      const RuleLimit* limit, base::TimePoint now) {
   BucketName name = name_of(usage);
   std::vector<std::string_view> texts;
   std::sort(name.begin(), name.end());
@@ -86,19 +94,43 @@ QuotaStream::Buckets::iterator QuotaStream::bucket_of(const QuotaUsage& usage,
   }
   std::string text = joined(texts);
   const auto found = buckets_.find(text);
-  if (found != buckets_.end() || buckets_.size() >= kBucketsMax) {
+  const bool spread = limit != nullptr && limit->spec && limit->spec->is_spread();
+  std::size_t& kept = kept_.at(spread ? 1 : 0);
+  if (found != buckets_.end() || kept >= kBucketsMax) {
     return found;
   }
+  ++kept;
   held_ += bytes_of(text);
-  return buckets_
-      .emplace(std::move(text), Bucket{.name = std::move(name), .limit = {}, .used_at = now})
-      .first;
+  Bucket bucket{.name = std::move(name), .limit = {}, .used_at = now, .spread = spread};
+  return buckets_.emplace(std::move(text), std::move(bucket)).first;
 }
 
-void QuotaStream::answer(Bucket& bucket, const Rules::Match& match, const QuotaUsage& usage,
+bool QuotaStream::lets_all_pass(const RuleLimit* limit) const {
+  return limit == nullptr || limit->unlimited || limit->shadow || service_.options().shadow;
+}
+
+// Without an answer Envoy would go by its own fallback, which lets everything pass unless it is
+// set. It tells of each bucket until it is told to drop it.
+QuotaAction QuotaStream::answer_unkept(const QuotaUsage& usage, const RuleLimit* limit) {
+  QuotaAction action{.bucket = name_of(usage), .kind = QuotaAction::Kind::kAbandon};
+  if (usage.allowed == 0 && usage.denied == 0) {
+    return action;
+  }
+  const bool matched = usage.bucket.size() <= kEntriesMax;
+  const bool passes = matched ? lets_all_pass(limit) : service_.options().shadow;
+  if (!passes) {
+    service_.note_too_large(
+        "its quota bucket refuses everything: the name has more than 1024 bytes or 8 entries, or "
+        "that Envoy has more than 1000 such buckets");
+  }
+  action.kind = passes ? QuotaAction::Kind::kAllowAll : QuotaAction::Kind::kDenyAll;
+  action.lasts_s = kRuleLastsS;
+  return action;
+}
+
+void QuotaStream::answer(Bucket& bucket, const RuleLimit* limit, const QuotaUsage& usage,
                          std::vector<QuotaAction>& actions) {
-  const RuleLimit* const limit = match.limit;
-  const bool free = limit == nullptr || limit->unlimited || limit->shadow || service_.in_shadow();
+  const bool free = lets_all_pass(limit);
   if (limit != nullptr) {
     service_.count(*limit, std::min(usage.allowed, kUsageMax), std::min(usage.denied, kUsageMax));
   }
@@ -134,7 +166,8 @@ void QuotaStream::answer(Bucket& bucket, const Rules::Match& match, const QuotaU
   actions.push_back(std::move(action));
 }
 
-std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::TimePoint now) {
+std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::TimePoint now,
+                                             bool short_of_memory) {
   service_.count_report();
   std::vector<QuotaAction> actions;
   if (!reports.domain.empty() && reports.domain.size() <= kNameMax) {
@@ -146,12 +179,20 @@ std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::
       continue;
     }
     const bool used = usage.allowed > 0 || usage.denied > 0;
-    const auto found = has_name(usage) ? bucket_of(usage, now) : buckets_.end();
-    if (found == buckets_.end()) {
-      // Envoy tells of each bucket until it is told to drop it: its reports would become too long.
-      if (!used || !has_name(usage)) {
-        actions.push_back({.bucket = name_of(usage), .kind = QuotaAction::Kind::kAbandon});
+    if (!has_utf8_name(usage) || (short_of_memory && !has_name(usage))) {
+      if (used) {
+        service_.note_too_large(
+            "no assignment can be sent for its quota bucket: the name is not UTF-8, or is long "
+            "while memory is short. Envoy goes by no_assignment_behavior");
       }
+      continue;
+    }
+    const RuleLimit* const limit = usage.bucket.size() <= kEntriesMax
+                                       ? rules->match_any_order(domain_, usage.bucket).limit
+                                       : nullptr;
+    const auto found = has_name(usage) ? bucket_of(usage, limit, now) : buckets_.end();
+    if (found == buckets_.end()) {
+      actions.push_back(answer_unkept(usage, limit));
       continue;
     }
     Bucket& bucket = found->second;
@@ -159,11 +200,12 @@ std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::
       bucket.used_at = now;
     }
     if (now - bucket.used_at < kIdleFor) {
-      answer(bucket, rules->match_any_order(domain_, usage.bucket), usage, actions);
+      answer(bucket, limit, usage, actions);
       continue;
     }
     leave(bucket);
     actions.push_back({.bucket = bucket.name, .kind = QuotaAction::Kind::kAbandon});
+    --kept_.at(bucket.spread ? 1 : 0);
     held_ -= bytes_of(found->first);
     buckets_.erase(found);
   }

@@ -1,10 +1,12 @@
 // One stream of Envoy's quota service: an Envoy reports what went through its buckets, and is told
 // what it may admit by itself.
 //
-// Threads: single-threaded (the loop's). Limits: kBucketsMax, and kNameMax for each one's name;
-// with others Envoy does what its own configuration says.
+// Threads: single-threaded (the loop's). Limits: kBucketsMax that may have a part of a limit, as
+// many others, and kNameMax for each one's name. A bucket beyond these is told to refuse everything
+// if a limit applies to it.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <map>
 #include <string>
@@ -28,8 +30,10 @@ class QuotaStream {
   QuotaStream(const QuotaStream&) = delete;
   QuotaStream& operator=(const QuotaStream&) = delete;
 
-  // The answers to a report; they must be sent at once.
-  std::vector<QuotaAction> report(const QuotaReports& reports, base::TimePoint now);
+  // The answers to a report; they must be sent at once. An answer repeats its bucket's name, so
+  // long names get none while memory is short.
+  std::vector<QuotaAction> report(const QuotaReports& reports, base::TimePoint now,
+                                  bool short_of_memory = false);
   // What has changed since.
   std::vector<QuotaAction> news();
   // Memory for its buckets, in bytes.
@@ -42,18 +46,24 @@ class QuotaStream {
     node::ProxyId proxy = 0;
     base::TimePoint used_at;
     bool passes = false;  // it was told last that everything may pass
+    bool spread = false;  // its limit could be assigned when it came
   };
   using Buckets = std::map<std::string, Bucket>;
 
   // The end: it is one too many. Requires: has_name().
-  Buckets::iterator bucket_of(const QuotaUsage& usage, base::TimePoint now);
+  Buckets::iterator bucket_of(const QuotaUsage& usage, const RuleLimit* limit, base::TimePoint now);
+  // The answer for a bucket that is not kept.
+  QuotaAction answer_unkept(const QuotaUsage& usage, const RuleLimit* limit);
+  [[nodiscard]] bool lets_all_pass(const RuleLimit* limit) const;
   void leave(Bucket& bucket);
-  void answer(Bucket& bucket, const Rules::Match& match, const QuotaUsage& usage,
+  void answer(Bucket& bucket, const RuleLimit* limit, const QuotaUsage& usage,
               std::vector<QuotaAction>& actions);
 
   RateLimitService& service_;
   std::string domain_;  // told with the first report, at least
   Buckets buckets_;     // by the text of their names
+  // By Bucket::spread: values that visitors make up must not crowd out the assignments.
+  std::array<std::size_t, 2> kept_{};
   std::size_t held_ = 0;
 };
 

@@ -4,7 +4,6 @@
 // Threads: single-threaded (the loop's). Knows no connection: servers hand requests in.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -18,8 +17,11 @@
 #include "access/access_control.h"
 #include "api/decision_metrics.h"
 #include "api/decision_service.h"
+#include "envoy/call_part.h"
 #include "envoy/grpc_session.h"
 #include "envoy/messages.h"
+#include "envoy/rate_limit_options.h"
+#include "envoy/rule_counters.h"
 #include "envoy/rules.h"
 
 namespace brigade::envoy {
@@ -29,13 +31,6 @@ struct RateLimitFailure {
   std::string message;
 };
 using RateLimitReply = std::variant<RateLimitResponse, RateLimitFailure>;
-
-struct RateLimitOptions {
-  bool shadow = false;  // the answer is always OK
-  // Names of headers that tell clients the tightest limit, what is left of it, and the seconds
-  // until it is reset; empty: none.
-  std::array<std::string, 3> headers;
-};
 
 class RateLimitService {
  public:
@@ -56,6 +51,11 @@ class RateLimitService {
 
   // Whether it can answer: the node is ready, and there are rules.
   [[nodiscard]] bool serves() const { return rules_ != nullptr && decisions_.ready(); }
+  // What health checks are told.
+  [[nodiscard]] bool healthy() const;
+  [[nodiscard]] const RateLimitOptions& options() const { return options_; }
+  // Counts a call or a bucket that is refused for its size, and tells the log now and then.
+  void note_too_large(std::string_view why);
 
   // Why whoever shows this Authorization header may not do what needs this permission for all
   // limits; nullopt if it may.
@@ -68,7 +68,6 @@ class RateLimitService {
   // What a proxy has let through and refused by itself.
   void count(const RuleLimit& limit, std::uint64_t allowed, std::uint64_t denied);
   void count_report() { ++reports_; }
-  [[nodiscard]] bool in_shadow() const { return options_.shadow; }
   void declare_again() { undeclared_(); }
 
   // Answers at once and returns 0, or later once. The views live for the call.
@@ -85,24 +84,26 @@ class RateLimitService {
   [[nodiscard]] std::vector<api::SampledFamily> metrics() const;
 
  private:
-  class Call;
+  struct Call;
   std::optional<RateLimitFailure> identify(access::Caller& caller, std::string_view authorization,
                                            access::Permission needs) const;
-  struct Counters {
-    std::uint64_t total_hits = 0;
-    std::uint64_t over_limit = 0;
-    std::uint64_t near_limit = 0;  // admitted when less than a fifth was left
-    std::uint64_t within_limit = 0;
-    std::uint64_t shadow_mode = 0;
-  };
+  // Why the request gets no decision; `caller` is who asks.
+  std::optional<RateLimitFailure> failure_before(const RateLimitRequest& request,
+                                                 std::string_view authorization,
+                                                 access::Caller& caller) const;
+  // Answers it. `late`: its client waits no longer.
+  void finish(Call& call, bool late);
+  void fail(const Answer& answer, const RateLimitFailure& failure);
+  void count(const CallPart& part, const DescriptorStatus& status);
 
   api::DecisionService& decisions_;
   RateLimitOptions options_;
   std::function<void()> undeclared_;
   std::shared_ptr<const Rules> rules_;
-  std::vector<Counters> counters_;  // by RuleLimit::index
+  RuleCounters counters_;
   std::uint64_t requests_ = 0;
   std::uint64_t errors_ = 0;
+  std::uint64_t too_large_ = 0;
   std::uint64_t reports_ = 0;  // of quotas
   node::ProxyId last_proxy_ = 0;
   std::unordered_map<Ticket, std::unique_ptr<Call>> calls_;  // that wait for a decision

@@ -155,7 +155,13 @@ Rules::Match Rules::match_any_order(std::string_view domain, std::span<const Ent
 
 RuleLimit& Rules::add_limit(std::unique_ptr<RuleLimit> limit) {
   limit->index = limits_.size();
+  by_name_.emplace(limit->name, limit.get());
   return *limits_.emplace_back(std::move(limit));
+}
+
+const RuleLimit* Rules::find_limit(std::string_view name) const {
+  const auto found = by_name_.find(name);
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
 Rules::Match Rules::match(std::string_view domain, std::span<const Entry> entries) const {
@@ -172,9 +178,9 @@ Rules::Match Rules::match(std::string_view domain, std::span<const Entry> entrie
     }
   }
   if (rule == nullptr || rule->limit == nullptr) {
-    return {};
+    return {.rule = rule, .limit = nullptr, .key = {}};
   }
-  Match match{.limit = rule->limit, .key = {}};
+  Match match{.rule = rule, .limit = rule->limit, .key = {}};
   if (open.size() == 1 && !open.front().empty()) {
     match.key = open.front();  // as people know it
   } else if (!open.empty()) {
@@ -194,11 +200,11 @@ std::vector<bucket::LimitSpec> Rules::specs() const {
 }
 
 std::string RuleLimit::full_name() const {
-  std::string name = domain;
+  std::string full = domain;
   for (const std::string& part : path) {
-    name += '.' + part;
+    full += '.' + part;
   }
-  return name;
+  return full;
 }
 
 std::string Rules::text() const {

@@ -11,8 +11,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
+
+#include <nlohmann/json_fwd.hpp>
 
 #include "base/time.h"
 #include "bucket/limit_spec.h"
@@ -27,13 +30,16 @@ std::optional<base::Duration> period_of(Unit unit, std::uint32_t multiplier);
 // What a rule says of the requests that it is for.
 struct RuleLimit {
   std::size_t index = 0;  // among Rules::limits()
+  std::string name;       // limit_name(), also where there is no `spec`
   std::string domain;
   std::vector<std::string> path;  // "key" or "key_value" of each level, as the reference counts it
+  std::vector<std::string> open_keys;  // of the levels whose values make up a bucket's key
   bool unlimited = false;
   CurrentLimit limit;  // as it is told to clients
   std::vector<std::string> replaces;
   bool shadow = false;
   bool quota = false;
+  std::shared_ptr<const nlohmann::json> metadata;  // with RulesOptions::keep_metadata; may be null
   // The limit that Brigade keeps for it; nullopt when there is nothing to count: it is unlimited,
   // or refuses everything.
   std::optional<bucket::LimitSpec> spec;
@@ -53,6 +59,9 @@ struct Rule {
   Values values = Values::kAll;
   bool together = false;  // a pattern's values share one limit
   const RuleLimit* limit = nullptr;
+  // These hold for limits that Envoy sends along, too, even where the rule has none of its own.
+  bool charged_after = false;  // hits are known after the response
+  std::optional<std::uint32_t> burst;
   std::vector<std::unique_ptr<Rule>> below;
 
   // The rule below this one that such an entry leads to.
@@ -72,7 +81,8 @@ struct Rule {
 class Rules {
  public:
   struct Match {
-    const RuleLimit* limit = nullptr;  // null: no rule is for it
+    const Rule* rule = nullptr;        // null: no rule is for it
+    const RuleLimit* limit = nullptr;  // null: or that rule has no limit
     std::string key;                   // of the bucket; empty when the limit has only one
   };
 
@@ -83,6 +93,9 @@ class Rules {
   [[nodiscard]] Match match_any_order(std::string_view domain,
                                       std::span<const Entry> entries) const;
   [[nodiscard]] std::span<const std::unique_ptr<RuleLimit>> limits() const { return limits_; }
+  [[nodiscard]] bool has_domains() const { return !domains_.empty(); }
+  // By RuleLimit::name; null when there is none.
+  [[nodiscard]] const RuleLimit* find_limit(std::string_view name) const;
   // What Brigade has to keep for them.
   [[nodiscard]] std::vector<bucket::LimitSpec> specs() const;
   // One line for each limit, for people.
@@ -90,11 +103,13 @@ class Rules {
 
   // Begins a domain, or goes on with it.
   Rule& domain(const std::string& name) { return domains_[name]; }
+  // Requires: it has its name.
   RuleLimit& add_limit(std::unique_ptr<RuleLimit> limit);
 
  private:
   std::map<std::string, Rule, std::less<>> domains_;
   std::vector<std::unique_ptr<RuleLimit>> limits_;
+  std::unordered_map<std::string_view, const RuleLimit*> by_name_;  // views into `limits_`
 };
 
 // How the names of limits that rules have begin.

@@ -8,11 +8,13 @@
 #include <optional>
 #include <utility>
 
+#include <nlohmann/json.hpp>
 #include <yaml-cpp/yaml.h>
 
 #include "api/yaml_error.h"
 #include "base/did_you_mean.h"
 #include "base/number.h"
+#include "envoy/utf8.h"
 
 namespace brigade::envoy {
 namespace {
@@ -25,7 +27,8 @@ constexpr std::size_t kDepthMax = 32;
 constexpr std::size_t kMergesMax = 200'000;
 constexpr std::size_t kMergeDepthMax = 16;
 constexpr std::size_t kRulesMax = 100'000;
-constexpr std::size_t kLimitsMax = 10'000;  // as many as a cluster keeps
+constexpr std::size_t kMetadataValuesMax = 1'000'000;  // of all rules
+constexpr std::size_t kLimitsMax = 10'000;             // as many as a cluster keeps
 
 constexpr std::array<std::pair<std::string_view, Unit>, 7> kUnits{{{"second", Unit::kSecond},
                                                                    {"minute", Unit::kMinute},
@@ -288,6 +291,46 @@ Metadata read_metadata(FieldReader& in, const YAML::Node& node) {
   return ours;
 }
 
+// Nullopt when it is nested too deeply, or has more values than `room`, which is counted down.
+std::optional<nlohmann::json> json_of(const YAML::Node& node, std::size_t depth,
+                                      std::size_t& room) {
+  if (depth > kDepthMax || room == 0) {
+    return std::nullopt;
+  }
+  --room;
+  if (node.IsScalar()) {
+    const bool plain = node.Tag() == "?";  // not in quotes
+    const auto number = plain ? base::read_number(node.Scalar()) : std::nullopt;
+    if (bool flag = false; plain && YAML::convert<bool>::decode(node, flag)) {
+      return nlohmann::json(flag);
+    }
+    if (!number) {
+      return nlohmann::json(as_utf8(node.Scalar()));
+    }
+    const bool whole = *number == std::floor(*number) && std::abs(*number) < 1e15;
+    return whole ? nlohmann::json(static_cast<std::int64_t>(*number)) : nlohmann::json(*number);
+  }
+  nlohmann::json all = node.IsMap()        ? nlohmann::json::object()
+                       : node.IsSequence() ? nlohmann::json::array()
+                                           : nlohmann::json();
+  for (const auto& item : node) {
+    auto value = json_of(node.IsMap() ? item.second : YAML::Node(item), depth + 1, room);
+    if (!value) {
+      return std::nullopt;
+    }
+    if (node.IsMap()) {
+      all[as_utf8(item.first.Scalar())] = *std::move(value);
+    } else {
+      all.push_back(*std::move(value));
+    }
+  }
+  return all;
+}
+
+std::string level_name(const std::string& key, const std::string& value) {
+  return value.empty() ? key : key + "_" + value;
+}
+
 // ---- the tree ----
 
 class RulesReader {
@@ -321,6 +364,7 @@ class RulesReader {
   struct RuleBody {
     std::unique_ptr<RuleLimit> limit;
     Metadata ours;
+    std::shared_ptr<const nlohmann::json> metadata;
     YAML::Node below;
     bool shadow = false;
     bool quota = false;
@@ -338,13 +382,19 @@ class RulesReader {
       return;
     }
     path.emplace_back(rule->key, rule->value);
-    open_ += rule->is_open() ? 1 : 0;
+    const std::size_t open_above = open_.size();
+    if (rule->is_open()) {
+      open_.push_back(rule->key);
+    }
     together_ += rule->together ? 1 : 0;
+    said.ours.charges = said.ours.charges || is_named_as_charged(path);
+    rule->charged_after = said.ours.charges;
+    rule->burst = said.ours.burst;
     if (said.limit) {
       rule->limit = &keep(node, said, path);
     }
     read_list(said.below, *rule, path);
-    open_ -= rule->is_open() ? 1 : 0;
+    open_.resize(open_above);
     together_ -= rule->together ? 1 : 0;
     above.add(std::move(rule));
   }
@@ -365,6 +415,7 @@ class RulesReader {
         said.below.reset(value);
       } else if (name == "metadata") {
         said.ours = read_metadata(in_, value);
+        said.metadata = options_.keep_metadata && value.IsMap() ? whole_metadata(value) : nullptr;
       } else {
         // Those of metrics change nothing: labels are the rule's in any case.
         const bool on = in_.flag(value);
@@ -374,6 +425,27 @@ class RulesReader {
       }
     });
     return said;
+  }
+
+  std::shared_ptr<const nlohmann::json> whole_metadata(const YAML::Node& node) {
+    auto all = json_of(node, 0, metadata_room_);
+    if (!all) {
+      in_.fail(node, "metadata: expected at most 32 levels, and a million values in all rules");
+      return nullptr;
+    }
+    return std::make_shared<const nlohmann::json>(*std::move(all));
+  }
+
+  [[nodiscard]] bool is_named_as_charged(const Path& path) const {
+    if (options_.charge_after.empty()) {
+      return false;
+    }
+    std::string name = domain_;
+    for (const auto& [key, value] : path) {
+      name += '.' + level_name(key, value);
+    }
+    return std::any_of(options_.charge_after.begin(), options_.charge_after.end(),
+                       [&](const std::string& names) { return fits(names, name); });
   }
 
   void check(const YAML::Node& node, Rule& rule, const Rule& above, std::size_t depth) {
@@ -394,15 +466,19 @@ class RulesReader {
   }
 
   RuleLimit& keep(const YAML::Node& node, RuleBody& said, const Path& path) {
+    // Another limit than the same rule without `share_threshold`: nodes with the old files go on
+    // to ask for that one.
+    Path named = path;
+    named.back().second += together_ > 0 ? "=" : "";
+    said.limit->name = limit_name(domain_, named);
     RuleLimit& limit = rules_.add_limit(std::move(said.limit));
     limit.domain = domain_;
+    limit.open_keys = open_;
     limit.shadow = said.shadow;
-    limit.quota = said.quota;
+    limit.quota = said.quota || options_.quota;
+    limit.metadata = said.metadata;
     for (const auto& [key, value] : path) {
-      limit.path.push_back(key);
-      if (!value.empty()) {
-        limit.path.back().append("_").append(value);
-      }
+      limit.path.push_back(level_name(key, value));
     }
     const auto period = period_of(limit.limit.unit, limit.limit.multiplier);
     if (!limit.unlimited && !period) {
@@ -413,21 +489,14 @@ class RulesReader {
     }
     const auto requests = base::Tokens::whole(limit.limit.requests_per_unit);
     bucket::LimitSpec& spec = limit.spec.emplace();
-    // Another limit than the same rule without `share_threshold`: nodes with the old files go on
-    // to ask for that one.
-    Path named = path;
-    named.back().second += together_ > 0 ? "=" : "";
-    spec.name = limit_name(domain_, named);
+    spec.name = limit.name;
     spec.burst = said.ours.burst ? base::Tokens::whole(*said.ours.burst) : requests;
-    spec.charges =
-        said.ours.charges ||
-        std::any_of(options_.charge_after.begin(), options_.charge_after.end(),
-                    [&](const std::string& names) { return fits(names, limit.full_name()); });
+    spec.charges = said.ours.charges;
     if (!said.ours.burst && !said.ours.steady) {
       spec.window = window_of(limit.limit);
     }
     spec.set_rate({.amount = requests, .period = *period});
-    spec.per_key = open_ > 0;
+    spec.per_key = !open_.empty();
     // What is quota never refuses by itself.
     spec.shadow = limit.shadow || limit.quota || options_.shadow;
     if (const auto status = bucket::validate(spec); !status) {
@@ -442,10 +511,11 @@ class RulesReader {
   FieldReader in_;
   Rules rules_;
   std::string domain_;
-  std::size_t open_ = 0;      // levels down to here with a bucket for each value
-  std::size_t together_ = 0;  // and such with one for all values that fit
+  std::vector<std::string> open_;  // keys of the levels down to here with a bucket for each value
+  std::size_t together_ = 0;       // levels with one for all values that fit
   std::size_t count_ = 0;
   std::size_t kept_ = 0;
+  std::size_t metadata_room_ = kMetadataValuesMax;
 };
 
 }  // namespace

@@ -19,6 +19,8 @@ struct RulesOptions {
   bool shadow = false;         // count everything, refuse nothing
   // RuleLimit::full_name, with '*' for any text: their hits are known after the response.
   std::vector<std::string> charge_after;
+  bool quota = false;          // every limit is in quota mode
+  bool keep_metadata = false;  // all that rules say under `metadata`
 };
 
 // All of them or nothing: the first thing that is wrong is told with its file, its line and what

@@ -114,8 +114,16 @@ Json value_of(Fields message, std::size_t depth) {
       case tag_and_type(5, kBytes):
         value = struct_of(message.get_message(), depth);
         break;
+      case tag_and_type(6, kBytes): {
+        value = Json::array();
+        Fields list = message.get_message();
+        while (depth < kNestingMax && list.next(1, kBytes)) {
+          value.push_back(value_of(list.get_message(), depth + 1));
+        }
+        break;
+      }
       default:
-        message.skip();  // lists mean nothing to Brigade
+        message.skip();
     }
   }
   return value;

@@ -1,7 +1,9 @@
 brigade_test(envoy
   SOURCES
     grpc_conversation_test.cc
+    header_trimmer_test.cc
     http_conversation_test.cc
+    message_cutter_test.cc
     messages_test.cc
     quota_stream_test.cc
     rate_limit_service_test.cc

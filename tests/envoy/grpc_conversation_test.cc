@@ -1,6 +1,7 @@
 #include "envoy/grpc_conversation.h"
 
 #include <doctest/doctest.h>
+#include <protozero/pbf_writer.hpp>
 
 #include "envoy/json_messages.h"
 #include "envoy/rules_files.h"
@@ -184,12 +185,66 @@ TEST_CASE("a stop sends clients elsewhere and answers what was asked") {
   CHECK(answer.headers.at("grpc-status") == "0");
 }
 
-TEST_CASE("headers and messages beyond the limits end their stream and no other") {
+// A field that no RateLimitRequest has, of this size.
+std::string padding(std::size_t size) {
+  std::string bytes;
+  protozero::pbf_writer(bytes).add_string(15, std::string(size, 'x'));
+  return bytes;
+}
+
+// "OK", "OVER_LIMIT", or that there is no such answer.
+std::string code_of(const GrpcClient::Answer& answer) {
+  return answer.body.size() < 7 ? "none" : answer.body[6] == 1 ? "OK" : "OVER_LIMIT";
+}
+
+TEST_CASE("long messages and headers are decided like any other") {
   Connected one;
-  CHECK(one.call(kMethod, framed(request()), {{"x", std::string(9000, 'x')}}).reset != 0);
-  CHECK(one.call(kMethod, framed(std::string(70'000, 'x'))).reset == NGHTTP2_ENHANCE_YOUR_CALM);
-  CHECK(one.call(kMethod, framed(request())).headers.at("grpc-status") == "0");
+  one.decisions.bursts["envoy/d/k:v"] = 3;
+  CHECK(code_of(one.call(kMethod, framed(padding(4'000'000) + request()))) == "OK");
+  CHECK(code_of(one.call(kMethod, framed(request()), {{"x", std::string(60'000, 'x')}})) == "OK");
+  CHECK(code_of(one.call(kMethod, framed(request()), {{"x", " \x01\xff"}})) == "OK");
+  CHECK(code_of(one.call(kMethod, framed(request()))) == "OVER_LIMIT");
+  CHECK(one.decisions.turned_away.empty());
   CHECK(one.server.held() == 0);
+}
+
+TEST_CASE("what is too large to read is over the limit, counted and logged") {
+  Connected one;
+  std::string descriptors;
+  for (std::size_t i = 0; i <= RateLimitRequest::kDescriptorsMax; ++i) {
+    descriptors.append("\x12\x00", 2);
+  }
+  std::string entries;
+  for (std::size_t i = 0; i <= RateLimitRequest::kEntriesMax; ++i) {
+    entries.append("\x0a\x00", 2);
+  }
+  std::string descriptor;
+  protozero::pbf_writer(descriptor).add_message(2, entries);
+  for (const std::string& more : {padding(5'000'000), descriptors, descriptor}) {
+    const GrpcClient::Answer& answer = one.call(kMethod, framed(request() + more));
+    CHECK(code_of(answer) == "OVER_LIMIT");
+    CHECK(answer.headers.at("grpc-status") == "0");
+  }
+  CHECK(one.decisions.turned_away.size() == 3);
+  CHECK(one.service.metrics().back().name == "brigade_envoy_too_large_total");
+  CHECK(one.service.metrics().back().samples.at(0).value == 3);
+  CHECK(one.server.held() == 0);
+  CHECK(code_of(one.call(kMethod, framed(request()))) == "OK");
+}
+
+TEST_CASE("while memory is short, long calls are refused and short ones decided") {
+  Connected one;
+  const std::int32_t begun = one.client.open(kMethod);
+  one.client.send(begun, framed(padding(200'000) + request()).substr(0, 100'000));
+  one.talk();
+  CHECK(one.server.held() >= 100'000);
+  one.server.set_short_of_memory(true);
+  one.client.send(begun, "x");
+  one.talk();
+  CHECK(code_of(one.client.answers[begun]) == "OVER_LIMIT");
+  CHECK(one.server.held() < 1000);
+  CHECK(code_of(one.call(kMethod, framed(padding(100'000) + request()))) == "OVER_LIMIT");
+  CHECK(code_of(one.call(kMethod, framed(request()))) == "OK");
 }
 
 TEST_CASE("what is not HTTP/2 ends the connection") {

@@ -53,6 +53,43 @@ TEST_CASE("POST /json answers as the gRPC method does") {
   CHECK(one.say(Connected::post(kAsk)).starts_with("503 "));
 }
 
+TEST_CASE("no value and no cost turns a refusal of POST /json into an error") {
+  const auto with = [](const std::string& value, const std::string& hits = "1") {
+    return Connected::post(R"({"domain":"d","descriptors":[{"entries":[{"key":"k","value":"v"}]},)"
+                           R"({"entries":[{"key":"x","value":")" +
+                           value + R"("}]}],"hitsAddend":)" + hits + "}");
+  };
+  Connected one;
+  CHECK(one.say(with(std::string(1'000'000, ','))).starts_with("200 "));
+  CHECK(one.server.held() < 100'000);
+  for (const char* value : {"\xff\xc3", R"(\udc80)", R"(\ud800\\ud800 \ud83d\ude00)"}) {
+    CHECK(one.say(with(value)).starts_with("429 "));
+  }
+  for (const char* hits : {"4294967296", "1e30", R"("99999999999999999999999")"}) {
+    CHECK(one.say(with("a", hits)).starts_with("429 "));
+  }
+  CHECK(one.decisions.turned_away.empty());
+}
+
+TEST_CASE("a POST /json that is too large to read is over the limit") {
+  std::string values = R"({"domain":"d","descriptors":[{})";
+  for (int i = 0; i < 100'000; ++i) {
+    values += ",{}";
+  }
+  for (const std::string& request :
+       {Connected::post(std::string(5'000'000, ' ')), Connected::post(values + "]}"),
+        Connected::post(kAsk, "tracestate: " + std::string(70'000, 'x') + "\r\n")}) {
+    Connected one;
+    CHECK(one.say(request).starts_with(R"(429 {"overallCode":"OVER_LIMIT")"));
+    CHECK(one.decisions.turned_away.size() == 1);
+  }
+  Connected one;
+  one.server.set_short_of_memory(true);
+  CHECK(one.say(Connected::post(kAsk)).starts_with("200 "));
+  CHECK(one.say(Connected::post(std::string(200'000, ' ')).substr(0, 100'000)).starts_with("429 "));
+  CHECK(one.server.held() < 1000);
+}
+
 TEST_CASE("a decision that comes later is answered before the next request") {
   Connected one;
   one.decisions.parks = true;

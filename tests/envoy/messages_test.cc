@@ -69,7 +69,7 @@ TEST_CASE("JSON is read as proto3 has it") {
   CHECK(request->descriptors[1].gives_back);
   for (const char* text :
        {"", "[]", "{", R"({"domian":"d"})", R"({"domain":5})", R"({"descriptors":{}})",
-        R"({"hitsAddend":-1})", R"({"hitsAddend":4294967296})",
+        R"({"hitsAddend":-1})", R"({"hitsAddend":"1x"})",
         R"({"descriptors":[{"limit":{"requestsPerUnit":4294967297}}]})",
         R"({"descriptors":[{"limit":{"unit":"FORTNIGHT"}}]})"}) {
     CAPTURE(text);

@@ -1,6 +1,7 @@
 #include "envoy/quota_stream.h"
 
 #include <doctest/doctest.h>
+#include <protozero/pbf_writer.hpp>
 
 #include "envoy/grpc_conversation.h"
 #include "envoy/rules_files.h"
@@ -171,13 +172,20 @@ TEST_CASE("an Envoy has a bounded number of buckets, with names of a bounded len
   for (std::size_t i = 0; i < 2 * QuotaStream::kBucketsMax; ++i) {
     one.report({{"other", std::to_string(i)}});
   }
-  CHECK(one.report({{"other", "new"}}).empty());
+  CHECK(one.report({{"other", "new"}}).at(0).kind == Kind::kAllowAll);
+  CHECK(one.report({{"k", "blocked"}}).at(0).kind == Kind::kDenyAll);
+  CHECK(one.report({{"k", "v"}}).at(0).kind == Kind::kTokenBucket);  // it is not crowded out
   CHECK(one.report({{"other", "new"}}, 0).at(0).kind == Kind::kAbandon);
   CHECK(one.report({{"other", "0"}}).size() == 1);
   CHECK(one.stream->held() < QuotaStream::kBucketsMax * 400);
   Fixture two;
   const std::string much(QuotaStream::kNameMax, 'x');
-  CHECK(two.report({{"other", much}}).at(0).kind == Kind::kAbandon);  // else it tells it for ever
+  CHECK(two.report({{"other", much}}).at(0).kind == Kind::kAllowAll);
+  CHECK(two.report({{"tenant", much}, {"path", "/a"}}).at(0).kind == Kind::kDenyAll);
+  CHECK(two.decisions.turned_away.size() == 1);
+  CHECK(two.report({{"other", much}}, 0).at(0).kind == Kind::kAbandon);  // else it is told for ever
+  CHECK(two.report({{"other", "\xff"}}).empty());  // Envoy would drop the whole answer
+  CHECK(two.stream->held() == 0);
   CHECK(two.report({}).empty());
 }
 
@@ -229,6 +237,22 @@ TEST_CASE("reports that come together are all answered") {
   one.client.send(stream, framed(kReport) + framed(kReport) + framed(kReport));
   one.talk();
   CHECK(one.decisions.asked.size() == 3);
+}
+
+TEST_CASE("a report of any length is answered") {
+  Connected one;
+  const std::int32_t stream = one.client.open(kMethod);
+  std::string report(kReport);
+  protozero::pbf_writer(report).add_message(2, std::string(2'000'000, 'x'));
+  for (int i = 0; i < 40; ++i) {
+    protozero::pbf_writer(report).add_message(15, std::string(60'000, 'x'));
+  }
+  one.client.send(stream, framed(report + std::string(kReport)));
+  one.talk();
+  CHECK(one.decisions.asked.size() == 2);
+  CHECK(one.decisions.turned_away.size() == 1);
+  CHECK_FALSE(one.client.answers[stream].ended);
+  CHECK(one.server.held() < 1000);
 }
 
 TEST_CASE("a stream ends with damaged reports, and when its node stops") {

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "envoy/call_response.h"
+#include "envoy/json_messages.h"
 #include "envoy/rules_files.h"
 #include "tests/api/some_users.h"
 #include "tests/envoy/counting_service.h"
@@ -23,14 +25,21 @@ descriptors:
     metadata: {brigade: {charge: after}}
     rate_limit: {unit: day, requests_per_unit: 9}
   - {key: spread, value: x, rate_limit: {unit: second, requests_per_unit: 1000}}
+  - {key: budget, metadata: {brigade: {charge: after}}}
+  - {key: narrow, rate_limit: {unit: hour, requests_per_unit: 100}, metadata: {brigade: {burst: 5}}}
+  - key: model
+    rate_limit: {unit: hour, requests_per_unit: 1}
+    metadata: {route: {name: "7", weights: [1, 2.5], spare: true}}
 )";
 
 struct Asking {
-  explicit Asking(RateLimitOptions options = {})
-      : service(decisions, std::move(options), [this] { ++undeclared; }) {
+  explicit Asking(const RateLimitOptions& options = {})
+      : service(decisions, options, [this] { ++undeclared; }) {
     const std::vector<RulesFile> files{{.name = "a.yaml", .text = kRules}};
     auto rules = std::make_shared<const Rules>(
-        std::move(read_rules(files, {.shadow = service_shadow})).value());
+        std::move(
+            read_rules(files, {.quota = options.quota, .keep_metadata = options.dynamic_metadata}))
+            .value());
     for (const bucket::LimitSpec& spec : rules->specs()) {
       decisions.bursts[spec.name] = spec.burst.floor();
       if (spec.shadow) {
@@ -70,7 +79,6 @@ struct Asking {
   }
 
   std::string authorization;
-  bool service_shadow = false;
   CountingService decisions;
   int undeclared = 0;
   std::string told;
@@ -122,7 +130,7 @@ TEST_CASE("several descriptors are charged together or not at all") {
   Asking asking;
   CHECK(asking.ask({Asking::one("three"), Asking::one("two")}) == "OK 2,1");
   CHECK(asking.ask({Asking::one("three"), Asking::one("two")}) == "OK 1,0");
-  CHECK(asking.ask({Asking::one("three"), Asking::one("two")}) == "OVER 0,!0");
+  CHECK(asking.ask({Asking::one("three"), Asking::one("two")}) == "OVER 1,!0");
   CHECK(asking.ask({Asking::one("three")}) == "OK 0");
   CHECK(asking.ask({Asking::one("closed"), Asking::one("spread")}) == "OVER !0,1000");
   CHECK(asking.ask({Asking::one("spread")}) == "OK 999");
@@ -134,8 +142,8 @@ TEST_CASE("hits that are known after the response are charged, and refuse the ne
   CHECK(asking.ask({Asking::one("llm", 15)}) == "OVER !0");
   CHECK(asking.decisions.used.at("envoy/d/llm:x ") == 15);
   CHECK(asking.ask({Asking::one("llm", 0)}) == "OVER !0");
-  CHECK(asking.ask({Asking::one("llm", 0), Asking::one("two")}) == "OVER !0,2");
-  CHECK(asking.ask({Asking::one("llm", 1), Asking::one("two")}) == "OVER !0,2");
+  CHECK(asking.ask({Asking::one("llm", 0), Asking::one("two")}) == "OVER !0,1");
+  CHECK(asking.ask({Asking::one("llm", 1), Asking::one("two")}) == "OVER !0,1");
   CHECK(asking.decisions.used.at("envoy/d/llm:x ") == 16);
   CHECK(asking.ask({Asking::one("two")}) == "OK 0");
 }
@@ -184,8 +192,121 @@ TEST_CASE("a limit sent along binds when its hits are known after the response")
   CHECK(asking.ask({look}) == "OK 10");
   CHECK(asking.ask({used}) == "OK 4");
   CHECK(asking.ask({look}) == "OK 4");
-  CHECK(asking.ask({used}) == "OK 0");  // all that was left
+  CHECK(asking.ask({used}) == "OVER !0");       // and charged: 2 in debt
+  CHECK(asking.last.statuses[0].reset_s == 4);  // the debt and a token, at one a second
   CHECK(asking.ask({look}) == "OVER !0");
+  used.hits = 1000;
+  CHECK(asking.ask({Asking::one("closed"), used}) == "OVER !0,!0");
+  CHECK(asking.decisions.used.at("10/60s 1:d3:llm1:x") == 20);  // at most one burst of debt
+}
+
+TEST_CASE("a limit sent along goes by its rule's settings, also where the rule has no limit") {
+  Asking asking;
+  const auto sent = [](std::string_view key, std::uint32_t count, std::uint64_t hits) {
+    Descriptor descriptor = Asking::one(key, hits);
+    descriptor.limit = LimitOverride{.requests_per_unit = count, .unit = Unit::kHour};
+    return descriptor;
+  };
+  CHECK(asking.ask({sent("budget", 10, 15)}) == "OVER !0");
+  CHECK(asking.ask({sent("budget", 10, 0)}) == "OVER !0");
+  CHECK(asking.ask({sent("narrow", 200, 1)}) == "OK 4");
+  CHECK(asking.last.statuses[0].limit->requests_per_unit == 200);
+  CHECK(asking.ask({sent("narrow", 3, 1)}) == "OK 2");
+}
+
+TEST_CASE("every status of a refusal is true, whichever kind of limit refused") {
+  Asking asking;
+  Descriptor sent = Asking::one("other");
+  sent.limit = LimitOverride{.requests_per_unit = 1, .unit = Unit::kMinute};
+  CHECK(asking.ask({sent, Asking::one("two", 2), Asking::one("three")}) == "OK 0,0,2");
+  CHECK(asking.ask({sent, Asking::one("two"), Asking::one("three")}) == "OVER !0,!0,2");
+  CHECK(asking.ask({Asking::one("closed"), sent, Asking::one("two")}) == "OVER !0,!0,!0");
+  CHECK(asking.ask({Asking::one("three", 3), Asking::one("two")}) == "OVER !2,!0");
+  CHECK(asking.ask({Asking::one("three")}) == "OK 1");  // the looks took nothing
+}
+
+TEST_CASE("a refusal tells the longest wait, rounded up") {
+  Asking asking({.shadow = false, .headers = {"L", "R", "T"}});
+  asking.decisions.waits["envoy/d/two"] = base::seconds(1800) + base::Duration(1);
+  asking.ask({Asking::one("three", 3), Asking::one("two", 2)});
+  CHECK(asking.ask({Asking::one("three"), Asking::one("two")}) == "OVER !0,!0");
+  CHECK(asking.last.statuses[0].reset_s == 8);
+  CHECK(asking.last.statuses[1].reset_s == 1801);
+  CHECK(asking.last.headers.at(2).value == "1801");
+  CHECK(with_wait_where_envoy_reads_it(asking.last).statuses[0].reset_s == 1801);
+}
+
+TEST_CASE("more limits than the node takes at once are decided all the same") {
+  Asking asking;
+  std::vector<Descriptor> many(70, Asking::one("spread"));
+  many.push_back(Asking::one("two", 2));
+  CHECK(asking.ask(many).starts_with("OK 999,998,"));
+  CHECK(asking.ask(many).starts_with("OVER "));
+  CHECK(asking.told.ends_with(",!0"));
+}
+
+TEST_CASE("a limit that is used up wins over one that cannot be decided") {
+  Asking asking;
+  asking.ask({Asking::one("two", 2)});
+  asking.decisions.bursts.erase("envoy/d/three:x");
+  Descriptor charged = Asking::one("llm");
+  asking.decisions.bursts.erase("envoy/d/llm:x");
+  CHECK(asking.ask({charged, Asking::one("two")}) == "OVER -,!0");
+  CHECK(asking.ask({charged, Asking::one("spread")}) == "error 14");
+}
+
+TEST_CASE("QUOTA_MODE refuses only when every descriptor is used up") {
+  Asking asking({.quota = true});
+  const std::vector<Descriptor> both{Asking::one("two"), Asking::one("three")};
+  CHECK(asking.ask(both) == "OK 1,2");
+  CHECK(asking.ask(both) == "OK 0,1");
+  CHECK(asking.ask(both) == "OK !0,0");
+  CHECK(asking.ask(both) == "OVER !0,!0");
+  CHECK(asking.ask({Asking::one("two"), Asking::one("free")}) == "OVER !0,-");
+  CHECK(asking.ask({Asking::one("two"), Asking::one("other")}) == "OK !0,-");
+}
+
+TEST_CASE("dynamic metadata has the request, and what the admitting rules say") {
+  Asking asking({.dynamic_metadata = true});
+  Descriptor model;
+  model.entries = {{"model", "a\xff"}};
+  const std::string request =
+      "\"dynamicMetadata\":{\"descriptors\":[{\"entries\":[\"model=a\xEF\xBF\xBD\"]}],\"domain\":"
+      "\"d\"";
+  asking.ask({model});
+  CHECK(to_json(asking.last)
+            .ends_with(request +
+                       R"(,"metadata":{"route":{"name":"7","spare":true,"weights":[1,2.5]}}}})"));
+  CHECK(encode(asking.last)
+            .find("\x0a\x06"
+                  "domain\x12\x03\x1a\x01"
+                  "d") != std::string::npos);
+  asking.ask({model});
+  CHECK(to_json(asking.last).ends_with(request + "}}"));
+  const std::string much(1'000'000, 'x');
+  model.entries = {{"model", much}};
+  asking.ask({model});
+  CHECK(encode(asking.last).size() < 70'000);
+}
+
+TEST_CASE("without rules calls get errors, and health goes by the reference's variables") {
+  const auto health = [](const RateLimitOptions& options) {
+    CountingService decisions;
+    RateLimitService service(decisions, options, [] {});
+    std::string told = service.healthy() ? "+" : "-";
+    service.ask({.domain = "d", .descriptors = {Asking::one("two")}}, {}, [&](const auto& reply) {
+      told += std::holds_alternative<RateLimitFailure>(reply) ? "error " : "answer ";
+    });
+    for (const std::vector<RulesFile>& files :
+         {std::vector<RulesFile>(), std::vector<RulesFile>{{.name = "a", .text = kRules}}}) {
+      service.use(std::make_shared<const Rules>(std::move(read_rules(files)).value()));
+      told += service.healthy() ? "+" : "-";
+    }
+    return told;
+  };
+  CHECK(health({}) == "-error ++");
+  CHECK(health({.healthy_without_rules = true}) == "+error ++");
+  CHECK(health({.healthy_without_rules = true, .healthy_needs_domain = true}) == "-error -+");
 }
 
 TEST_CASE("what cannot be decided is an error, never an answer") {

@@ -1,0 +1,193 @@
+#include "envoy/call_decider.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "node/service/multi_acquires.h"
+
+namespace brigade::envoy {
+namespace {
+
+// Other tokens are the indexes of parts.
+constexpr std::uint64_t kGroupToken = std::numeric_limits<std::uint64_t>::max();
+
+bool is_decided(const node::Decision& decision) {
+  return decision.admitted() || refuses(decision.verdict);
+}
+
+}  // namespace
+
+CallDecider::CallDecider(api::DecisionService& decisions, const RateLimitOptions& options,
+                         std::vector<CallPart> parts, std::function<void()> done)
+    : decisions_(decisions), options_(options), parts_(std::move(parts)), done_(std::move(done)) {}
+
+CallDecider::~CallDecider() {
+  if (awaited_ > 0) {
+    decisions_.abandon(*this);  // charges go on
+  }
+}
+
+bool CallDecider::begin() {
+  refused_ = std::any_of(parts_.begin(), parts_.end(),
+                         [&](const CallPart& part) { return part.is_over() && holds_back(part); });
+  return advance();
+}
+
+void CallDecider::decided(std::uint64_t token, const node::Decision& decision) {
+  --awaited_;
+  take(token, decision);
+  if (advance()) {
+    std::exchange(done_, nullptr)();
+  }
+}
+
+// A limit that every node has a share of waits for tokens of others, which a node that has none
+// itself cannot expect in time: the look says that they are short.
+void CallDecider::hurry() {
+  decisions_.abandon(*this);
+  awaited_ = 0;
+  if (std::exchange(stage_, Stage::kDone) != Stage::kDone) {
+    look_at_others();
+  }
+}
+
+bool CallDecider::holds_back(const CallPart& part) const {
+  return !options_.shadow && !options_.quota &&
+         (part.limit == nullptr || (!part.limit->shadow && !part.limit->quota));
+}
+
+// ---- asking ----
+
+bool CallDecider::advance() {
+  while (awaited_ == 0) {
+    const bool stopped = refused_ || failure_;
+    switch (stage_) {
+      case Stage::kCharges:
+        stage_ = Stage::kSent;
+        for (std::size_t i = 0; i < parts_.size(); ++i) {
+          if (parts_[i].charges()) {
+            ask(i, false);
+          }
+        }
+        break;
+      case Stage::kSent:
+        if (stopped || !ask_sent()) {
+          stage_ = Stage::kRules;
+          next_ = 0;
+        }
+        break;
+      case Stage::kRules:
+        if (stopped || !ask_rules()) {
+          stage_ = Stage::kLooks;
+        }
+        break;
+      case Stage::kLooks:
+        stage_ = Stage::kDone;
+        look_at_others();
+        break;
+      case Stage::kDone:
+        return true;
+    }
+  }
+  return false;
+}
+
+bool CallDecider::ask_sent() {
+  for (; next_ < parts_.size(); ++next_) {
+    if (parts_[next_].kind == CallPart::Kind::kSent && !parts_[next_].charges()) {
+      ask(next_++, false);
+      return true;
+    }
+  }
+  return false;
+}
+
+bool CallDecider::ask_rules() {
+  group_.clear();
+  for (; next_ < parts_.size() && group_.size() < node::MultiAcquires::kLimitsMax; ++next_) {
+    if (parts_[next_].kind == CallPart::Kind::kRule && !parts_[next_].charges()) {
+      group_.push_back(next_);
+    }
+  }
+  if (group_.size() == 1) {
+    ask(group_.front(), parts_[group_.front()].hits == 0);
+  } else if (!group_.empty()) {
+    std::vector<node::AcquireRequest> requests;
+    requests.reserve(group_.size());
+    for (const std::size_t index : group_) {
+      requests.push_back(parts_[index].rule_request(false));
+    }
+    take_or_wait(kGroupToken,
+                 decisions_.acquire_all(api::Protocol::kEnvoy, requests, *this, kGroupToken));
+  }
+  return !group_.empty();
+}
+
+void CallDecider::look_at_others() {
+  for (std::size_t i = 0; i < parts_.size(); ++i) {
+    if (parts_[i].has_bucket() && !parts_[i].decision && !parts_[i].unanswered) {
+      ask(i, true);
+    }
+  }
+}
+
+void CallDecider::ask(std::size_t index, bool peek) {
+  constexpr auto kProtocol = api::Protocol::kEnvoy;
+  const CallPart& part = parts_[index];
+  take_or_wait(index, part.kind == CallPart::Kind::kSent
+                          ? decisions_.throttle(kProtocol, part.sent_request(peek), *this, index)
+                          : decisions_.acquire(kProtocol, part.rule_request(peek), *this, index));
+}
+
+// ---- what comes back ----
+
+void CallDecider::take_or_wait(std::uint64_t token, const std::optional<node::Decision>& decision) {
+  if (decision) {
+    take(token, *decision);
+  } else {
+    ++awaited_;
+  }
+}
+
+void CallDecider::take(std::uint64_t token, const node::Decision& decision) {
+  if (token == kGroupToken) {
+    take_group(decision);
+  } else {
+    keep(token, decision);
+  }
+}
+
+void CallDecider::take_group(const node::Decision& decision) {
+  const bool has_each = decision.each.size() == group_.size();
+  for (std::size_t i = 0; i < group_.size(); ++i) {
+    if (decision.admitted()) {
+      keep(group_[i], has_each ? decision.each[i] : decision);
+    } else if (i == decision.refused_by) {
+      keep(group_[i], decision);
+    } else if (has_each && decision.each[i].burst > node::Tokens{}) {
+      // In a refusal, a limit that had enough is told as refused without a wait.
+      node::Decision own = decision.each[i];
+      if (own.verdict == node::Verdict::kRefused && own.retry_after == base::Duration::zero()) {
+        own.verdict = node::Verdict::kAdmitted;
+      }
+      keep(group_[i], own);
+    } else if (has_each && refuses(decision.verdict)) {
+      // The node has looked at all limits that can refuse.
+      parts_[group_[i]].unanswered = !parts_[group_[i]].limit->spec->shadow;
+    }
+  }
+}
+
+void CallDecider::keep(std::size_t index, const node::Decision& decision) {
+  CallPart& part = parts_[index];
+  if (is_decided(decision)) {
+    part.decide(decision);
+    refused_ = refused_ || (part.is_over() && holds_back(part));
+  } else if (!failure_ && stage_ != Stage::kDone) {
+    failure_ = decision.verdict;
+    part.unanswered = true;
+  }
+}
+
+}  // namespace brigade::envoy

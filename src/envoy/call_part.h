@@ -1,0 +1,54 @@
+// What one descriptor of a request comes to: the limit that counts it, and that limit's decision.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "envoy/messages.h"
+#include "envoy/rules.h"
+#include "node/types/decision.h"
+
+namespace brigade::envoy {
+
+// Whether a verdict says that there are not enough tokens. A full queue, of requests or of keys, is
+// one of a limit that is asked for too much.
+bool refuses(node::Verdict verdict);
+
+struct CallPart {
+  enum class Kind : std::uint8_t {
+    kFree,       // no rule matches, or another limit replaces it
+    kUnlimited,  // its rule says so
+    kClosed,     // a limit of zero
+    kRule,       // the limit of a rule
+    kSent,       // a limit that Envoy sent along in the descriptor
+  };
+
+  Kind kind = Kind::kFree;
+  const RuleLimit* limit = nullptr;  // null for a limit that was sent along
+  CurrentLimit told;
+  std::string key;
+  std::uint64_t hits = 1;
+  bool charged_after = false;              // its hits are known after the response
+  std::int64_t sent_burst = 0;             // of kSent
+  std::optional<node::Decision> decision;  // nullopt: not known
+  bool unanswered = false;                 // it was asked in vain
+
+  [[nodiscard]] bool has_bucket() const { return kind == Kind::kRule || kind == Kind::kSent; }
+  // Its hits were used already, and are charged whatever other limits say.
+  [[nodiscard]] bool charges() const { return has_bucket() && charged_after && hits > 0; }
+  // Whether it is above its limit, whatever that means for the request.
+  [[nodiscard]] bool is_over() const;
+
+  // What to ask the node; with `peek`, nothing is taken. The views point into this part.
+  [[nodiscard]] node::AcquireRequest rule_request(bool peek) const;
+  [[nodiscard]] node::ThrottleRequest sent_request(bool peek) const;
+  // Keeps the node's answer to one of these.
+  void decide(const node::Decision& answer);
+};
+
+// One part for each descriptor, in their order. The parts point into `rules`.
+std::vector<CallPart> parts_of(const RateLimitRequest& request, const Rules& rules);
+
+}  // namespace brigade::envoy

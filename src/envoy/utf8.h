@@ -1,0 +1,33 @@
+// Visitors put any bytes into headers, and Envoy passes them on. JSON and protobuf's strings allow
+// only UTF-8: Envoy drops a whole answer for one invalid string in it.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "api/json_text.h"
+
+namespace brigade::envoy {
+
+// Each byte that is not UTF-8 becomes U+FFFD.
+inline std::string as_utf8(std::string_view text) {
+  std::string valid;
+  valid.reserve(text.size());
+  while (!text.empty()) {
+    const std::size_t length = api::utf8_length(text);
+    valid += length == 0 ? "\xEF\xBF\xBD" : text.substr(0, length);
+    text.remove_prefix(std::max<std::size_t>(1, length));
+  }
+  return valid;
+}
+
+inline bool is_utf8(std::string_view text) {
+  for (std::size_t length = 1; length > 0 && !text.empty(); text.remove_prefix(length)) {
+    length = api::utf8_length(text);
+  }
+  return text.empty();
+}
+
+}  // namespace brigade::envoy
