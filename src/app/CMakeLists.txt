@@ -51,10 +51,13 @@ brigade_room(app
     cluster/peer_metrics.cc
     cluster/peers.cc
     cluster/seeds.cc
+    envoy/data_fallback.cc
     envoy/envoy_port.cc
     envoy/envoy_server.cc
+    envoy/ignored_variables.cc
     envoy/ratelimit_environment.cc
     envoy/rules_folder.cc
+    envoy/rules_loader.cc
     envoy/xds_client.cc
     forecast/backtest.cc
     forecast/command.cc

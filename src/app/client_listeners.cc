@@ -1,6 +1,5 @@
 #include "app/client_listeners.h"
 
-#include <filesystem>
 #include <utility>
 #include <vector>
 
@@ -67,14 +66,14 @@ base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& opti
 
 base::Status ClientListeners::open_envoy(asio::io_context& io, const NodeOptions& options,
                                          const Place& place, api::DecisionService& gateway) {
-  const EnvoyOptions& envoy = options.envoy;
-  XdsOptions xds = envoy.xds;
+  EnvoyOptions envoy = options.envoy;
+  XdsOptions& xds = envoy.xds;
   if (xds.certificate.empty()) {
     xds.certificate = options.tls.certificate;
     xds.key = options.tls.key;
   }
-  std::error_code ignored;
-  if (xds.server.empty() && !std::filesystem::is_directory(envoy.config, ignored)) {
+  if (xds.server.empty() &&
+      !exists(RulesFolder{.path = envoy.config, .siblings = envoy.config_siblings})) {
     return base::Error{"--envoy-config " + envoy.config + ": no such folder"};
   }
   if (const auto trust = xds_trust(xds); !trust) {
@@ -89,13 +88,7 @@ base::Status ClientListeners::open_envoy(asio::io_context& io, const NodeOptions
     all.push_back(std::move(listening).value());
   }
   envoy_address_ = all.front().address;
-  envoy_.emplace(io, gateway,
-                 EnvoyPortOptions{.folder = envoy.config,
-                                  .xds = std::move(xds),
-                                  .rules = {.merge_domains = envoy.merge_domains,
-                                            .shadow = envoy.shadow,
-                                            .charge_after = envoy.charge_after},
-                                  .answers = {.shadow = envoy.shadow, .headers = envoy.headers}});
+  envoy_.emplace(io, gateway, std::move(envoy));
   for (Listening& one : all) {
     envoy_->listen(std::move(one.acceptor),
                    {.connections = {.all = place.connections_max}, .tls = place.tls});

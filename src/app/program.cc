@@ -13,6 +13,7 @@
 
 #include "app/cli/commands.h"
 #include "app/cli/usage_errors.h"
+#include "app/envoy/data_fallback.h"
 #include "app/envoy/ratelimit_environment.h"
 #include "app/forecast/command.h"
 #include "app/options.h"
@@ -76,6 +77,10 @@ int run_program(int argc, char** argv, const std::string& version) {
       envoy.config.clear();
     } else if (ratelimit->count("--envoy-config") > 0 && ratelimit->count("--envoy-xds") == 0) {
       envoy.xds.server.clear();
+    }
+    envoy.config_siblings = envoy.config_siblings && ratelimit->count("--envoy-config") == 0;
+    if (ratelimit->count("--data") == 0 && ratelimit_options.data == NodeOptions().data) {
+      fall_back_to_writable_data(process_environment, ratelimit_options);
     }
     return run_node(ratelimit_options);
   }

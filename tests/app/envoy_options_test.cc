@@ -34,7 +34,10 @@ TEST_CASE("the variables of Istio's sample start the same ports") {
                     {"HOST", "::"},
                     {"GRPC_HOST", "::"}},
                    options) == "");
-  CHECK(options.envoy.listen == std::vector<std::string>{"[::]:8081", "[::]:8080", "0.0.0.0:6070"});
+  CHECK(options.envoy.listen == std::vector<std::string>{"[::]:8081", "[::]:8080", "[::]:6070"});
+  CHECK_FALSE(options.envoy.config_siblings);
+  REQUIRE(options.envoy.warnings.size() == 1);
+  CHECK(options.envoy.warnings[0].starts_with("REDIS_SOCKET_TYPE, REDIS_URL: IGNORED"));
   CHECK(options.envoy.config == "/data/ratelimit/config");
   CHECK(options.log_level == "debug");
   CHECK(options.envoy.headers[0].empty());
@@ -92,6 +95,45 @@ TEST_CASE("a variable that asks for what there is not is told") {
   CHECK(mistake_in({{"GRPC_UDS", "/tmp/a"}}, options).starts_with("GRPC_UDS"));
 }
 
+TEST_CASE("each variable that cannot be honoured is named, without its value") {
+  NodeOptions options;
+  CHECK(mistake_in({{"REDIS_AUTH", "secret"},
+                    {"USE_STATSD", "TRUE"},
+                    {"TRACING_ENABLED", "0"},
+                    {"SHADOW_MODE", "yes"},
+                    {"NEAR_LIMIT_RATIO", "most"}},
+                   options) == "");
+  std::string names;
+  for (const std::string& warning : options.envoy.warnings) {
+    names += warning.substr(0, warning.find(": IGNORED")) + " ";
+    CHECK(warning.find("secret") == std::string::npos);
+  }
+  CHECK(names == "REDIS_AUTH USE_STATSD NEAR_LIMIT_RATIO SHADOW_MODE ");
+}
+
+TEST_CASE("addresses and durations are read as Go reads them") {
+  const auto xds = [](const char* name, const char* value) {
+    NodeOptions options;
+    CHECK(mistake_in({{"CONFIG_TYPE", "GRPC_XDS_SOTW"}, {name, value}}, options) == "");
+    return options.envoy.xds;
+  };
+  for (const char* target :
+       {"a:443", "a", "dns:a:443", "dns:///a", "dns://8.8.8.8:53/a:443", "passthrough:///a:443"}) {
+    CHECK(xds("CONFIG_GRPC_XDS_SERVER_URL", target).server == "a:443");
+  }
+  CHECK(xds("CONFIG_GRPC_XDS_SERVER_URL", "dns:18000").server == "dns:18000");
+  CHECK(xds("CONFIG_GRPC_XDS_SERVER_URL", "dns:///[::1]:1").server == "[::1]:1");
+  for (const char* duration : {"1m30s", "1.5m", "90000ms", "+0h90s0ns"}) {
+    CHECK(xds("XDS_CLIENT_BACKOFF_MAX_INTERVAL", duration).retry_max == std::chrono::seconds(90));
+  }
+  CHECK(xds("XDS_CLIENT_BACKOFF_MAX_INTERVAL", "0").retry_max == XdsOptions().retry_max);
+  NodeOptions options;
+  CHECK(mistake_in({{"HOST", "0.0.0.0"}, {"GRPC_HOST", "127.0.0.1"}, {"USE_PROMETHEUS", "true"}},
+                   options) == "");
+  CHECK(options.envoy.listen ==
+        std::vector<std::string>{"127.0.0.1:8081", "[::]:8080", "[::]:6070", "[::]:9090"});
+}
+
 TEST_CASE("all files below a folder have rules, but those that a ConfigMap hides") {
   namespace fs = std::filesystem;
   const fs::path folder = fs::temp_directory_path() / "brigade-rules-folder-test";
@@ -103,13 +145,13 @@ TEST_CASE("all files below a folder have rules, but those that a ConfigMap hides
   fs::create_directory_symlink("..2026_01", folder / "..data");
   fs::create_symlink("..data/b.yaml", folder / "b.yaml");
   std::ofstream(folder / "more" / "a") << "domain: a";
-  const auto files = read_rules_folder(folder.string());
+  const auto files = read_rules_folder({.path = folder.string()});
   fs::remove_all(folder);
   REQUIRE(files.has_value());
   REQUIRE(files->size() == 2);
   CHECK((*files)[0].text == "domain: b");
   CHECK((*files)[1].text == "domain: a");
-  CHECK(!read_rules_folder(folder.string()));
+  CHECK(!read_rules_folder({.path = folder.string()}));
 }
 
 }  // namespace brigade::app::envoy_options_test

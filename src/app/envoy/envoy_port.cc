@@ -1,20 +1,17 @@
 #include "app/envoy/envoy_port.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 #include <variant>
 
 #include <spdlog/spdlog.h>
-
-#include "app/envoy/rules_folder.h"
 
 namespace brigade::app {
 namespace {
 
 constexpr std::chrono::seconds kLookEvery(1);
 constexpr std::chrono::milliseconds kLookSoon(100);  // until the first rules hold
-// So long a node waits for the first rules of an xDS server. Then it lets all requests pass.
+// After so long without rules the log says what that means.
 constexpr std::chrono::seconds kFirstWithin(3);
 // Nodes that have not read the new files yet still use what these have no more.
 constexpr std::chrono::minutes kKeepOld(5);
@@ -25,24 +22,54 @@ constexpr std::chrono::seconds kDeclareAgain(10);
 // What could not be deleted is tried again.
 constexpr std::chrono::seconds kDeleteAgain(30);
 
+// Whether the cluster needs a limit of this name for these rules.
+bool keeps(const envoy::Rules& rules, std::string_view name) {
+  const envoy::RuleLimit* const limit = rules.find_limit(name);
+  return limit != nullptr && limit->spec;
+}
+
+envoy::RulesOptions rules_options_of(const EnvoyOptions& options) {
+  return {.merge_domains = options.merge_domains,
+          .shadow = options.shadow,
+          .charge_after = options.charge_after,
+          .quota = options.quota,
+          .keep_metadata = options.dynamic_metadata};
+}
+
+envoy::RateLimitOptions answer_options_of(const EnvoyOptions& options) {
+  return {.shadow = options.shadow,
+          .headers = options.headers,
+          .quota = options.quota,
+          .dynamic_metadata = options.dynamic_metadata,
+          .healthy_without_rules = options.healthy_without_rules,
+          .healthy_needs_domain = options.healthy_needs_domain,
+          .near_limit_ratio = options.near_limit_ratio,
+          .metrics_path = options.metrics_path};
+}
+
 }  // namespace
 
-EnvoyPort::EnvoyPort(asio::io_context& io, api::DecisionService& decisions,
-                     EnvoyPortOptions options)
+EnvoyPort::EnvoyPort(asio::io_context& io, api::DecisionService& decisions, EnvoyOptions options)
     : decisions_(decisions),
       options_(std::move(options)),
-      service_(decisions, options_.answers,
+      service_(decisions, answer_options_of(options_),
                [this] {
                  if (std::chrono::steady_clock::now() - declared_at_ >= kDeclareAgain) {
-                   is_declared_ = false;
+                   declares_all_ = true;
                  }
                }),
-      timer_(io) {
+      timer_(io),
+      warn_at_(std::chrono::steady_clock::now() + kFirstWithin),
+      loader_(io, rules_options_of(options_), options_.xds.node,
+              [this](const LoadedRules& loaded) { take(loaded); }) {
+  // Also with LOG_LEVEL=error: the node does not do what it was told.
+  const auto level =
+      spdlog::should_log(spdlog::level::warn) ? spdlog::level::warn : spdlog::level::err;
+  for (const std::string& warning : options_.warnings) {
+    spdlog::log(level, "{}", warning);
+  }
   if (!options_.xds.server.empty()) {
-    xds_.emplace(io, options_.xds, [this](std::vector<envoy::RulesFile> files) {
-      look_again(std::chrono::milliseconds(0));
-      return take(std::move(files));
-    });
+    xds_.emplace(io, options_.xds, loader_);
   }
   look();
 }
@@ -70,20 +97,26 @@ void EnvoyPort::stop_accepting() {
   }
 }
 
+std::vector<std::string> EnvoyPort::open_levels(std::string_view limit) const {
+  const envoy::RuleLimit* const found = in_force_ ? in_force_->find_limit(limit) : nullptr;
+  return found != nullptr ? found->open_keys : std::vector<std::string>();
+}
+
 // ---- rules ----
 
 void EnvoyPort::look() {
+  const TimePoint now = std::chrono::steady_clock::now();
   if (!xds_) {
-    read_files();
-  } else if (!wanted_ && std::chrono::steady_clock::now() - started_at_ >= kFirstWithin) {
-    wanted_ = std::make_shared<const envoy::Rules>();
-    spdlog::warn("{} {}: no rules yet: nothing is limited", source(), options_.xds.server);
+    loader_.read({.path = options_.config, .siblings = options_.config_siblings});
   }
-  if (wanted_ && !is_declared_ && !declaring_ && decisions_.ready()) {
-    declare();
+  if (!wanted_ && now >= warn_at_) {
+    warn_at_ = TimePoint::max();
+    spdlog::warn("{}: no rules yet: calls get errors, and Envoy's failure_mode_deny decides",
+                 source());
   }
-  drop_old(std::chrono::steady_clock::now());
-  look_again(service_.rules() == nullptr ? kLookSoon : kLookEvery);
+  declare();
+  drop_old(now);
+  look_again(in_force_ ? kLookEvery : kLookSoon);
 }
 
 void EnvoyPort::look_again(std::chrono::milliseconds after) {
@@ -101,43 +134,22 @@ void EnvoyPort::complain(const std::string& problem) {
     complaint_ = problem;
     ++errors_;
     spdlog::error("{}: {}{}", source(), problem,
-                  loads_ > 0 ? "; the rules from before still hold" : "; no rules hold yet");
+                  in_force_ ? "; the rules from before still hold" : "; no rules hold yet");
   }
 }
 
-void EnvoyPort::read_files() {
-  auto files = read_rules_folder(options_.folder);
-  if (!files) {
-    complain(files.error().message);
+void EnvoyPort::take(const LoadedRules& loaded) {
+  if (!loaded.rules) {
+    complain(loaded.problem);
+    for (const envoy::RulesFile& file : loaded.refused) {  // nobody else has the text
+      spdlog::debug("{}:\n{}", file.name, file.text);
+    }
     return;
   }
-  (void)take(std::move(files).value());
-}
-
-base::Status EnvoyPort::take(std::vector<envoy::RulesFile> files) {
-  const auto same = [](const envoy::RulesFile& a, const envoy::RulesFile& b) {
-    return a.name == b.name && a.text == b.text;
-  };
-  if (has_read_ && std::equal(files.begin(), files.end(), files_.begin(), files_.end(), same)) {
-    return verdict_;
-  }
-  has_read_ = true;
-  files_ = std::move(files);
   complaint_.clear();
-  auto rules = envoy::read_rules(files_, options_.rules);
-  if (!rules) {
-    complain(rules.error().message);
-    if (xds_) {  // nobody else has the text
-      for (const envoy::RulesFile& file : files_) {
-        spdlog::debug("{}:\n{}", file.name, file.text);
-      }
-    }
-    return verdict_ = rules.error();
-  }
   ++loads_;
-  wanted_ = std::make_shared<const envoy::Rules>(std::move(rules).value());
-  is_declared_ = false;
-  for (const std::string& names : options_.rules.charge_after) {
+  loader_.discard(std::exchange(wanted_, loaded.rules));
+  for (const std::string& names : options_.charge_after) {
     const auto limits = wanted_->limits();
     if (std::none_of(limits.begin(), limits.end(),
                      [&](const auto& one) { return envoy::fits(names, one->full_name()); })) {
@@ -145,15 +157,40 @@ base::Status EnvoyPort::take(std::vector<envoy::RulesFile> files) {
                    names);
     }
   }
-  spdlog::info("{}: {} limits in {} {}", source(), wanted_->limits().size(), files_.size(),
+  spdlog::info("{}: {} limits in {} {}", source(), wanted_->limits().size(), loaded.files,
                xds_ ? "resources" : "files");
-  return verdict_ = base::ok();
+  if (!loaded.problem.empty() || !wanted_->has_domains()) {
+    spdlog::warn("{}: {}", source(),
+                 loaded.problem.empty() ? "no rules: nothing is limited" : loaded.problem);
+  }
+  declare();
+}
+
+// Those that differ from the rules in force, or that somebody has changed in the cluster.
+std::vector<bucket::LimitSpec> EnvoyPort::limits_to_declare() const {
+  if (declares_all_ || !in_force_) {
+    return wanted_->specs();
+  }
+  std::vector<bucket::LimitSpec> specs;
+  for (const auto& limit : wanted_->limits()) {
+    const std::optional<bucket::LimitSpec>& spec = limit->spec;
+    const envoy::RuleLimit* const before = in_force_->find_limit(limit->name);
+    const bucket::LimitSpec* const known = decisions_.declared_limit(limit->name);
+    if (spec &&
+        (before == nullptr || before->spec != spec || known == nullptr || *known != *spec)) {
+      specs.push_back(*spec);
+    }
+  }
+  return specs;
 }
 
 // The cluster has the limits before requests ask for them.
 void EnvoyPort::declare() {
+  if (!wanted_ || (wanted_ == in_force_ && !declares_all_) || declaring_ || !decisions_.ready()) {
+    return;
+  }
   declared_at_ = std::chrono::steady_clock::now();
-  std::vector<bucket::LimitSpec> specs = wanted_->specs();
+  std::vector<bucket::LimitSpec> specs = limits_to_declare();
   if (specs.empty()) {
     declared(wanted_, node::Done{});
     return;
@@ -165,6 +202,9 @@ void EnvoyPort::declare() {
         if (!alive.expired()) {
           declaring_ = false;
           declared(rules, reply);
+          if (in_force_ == rules && wanted_ != rules) {
+            declare();  // what came meanwhile
+          }
         }
       });
 }
@@ -175,17 +215,18 @@ void EnvoyPort::declared(const SharedRules& rules, const node::AdminReply& reply
     return;
   }
   complaint_.clear();
-  is_declared_ = rules == wanted_;
-  if (service_.rules() != nullptr) {
-    for (const bucket::LimitSpec& spec : service_.rules()->specs()) {
-      old_.emplace(spec.name, std::chrono::steady_clock::now() + kKeepOld);
+  declares_all_ = false;
+  std::erase_if(old_, [&](const auto& old) { return keeps(*rules, old.first); });
+  if (in_force_) {
+    for (const auto& limit : in_force_->limits()) {
+      if (limit->spec && !keeps(*rules, limit->name)) {
+        old_.emplace(limit->name, std::chrono::steady_clock::now() + kKeepOld);
+      }
     }
   }
-  for (const bucket::LimitSpec& spec : rules->specs()) {
-    old_.erase(spec.name);
-  }
   service_.use(rules);
-  if (!rules->specs().empty() && !std::exchange(knows_old_, true)) {
+  loader_.discard(std::exchange(in_force_, rules));
+  if (!rules->limits().empty() && !std::exchange(knows_old_, true)) {
     find_old();
   }
 }
@@ -198,13 +239,9 @@ void EnvoyPort::find_old() {
                      if (alive.expired() || status == nullptr) {
                        return;
                      }
-                     std::set<std::string> wanted;
-                     for (const bucket::LimitSpec& spec : wanted_->specs()) {
-                       wanted.insert(spec.name);
-                     }
                      for (const node::LimitView& limit : status->limits) {
                        const std::string& name = limit.spec.name;
-                       if (name.starts_with(envoy::kLimitNames) && !wanted.contains(name)) {
+                       if (name.starts_with(envoy::kLimitNames) && !keeps(*wanted_, name)) {
                          old_.emplace(name, std::chrono::steady_clock::now() + kKeepFound);
                        }
                      }

@@ -2,7 +2,7 @@
 // again when they change, or of an xDS server, and the limits that the cluster keeps for them.
 //
 // Every node declares the limits of its own rules, so that the same rules need no order. Threads:
-// single-threaded (the io_context's); files are read on the loop.
+// single-threaded (the io_context's); rules are read and parsed by a RulesLoader.
 #pragma once
 
 #include <chrono>
@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <asio/io_context.hpp>
@@ -20,6 +21,7 @@
 #include "api/decision_metrics.h"
 #include "api/decision_service.h"
 #include "app/envoy/envoy_server.h"
+#include "app/envoy/rules_loader.h"
 #include "app/envoy/xds_client.h"
 #include "app/options.h"
 #include "envoy/rate_limit_service.h"
@@ -27,17 +29,10 @@
 
 namespace brigade::app {
 
-struct EnvoyPortOptions {
-  std::string folder;  // of the rules
-  XdsOptions xds;      // or who sends them
-  envoy::RulesOptions rules;
-  envoy::RateLimitOptions answers;
-};
-
 class EnvoyPort {
  public:
   // Requires: `io` and `decisions` outlive this.
-  EnvoyPort(asio::io_context& io, api::DecisionService& decisions, EnvoyPortOptions options);
+  EnvoyPort(asio::io_context& io, api::DecisionService& decisions, EnvoyOptions options);
   EnvoyPort(const EnvoyPort&) = delete;
   EnvoyPort& operator=(const EnvoyPort&) = delete;
 
@@ -46,6 +41,9 @@ class EnvoyPort {
   [[nodiscard]] std::size_t connections() const;
   void stop_accepting();
   [[nodiscard]] std::vector<api::SampledFamily> metrics() const;
+  // The descriptor keys whose values make up the keys of this limit, in order (envoy::joined).
+  // Empty when no rule in force has the limit.
+  [[nodiscard]] std::vector<std::string> open_levels(std::string_view limit) const;
 
  private:
   using TimePoint = std::chrono::steady_clock::time_point;
@@ -53,28 +51,25 @@ class EnvoyPort {
 
   void look();
   void look_again(std::chrono::milliseconds after);
-  void read_files();
-  // The rules in force are those of these files from now on, or the answer says why not.
-  base::Status take(std::vector<envoy::RulesFile> files);
+  void take(const LoadedRules& loaded);
   // The flag that says where rules come from.
   [[nodiscard]] const char* source() const;
   void complain(const std::string& problem);
+  [[nodiscard]] std::vector<bucket::LimitSpec> limits_to_declare() const;
   void declare();
   void declared(const SharedRules& rules, const node::AdminReply& reply);
   void find_old();
   void drop_old(TimePoint now);
 
   api::DecisionService& decisions_;
-  EnvoyPortOptions options_;
+  EnvoyOptions options_;
   envoy::RateLimitService service_;
   std::vector<std::unique_ptr<EnvoyServer>> servers_;
   asio::steady_timer timer_;
-  std::vector<envoy::RulesFile> files_;  // as they were read last
-  bool has_read_ = false;
-  base::Status verdict_ = base::ok();  // on them
-  std::string complaint_;              // the last one
-  SharedRules wanted_;                 // of the last files that were right
-  bool is_declared_ = false;
+  std::string complaint_;     // the last one
+  SharedRules wanted_;        // of the last files that were right
+  SharedRules in_force_;      // once the cluster has their limits
+  bool declares_all_ = true;  // the cluster may lack any of them
   bool declaring_ = false;
   bool knows_old_ = false;  // the cluster was asked for limits of rules from before this process
   TimePoint declared_at_{};
@@ -82,7 +77,8 @@ class EnvoyPort {
       old_;  // limits that the rules have no more, until they are deleted
   std::size_t loads_ = 0;
   std::size_t errors_ = 0;
-  TimePoint started_at_ = std::chrono::steady_clock::now();
+  TimePoint warn_at_;  // if there are no rules by then
+  RulesLoader loader_;
   std::optional<XdsClient> xds_;
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
 };

@@ -96,6 +96,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     }
     if (conversation_) {
       conversation_->wake(steady_now());
+      (void)part_.hold(conversation_->held() + out_.capacity());  // answers have freed memory
     }
   }
 
@@ -113,6 +114,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
       bytes = first_;
     }
     const std::size_t requests = conversation_->requests();
+    conversation_->set_short_of_memory(server_.budget_->held() > server_.limits_.held / 2);
     server_.decisions_.begin_batch();
     const bool goes_on = conversation_->receive(bytes, steady_now());
     server_.decisions_.end_batch();

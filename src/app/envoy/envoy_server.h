@@ -25,7 +25,8 @@ namespace brigade::app {
 
 struct EnvoyLimits {
   api::ConnectionLimits connections;
-  std::size_t held = std::size_t{64} << 20U;  // by all connections together (memory_budget.h)
+  // By all connections together (memory_budget.h). Above half of it, large requests are refused.
+  std::size_t held = std::size_t{64} << 20U;
   // A client that does not take its answers for so long is let go.
   std::chrono::steady_clock::duration patience = std::chrono::seconds(30);
   api::ClientTls* tls = nullptr;  // null: in the clear only; outlives the server

@@ -3,9 +3,15 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <chrono>
 #include <cstdlib>
+#include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
+
+#include "app/envoy/ignored_variables.h"
+#include "base/number.h"
 
 namespace brigade::app {
 namespace {
@@ -16,28 +22,95 @@ std::string lower(std::string text) {
   return text;
 }
 
+// In Go, no host and 0.0.0.0 listen on IPv6 as well.
+std::string listen_address(const std::string& host, const std::string& port) {
+  if (host.empty() || host == "0.0.0.0") {
+    return "[::]:" + port;
+  }
+  const bool v6 = host.find(':') != std::string::npos && host.front() != '[';
+  return (v6 ? "[" + host + "]" : host) + ":" + port;
+}
+
+// Go's time.ParseDuration, without negative ones: "1m30s", "1.5h", "0".
+std::optional<std::chrono::nanoseconds> read_go_duration(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789.";
+  constexpr double kLongest = 3.6e18;  // ns: a million hours
+  constexpr std::array<std::pair<std::string_view, double>, 8> kGoUnits{{{"ns", 1},
+                                                                         {"us", 1e3},
+                                                                         {"\xc2\xb5s", 1e3},
+                                                                         {"\xce\xbcs", 1e3},
+                                                                         {"ms", 1e6},
+                                                                         {"s", 1e9},
+                                                                         {"m", 6e10},
+                                                                         {"h", 3.6e12}}};
+  text.remove_prefix(text.starts_with('+') ? 1 : 0);
+  double sum = 0;
+  for (std::string_view rest = text == "0" ? "" : text; !rest.empty();) {
+    const std::string_view digits = rest.substr(0, rest.find_first_not_of(kDigits));
+    rest.remove_prefix(digits.size());
+    const std::string_view name = rest.substr(0, rest.find_first_of(kDigits));
+    rest.remove_prefix(name.size());
+    const auto count = base::read_number(digits);
+    const auto* const unit = std::find_if(kGoUnits.begin(), kGoUnits.end(),
+                                          [&](const auto& one) { return one.first == name; });
+    if (!count || unit == kGoUnits.end()) {
+      return std::nullopt;
+    }
+    sum += *count * unit->second;
+  }
+  if (text.empty() || sum > kLongest) {
+    return std::nullopt;
+  }
+  return std::chrono::nanoseconds(static_cast<std::int64_t>(sum));
+}
+
+// HOST:PORT of a gRPC target such as "dns:///host:port"
+// (https://github.com/grpc/grpc/blob/master/doc/naming.md).
+std::string server_of_target(std::string target, std::vector<std::string>& warnings) {
+  if (target.starts_with("dns://") || target.starts_with("passthrough://")) {
+    const std::size_t authority = target.find("//") + 2;
+    const std::size_t end = std::min(target.find('/', authority), target.size() - 1);
+    if (end > authority) {
+      warnings.emplace_back(
+          "CONFIG_GRPC_XDS_SERVER_URL: the DNS server in it is IGNORED: this machine's is asked");
+    }
+    target.erase(0, end + 1);
+  } else if (target.starts_with("dns:") && !base::read_number(target.substr(4))) {
+    target.erase(0, 4);
+  }
+  const bool has_port = target.find(':') != std::string::npos && !target.ends_with(']');
+  return has_port || target.empty() ? target : target + ":443";
+}
+
 // Reads variables as the reference does: those that are not set have its defaults.
 class Variables {
  public:
-  explicit Variables(const Environment& environment) : environment_(environment) {}
+  Variables(const Environment& environment, std::vector<std::string>& warnings)
+      : environment_(environment), warnings_(warnings) {}
+
+  [[nodiscard]] std::vector<std::string>& warnings() const { return warnings_; }
 
   [[nodiscard]] std::string text(const char* name, std::string_view otherwise = {}) const {
     const std::string value = environment_(name);
     return value.empty() ? std::string(otherwise) : value;
   }
-  [[nodiscard]] bool flag(const char* name) const {
+  [[nodiscard]] bool flag(const char* name, bool otherwise = false) const {
     const std::string value = lower(environment_(name));
-    return value == "true" || value == "t" || value == "1";
+    const bool yes = value == "true" || value == "t" || value == "1";
+    const bool no = value == "false" || value == "f" || value == "0";
+    if (!yes && !no && !value.empty()) {
+      warnings_.push_back(std::string(name) + ": IGNORED: expected true or false");
+    }
+    return yes || (otherwise && !no);
   }
   [[nodiscard]] std::string address(const char* host, const char* port,
                                     std::string_view usual_port) const {
-    const std::string name = text(host, "0.0.0.0");
-    const bool v6 = name.find(':') != std::string::npos && name.front() != '[';
-    return (v6 ? "[" + name + "]" : name) + ":" + text(port, usual_port);
+    return listen_address(text(host), text(port, usual_port));
   }
 
  private:
   const Environment& environment_;
+  std::vector<std::string>& warnings_;
 };
 
 // What would silently not be so.
@@ -79,10 +152,15 @@ void read_files(const Variables& variables, EnvoyOptions& envoy) {
        {variables.text("RUNTIME_SUBDIRECTORY"), variables.text("RUNTIME_APPDIRECTORY", "config")}) {
     envoy.config += part.empty() ? "" : "/" + part;
   }
+  envoy.config_siblings = variables.flag("RUNTIME_WATCH_ROOT", true);
 }
 
 base::Status read_xds(const Variables& variables, XdsOptions& xds) {
-  xds.server = variables.text("CONFIG_GRPC_XDS_SERVER_URL", "localhost:18000");
+  xds.server = server_of_target(variables.text("CONFIG_GRPC_XDS_SERVER_URL", "localhost:18000"),
+                                variables.warnings());
+  if (xds.server.empty() || xds.server.starts_with("unix:")) {
+    return base::Error{"CONFIG_GRPC_XDS_SERVER_URL: expected HOST:PORT or dns:///HOST:PORT"};
+  }
   xds.node = variables.text("CONFIG_GRPC_XDS_NODE_ID", xds.node);
   xds.tls = variables.flag("CONFIG_GRPC_XDS_SERVER_USE_TLS");
   xds.authority = variables.text("CONFIG_GRPC_XDS_SERVER_TLS_CACERT");
@@ -93,11 +171,11 @@ base::Status read_xds(const Variables& variables, XdsOptions& xds) {
        {std::pair("XDS_CLIENT_BACKOFF_INITIAL_INTERVAL", &xds.retry_min),
         {"XDS_CLIENT_BACKOFF_MAX_INTERVAL", &xds.retry_max}}) {
     if (const std::string text = variables.text(name); !text.empty()) {
-      const auto duration = parse_duration(text);
-      if (!duration || duration->count() == 0) {
+      const auto duration = read_go_duration(text);
+      if (!duration) {
         return base::Error{std::string(name) + ": expected a duration such as 10s, got " + text};
       }
-      *value = *duration;
+      *value = duration->count() == 0 ? *value : *duration;  // 0 asks for the default
     }
   }
   return base::ok();
@@ -115,6 +193,36 @@ base::Status read_rules_source(const Variables& variables, EnvoyOptions& envoy) 
   return base::ok();
 }
 
+void read_metrics(const Variables& variables, EnvoyOptions& envoy) {
+  if (variables.flag("USE_PROMETHEUS")) {
+    const std::string address = variables.text("PROMETHEUS_ADDR", ":9090");
+    const std::size_t colon = address.rfind(':');
+    envoy.listen.push_back(colon == std::string::npos ? address
+                                                      : listen_address(address.substr(0, colon),
+                                                                       address.substr(colon + 1)));
+  }
+  envoy.metrics_path = variables.text("PROMETHEUS_PATH");
+  const auto ratio = base::read_number(variables.text("NEAR_LIMIT_RATIO", "0.8"));
+  if (ratio) {
+    envoy.near_limit_ratio = *ratio;
+  } else {
+    envoy.warnings.emplace_back("NEAR_LIMIT_RATIO: IGNORED: expected a number such as 0.8");
+  }
+}
+
+void read_answers(const Variables& variables, EnvoyOptions& envoy) {
+  envoy.shadow = variables.flag("SHADOW_MODE");
+  envoy.quota = variables.flag("QUOTA_MODE");
+  envoy.dynamic_metadata = variables.flag("RESPONSE_DYNAMIC_METADATA");
+  envoy.healthy_without_rules = variables.flag("FORCE_START_WITHOUT_INITIAL_CONFIG");
+  envoy.healthy_needs_domain = variables.flag("HEALTHY_WITH_AT_LEAST_ONE_CONFIG_LOADED");
+  if (variables.flag("LIMIT_RESPONSE_HEADERS_ENABLED")) {
+    envoy.headers = {variables.text("LIMIT_LIMIT_HEADER", "RateLimit-Limit"),
+                     variables.text("LIMIT_REMAINING_HEADER", "RateLimit-Remaining"),
+                     variables.text("LIMIT_RESET_HEADER", "RateLimit-Reset")};
+  }
+}
+
 }  // namespace
 
 std::string process_environment(const char* name) {
@@ -123,18 +231,16 @@ std::string process_environment(const char* name) {
 }
 
 base::Status read_ratelimit_environment(const Environment& environment, NodeOptions& options) {
-  const Variables variables(environment);
+  EnvoyOptions& envoy = options.envoy;
+  envoy.warnings = ignored_variables(environment);
+  const Variables variables(environment, envoy.warnings);
   if (auto status = check_supported(variables); !status) {
     return status;
   }
-  EnvoyOptions& envoy = options.envoy;
   envoy.listen = {variables.address("GRPC_HOST", "GRPC_PORT", "8081"),
                   variables.address("HOST", "PORT", "8080"),
                   variables.address("DEBUG_HOST", "DEBUG_PORT", "6070")};
-  if (variables.flag("USE_PROMETHEUS")) {
-    const std::string address = variables.text("PROMETHEUS_ADDR", ":9090");
-    envoy.listen.push_back(address.front() == ':' ? "0.0.0.0" + address : address);
-  }
+  read_metrics(variables, envoy);
   if (auto status = read_rules_source(variables, envoy); !status) {
     return status;
   }
@@ -145,12 +251,7 @@ base::Status read_ratelimit_environment(const Environment& environment, NodeOpti
                    .key = variables.text("GRPC_SERVER_TLS_KEY")};
   }
   envoy.merge_domains = variables.flag("MERGE_DOMAIN_CONFIG");
-  envoy.shadow = variables.flag("SHADOW_MODE");
-  if (variables.flag("LIMIT_RESPONSE_HEADERS_ENABLED")) {
-    envoy.headers = {variables.text("LIMIT_LIMIT_HEADER", "RateLimit-Limit"),
-                     variables.text("LIMIT_REMAINING_HEADER", "RateLimit-Remaining"),
-                     variables.text("LIMIT_RESET_HEADER", "RateLimit-Reset")};
-  }
+  read_answers(variables, envoy);
   options.log_level = log_level(lower(variables.text("LOG_LEVEL", options.log_level)));
   if (lower(variables.text("LOG_FORMAT")) == "json") {
     options.log_format = LogFormat::kJson;

@@ -14,7 +14,8 @@ using Environment = std::function<std::string(const char* name)>;
 std::string process_environment(const char* name);
 
 // Puts what the variables say into `options`; flags win over it later. An error names a variable
-// that asks for what Brigade does not do. Those of Redis and statsd mean nothing here.
+// without which the service would be unreachable or unprotected. Others that cannot be honoured are
+// named in `options.envoy.warnings`.
 base::Status read_ratelimit_environment(const Environment& environment, NodeOptions& options);
 
 }  // namespace brigade::app

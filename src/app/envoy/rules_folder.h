@@ -11,7 +11,16 @@
 
 namespace brigade::app {
 
+struct RulesFolder {
+  std::string path;
+  // Beside `config`, files and folders such as `config.yaml` and `config.d` have rules as well.
+  bool siblings = false;
+};
+
+// Whether the folder is there, or one of its siblings that count.
+bool exists(const RulesFolder& folder);
+
 // In the order of their names. At most 1000 files of 16 MiB together.
-base::Result<std::vector<envoy::RulesFile>> read_rules_folder(const std::string& folder);
+base::Result<std::vector<envoy::RulesFile>> read_rules_folder(const RulesFolder& folder);
 
 }  // namespace brigade::app

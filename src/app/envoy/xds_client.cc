@@ -64,10 +64,10 @@ base::Result<std::optional<secure::ServerTrust>> xds_trust(const XdsOptions& opt
   return std::optional(std::move(trust).value());
 }
 
-XdsClient::XdsClient(asio::io_context& io, XdsOptions options, envoy::RulesSubscription::Take take)
+XdsClient::XdsClient(asio::io_context& io, XdsOptions options, RulesLoader& loader)
     : io_(io),
       options_(std::move(options)),
-      subscription_(options_.node, std::move(take)),
+      loader_(loader),
       timer_(io),
       rng_(host::draw_seed()),
       delay_(options_.retry_min),
@@ -127,7 +127,7 @@ void XdsClient::connected(asio::ip::tcp::socket socket) {
                                 .authority = options_.server,
                                 .method = envoy::kDiscoveryMethod},
       [this](std::string_view message) { received(message); });
-  stream_->send(subscription_.begin());
+  stream_->send(loader_.subscribe());
   talk();
 }
 
@@ -216,12 +216,17 @@ void XdsClient::received(std::string_view message) {
   delay_ = options_.retry_min;
   complaint_.clear();
   timer_.cancel();
-  envoy::RulesSubscription::Answer answer = subscription_.answer(message);
-  if (!answer.refuses) {
-    stream_->send(answer.request);
-    return;
-  }
-  after(kRefuseAfter, [this, request = std::move(answer.request)] {
+  loader_.take_response(std::string(message), [this, turn = std::weak_ptr<int>(turn_)](
+                                                  envoy::RulesSubscription::Answer answer) {
+    if (!turn.expired()) {
+      reply(std::move(answer));
+    }
+  });
+}
+
+void XdsClient::reply(envoy::RulesSubscription::Answer answer) {
+  const auto delay = answer.refuses ? kRefuseAfter : std::chrono::seconds(0);
+  after(delay, [this, request = std::move(answer.request)] {
     stream_->send(request);
     talk();
   });

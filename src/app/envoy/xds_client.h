@@ -16,6 +16,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "app/envoy/rules_loader.h"
 #include "app/options.h"
 #include "base/prng.h"
 #include "base/result.h"
@@ -32,8 +33,8 @@ base::Result<std::optional<secure::ServerTrust>> xds_trust(const XdsOptions& opt
 
 class XdsClient {
  public:
-  // Requires: `io` outlives this. Calls `take` from the loop, never from within.
-  XdsClient(asio::io_context& io, XdsOptions options, envoy::RulesSubscription::Take take);
+  // Requires: `io` and `loader` outlive this.
+  XdsClient(asio::io_context& io, XdsOptions options, RulesLoader& loader);
   ~XdsClient();
   XdsClient(const XdsClient&) = delete;
   XdsClient& operator=(const XdsClient&) = delete;
@@ -48,6 +49,7 @@ class XdsClient {
   void talk();
   void await(Result what);
   void received(std::string_view message);
+  void reply(envoy::RulesSubscription::Answer answer);
   void lost(const std::string& why);
   void close();
   void after(std::chrono::nanoseconds delay, std::function<void()> action);
@@ -57,7 +59,7 @@ class XdsClient {
 
   asio::io_context& io_;
   XdsOptions options_;
-  envoy::RulesSubscription subscription_;
+  RulesLoader& loader_;
   asio::steady_timer timer_;
   base::Prng rng_;
   std::chrono::nanoseconds delay_;  // until the next try, at most
