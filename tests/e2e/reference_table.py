@@ -153,7 +153,6 @@ ABOVE = "`hits_addend` above what is left"
 PATTERN = "`*`"
 QUOTA = "`quota_mode`"
 SENT = "a limit that Envoy sends along"
-MANY = "more than 32 limits"
 
 CALLS = {
     "a client of its own": call("rules", "client=a", times=5),
@@ -182,7 +181,7 @@ CALLS = {
     "a long value": call("rules", "client=" + 3000 * "x", times=4),
     "many descriptors without a limit": call("rules", *(f"nobody={i}" for i in range(100))),
     "many limits": call("rules", *(f"client=many{i}" for i in range(32))),
-    "more limits": call("rules", *(f"client=more{i}" for i in range(33)), differs=MANY),
+    "more limits": call("rules", *(f"client=more{i}" for i in range(33))),
     "a key with a line": call("rules", "joined_a=b"),
     "a value with a line": call("rules", "joined=a_b", differs=JOINED),
     "the same limit twice": call("rules", "client=i", "client=i"),
