@@ -1,7 +1,9 @@
 """Envoy's rate limit calls. Row 17: beside envoyproxy/ratelimit with Redis; CPU time of the servers is what counts: the
-generator and they share the machine. Row 18: how many come too late for Envoy, beside a gRPC server that decides nothing."""
+generator and they share the machine. Row 18: how many come too late for Envoy, beside a gRPC server that decides nothing.
+Row 20: how long a change of one rule among many holds up the answers."""
 import concurrent.futures
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -9,6 +11,7 @@ import re
 import shutil
 import struct
 import subprocess
+import time
 import urllib.request
 from statistics import mean
 
@@ -24,6 +27,7 @@ descriptors:
   - {key: route, value: all, rate_limit: {unit: second, requests_per_unit: 6000}}
   - {key: route, rate_limit: {unit: second, requests_per_unit: 6000}}
 """
+MANY_RULES = 3000
 PATIENCE_US = 20_000  # Envoy's, by default
 OFFERED = 6600  # calls per second, 1.1 times what `route` allows
 RATE_LIMIT = "envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"
@@ -194,4 +198,49 @@ def row_18(options):
             a, b = alternate(options.runs, decided, said)
             lines.append(below(18, f"Envoy's calls for {kind} that take 20 ms, more than of bare gRPC answers: mean {mean(a):.4f} % "
                                    f"and {mean(b):.4f} %", max(0, mean(a) - mean(b)), "% of calls", 0.01))
+    return lines
+
+
+def many_rules(first):
+    return "domain: edge\ndescriptors:\n" + "".join(
+        f"- {{key: route, value: r{i}, descriptors: [{{key: client, rate_limit: {{unit: second, requests_per_unit: {count}}}}}]}}\n"
+        for i, count in enumerate([first] + [1000] * (MANY_RULES - 1)))
+
+
+def longest_answer_ms(port, count):
+    """Asks for the first rule every millisecond, until it has had this count for two seconds."""
+    entries = [{"key": "route", "value": "r0"}, {"key": "client", "value": "a"}]
+    body = json.dumps({"domain": "edge", "descriptors": [{"entries": entries}]}).encode()
+    longest, changed, end = 0, False, time.monotonic() + 60
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=60)) as connection:
+        while (begun := time.monotonic()) < end:
+            connection.request("POST", "/json", body)
+            answer = connection.getresponse().read().decode()
+            longest = max(longest, time.monotonic() - begun)
+            if not changed and f'"requestsPerUnit":{count},' in answer:
+                changed, end = True, time.monotonic() + 2
+            time.sleep(0.001)
+    if not changed:
+        raise CannotRun("the changed rule did not come into force")
+    return 1000 * longest
+
+
+def row_20(options):
+    lines = []
+    for nodes in (1, 3):
+        with Bench() as bench:
+            config, new = pathlib.Path(bench.folder, "rules"), pathlib.Path(bench.folder, "new.yaml")
+            config.mkdir()
+            (config / "edge.yaml").write_text(many_rules(2000))
+            ports = free_ports(nodes)
+            bench.cluster(nodes, "--envoy-config", str(config), own=lambda number: ("--envoy", f"{HOST}:{ports[number]}"))
+            for port in ports:
+                longest_answer_ms(port, 2000)
+            longest = []
+            for count in range(2001, 2001 + options.runs):
+                new.write_text(many_rules(count))
+                new.rename(config / "edge.yaml")
+                longest.append(longest_answer_ms(ports[0], count))
+            lines.append(below(20, f"the longest answer while one of {MANY_RULES} rules changes, nodes: {nodes}", median(longest),
+                               "ms", PATIENCE_US / 1000))
     return lines
