@@ -1,9 +1,10 @@
-# Prometheus alerts for Brigade; docs/operations.md says what to do about each. Scrape job: brigade.
+# Prometheus alerts for Brigade; docs/operations.md says what to do about each. The scrape job has "brigade" in its name.
+# Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
 groups:
   - name: brigade
     rules:
       - alert: BrigadeNodeDown
-        expr: up{job="brigade"} == 0
+        expr: up{job=~".*brigade.*"} == 0
         for: 1m
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} does not answer"}
@@ -18,7 +19,7 @@ groups:
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} misses {{ $value }} members"}
       - alert: BrigadeNoLeader
-        expr: max by (shard) (brigade_raft_leader) == 0
+        expr: max by (job, namespace, service, cluster, shard) (brigade_raft_leader) == 0
         for: 30s
         labels: {severity: page}
         annotations: {summary: "shard {{ $labels.shard }} has no leader"}
@@ -33,7 +34,7 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} is {{ $value }} entries behind in shard {{ $labels.shard }}"}
       - alert: BrigadeNoRights
-        expr: sum by (limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain"}[1m])) > 0
+        expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain"}[1m])) > 0
         for: 3m
         labels: {severity: page}
         annotations: {summary: "nodes without rights in limit {{ $labels.limit }}"}
@@ -43,18 +44,18 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "{{ $labels.instance }} gives proxies no decision: they let everybody through"}
       - alert: BrigadeTooManyKeys
-        expr: sum by (limit) (rate(brigade_decisions_total{result="too_many_keys"}[5m])) > 0
+        expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="too_many_keys"}[5m])) > 0
         labels: {severity: ticket}
         annotations: {summary: "limit {{ $labels.limit }} is at its max_keys"}
       - alert: BrigadeSlowDecisions
-        expr: histogram_quantile(0.99, sum by (door, le) (rate(brigade_decision_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (job, namespace, service, cluster, door, le) (rate(brigade_decision_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "1 % of the {{ $labels.door }} door's decisions take longer than {{ $value }} s"}
       - alert: BrigadeManyRefusals
         expr: >-
-          sum by (limit) (rate(brigade_decisions_total{result="refused"}[5m]))
-          / sum by (limit) (rate(brigade_decisions_total[5m])) > 0.5
+          sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="refused"}[5m]))
+          / sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total[5m])) > 0.5
         for: 15m
         labels: {severity: ticket}
         annotations: {summary: "limit {{ $labels.limit }} refuses {{ $value | humanizePercentage }}"}
