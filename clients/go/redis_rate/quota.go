@@ -11,7 +11,9 @@ const (
 	tokensMax = is64*(1<<60/1_000_000-2) + (1-is64)*math.MaxInt32
 	periodMax = is64*(100*366*86_400) + (1-is64)*math.MaxInt32
 
-	clockAllowance = 1.003 // a node refills slightly slower than declared, in case its clock runs fast
+	// A node refills slightly slower than declared, in case its clock runs fast, and adds that to the waits that it tells.
+	clockAllowance = 1.003
+	clockStepMs    = 0.125
 )
 
 // quota is a Limit in the whole numbers that CL.THROTTLE accepts: a bucket of tokens, and count more in period seconds.
@@ -54,7 +56,7 @@ func (q quota) quantity(n int) int {
 // wait is the time for the missing tokens. A node rounds it up to whole seconds, which is far too long for a short period.
 func (q quota) wait(toldMs, missing int) time.Duration {
 	ms := float64(toldMs)
-	if computed := 1000 * float64(missing) * float64(q.period) / float64(q.count) * clockAllowance; computed > ms-1000 {
+	if computed := 1000*float64(missing)*float64(q.period)/float64(q.count)*clockAllowance + clockStepMs; computed > ms-1000 {
 		ms = math.Min(ms, computed)
 	}
 	if ns := math.Ceil(ms * float64(time.Millisecond)); ns < math.MaxInt64 {

@@ -3,7 +3,9 @@
 
 const TOKENS_MAX = Math.floor(2 ** 60 / 1_000_000) - 2; // the largest burst, count or quantity of CL.THROTTLE
 const PERIOD_MAX = 100 * 366 * 86_400; // its longest period, in seconds
-const CLOCK_ALLOWANCE = 1.003; // a node refills slightly slower than declared, in case its clock runs fast
+// A node refills slightly slower than declared, in case its clock runs fast, and adds that to the waits that it tells.
+const CLOCK_ALLOWANCE = 1.003;
+const CLOCK_STEP_MS = 0.125;
 
 class Quota {
   /**
@@ -40,7 +42,7 @@ class Quota {
    * @param {number} missing tokens to wait for, rounded up
    */
   waitMs(toldMs, missing) {
-    const computed = Math.ceil(this.msFor(missing) * CLOCK_ALLOWANCE);
+    const computed = Math.ceil(this.msFor(missing) * CLOCK_ALLOWANCE + CLOCK_STEP_MS);
     return Math.max(0, computed > toldMs - 1000 ? Math.min(computed, toldMs) : toldMs);
   }
 }
