@@ -8,8 +8,27 @@ imagePullSecrets: []
 replicas: 3
 founders: 3
 
-# Further settings of every node, by the names of its flags (docs/settings.md), as `bms-term: 30s`.
+# Further settings of every node, by the names of its flags (docs/settings.md), as `bms-term: 30s`. A value is a string,
+# a number, a boolean or a list. It replaces the chart's own flag of that name; `seed` and `http-name` add to the chart's.
 settings: {}
+
+# The cluster's DNS domain, for the nodes' full names. Empty: cluster.local, or on `helm upgrade` the names in use.
+clusterDomain: ""
+
+# Where nodes listen. "::" is every IPv4 and IPv6 address, and also works on a host without IPv6.
+listenAddress: "::"
+# Of the Services that clients use, such as PreferDualStack. Empty: the cluster's first family.
+ipFamilyPolicy: ""
+
+# Envoy's rate limit service (docs/envoy.md). The port opens when any of `enabled`, `rules` and `existingConfigMap` is set.
+# Nodes load changed rules without a restart.
+envoy:
+  enabled: false  # enough if the rules come later, or from `settings.envoy-xds`
+  port: 8081
+  # File names and their rules, as YAML or as text: {edge.yaml: {domain: edge, descriptors: [...]}}.
+  rules: {}
+  # In place of `rules`: the name of a ConfigMap with such files.
+  existingConfigMap: ""
 
 # Seconds until Kubernetes kills a node that it stops: 10 more than the setting `grace`, which is 5s here.
 terminationGracePeriodSeconds: 15

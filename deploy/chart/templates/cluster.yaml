@@ -1,9 +1,7 @@
 {{- $name := .Release.Name }}
 {{- $labels := dict "app.kubernetes.io/name" "brigade" "app.kubernetes.io/instance" $name }}
-{{- $seeds := list }}
-{{- range $i := until (int (min .Values.founders .Values.replicas)) }}
-{{- $seeds = append $seeds (printf "%s-%d.%s-nodes:7420" $name $i $name) }}
-{{- end }}
+{{- $envoy := include "brigade.envoy" . | fromJson }}
+{{- $arguments := include "brigade.arguments" . | trim }}
 # What clients use: any node answers any request.
 apiVersion: v1
 kind: Service
@@ -11,10 +9,16 @@ metadata:
   name: {{ $name }}
   labels: {{- toYaml $labels | nindent 4 }}
 spec:
+  {{- with .Values.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
   selector: {{- toYaml $labels | nindent 4 }}
   ports:
     - {name: redis, port: 7421}
     - {name: http, port: 7422}
+    {{- if $envoy.enabled }}
+    - {name: envoy, port: {{ int $envoy.port }}, appProtocol: grpc}
+    {{- end }}
 ---
 # What nodes know each other by. Founders must meet before any of them is ready.
 apiVersion: v1
@@ -66,7 +70,10 @@ spec:
     metadata:
       labels: {{- toYaml $labels | nindent 8 }}
       {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
+      annotations:
+        {{- range $key, $value := . }}
+        {{ quote $key }}: {{ include "brigade.text" $value | quote }}
+        {{- end }}
       {{- end }}
     spec:
       automountServiceAccountToken: false
@@ -99,46 +106,33 @@ spec:
                   matchLabels: {{- toYaml $labels | nindent 20 }}
       containers:
         - name: brigade
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: "{{ .Values.image.repository }}:{{ include "brigade.text" (.Values.image.tag | default .Chart.AppVersion) }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-          args:
-            - node
-            - --name=$(POD)
-            - --data=/data
-            - --peer=0.0.0.0:7420
-            - --advertise=$(POD).{{ $name }}-nodes:7420
-            - --redis=0.0.0.0:7421
-            - --http=0.0.0.0:7422
-            - --http-name={{ $name }},{{ $name }}.{{ .Release.Namespace }},{{ $name }}.{{ .Release.Namespace }}.svc,{{ $name }}.{{ .Release.Namespace }}.svc.cluster.local
-            - --seed={{ join "," $seeds }}
-            {{- if not (hasKey .Values.settings "grace") }}
-            - --grace=5s
-            {{- end }}
-            {{- if .Values.insecure }}
-            - --insecure
-            {{- end }}
-            {{- if .Values.limits }}
-            - --limits=/etc/brigade/limits/limits.yaml
-            {{- end }}
-            {{- range $flag, $value := .Values.settings }}
-            - {{ printf "--%s=%v" $flag $value | quote }}
-            {{- end }}
+          args: {{- $arguments | nindent 12 }}
           ports:
             - {name: peer, containerPort: 7420}
             - {name: gossip, containerPort: 7420, protocol: UDP}
             - {name: redis, containerPort: 7421}
             - {name: http, containerPort: 7422}
+            {{- if $envoy.enabled }}
+            - {name: envoy, containerPort: {{ int $envoy.port }}}
+            {{- end }}
           # Over HTTP: /healthz and /readyz ask for no credentials.
-          {{- $scheme := or (hasKey .Values.settings "tls") (hasKey .Values.settings "tls-cert") | ternary "HTTPS" "HTTP" }}
+          {{- $scheme := regexMatch "(?m)^- \"--tls(-cert)?=" $arguments | ternary "HTTPS" "HTTP" }}
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
             initialDelaySeconds: 10
             timeoutSeconds: 5
           readinessProbe:
+            {{- if $envoy.enabled }}
+            # As /readyz, but only once the node has rules.
+            httpGet: {path: /healthcheck, port: envoy, scheme: {{ $scheme }}}
+            {{- else }}
             httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            {{- end }}
             periodSeconds: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
@@ -153,7 +147,10 @@ spec:
             {{- if .Values.secret }}
             - {name: secret, mountPath: /etc/brigade/secrets, readOnly: true}
             {{- end }}
-      {{- if or .Values.limits .Values.secret }}
+            {{- if $envoy.configMap }}
+            - {name: envoy, mountPath: /etc/brigade/envoy, readOnly: true}
+            {{- end }}
+      {{- if or .Values.limits .Values.secret $envoy.configMap }}
       volumes:
         {{- if .Values.limits }}
         - name: limits
@@ -162,6 +159,10 @@ spec:
         {{- if .Values.secret }}
         - name: secret
           secret: {secretName: {{ .Values.secret | quote }}, defaultMode: 0440}
+        {{- end }}
+        {{- if $envoy.configMap }}
+        - name: envoy
+          configMap: {name: {{ $envoy.configMap | quote }}}
         {{- end }}
       {{- end }}
   volumeClaimTemplates:
@@ -173,4 +174,4 @@ spec:
         storageClassName: {{ . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.storage.size }}}
+          requests: {storage: {{ include "brigade.text" .Values.storage.size }}}

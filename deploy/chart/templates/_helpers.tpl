@@ -1,0 +1,110 @@
+{{- /* One value as a node reads it. Helm loads every number of a values file as a float, and would print 5.36870912e+08. */}}
+{{- define "brigade.text" -}}
+{{- if kindIs "float64" . }}{{ toJson . }}{{ else }}{{ toString . }}{{ end }}
+{{- end }}
+
+{{- /* The flag for one of `settings`, given as (list NAME VALUE). Nothing for null or an empty list. */}}
+{{- define "brigade.flag" -}}
+{{- $name := first . }}
+{{- $items := list }}
+{{- $value := index . 1 }}
+{{- range $item := kindIs "slice" $value | ternary $value (list $value) }}
+  {{- if or (kindIs "map" $item) (kindIs "slice" $item) }}
+    {{- fail (printf "settings.%s: expected a string, a number, a boolean, or a list of those" $name) }}
+  {{- else if kindIs "invalid" $item }}
+  {{- else if and (eq $name "tls") (has (toString $item) (list "false" "off")) }}
+  {{- else if and (eq (toString $item) "false") (has $name (list "redis" "http" "envoy" "log-level")) }}
+    {{- /* YAML reads an unquoted `off` as false. */}}
+    {{- $items = append $items "off" }}
+  {{- else }}
+    {{- $items = append $items (include "brigade.text" $item) }}
+  {{- end }}
+{{- end }}
+{{- if $items }}--{{ $name }}={{ join "," $items }}{{ end }}
+{{- end }}
+
+{{- /*
+What follows a pod's name in its address. The final dot keeps a resolver from trying its search list, and so the upstream DNS
+server, for a pod that has no record.
+
+Unless clusterDomain is set, a release that is installed already keeps what it has: earlier charts wrote short names, which
+work under any cluster domain, and an upgrade that guessed the wrong domain would cut the nodes off from each other.
+*/}}
+{{- define "brigade.peerDomain" -}}
+{{- $service := printf "%s-nodes" .Release.Name }}
+{{- $domain := printf "%s.%s.svc.%s." $service .Release.Namespace (.Values.clusterDomain | default "cluster.local" | trimAll ".") }}
+{{- if and .Release.IsUpgrade (not .Values.clusterDomain) }}
+  {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+  {{- range $container := dig "spec" "template" "spec" "containers" list $installed }}
+    {{- range $argument := $container.args }}
+      {{- if hasPrefix (printf "--advertise=$(POD).%s" $service) $argument }}
+        {{- $domain = $argument | trimPrefix "--advertise=$(POD)." | trimSuffix ":7420" }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- $domain }}
+{{- end }}
+
+{{- /* The values under `envoy` as JSON, with defaults: `helm upgrade --reuse-values` does not bring new ones. */}}
+{{- define "brigade.envoy" -}}
+{{- $given := .Values.envoy | default dict }}
+{{- if and $given.rules $given.existingConfigMap }}
+  {{- fail "envoy: set rules or existingConfigMap, not both" }}
+{{- end }}
+{{- if and $given.rules (not (kindIs "map" $given.rules)) }}
+  {{- fail "envoy.rules: expected a map from file names to rules, such as {edge.yaml: {domain: edge, descriptors: [...]}}" }}
+{{- end }}
+{{- $xds := get (.Values.settings | default dict) "envoy-xds" }}
+{{- if and $xds (or $given.rules $given.existingConfigMap) }}
+  {{- fail "envoy: rules come from settings.envoy-xds or from files, not from both" }}
+{{- end }}
+{{- $enabled := or $given.enabled $given.rules $given.existingConfigMap | empty | not }}
+{{- $configMap := and $enabled (not $xds) | ternary ($given.existingConfigMap | default (printf "%s-envoy" .Release.Name)) "" }}
+{{- dict "enabled" $enabled "port" ($given.port | default 8081) "configMap" $configMap | toJson }}
+{{- end }}
+
+{{- /* The arguments of a node, as a YAML list. A setting replaces the chart's flag of the same name, or adds to its list. */}}
+{{- define "brigade.arguments" -}}
+{{- $name := .Release.Name }}
+{{- $envoy := include "brigade.envoy" . | fromJson }}
+{{- $peers := include "brigade.peerDomain" . }}
+{{- $listen := .Values.listenAddress | default "::" | trimAll "[]" }}
+{{- $listen = contains ":" $listen | ternary (printf "[%s]" $listen) $listen }}
+{{- $seeds := list }}
+{{- range $i := until (int (min .Values.founders .Values.replicas)) }}
+  {{- $seeds = append $seeds (printf "%s-%d.%s:7420" $name $i $peers) }}
+{{- end }}
+{{- $names := list (printf "$(POD).%s-nodes" $name) }}
+{{- range $service := $envoy.enabled | ternary (list $name (printf "%s-envoy" $name)) (list $name) }}
+  {{- $host := printf "%s.%s" $service $.Release.Namespace }}
+  {{- $full := printf "%s.svc.%s" $host ($.Values.clusterDomain | default "cluster.local" | trimAll ".") }}
+  {{- $names = concat $names (list $service $host (printf "%s.svc" $host) $full) }}
+{{- end }}
+{{- $own := dict "name" "$(POD)" "data" "/data" "grace" "5s" "advertise" (printf "$(POD).%s:7420" $peers) }}
+{{- range $flag, $port := dict "peer" 7420 "redis" 7421 "http" 7422 }}
+  {{- $_ := set $own $flag (printf "%s:%d" $listen $port) }}
+{{- end }}
+{{- if .Values.limits }}{{ $_ := set $own "limits" "/etc/brigade/limits/limits.yaml" }}{{ end }}
+{{- if $envoy.enabled }}{{ $_ := set $own "envoy" (printf "%s:%d" $listen (int $envoy.port)) }}{{ end }}
+{{- if $envoy.configMap }}{{ $_ := set $own "envoy-config" "/etc/brigade/envoy" }}{{ end }}
+{{- $settings := list }}
+{{- range $flag, $value := .Values.settings }}
+  {{- with include "brigade.flag" (list $flag $value) }}
+    {{- $settings = append $settings . }}
+    {{- $_ := unset $own $flag }}
+  {{- end }}
+{{- end }}
+- node
+{{- range $flag, $value := $own }}
+- --{{ $flag }}={{ $value }}
+{{- end }}
+- --http-name={{ join "," $names }}
+- --seed={{ join "," $seeds }}
+{{- if .Values.insecure }}
+- --insecure
+{{- end }}
+{{- range $settings }}
+- {{ quote . }}
+{{- end }}
+{{- end }}

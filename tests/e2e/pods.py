@@ -1,0 +1,188 @@
+"""Runs a rendered Helm chart without Kubernetes: a network namespace for each pod, a DNS server for the headless Service, and
+folders in place of volumes. The bridge between them leads nowhere else, and ends with this process."""
+
+import contextlib
+import http.client
+import itertools
+import pathlib
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import threading
+
+from nodes import BRIGADE, ENDS_WITHIN, PATIENCE, READY_WITHIN, until
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "attack"))
+from network import CLIENTS, Network, NotPermitted, command, enter_namespaces
+
+__all__ = ["Kubernetes", "NotPermitted", "enter_namespaces", "only"]
+
+UPSTREAM = "upstream.test"  # the search domain that a pod inherits from its machine
+RECORD_TYPES = {socket.AF_INET: 1, socket.AF_INET6: 28}
+
+
+def only(objects, kind, name=None):
+    [found] = [one for one in objects if one["kind"] == kind and name in (None, one["metadata"]["name"])]
+    return found
+
+
+class Dns:
+    """Answers from `records`, a name's address, and remembers the names that were `asked`."""
+
+    def __init__(self):
+        self.records, self.asked = {}, []
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket.bind((CLIENTS, 53))
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        while True:
+            query, sender = self.socket.recvfrom(512)
+            labels, at = [], 12
+            while query[at]:
+                labels.append(query[at + 1:at + 1 + query[at]].decode())
+                at += 1 + query[at]
+            self.asked.append(".".join(labels))
+            address = self.records.get(self.asked[-1])
+            family = socket.AF_INET6 if ":" in (address or "") else socket.AF_INET
+            answer = b""
+            if address and query[at + 2] == RECORD_TYPES[family]:
+                data = socket.inet_pton(family, address)
+                answer = struct.pack(">HHHIH", 0xC00C, RECORD_TYPES[family], 1, 5, len(data)) + data
+            header = struct.pack(">HHHHH", 0x8580 if address else 0x8583, 1, bool(answer), 0, 0)
+            self.socket.sendto(query[:2] + header + query[12:at + 5] + answer, sender)
+
+
+class Pod:
+    def __init__(self, folder, ordinal):
+        self.number = ordinal + 1
+        self.folder = folder / f"pod{ordinal}"
+        self.folder.mkdir()
+        self.ipv4, self.ipv6 = Network.address(self.number), f"fd77::{self.number}"
+        self.address = self.ipv4  # the one that Kubernetes knows
+        self.name = self.container = self.process = None
+
+    def start(self, name, container):
+        self.name, self.container = name, container
+        arguments = [argument.replace("$(POD)", name) for argument in container["args"]]
+        for mount in container["volumeMounts"]:
+            arguments = [one.replace(f"={mount['mountPath']}", f"={self.folder / mount['name']}") for one in arguments]
+        with open(self.folder / "log", "a") as log:
+            self.process = subprocess.Popen([*Network.within(self.number), BRIGADE, *arguments], stderr=log)
+
+    def mount(self, volume, files):
+        """As the kubelet does: the files are links into a hidden folder, which is exchanged in one step."""
+        folder = self.folder / volume
+        version = next(path for i in itertools.count() if not (path := folder / f"..{i}").exists())
+        version.mkdir(parents=True)
+        for name, text in files.items():
+            (version / name).write_text(text)
+            (version / name).chmod(0o440)
+        (folder / "..data_tmp").symlink_to(version.name)
+        (folder / "..data_tmp").rename(folder / "..data")
+        for name in files:
+            if not (folder / name).is_symlink():
+                (folder / name).symlink_to(f"..data/{name}")
+
+    def disable_ipv6(self, disabled=True):
+        setting = "/proc/sys/net/ipv6/conf/all/disable_ipv6"
+        command(*Network.within(self.number), "sh", "-c", f"[ ! -e {setting} ] || echo {int(disabled)} >{setting}")
+
+    def port(self, name):
+        return next(port["containerPort"] for port in self.container["ports"] if port["name"] == name)
+
+    def request(self, port, path, body=None, *, address=None, headers=None, scheme="HTTP"):
+        """The status and the text of the answer."""
+        to = (address or self.address, self.port(port))
+        if scheme == "HTTPS":  # the kubelet checks no certificate
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection = http.client.HTTPSConnection(*to, timeout=PATIENCE, context=context)
+        else:
+            connection = http.client.HTTPConnection(*to, timeout=PATIENCE)
+        with contextlib.closing(connection):
+            connection.request("POST" if body else "GET", path, body, headers or {})
+            answer = connection.getresponse()
+            return answer.status, answer.read().decode()
+
+    def passes(self, probe):
+        assert self.process.poll() is None, f"{self.name} ended with {self.process.returncode}"
+        get = self.container[probe]["httpGet"]
+        with contextlib.suppress(OSError):
+            return self.request(get["port"], get["path"], scheme=get["scheme"])[0] == 200
+        return False
+
+    def await_ready(self):
+        until(lambda: self.passes("readinessProbe") and self.passes("livenessProbe"), f"{self.name} is ready", READY_WITHIN)
+
+    def stop(self):
+        self.process.terminate()
+        assert self.process.wait(timeout=ENDS_WITHIN) == 0
+
+
+class Kubernetes:
+    """One namespace of a cluster with room for three pods. Requires: enter_namespaces()."""
+
+    def __init__(self, folder, namespace, domain):
+        self.folder, self.suffix = pathlib.Path(folder), f"{namespace}.svc.{domain}"
+        Network(3)
+        self.dns = Dns()
+        resolver = f"nameserver {CLIENTS}\nsearch {self.suffix} svc.{domain} {domain} {UPSTREAM}\noptions ndots:5\n"
+        for name, text in (("resolv.conf", resolver), ("nsswitch.conf", "hosts: files dns\n")):
+            (self.folder / name).write_text(text)
+            command("mount", "--bind", str(self.folder / name), f"/etc/{name}")
+        self.installations = itertools.count()
+
+    @staticmethod
+    def add_ipv6(pods):
+        """Raises NotPermitted on a machine without IPv6."""
+        command("ip", "addr", "replace", "fd77::100/64", "dev", "hosts", "nodad")
+        for pod in pods:
+            pod.disable_ipv6(False)
+            command("ip", "-n", f"n{pod.number}", "addr", "replace", f"{pod.ipv6}/64", "dev", "eth0", "nodad")
+
+    @contextlib.contextmanager
+    def pods(self):
+        """Three pods with empty disks, not yet started."""
+        folder = self.folder / f"installation{next(self.installations)}"
+        folder.mkdir()
+        pods = [Pod(folder, ordinal) for ordinal in range(3)]
+        try:
+            yield pods
+        except BaseException:
+            for log in sorted(folder.glob("*/log")):
+                sys.stderr.write(f"--- {log.parent.name}\n{log.read_text(errors='replace')[-3000:]}\n")
+            raise
+        finally:
+            for pod in pods:
+                if pod.process:
+                    pod.process.kill()
+                    pod.process.wait()
+
+    def mount(self, pod, objects):
+        for volume in only(objects, "StatefulSet")["spec"]["template"]["spec"].get("volumes", []):
+            if "configMap" in volume:
+                pod.mount(volume["name"], only(objects, "ConfigMap", volume["configMap"]["name"])["data"])
+            else:
+                pod.mount(volume["name"], only(objects, "Secret", volume["secret"]["secretName"])["stringData"])
+
+    def start(self, pod, objects):
+        stateful_set = only(objects, "StatefulSet")
+        name = f"{stateful_set['metadata']['name']}-{pod.number - 1}"
+        self.dns.records[f"{name}.{stateful_set['spec']['serviceName']}.{self.suffix}"] = pod.address
+        self.mount(pod, objects)
+        pod.start(name, *stateful_set["spec"]["template"]["spec"]["containers"])
+
+    def install(self, pods, objects):
+        for pod in pods:
+            self.start(pod, objects)
+        for pod in pods:
+            pod.await_ready()
+
+    def upgrade(self, pods, objects):
+        for pod in reversed(pods):
+            pod.stop()
+            self.start(pod, objects)
+            pod.await_ready()
