@@ -1,0 +1,141 @@
+"""Records and checks data directories. PART.tar.xz has the files of three nodes after SIGTERM (`clean`) or SIGKILL (`killed`),
+and PART.json what must be read from them. Their keys and token protect nothing else."""
+
+import datetime
+import json
+import signal
+import tarfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from stored_examples import READINGS, Reading, fill
+from three_nodes import HOSTS, Cluster, Trouble, cluster_of, until
+
+
+def now() -> datetime.datetime:
+    return datetime.datetime.now(datetime.UTC)
+
+
+def declared(cluster: Cluster) -> dict[str, Any]:
+    """Returns the limits, the overrides, and the ids of the cluster and its members."""
+    status = cluster.get("/v1/status")
+    return {
+        "cluster": {"id": status["cluster"]["id"], "shards": len(status["shards"])},
+        "members": {node: cluster.get("/v1/status", node)["node"]["id"] for node in HOSTS},
+        "limits": {limit["name"]: limit for limit in cluster.get("/v1/limits")["limits"]},
+        "overrides": {f"{one['limit']}/{one.get('node') or one.get('key')}": one
+                      for one in cluster.get("/v1/overrides")["overrides"]},
+    }
+
+
+def differences(expected: Any, found: Any, path: str) -> Iterator[str]:
+    """Fields may be added."""
+    if isinstance(expected, dict) and isinstance(found, dict):
+        for name, value in expected.items():
+            if name in found:
+                yield from differences(value, found[name], f"{path}.{name}")
+            else:
+                yield f"{path}.{name} is gone"
+    elif expected != found:
+        yield f"{path} was {expected!r}, is {found!r}"
+
+
+def take(reading: Reading, cluster: Cluster) -> int | str:
+    try:
+        return int(reading.read(cluster))
+    except Trouble as trouble:
+        return str(trouble)
+
+
+def await_value(reading: Reading, cluster: Cluster, value: int) -> None:
+    until(lambda: take(reading, cluster) == value)
+
+
+def pack(folder: Path, archive: Path) -> None:
+    def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
+        member.uid, member.gid, member.uname, member.gname, member.mtime = 0, 0, "", "", 0
+        return None if member.name.endswith(".out") else member
+
+    with tarfile.open(archive, "w:xz") as tar:
+        for path in sorted(folder.iterdir()):
+            tar.add(path, path.name, filter=anonymous)
+
+
+def unpack(archive: Path, folder: Path) -> None:
+    with tarfile.open(archive) as tar:
+        tar.extraction_filter = getattr(tarfile, "tar_filter", None)  # from Python 3.11.4 on
+        tar.extractall(folder)
+
+
+def record_state(program: Path, directory: Path, part: str) -> None:
+    archive = directory / f"{part}.tar.xz"
+    began = now()
+    with cluster_of(program) as cluster:
+        settings = ['keys="keys"'] if cluster.run("keys", "new", "keys").returncode == 0 else []
+        user = cluster.run("user", "new", "ops", "users.yaml", "--may", "operate")
+        if user.returncode == 0:
+            cluster.token = user.stdout.strip()
+            settings.append('users="users.yaml"')
+        cluster.configure(*settings)
+        cluster.start()
+        left_out = fill(cluster)
+        (cluster.folder / "backup.yaml").write_text(cluster.run("limit", "get").stdout)
+        expected = {"program": cluster.run("--version").stdout.strip(), "recorded": began.isoformat("T", "seconds"),
+                    "token": cluster.token, "declared": declared(cluster)}
+        if part == "killed":
+            cluster.stop(signal.SIGKILL)
+        elif codes := [code for name in HOSTS for code in cluster.stop(signal.SIGTERM, name) if code]:
+            raise Trouble(f"exit codes after SIGTERM: {codes}")
+        pack(cluster.folder, archive)
+
+    # Later programs owe only what the recorded one finds again itself.
+    readings = {}
+    with cluster_of(program, cluster.token) as cluster:
+        unpack(archive, cluster.folder)
+        cluster.start()
+        for reading in READINGS:
+            found = take(reading, cluster)
+            if isinstance(found, str) or not reading.value - reading.loss <= found <= reading.value:
+                left_out.append(f"{reading.name}: {found} in place of {reading.value}")
+            else:  # what the last node logs while it stops counts or not, by who is elected next
+                readings[reading.name] = [found if part == "killed" else reading.value - reading.loss, reading.value]
+    expected |= {"readings": readings, "left_out": left_out}
+    (directory / f"{part}.json").write_text(json.dumps(expected, indent=1) + "\n")
+    for what in left_out:
+        print(f"{part}: left out: {what}")
+    print(f"{part}: {len(readings)} readings, {archive.stat().st_size // 1024} KiB")
+
+
+def check_state(program: Path, directory: Path, part: str) -> Iterator[str]:
+    expected = json.loads((directory / f"{part}.json").read_text())
+    recorded = datetime.datetime.fromisoformat(expected["recorded"])
+    minted = max(0, (now() - recorded).days // 365)  # if a program counts the time in the archive
+    readings = {reading.name: reading for reading in READINGS}
+    overrides = expected["declared"]["overrides"]
+    ended = {name for name, one in overrides.items() if 0 < one["expires_ms"] < (time.time() + 60) * 1000}
+    expected["declared"]["overrides"] = {name: one for name, one in overrides.items() if name not in ended}
+    with cluster_of(program, expected["token"]) as cluster:
+        unpack(directory / f"{part}.tar.xz", cluster.folder)
+        backup = cluster.run("limit", "apply", "backup.yaml", "--check")
+        if backup.returncode:
+            yield f"what `limit get` wrote is refused: {backup.stderr.strip()}"
+        cluster.start()
+        until(lambda: not any(differences(expected["declared"], declared(cluster), "")), 20)
+        found = declared(cluster)
+        yield from differences(expected["declared"], found, "declared")
+        for kind in ("limits", "overrides"):
+            for name in found[kind].keys() - expected["declared"][kind] - ended:
+                yield f"declared.{kind}.{name} is new"
+        for name, (least, most) in expected["readings"].items():
+            reading = readings[name]
+            if now().strftime(reading.window) > recorded.strftime(reading.window):
+                name, least, most = f"{name}, in a later window", 1000, 1000
+                await_value(reading, cluster, most)
+            value = take(reading, cluster)
+            if isinstance(value, str) or not least <= value <= most + (minted if most > 1 or reading.loss else 0):
+                yield f"{name}: {value}, expected {least}" + (f" to {most}" if most != least else "")
+        until(lambda: not any(shard.get("problems") for shard in cluster.get("/v1/shards")["shards"]))
+        for shard in cluster.get("/v1/shards")["shards"]:
+            yield from (f"shard {shard['id']}: {problem}" for problem in shard.get("problems", []))

@@ -1,0 +1,179 @@
+"""What a release is made to store, and the readings that show whether a later program finds it again."""
+
+import dataclasses
+import signal
+import time
+from collections.abc import Callable
+from typing import Any
+
+from three_nodes import HOSTS, Cluster, Trouble, until
+
+SLOW = "rate: 1/365d, burst: 1000"
+CHUNK = 50  # what a crash may cost a slow bucket: 5 % of its burst (protocol 6.3)
+YEAR_MS = 365 * 86_400_000  # for one token of SLOW; also the longest that an override may last
+DELETED = f"name: deleted, per: key, {SLOW}"
+STORED_LIMITS = [
+    "name: shared, rate: 100/s, burst: 1000",
+    ("name: tuned, rate: 6000/m, burst: 900, fairness: maxmin, lend: {enabled: false, reserve: 3}, shadow: true,"
+     " bucket: {min: 5, max: 800, threshold_high: 0.9, threshold_low: 0.4, growth: 2, shrink: 0.6},"
+     " queue: {max_wait: 2s, max_waiting: 7}"),
+    "name: karma, rate: 100/s, burst: 100, fairness: karma",
+    "name: isolated, rate: 100/s, burst: 100, on_isolated: keep",
+    "name: lending, rate: 100/s, burst: 100, lend: {max_share: 0.25}",
+    "name: quick, per: key, rate: 500/s, burst: 500, max_keys: 5000",
+    "name: blocked, rate: 0, burst: 10",
+    "name: few, rate: 1/365d, burst: 10",
+    f"name: slow, per: key, {SLOW}",
+    f"name: strict, mode: strict, {SLOW}",
+    f"name: strict-keys, mode: strict, per: key, {SLOW}",
+    f"name: ids, mode: strict, {SLOW}",
+    f"name: reserved, mode: strict, {SLOW}",
+    f"name: classes, per: key, {SLOW}, priorities: {{low: 0.5}}",
+    f"name: debts, per: key, {SLOW}, overdraft: charge",
+    f"name: plans, per: key, {SLOW}, keys: {{acme: {{rate: 1/365d, burst: 400}}, crawler: {{rate: 0}}}}",
+    f"name: lowered, per: key, {SLOW}",
+    "name: monthly, per: key, window: month, burst: 1000",
+    "name: yearly, mode: strict, window: year, burst: 1000",
+    DELETED,
+]
+STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
+    ("shared/n2", {"pin": 50}),
+    ("shared/n3", {"min": 10, "max": 600, "no_lend": True}),
+    ("shared/n1", {"min": 20, "for_ms": YEAR_MS}),
+    ("tuned/n1", {"freeze": True}),
+    ("plans?key=globex", {"rate": "1/365d", "burst": 700}),
+    ("plans?key=initech", {"rate": "5/s", "burst": 5, "for_ms": YEAR_MS}),
+    ("plans?key=mallory", {"block": True}),
+]
+KEYS = [f"k{i}" for i in range(24)] + ["Zoë 東京", "x" * 2000]
+THROTTLE = ("CL.THROTTLE", "visitor", 999, 1, 365 * 86_400)
+
+
+@dataclasses.dataclass(frozen=True)
+class Reading:
+    """A number that the stored state decides. Readings are taken in their order: some change the state."""
+
+    name: str
+    read: Callable[[Cluster], int]
+    value: int
+    loss: int = 0  # by how much a crash may lower it
+    window: str = ""  # as strftime has it: in a later one the value is 1000
+
+
+def field(index: int, *words: object) -> Callable[[Cluster], int]:
+    def read(cluster: Cluster) -> int:
+        reply = cluster.redis(*words)
+        if not isinstance(reply, list):
+            raise Trouble(str(reply))
+        return int(reply[index])
+    return read
+
+
+def level(limit: str, key: str = "") -> Callable[[Cluster], int]:
+    return field(1, "BRIGADE.PEEK", limit, *(("KEY", key) if key else ()), "COST", 0)
+
+
+def serves(limit: str, *more: object) -> Callable[[Cluster], int]:
+    return lambda cluster: until(lambda: field(0, "BRIGADE.ACQUIRE", limit, *more)(cluster))
+
+
+def debt(cluster: Cluster) -> int:
+    wait_ms = field(2, "BRIGADE.PEEK", "debts", "KEY", "a", "COST", 0)(cluster)
+    return -round(wait_ms / YEAR_MS)
+
+
+# Ids and reservations age by shard time, which stands still in an archive (protocol 3.10).
+def after_repeated_id(cluster: Cluster) -> int:
+    cluster.redis("BRIGADE.ACQUIRE", "ids", "COST", 40, "ID", "order-1")
+    return level("ids")(cluster)
+
+
+def after_settling(cluster: Cluster) -> int:
+    """A reservation's id ends with the process that gave it out; the same request id yields a new one."""
+    reply = cluster.redis("BRIGADE.ACQUIRE", "reserved", "COST", 100, "RESERVE", "ID", "order-2")
+    cluster.redis("BRIGADE.SETTLE", reply[4], 30)
+    return level("reserved")(cluster)
+
+
+def after_declaring_again(cluster: Cluster) -> int:
+    cluster.declare([DELETED])
+    return level("deleted", "a")(cluster)
+
+
+READINGS = [
+    *(Reading(f"slow key {key[:12]}", level("slow", key), 899 - 10 * i, CHUNK) for i, key in enumerate(KEYS)),
+    *(Reading(f"strict key {key[:12]}", level("strict-keys", key), 899 - 10 * i) for i, key in enumerate(KEYS)),
+    Reading("slow key never seen", level("slow", "unseen"), 1000),
+    Reading("slow key that was busy", level("slow", "busy"), 700, CHUNK),
+    Reading("slow key that was reset", level("slow", "reset"), 1000),
+    Reading("slow key with an open reservation", level("slow", "open"), 800, CHUNK),
+    Reading("slow key with a settled reservation", level("slow", "settled"), 880, CHUNK),
+    Reading("limit of few tokens", level("few"), 6, 1),
+    Reading("strict limit", level("strict"), 877),
+    Reading("request id, repeated", after_repeated_id, 960),
+    Reading("strict reservation, open", level("reserved"), 900),
+    Reading("strict reservation, settled now", after_settling, 970),
+    Reading("key of a limit with classes", level("classes", "a"), 600, CHUNK),
+    Reading("low class is kept from the reserve",
+            field(0, "BRIGADE.PEEK", "classes", "KEY", "a", "COST", 200, "PRIORITY", "low"), 0),
+    Reading("key in debt", debt, -100, CHUNK),
+    Reading("key with terms of the file", level("plans", "acme"), 290, CHUNK),
+    Reading("key with terms by hand", level("plans", "globex"), 590, CHUNK),
+    Reading("key blocked by the file", field(2, "BRIGADE.PEEK", "plans", "KEY", "crawler"), -2),
+    Reading("key blocked by hand", field(2, "BRIGADE.PEEK", "plans", "KEY", "mallory"), -2),
+    Reading("blocked limit", field(2, "BRIGADE.PEEK", "blocked"), -2),
+    Reading("key of a lowered limit", level("lowered", "a"), 300, CHUNK),
+    Reading("key of a deleted limit", after_declaring_again, 700, CHUNK),
+    Reading("CL.THROTTLE key", field(2, *THROTTLE, 0), 750, CHUNK),
+    Reading("monthly quota of a key", level("monthly", "a"), 640, CHUNK, "%Y%m"),
+    Reading("yearly strict quota", level("yearly"), 630, 0, "%Y"),
+    Reading("shared limit admits", serves("shared"), 1),
+    Reading("hot key admits", serves("quick", "KEY", "hot"), 1),
+    Reading("limit with karma admits", serves("karma"), 1),
+    Reading("limit with on_isolated admits", serves("isolated"), 1),
+]
+
+
+def fill(cluster: Cluster) -> list[str]:
+    """Brings about what READINGS expects, and returns what the program does not support."""
+    def spend(limit: str, key: str, cost: int, *more: object) -> Any:
+        return cluster.redis("BRIGADE.ACQUIRE", limit, *(("KEY", key) if key else ()), "COST", cost, *more)
+
+    unsupported = [f"limit {{{limit}}}" for limit in cluster.declare(STORED_LIMITS)]
+    time.sleep(2)
+    for target, terms in STORED_OVERRIDES:
+        if cluster.http("PUT", f"/v1/overrides/{target}", terms | {"author": "ann", "reason": "a sale"}).status != 200:
+            unsupported.append(f"override {target}")
+    for i, key in enumerate(KEYS):
+        spend("slow", key, 100 + 10 * i)
+        spend("strict-keys", key, 100 + 10 * i)
+    for limit, key, cost in [("slow", "reset", 500), ("few", "", 4), ("strict", "", 123), ("classes", "a", 400),
+                             ("plans", "acme", 110), ("plans", "globex", 110), ("lowered", "a", 200),
+                             ("deleted", "a", 300), ("monthly", "a", 360), ("yearly", "", 370)]:
+        spend(limit, key, cost)
+    spend("debts", "a", 1100, "CHARGE")
+    cluster.redis(*THROTTLE, 250)
+    cluster.http("POST", "/v1/reset", {"limit": "slow", "key": "reset"})
+    cluster.http("DELETE", "/v1/limits/deleted")
+    cluster.declare(["name: lowered, per: key, rate: 1/365d, burst: 500"])
+
+    for name in HOSTS:  # what came so far moves from RocksDB's log into its tables
+        cluster.stop(signal.SIGTERM, name)
+        cluster.start(name)
+
+    for key in KEYS:
+        spend("slow", key, 1)
+        spend("strict-keys", key, 1)
+    for _ in range(300):
+        spend("slow", "busy", 1)
+    spend("slow", "open", 200, "RESERVE")
+    cluster.redis("BRIGADE.SETTLE", spend("slow", "settled", 500, "RESERVE")[4], 120)
+    spend("ids", "", 40, "ID", "order-1")
+    spend("reserved", "", 100, "RESERVE", "ID", "order-2")
+    busy_until = time.monotonic() + 4  # shares, loans and a hot key at every node
+    while time.monotonic() < busy_until:
+        for node in HOSTS:
+            for request in ({"limit": "quick", "key": "hot", "cost": 3}, {"limit": "karma"}, {"limit": "isolated"}):
+                cluster.http("POST", "/v1/acquire", request, node=node)
+        time.sleep(0.01)
+    return unsupported
