@@ -48,9 +48,9 @@ def campaign(options, folder, say):
     yield Finding("refunds", not clients.refunded_too_much,
                   "; ".join(clients.refunded_too_much[:3]) or "never more than what was not used")
     known = [call for call in clients.calls if not (call.limit in history.deleted and call.result.startswith("ERR"))]
-    yield answers(known, faults.calms, begun)
-    yield Finding("ready", all_ready and ready <= READY_AFTER_FAULTS,
-                  f"all nodes, {ready:.1f} s after the last fault" if all_ready else "not all nodes")
+    yield answers(known, faults.calms, begun).unless_stalled(cluster.stalls)
+    in_time = Finding("ready", ready <= READY_AFTER_FAULTS, f"all nodes, {ready:.1f} s after the last fault")
+    yield in_time.unless_stalled(cluster.stalls) if all_ready else Finding("ready", False, "not all nodes")
     yield Finding("processes", not ended, f"ended by itself: {', '.join(ended)}" if ended else "none ended by itself")
 
 

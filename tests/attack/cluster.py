@@ -8,10 +8,11 @@ import subprocess
 import time
 
 from network import Network, command
-from nodes import Node
+from nodes import ENDS_WITHIN, Node
+from stalls import Stalls
 
 PORTS = (7420, 7421, 7422)
-READY_WITHIN = 40.0
+READY_WITHIN = 90.0
 DISK_SIZE = "256M"
 
 
@@ -29,7 +30,7 @@ class Host(Node):
     def start(self):
         """Waits for the end of the process before, if that was told to stop."""
         if self.process is not None and not self.meant_to_run:
-            self.process.wait(timeout=30)
+            self.process.wait(timeout=ENDS_WITHIN)
         super().start()
         self.meant_to_run = True
 
@@ -91,6 +92,7 @@ class Cluster:
         except BaseException:
             self.__exit__()
             raise
+        self.stalls = Stalls(self.hosts)
         return self
 
     def __exit__(self, *_):

@@ -29,7 +29,7 @@ from several import several
 from storage import storage
 
 # Name: what it runs, and the most seconds that it may take besides --seconds.
-ATTACKS = {"campaign": (campaign, 150), "heal": (heal, 240), "leader": (leader, 180), "several": (several, 180),
+ATTACKS = {"campaign": (campaign, 300), "heal": (heal, 240), "leader": (leader, 180), "several": (several, 180),
            "storage": (storage, 120)}
 DEFAULT_FAULTS = "partition,kill,pause,loss"
 

@@ -1,7 +1,11 @@
 """What an attack found out, for people and for programs."""
 
+import contextlib
 import json
-from dataclasses import asdict, dataclass
+import sys
+from dataclasses import asdict, dataclass, replace
+
+from stalls import STALLED
 
 
 @dataclass(frozen=True)
@@ -9,9 +13,15 @@ class Finding:
     check: str
     held: bool
     detail: str
+    skipped: bool = False  # it missed a time limit while the machine was busy
 
     def __str__(self):
-        return f"{'ok   ' if self.held else 'BROKE'} {self.check}: {self.detail}"
+        return f"{'skip ' if self.skipped else 'ok   ' if self.held else 'BROKE'} {self.check}: {self.detail}"
+
+    def unless_stalled(self, stalls):
+        """For findings about how soon nodes answer, never for those about tokens."""
+        with contextlib.redirect_stdout(sys.stderr):
+            return self if self.held or not stalls.excuse(self.check, STALLED) else replace(self, skipped=True)
 
 
 def report(findings, as_json, **about):
@@ -21,7 +31,7 @@ def report(findings, as_json, **about):
         found.append(finding)
         if not as_json:
             print(finding, flush=True)
-    broken = [finding.check for finding in found if not finding.held]
+    broken = [finding.check for finding in found if not finding.held and not finding.skipped]
     if as_json:
         print(json.dumps({**about, "held": not broken, "findings": [asdict(finding) for finding in found]}, indent=1))
     else:

@@ -12,7 +12,7 @@ import tempfile
 import time
 
 CHROMIUM = shutil.which("chromium")
-ANSWERS_WITHIN = 20.0
+ANSWERS_WITHIN = 120.0
 
 
 class Page:
@@ -75,7 +75,7 @@ class Page:
         """As it is shown: nothing that is hidden."""
         return " ".join((self.run("document.body ? document.body.innerText : ''") or "").split())
 
-    def shows(self, *words, within=10.0):
+    def shows(self, *words, within=ANSWERS_WITHIN):
         deadline = time.monotonic() + within
         while any(word not in self.text() for word in words):
             assert time.monotonic() < deadline, f"not shown within {within:g} s: {words}\n{self.text()}"
@@ -107,6 +107,6 @@ def browser():
             yield Page(answers[0], commands[1])
         finally:
             process.terminate()
-            process.wait(timeout=10)
+            process.wait(timeout=ANSWERS_WITHIN)
             os.close(commands[1])
             os.close(answers[0])

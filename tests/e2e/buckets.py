@@ -4,9 +4,8 @@ import math
 import threading
 import time
 
-from nodes import Redis
+from nodes import PATIENCE, Redis
 
-DECIDED_WITHIN = 15.0
 ON_THEIR_WAY = 1.0  # tokens between two nodes
 
 here = threading.local()
@@ -58,7 +57,7 @@ class Bucket:
         return None
 
     def take(self, node, cost):
-        deadline = time.monotonic() + DECIDED_WITHIN
+        deadline = time.monotonic() + PATIENCE
         while (admitted := self.decide(node, cost)) is None:
             assert time.monotonic() < deadline, f"{self.limit}: {node.name} decides nothing"
             time.sleep(0.05)

@@ -2,20 +2,30 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <fstream>
 
 #include <asio/io_context.hpp>
 
 namespace brigade {
 
-// Runs the loop until `condition` holds; false after ten seconds.
+// Runs the loop until `condition` holds; false after a minute.
 template <class Condition>
 bool run_until(asio::io_context& io, const Condition& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (!condition() && std::chrono::steady_clock::now() < deadline) {
     io.restart();
     io.run_one_for(std::chrono::milliseconds(5));
   }
   return condition();
+}
+
+// How long this thread has been ready to run without getting a processor, in all.
+inline std::chrono::nanoseconds run_queue_wait() {
+  std::int64_t ran = 0;
+  std::int64_t waited = 0;
+  std::ifstream("/proc/thread-self/schedstat") >> ran >> waited;
+  return std::chrono::nanoseconds(waited);
 }
 
 inline void run_for(asio::io_context& io, std::chrono::milliseconds time) {

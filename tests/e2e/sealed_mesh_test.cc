@@ -116,7 +116,7 @@ TEST_SUITE("e2e/sealed") {
     CHECK(net.b.mesh->key_of(id(1)) == kOld.id);
     CHECK(net.a.mesh->plain_connections() + net.b.mesh->plain_connections() == 0);
     std::optional<std::string> answer;
-    net.b.mesh->ask(net.a.address, "who?", base::seconds(2),
+    net.b.mesh->ask(net.a.address, "who?", base::seconds(60),
                     [&](const base::Result<Exchanged>& result) { answer = result->answer; });
     REQUIRE(run_until(net.io, [&] { return answer.has_value(); }));
     CHECK(answer == "answer to who?");

@@ -54,7 +54,7 @@ TEST_CASE("the JSON report has every predictor") {
 TEST_CASE("on recorded series the online choice keeps up with the better naive model") {
   const char* const traces = std::getenv("BRIGADE_TRACES");
   if (traces == nullptr) {
-    MESSAGE("BRIGADE_TRACES is not set: no recorded series was judged");
+    MESSAGE("SKIPPED: forecasts of recorded series: BRIGADE_TRACES is not set");
     return;
   }
   struct Recorded {
