@@ -69,6 +69,14 @@ std::uint64_t since(std::uint64_t before, std::uint64_t after) {
   return after >= before ? after - before : 0;  // an interface went away or a counter was reset
 }
 
+// What the kernel takes back before the group runs out of memory. Files in tmpfs are not on these
+// lists. In v1 only the totals count the groups below, as its usage does.
+std::uint64_t file_cache_bytes(const fs::path& group, bool v2) {
+  const std::string stat = read_text(group / "memory.stat").value_or("");
+  return parse_field(stat, v2 ? "inactive_file" : "total_inactive_file").value_or(0) +
+         parse_field(stat, v2 ? "active_file" : "total_active_file").value_or(0);
+}
+
 }  // namespace
 
 LoadSampler::LoadSampler(Roots roots) : roots_(std::move(roots)) {
@@ -166,12 +174,12 @@ void LoadSampler::read_memory(LoadReading& reading) const {
     used = read_with(folder / (v2 ? "memory.current" : "memory.usage_in_bytes"), parse_count);
   }
   if (limit && used && (machine == 0 || *limit < machine)) {
-    reading.memory_bytes = *used;
+    reading.memory_bytes = *used - std::min(*used, file_cache_bytes(folder, v2));
     reading.memory_limit_bytes = *limit;
     return;
   }
   reading.memory_bytes =
-      read_with(roots_.proc / "self" / "statm", parse_resident_pages).value_or(0) *
+      read_with(roots_.proc / "self" / "statm", parse_anonymous_pages).value_or(0) *
       roots_.page_size;
   reading.memory_limit_bytes = machine;
 }

@@ -17,7 +17,8 @@ namespace brigade::host {
 struct LoadReading {
   double cpu = 0;    // 0..1 of the cores allowed, since the sample before; 0 on the first
   double cores = 1;  // cores allowed
-  std::uint64_t memory_bytes = 0;        // of the container if it is limited, else of this process
+  // Of the container if it is limited, else of this process; without the file cache.
+  std::uint64_t memory_bytes = 0;
   std::uint64_t memory_limit_bytes = 0;  // of the container, else of the machine; 0: unknown
   std::uint64_t net_in_bps = 0;          // bits per second, loopback not counted
   std::uint64_t net_out_bps = 0;

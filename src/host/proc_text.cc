@@ -95,10 +95,15 @@ std::optional<double> parse_cpu_max(std::string_view cpu_max) {
   return static_cast<double>(*quota) / static_cast<double>(*period);
 }
 
-std::optional<std::uint64_t> parse_resident_pages(std::string_view statm) {
+std::optional<std::uint64_t> parse_anonymous_pages(std::string_view statm) {
   std::string_view line = take_line(statm);
   take_word(line);
-  return number<std::uint64_t>(take_word(line));
+  const auto resident = number<std::uint64_t>(take_word(line));
+  const auto of_files = number<std::uint64_t>(take_word(line));
+  if (!resident || !of_files || *of_files > *resident) {
+    return std::nullopt;
+  }
+  return *resident - *of_files;
 }
 
 std::optional<NetBytes> parse_net_dev(std::string_view net_dev) {

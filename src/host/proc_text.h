@@ -28,8 +28,8 @@ std::optional<MachineTicks> parse_machine_ticks(std::string_view proc_stat);
 // cpu.max of cgroup v2 ("50000 100000" or "max 100000"): cores allowed; nullopt: no limit or bad.
 std::optional<double> parse_cpu_max(std::string_view cpu_max);
 
-// /proc/self/statm: resident pages.
-std::optional<std::uint64_t> parse_resident_pages(std::string_view statm);
+// /proc/self/statm: resident pages that no file backs.
+std::optional<std::uint64_t> parse_anonymous_pages(std::string_view statm);
 
 // Bytes over all interfaces of /proc/net/dev but loopback.
 struct NetBytes {

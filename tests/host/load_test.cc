@@ -25,7 +25,7 @@ class FakeKernel {
     fs::create_directories(root_);
     machine(0, 0);
     write("proc/meminfo", "MemTotal: 1000 kB\n");
-    write("proc/self/statm", "10 5 1 1 0 1 0\n");
+    write("proc/self/statm", "10 8 3 1 0 1 0\n");
     net(0, 0);
   }
   ~FakeKernel() { fs::remove_all(root_); }
@@ -112,6 +112,31 @@ TEST_SUITE("host/load") {
     CHECK(reading.cpu == 0.5);
     CHECK(reading.cores == 0.5);
     CHECK(reading.memory_bytes == 99);
+  }
+
+  TEST_CASE("the file cache of a cgroup is not used memory, its tmpfs is") {
+    FakeKernel kernel;
+    SUBCASE("v2") {
+      kernel.write("proc/self/cgroup", "0::/\n");
+      kernel.write("cgroup/cgroup.controllers", "cpu memory\n");
+      kernel.write("cgroup/memory.max", "1024\n");
+      kernel.write("cgroup/memory.current", "1000\n");
+      kernel.write("cgroup/memory.stat",
+                   "anon 30\nfile 970\nshmem 20\ninactive_file 700\nactive_file 250\n");
+    }
+    SUBCASE("v1") {
+      kernel.write("proc/self/cgroup", "4:memory:/\n");
+      kernel.write("cgroup/memory/memory.limit_in_bytes", "1024\n");
+      kernel.write("cgroup/memory/memory.usage_in_bytes", "1000\n");
+      kernel.write("cgroup/memory/memory.stat",
+                   "inactive_file 1\nactive_file 2\ntotal_cache 970\ntotal_shmem 20\n"
+                   "total_inactive_file 700\ntotal_active_file 250\n");
+    }
+    CHECK(kernel.sampler().sample(at(0)).memory_bytes == 50);
+    // The two files are not read at the same moment.
+    kernel.write("cgroup/memory.current", "900\n");
+    kernel.write("cgroup/memory/memory.usage_in_bytes", "900\n");
+    CHECK(kernel.sampler().sample(at(0)).memory_bytes == 0);
   }
 
   TEST_CASE("an unlimited cgroup falls back to the machine") {

@@ -65,8 +65,9 @@ TEST_SUITE("host/proc_text") {
   }
 
   TEST_CASE("resident pages are the second number") {
-    CHECK(parse_resident_pages("765 424 396 5 0 123 0\n") == 424U);
-    CHECK_FALSE(parse_resident_pages("765\n"));
+    CHECK(parse_anonymous_pages("765 424 396 5 0 123 0\n") == 28U);
+    CHECK_FALSE(parse_anonymous_pages("765 424\n"));
+    CHECK_FALSE(parse_anonymous_pages("765 424 425\n"));
   }
 
   TEST_CASE("cgroup paths of both versions are told apart") {
