@@ -1,6 +1,7 @@
 // What a damaged disk may hold under a checksum that fits: entries, marks, commands, records.
 #include "fuzz/bytes.h"
 #include "storage/layout.h"
+#include "storage/torn_tails.h"
 #include "wire/bootstrap_codec.h"
 #include "wire/store_codec.h"
 
@@ -12,6 +13,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const std::string bytes(fuzz::text(data, size).substr(1));
   const wire::StoreCodec codec;
+  // Any bytes may also be the tail of a write-ahead log.
+  const std::size_t whole = storage::whole_records_size(bytes);
+  fuzz::require(whole <= bytes.size() &&
+                storage::whole_records_size(bytes.substr(0, whole)) == whole);
+  fuzz::require(storage::highest_noted_turn(bytes + storage::durable_note(size)) >= size);
   switch (data[0] % 7) {
     case 0:
       if (const auto entry = storage::decode_entry(raft::Index(7), bytes)) {

@@ -12,6 +12,7 @@
 #include "storage/column_families.h"
 #include "storage/error_hints.h"
 #include "storage/layout.h"
+#include "storage/torn_tails.h"
 
 namespace brigade::storage {
 
@@ -40,6 +41,7 @@ class Disk::Batch {
   void put(rocksdb::ColumnFamilyHandle* family, const std::string& key, std::string value) {
     keep(content_.Put(family, key, seal(key, std::move(value))));
   }
+  void note_durable(std::uint64_t turn) { keep(content_.PutLogData(durable_note(turn))); }
 
   [[nodiscard]] const rocksdb::Status& status() const { return status_; }
   rocksdb::WriteBatch& content() { return content_; }
@@ -206,9 +208,17 @@ base::Result<std::unique_ptr<Disk>> Disk::open(const std::string& directory,
     fs::remove_all(store, code);
   }
   std::unique_ptr<Disk> disk(new Disk(directory, std::move(marker).value(), options.flush_bytes));
-  if (const base::Status status = disk->open_store(create, options.env); !status) {
+  base::Status status = present ? disk->repair_tails(create, options.env) : base::ok();
+  if (status) {
+    status = disk->open_store(store, create, options.env, disk->marker_.turn());
+  }
+  if (status) {
+    status = disk->marker_.write_synced(disk->turn_);
+  }
+  if (!status) {
     return status.error();
   }
+  disk->begin_range();  // opening has flushed
   return disk;
 }
 
@@ -217,13 +227,40 @@ Disk::Disk(std::string directory, CommitMarker marker, std::size_t flush_bytes)
 
 Disk::~Disk() = default;
 
-base::Status Disk::open_store(bool create, rocksdb::Env* env) {
+// Opening rewrites and deletes files, so a copy is tried first: a store that is damaged stays as it
+// was found.
+base::Status Disk::repair_tails(bool create, rocksdb::Env* env) {
+  const std::string store = directory_ + "/store";
+  const std::string trial = directory_ + "/store.trial";
+  const auto tails = find_torn_tails(store);
+  if (!tails) {
+    return tails.error();
+  }
+  base::Status status = base::ok();
+  if (!tails->empty()) {
+    std::uint64_t durable = marker_.turn();
+    for (const TornTail& tail : *tails) {
+      durable = std::max(durable, tail.durable);
+      repaired_.push_back(store + "/" + tail.name);
+    }
+    status = copy_without_tails(store, *tails, trial);
+    if (status) {
+      status = open_store(trial, create, env, durable);
+    }
+    store_.reset();
+  }
+  std::error_code ignored;
+  fs::remove_all(trial, ignored);  // also one that a crash left behind
+  return status ? cut_tails(store, *tails) : status;
+}
+
+base::Status Disk::open_store(const std::string& path, bool create, rocksdb::Env* env,
+                              std::uint64_t durable) {
   store_ = std::make_unique<ColumnFamilies>();
-  if (const auto status = open_families(directory_ + "/store", create, env, *store_);
-      !status.ok()) {
+  if (const auto status = open_families(path, create, env, *store_); !status.ok()) {
     return error_with_hint(status, directory_);
   }
-  return check_turns();
+  return check_turns(durable);
 }
 
 base::Result<TurnRanges> Disk::read_ranges(rocksdb::ColumnFamilyHandle* family) const {
@@ -248,16 +285,16 @@ base::Result<TurnRanges> Disk::read_ranges(rocksdb::ColumnFamilyHandle* family) 
   return ranges;
 }
 
-base::Status Disk::check_turns() {
+base::Status Disk::check_turns(std::uint64_t durable) {
   const auto ranges = read_ranges(store_->facts);
   if (!ranges) {
     return ranges.error();
   }
   slot_ = newest_slot(*ranges);
   turn_ = ranges->at(slot_).last;
-  if (turn_ < marker_.turn()) {
+  if (turn_ < durable) {
     return damaged_error(directory_, "it ends at turn " + std::to_string(turn_) + ", but turn " +
-                                         std::to_string(marker_.turn()) + " was durable");
+                                         std::to_string(durable) + " was durable");
   }
   if (const auto missing = missing_turn(*ranges)) {
     return damaged_error(directory_, "turn " + std::to_string(*missing) + " is missing");
@@ -271,8 +308,7 @@ base::Status Disk::check_turns() {
       return damaged_error(directory_, "turns are missing in its " + family->GetName());
     }
   }
-  begin_range();  // opening has flushed
-  return marker_.write_synced(turn_);
+  return base::ok();
 }
 
 void Disk::begin_range() {
@@ -347,6 +383,7 @@ base::Status Disk::commit(const CommitBatch& turn) {
     return base::ok();
   }
   Batch batch(*store_, *extents_);
+  batch.note_durable(marker_.turn());
   for (const IdentityWrite& write : turn.identity) {
     batch.add(write);
   }

@@ -9,7 +9,7 @@
 // empty one, whichever of its files is missing, old or cut (commit_marker.h, log_ranges.h); (3)
 // after a failed commit nothing is ever written again: once fsync has failed the kernel may have
 // dropped what it could not write, so trying again proves nothing (Rebello et al., USENIX ATC
-// 2020).
+// 2020). Only what a power failure tore behind the last durable turn is cut off (torn_tails.h).
 #pragma once
 
 #include <cstddef>
@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "storage/commit_batch.h"
@@ -62,6 +63,8 @@ class Disk {
 
   // How many turns are in the store.
   [[nodiscard]] std::uint64_t turn() const { return turn_; }
+  // The files of the store from which open() cut a torn tail.
+  [[nodiscard]] const std::vector<std::string>& repaired() const { return repaired_; }
 
  private:
   // Which part of a group's log is kept: (mark, last].
@@ -72,9 +75,12 @@ class Disk {
   class Batch;
 
   Disk(std::string directory, CommitMarker marker, std::size_t flush_bytes);
-  base::Status open_store(bool create, rocksdb::Env* env);
+  base::Status repair_tails(bool create, rocksdb::Env* env);
+  // Refuses a store that ends before the turn `durable`.
+  base::Status open_store(const std::string& path, bool create, rocksdb::Env* env,
+                          std::uint64_t durable);
   base::Result<TurnRanges> read_ranges(rocksdb::ColumnFamilyHandle* family) const;
-  base::Status check_turns();
+  base::Status check_turns(std::uint64_t durable);
   void begin_range();
   base::Status flush_if_large();
   base::Status fail(base::Error error);
@@ -88,6 +94,7 @@ class Disk {
   LogRange range_;  // that is being written, in slot_
   std::size_t slot_ = 0;
   std::optional<base::Error> failure_;
+  std::vector<std::string> repaired_;
 };
 
 }  // namespace brigade::storage

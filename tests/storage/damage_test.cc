@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include "base/prng.h"
 #include "storage/disk.h"
 #include "storage/log_ranges.h"
 #include "tests/storage/scratch.h"
@@ -118,9 +119,136 @@ std::set<std::string> damage_everything(const Scratch& scratch, const std::strin
   return refused;
 }
 
+constexpr std::size_t kPageBytes = 4096;
+
+// The largest file of the store whose name has this part.
+std::string file_with(const std::string& path, const std::string& part) {
+  std::pair<std::uintmax_t, std::string> largest;
+  for (const auto& [name, size] : sizes_below(path)) {
+    if (says(name, part)) {
+      largest = std::max(largest, {size, name});
+    }
+  }
+  REQUIRE(largest.first > 0);
+  return largest.second;
+}
+
+// The file with zeros or garbage from `begin` to the end of that page.
+std::string with_lost_page(std::string file, std::size_t begin, bool zeros) {
+  base::Prng rng(begin);
+  const std::size_t end = std::min(file.size(), (begin / kPageBytes + 1) * kPageBytes);
+  for (std::size_t at = begin; at < end; ++at) {
+    file[at] = zeros ? '\0' : static_cast<char>(rng.next());
+  }
+  return file;
+}
+
+// A turn that nobody waits for, with a record of so many bytes.
+CommitBatch unsynced(std::uint64_t number, std::size_t bytes) {
+  GroupBatch group;
+  group.group = base::ShardId(4);
+  group.must_last = false;
+  group.hard = hard(1, 0, 0);
+  group.records = {{.key = std::to_string(1000 + number), .value = std::string(bytes, 'x')}};
+  return only(group);
+}
+
 }  // namespace
 
 TEST_SUITE("storage/damage") {
+  TEST_CASE("whichever page of the log's unsynced tail is lost, all before it opens") {
+    const Scratch scratch;
+    const std::string path = scratch.path("data");
+    const std::string whole = scratch.path("whole");
+    const auto disk = opened(path);
+    loaded(*disk);
+    constexpr std::uint64_t kSynced = 3;
+    for (std::uint64_t number = 1; number <= kSynced; ++number) {
+      committed(*disk, numbered(number));
+    }
+    const std::string log = file_with(path, ".log");
+    const auto log_size = [&] { return content_of(path + "/" + log).size(); };
+    std::vector<std::size_t> ends{log_size()};  // of the synced part, then of each later turn
+    const auto write = [&](std::size_t bytes) {
+      committed(*disk, unsynced(ends.size(), bytes));
+      ends.push_back(log_size());
+    };
+    write(5000);
+    write(5000);
+    // The next record ends with RocksDB's block: after zeros in this block, RocksDB by itself would
+    // go on with the next one as if nothing were missing.
+    const std::size_t overhead = ends[2] - ends[1] - 5000;
+    write(32768 - ends.back() - overhead - 3);
+    REQUIRE(ends.back() + 7 > 32768);
+    REQUIRE(ends.back() <= 32768);
+    write(100);
+    write(9000);
+    copy_live(path, whole);
+    const std::string content = content_of(whole + "/" + log);
+    for (std::size_t at = ends[0]; at < content.size(); at += kPageBytes - at % kPageBytes) {
+      for (const bool zeros : {true, false}) {
+        CAPTURE(at);
+        CAPTURE(zeros);
+        CHECK_FALSE(damaged(scratch, whole, log, with_lost_page(content, at, zeros), kSynced));
+        const auto again = opened(scratch.path("damaged"));
+        const auto kept = static_cast<std::size_t>(std::upper_bound(ends.begin(), ends.end(), at) -
+                                                   ends.begin() - 1);
+        CHECK(again->repaired().empty());
+        CHECK(again->turn() == kSynced + kept);
+        CHECK(loaded(*again).groups[base::ShardId(4)].records.size() == kept);
+      }
+    }
+  }
+
+  TEST_CASE("a lost page of the log's synced part is refused, and the log stays as it was") {
+    const Scratch scratch;
+    const std::string path = scratch.path("data");
+    const std::string whole = scratch.path("whole");
+    std::uint64_t turns = 0;
+    commit_until(path, {}, 1, turns);
+    const std::string old_promise = content_of(path + "/promise");
+    commit_until(path, {}, 60, turns);
+    copy_live(path, whole);
+    const std::string log = file_with(whole, ".log");
+    const std::string content = content_of(whole + "/" + log);
+    std::size_t end = content.size();
+    SUBCASE("by the promise file") {}
+    SUBCASE("by the records behind it, when the power failed before the promise file was written") {
+      write_file(whole + "/promise", old_promise);
+      end -= kPageBytes + 1000;
+    }
+    REQUIRE(end > 2 * kPageBytes);
+    for (std::size_t at = 0; at < end; at += kPageBytes) {
+      for (const bool zeros : {true, false}) {
+        const std::string torn = with_lost_page(content, at, zeros);
+        CHECK(damaged(scratch, whole, log, torn, turns));
+        if (!zeros) {
+          CHECK((content_of(scratch.path("damaged/" + log)) == torn));
+        }
+      }
+    }
+  }
+
+  TEST_CASE("a torn last record of the MANIFEST opens, a damaged earlier one does not") {
+    const Scratch scratch;
+    const std::string path = scratch.path("data");
+    const std::string whole = scratch.path("whole");
+    std::uint64_t turns = 0;
+    commit_until(path, {}, 3, turns);
+    commit_until(path, {}, 6, turns);
+    copy_live(path, whole);
+    const std::string name = file_with(whole, "MANIFEST");
+    const std::string content = content_of(whole + "/" + name);
+    for (const bool zeros : {true, false}) {
+      // Its own first records stand for those that were being appended.
+      for (const std::size_t intact : {0U, 3U, 20U}) {
+        const std::string torn = with_lost_page(content + content, content.size() + intact, zeros);
+        CHECK_FALSE(damaged(scratch, whole, name, torn, turns));
+      }
+      CHECK(damaged(scratch, whole, name, with_lost_page(content, 50, zeros), turns));
+    }
+  }
+
   TEST_CASE("whichever file is missing or cut, nothing durable is forgotten in silence") {
     const Scratch scratch;
     const std::string path = scratch.path("data");
