@@ -28,9 +28,9 @@ void Replica::received(const raft::Message& message, Instant now) {
 }
 
 void Replica::on(const SnapshotPart& part, Instant now) {
-  // One that came whole in this turn is not stored yet.
+  // No further one while the last is not stored: a disk that hangs would have them pile up.
   if (halted_ || part.to != core_.self() || part.term < core_.term() ||
-      core_.log().has_unoffered_snapshot()) {
+      core_.log().has_incoming_snapshot()) {
     return;
   }
   if (part.last.index <= core_.log().committed()) {

@@ -108,6 +108,36 @@ struct Link {
 };
 
 TEST_SUITE("node/snapshots") {
+  TEST_CASE(
+      "a follower whose disk hangs holds one snapshot, and takes the next once it is stored") {
+    const wire::StoreCodec codec;
+    const Instant now{.slow = TimePoint(base::seconds(1)), .fast = TimePoint(base::seconds(1))};
+    ReplicaConfig config{.shard = kShard};
+    config.raft.self = kLearner;
+    Replica follower(config, codec, base::Prng(1), {}, now);
+    SnapshotSender leader(kShard, codec, SnapshotSender::kPartBytes);
+    std::vector<raft::Persist> unwritten;
+    const auto send = [&](std::uint64_t index) {
+      std::vector<Send> parts;
+      leader.begin(install_for(kLearner), entry(index), {.voters = {kLeader, kLearner}},
+                   some_store(3), now.slow, parts);
+      follower.on(std::get<SnapshotPart>(parts.at(0).message), now);
+      Actions out;
+      follower.settle(now, out);
+      for (const GroupWrite& write : out.writes) {
+        unwritten.insert(unwritten.end(), write.persists.begin(), write.persists.end());
+      }
+      return std::count_if(unwritten.begin(), unwritten.end(),
+                           [](const raft::Persist& one) { return one.snapshot != nullptr; });
+    };
+    for (std::uint64_t index = 10; index <= 50; index += 10) {
+      CHECK(send(index) == 1);
+    }
+    follower.persisted(std::exchange(unwritten, {}), now);
+    CHECK(send(60) == 1);
+    CHECK(follower.core().log().committed() == raft::Index(60));
+  }
+
   TEST_CASE("a store arrives as it was, in parts, one at a time") {
     for (const std::uint64_t keys : {0U, 1U, 300U}) {
       CAPTURE(keys);
