@@ -46,8 +46,8 @@ LIBRARIES = {
     "spdlog/": {"app"},
     "openssl/": {"access", "secure"},
     "sys/": {"host", "app", "net", "storage", "secure"},
-    "thread": {"storage", "app"},
-    "mutex": {"storage", "app"},
+    "thread": {"storage", "app", "net"},
+    "mutex": {"storage", "app", "net"},
 }
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")

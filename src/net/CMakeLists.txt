@@ -1,5 +1,5 @@
 brigade_room(net
   SOURCES address.cc deadline_timer.cc connector.cc single_request.cc frame.cc frame_stream.cc
           gossip_socket.cc handshake.cc inbound_peer.cc outbound_peer.cc mesh.cc peer_acceptor.cc
-          peer_connector.cc peer_keys.cc peer_socket.cc peer_sockets.cc
+          peer_connector.cc peer_keys.cc peer_socket.cc peer_sockets.cc resolver.cc
   DEPS brigade_base brigade_secure brigade_asio)

@@ -5,14 +5,12 @@
 #include <asio/ip/address.hpp>
 #include <asio/post.hpp>
 
-#include "net/address.h"
-
 namespace brigade::net {
 
 using asio::ip::tcp;
 
 Connector::Connector(asio::io_context& io)
-    : resolver_(io), socket_(io), timer_(io), next_try_(io) {}
+    : resolver_(asio::use_service<Resolver>(io)), socket_(io), timer_(io), next_try_(io) {}
 
 void Connector::begin(const std::string& address, base::Duration patience, Done done) {
   address_ = address;
@@ -20,31 +18,24 @@ void Connector::begin(const std::string& address, base::Duration patience, Done 
   timer_.expires_after(patience);
   timer_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (!error) {
-      self->fail("timed out");
+      self->fail(self->tries_ > 0 || is_numeric(self->target_.host)
+                     ? "timed out"
+                     : "DNS look-up of " + self->target_.host + " timed out");
     }
   });
   const auto target = parse_host_port(address);
-  asio::error_code error;
-  const auto numeric = target ? asio::ip::make_address(target->host, error) : asio::ip::address();
-  if (target && error) {  // a name: the resolver's own thread may wait for a name server
-    resolver_.async_resolve(
-        target->host, std::to_string(target->port),
-        [self = shared_from_this()](const asio::error_code& failed, const auto& results) {
-          if (failed) {
-            self->fail(failed.message());
-          } else {
-            self->endpoints_ = {results.begin(), results.end()};
-            self->connect();
-          }
-        });
+  if (!target) {
+    asio::post(socket_.get_executor(),
+               [self = shared_from_this(), target] { self->fail(target.error().message); });
     return;
   }
-  asio::post(socket_.get_executor(), [self = shared_from_this(), target, numeric] {
-    if (target) {
-      self->endpoints_ = {tcp::endpoint(numeric, target->port)};
-      self->connect();
+  target_ = *target;
+  resolver_.resolve(target_.host, [self = shared_from_this()](const Resolver::Answer& answer) {
+    if (answer.addresses.empty()) {
+      self->fail(answer.problem);
     } else {
-      self->fail(target.error().message);
+      self->resolved_ = answer;
+      self->connect();
     }
   });
 }
@@ -55,7 +46,13 @@ void Connector::connect() {
   }
   asio::error_code ignored;
   socket_.close(ignored);
-  const tcp::endpoint& endpoint = endpoints_[tries_ % endpoints_.size()];
+  // A look-up that was too slow for the first try may have ended since.
+  if (auto latest = resolver_.known(target_.host, base::Duration::max());
+      !latest.addresses.empty()) {
+    resolved_ = std::move(latest);
+  }
+  const Addresses& addresses = resolved_.addresses;
+  const tcp::endpoint endpoint(addresses[tries_ % addresses.size()], target_.port);
   ++tries_;
   next_try_.expires_after(kTryFor);
   next_try_.async_wait([self = shared_from_this(), number = tries_](const asio::error_code& error) {
@@ -70,7 +67,7 @@ void Connector::connect() {
         }
         if (!error) {
           self->end(std::move(self->socket_));
-        } else if (++self->errors_ < self->endpoints_.size()) {
+        } else if (++self->errors_ < self->resolved_.addresses.size()) {
           self->connect();
         } else {
           self->fail(error.message());
@@ -79,7 +76,9 @@ void Connector::connect() {
 }
 
 void Connector::fail(const std::string& reason) {
-  end(base::Error{"cannot reach " + address_ + ": " + reason});
+  const std::string stale =
+      resolved_.problem.empty() ? "" : " at its last known address (" + resolved_.problem + ")";
+  end(base::Error{"cannot reach " + address_ + stale + ": " + reason});
 }
 
 void Connector::end(base::Result<tcp::socket> result) {
@@ -94,7 +93,6 @@ void Connector::cancel() {
   done_ = nullptr;
   timer_.cancel();
   next_try_.cancel();
-  resolver_.cancel();
   asio::error_code ignored;
   socket_.close(ignored);
 }

@@ -1,13 +1,12 @@
-// One attempt to reach an address: resolves the name anew, then tries what it stands for in turn,
-// each for kTryFor, until one answers, all refuse or the time is up.
-// Single-threaded. `done` is called at most once, never from within begin(), never after cancel().
+// One attempt to reach an address: resolves the name (resolver.h), then tries what it stands for in
+// turn, each for kTryFor, until one answers, all refuse or the time is up. Single-threaded. `done`
+// is called at most once, never from within begin(), never after cancel().
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
@@ -15,6 +14,8 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "net/address.h"
+#include "net/resolver.h"
 
 namespace brigade::net {
 
@@ -37,12 +38,13 @@ class Connector : public std::enable_shared_from_this<Connector> {
   void end(base::Result<asio::ip::tcp::socket> result);
   void fail(const std::string& reason);
 
-  asio::ip::tcp::resolver resolver_;
+  Resolver& resolver_;
   asio::ip::tcp::socket socket_;
   asio::steady_timer timer_;
   asio::steady_timer next_try_;
   std::string address_;
-  std::vector<asio::ip::tcp::endpoint> endpoints_;  // what the address stands for, never empty
+  HostPort target_;
+  Resolver::Answer resolved_;  // has addresses from the first try on
   std::size_t tries_ = 0;
   std::size_t errors_ = 0;
   Done done_;

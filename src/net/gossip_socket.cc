@@ -12,11 +12,13 @@ using asio::ip::udp;
 
 GossipSocket::GossipSocket(udp::socket socket, std::shared_ptr<PeerKeys> keys, Receive receive)
     : socket_(std::move(socket)),
-      resolver_(socket_.get_executor()),
+      resolver_(asio::use_service<Resolver>(static_cast<asio::io_context&>(
+          asio::query(socket_.get_executor(), asio::execution::context)))),
       keys_(std::move(keys)),
       receive_(std::move(receive)) {
   asio::error_code ignored;
   socket_.non_blocking(true, ignored);
+  protocol_ = socket_.local_endpoint(ignored).protocol();
   this->receive();
 }
 
@@ -40,7 +42,7 @@ void GossipSocket::receive() {
 }
 
 void GossipSocket::received(std::string_view datagram) {
-  const std::string from = HostPort{from_.address().to_string(), from_.port()}.text();
+  const std::string from = HostPort{unmapped(from_.address()).to_string(), from_.port()}.text();
   const secure::KeyRing& ring = *keys_->ring();
   if (ring.keys.empty()) {
     receive_(from, datagram);
@@ -76,22 +78,11 @@ std::string_view GossipSocket::sealed(const std::string& to, std::string_view da
 }
 
 bool GossipSocket::send(const std::string& to, std::string_view datagram) {
-  auto entry = names_.find(to);
-  if (entry == names_.end()) {
-    if (names_.size() >= kMaxNames) {
-      names_.clear();  // far more names than members: strangers made them up
-    }
-    entry = names_.emplace(to, Name{}).first;
-  }
-  Name& name = entry->second;
-  const auto now = std::chrono::steady_clock::now();
-  if (!name.resolving && (!name.known || now - name.resolved > kNameLife)) {
-    resolve(to, name);
-  }
+  const auto endpoint = endpoint_of(to);
   asio::error_code error = asio::error::host_not_found;
-  if (name.known && datagram.size() <= kMaxPlain) {
+  if (endpoint && datagram.size() <= kMaxPlain) {
     datagram = sealed(to, datagram);
-    socket_.send_to(asio::buffer(datagram.data(), datagram.size()), name.endpoint, 0, error);
+    socket_.send_to(asio::buffer(datagram.data(), datagram.size()), *endpoint, 0, error);
   }
   if (error) {
     ++counters_.dropped;
@@ -102,53 +93,24 @@ bool GossipSocket::send(const std::string& to, std::string_view datagram) {
   return true;
 }
 
-void GossipSocket::resolve(const std::string& to, Name& name) {
+std::optional<udp::endpoint> GossipSocket::endpoint_of(const std::string& to) {
   const auto target = parse_host_port(to);
   if (!target) {
-    return;
+    return std::nullopt;
   }
-  asio::error_code error;
-  const auto numeric = asio::ip::make_address(target->host, error);
-  name.resolved = std::chrono::steady_clock::now();
-  if (!error) {
-    name.endpoint = udp::endpoint(numeric, target->port);
-    name.known = true;
-    return;
-  }
-  name.resolving = true;
-  resolver_.async_resolve(
-      target->host, std::to_string(target->port),
-      [this, to, alive = std::weak_ptr(alive_)](const asio::error_code& failed,
-                                                const auto& results) {
-        if (!alive.expired()) {
-          resolved(to, failed ? Endpoints() : Endpoints(results.begin(), results.end()));
-        }
-      });
-}
-
-void GossipSocket::resolved(const std::string& to, const Endpoints& endpoints) {
-  const auto entry = names_.find(to);
-  if (entry == names_.end()) {
-    return;
-  }
-  Name& name = entry->second;
-  name.resolving = false;
-  asio::error_code error;
-  const auto protocol = socket_.local_endpoint(error).protocol();
-  for (const udp::endpoint& endpoint : endpoints) {
-    if (!error && endpoint.protocol() == protocol) {
-      name.endpoint = endpoint;
-      name.known = true;
-      return;
+  const Addresses addresses = resolver_.known(target->host, kNameLife).addresses;
+  const bool v6 = protocol_ == udp::v6();
+  for (const asio::ip::address& address : addresses) {
+    if (address.is_v6() == v6) {
+      return udp::endpoint(address, target->port);
     }
   }
   // A socket of IPv6 reaches IPv4 addresses by others that stand for them.
-  if (!error && protocol == udp::v6() && !endpoints.empty()) {
-    const auto mapped =
-        asio::ip::make_address_v6(asio::ip::v4_mapped, endpoints.front().address().to_v4());
-    name.endpoint = udp::endpoint(mapped, endpoints.front().port());
-    name.known = true;
+  if (v6 && !addresses.empty()) {
+    return udp::endpoint(asio::ip::make_address_v6(asio::ip::v4_mapped, addresses.front().to_v4()),
+                         target->port);
   }
+  return std::nullopt;
 }
 
 }  // namespace brigade::net

@@ -6,18 +6,17 @@
 #include <array>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <asio/io_context.hpp>
 #include <asio/ip/udp.hpp>
 
 #include "base/time.h"
 #include "net/peer_keys.h"
+#include "net/resolver.h"
 #include "secure/sealed_datagram.h"
 
 namespace brigade::net {
@@ -28,7 +27,6 @@ class GossipSocket {
   static constexpr std::size_t kMaxDatagram = 1400;
   // So much of it can be said.
   static constexpr std::size_t kMaxPlain = kMaxDatagram - secure::kSealBytes;
-  static constexpr std::size_t kMaxNames = 4096;
   // How long a name stands for an address before it is looked up again.
   static constexpr base::Duration kNameLife = base::seconds(10);
 
@@ -54,28 +52,19 @@ class GossipSocket {
   [[nodiscard]] const Counters& counters() const { return counters_; }
 
  private:
-  using Endpoints = std::vector<asio::ip::udp::endpoint>;
-  struct Name {
-    asio::ip::udp::endpoint endpoint;
-    bool known = false;
-    bool resolving = false;
-    std::chrono::steady_clock::time_point resolved;
-  };
-
   void receive();
   void received(std::string_view datagram);
   std::string_view sealed(const std::string& to, std::string_view datagram);
-  void resolve(const std::string& to, Name& name);
-  void resolved(const std::string& to, const Endpoints& endpoints);
+  std::optional<asio::ip::udp::endpoint> endpoint_of(const std::string& to);
 
   asio::ip::udp::socket socket_;
-  asio::ip::udp::resolver resolver_;
+  asio::ip::udp protocol_ = asio::ip::udp::v4();  // of the socket
+  Resolver& resolver_;
   std::shared_ptr<PeerKeys> keys_;
   std::optional<secure::DatagramSealer> sealer_;  // once there is a key
   secure::DatagramOpener opener_;
   Receive receive_;
   Counters counters_;
-  std::map<std::string, Name> names_;
   std::array<char, kMaxDatagram + 1> buffer_{};  // one more byte shows what was cut off
   asio::ip::udp::endpoint from_;
   // Handlers that are queued already when this object dies see that it did.

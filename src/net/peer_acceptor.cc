@@ -6,6 +6,8 @@
 
 #include <sys/socket.h>
 
+#include "net/resolver.h"
+
 namespace brigade::net {
 namespace {
 
@@ -82,7 +84,7 @@ void PeerAcceptor::shaken(secure::TlsSession::Result result) {
 // Sentences that are true on both sides: both log them.
 Refused PeerAcceptor::refusal() const {
   asio::error_code error;
-  const std::string who = socket_.tcp.remote_endpoint(error).address().to_string();
+  const std::string who = unmapped(socket_.tcp.remote_endpoint(error).address()).to_string();
   const std::string& self = context_.self.name;
   const auto offered = socket_.tls->offered();
   const secure::KeyRing& ring = *context_.keys->ring();

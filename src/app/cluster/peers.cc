@@ -51,10 +51,22 @@ Peers::Peers(asio::io_context& io, net::PeerSockets sockets, const net::MeshOpti
     : inbox_(inbox),
       name_(options.self.name),
       keys_(options.keys),
+      resolver_(asio::use_service<net::Resolver>(io)),
       mesh_(io, options, *this),
       gossip_(std::move(sockets.udp), options.keys,
               [this](const std::string& from, std::string_view bytes) { datagram(from, bytes); }) {
+  resolver_.configure({.changed = [this](const std::string& host, const std::string& problem) {
+    if (problem.empty()) {
+      spdlog::info("DNS resolves {} now", host);
+    } else {
+      distrusted(problem);  // with its bound on the log: strangers can make names up
+    }
+  }});
   mesh_.accept_from(std::move(sockets.tcp));
+}
+
+Peers::~Peers() {
+  resolver_.configure({});
 }
 
 // ---- keys ----

@@ -21,6 +21,7 @@
 #include "net/gossip_socket.h"
 #include "net/mesh.h"
 #include "net/peer_sockets.h"
+#include "net/resolver.h"
 #include "node/types/actions.h"
 #include "node/types/messages.h"
 #include "node/types/versions.h"
@@ -55,6 +56,9 @@ class Peers final : private net::MeshEvents {
   // Begins to accept and receive at once. Requires: `io` and `inbox` outlive this.
   Peers(asio::io_context& io, net::PeerSockets sockets, const net::MeshOptions& options,
         PeerInbox& inbox);
+  ~Peers() override;
+  Peers(const Peers&) = delete;
+  Peers& operator=(const Peers&) = delete;
 
   // This node is a member of this cluster from now on.
   void join(base::ClusterId cluster) { mesh_.join_cluster(cluster); }
@@ -110,6 +114,7 @@ class Peers final : private net::MeshEvents {
   PeerInbox& inbox_;
   std::string name_;
   std::shared_ptr<net::PeerKeys> keys_;
+  net::Resolver& resolver_;
   std::set<std::string> told_;  // reasons of distrusted(), in the log since told_since_
   std::chrono::steady_clock::time_point told_since_;
   Counters counters_;
