@@ -113,8 +113,16 @@ void Core::State::seek_turn() {
       lost.emplace_back(Purpose::kSeed, seed.address);
     }
   }
+  // Whoever has the name or the address of a dead member is the same machine without its data.
+  const auto replaced = [this](const Member& dead) {
+    const auto replaces = [&](const Member& live) {
+      return live.name == dead.name || live.address == dead.address;
+    };
+    return replaces(self) || std::any_of(members.live().begin(), members.live().end(),
+                                         [&](NodeId id) { return replaces(*find(id)); });
+  };
   for (const auto& [id, peer] : members.peers()) {
-    if (peer.member.state == MemberState::kDead) {
+    if (peer.member.state == MemberState::kDead && !replaced(peer.member)) {
       lost.emplace_back(Purpose::kSync, peer.member.address);
     }
   }

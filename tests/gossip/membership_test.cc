@@ -538,6 +538,31 @@ TEST_CASE("a wiped machine that comes back with a new id replaces its former sel
   CHECK(world.core(0).find(former)->state == MemberState::kDead);
 }
 
+TEST_CASE("nobody goes on looking for the former id of a machine that came back elsewhere") {
+  Cluster world(4);
+  for (std::size_t machine = 0; machine < 4; ++machine) {
+    world.step(machine, gossip::Join{{world.address(0)}});
+  }
+  const std::string former = world.address(2);
+  world.crash(2);
+  world.run_for(seconds(30));
+  int asked = 0;
+  world.watch([&](std::size_t machine, const gossip::Action& action) {
+    const auto* send = std::get_if<gossip::SendStream>(&action);
+    asked += machine != 2 && send != nullptr && send->address == former ? 1 : 0;
+  });
+  world.run_for(seconds(30));
+  CHECK(asked > 0);
+  world.wipe(2);
+  world.move(2);
+  world.start(2);
+  world.run_for(seconds(15));
+  asked = 0;
+  world.run_for(seconds(60));
+  CHECK(world.disagreement() == "");
+  CHECK(asked == 0);
+}
+
 TEST_CASE("the same seed gives the same run") {
   const auto run = [](std::uint64_t seed) {
     Cluster world(5, seed);

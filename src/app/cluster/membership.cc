@@ -156,6 +156,23 @@ void Membership::changed(const gossip::Member& member) {
     deps_.peers.know(member.id, member.address, std::move(keys));
   }
   deps_.node.seen(view, deps_.clock.now());
+  forget_replaced(view);
+}
+
+// A node that lost its disk comes back under a new id, with its name or its address. The former id
+// is dialled again only if gossip finds it alive.
+void Membership::forget_replaced(const node::MemberInfo& member) {
+  const auto same_machine = [&](const std::string& name, const std::string& address) {
+    return name == member.name || address == member.addresses.peer;
+  };
+  if (!member.live && same_machine(core_.self().name, core_.self().address)) {
+    deps_.peers.forget(member.id);
+  }
+  for (const auto& [id, other] : deps_.node.peers()) {
+    if (other.live != member.live && same_machine(other.name, other.addresses.peer)) {
+      deps_.peers.forget(member.live ? id : member.id);
+    }
+  }
 }
 
 void Membership::heard(base::NodeId from) {

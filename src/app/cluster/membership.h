@@ -63,6 +63,7 @@ class Membership {
   void step(const gossip::Input& input);
   void perform(const gossip::Action& action);
   void changed(const gossip::Member& member);
+  void forget_replaced(const node::MemberInfo& member);
   void heard(base::NodeId from);
   void ask(const gossip::SendStream& send);
   void answers_by_stream(base::NodeId member);
