@@ -10,6 +10,8 @@ namespace {
 // Strangers that may speak to us before there is a cluster.
 constexpr std::size_t kPeersMax = 256;
 constexpr std::size_t kAskedInTurn = 5;
+// A seed that was silent for so long while others answered no longer speaks for its cluster.
+constexpr Duration kSightingLasts = base::seconds(5);
 
 bool includes(const InitialCluster& initial_cluster, NodeId id) {
   return std::any_of(initial_cluster.founders.begin(), initial_cluster.founders.end(),
@@ -21,10 +23,16 @@ bool includes(const InitialCluster& initial_cluster, NodeId id) {
 Bootstrap::Bootstrap(BootstrapConfig config, BootstrapRecord record, base::Prng rng, TimePoint now)
     : config_(std::move(config)), record_(std::move(record)), rng_(rng), ask_at_(now) {
   BRIGADE_CHECK(config_.expect == 0 || std::size_t{2} * config_.expect > config_.seeds.size());
+  use_seeds(config_.seeds);
+  highest_round_ = record_.promised.round;
+}
+
+void Bootstrap::use_seeds(std::vector<std::string> seeds) {
+  config_.seeds = std::move(seeds);
   std::sort(config_.seeds.begin(), config_.seeds.end());
   config_.seeds.erase(std::unique(config_.seeds.begin(), config_.seeds.end()), config_.seeds.end());
-  founder_ = config_.seeds.empty() || may_found(config_.self.address);
-  highest_round_ = record_.promised.round;
+  founder_ = config_.seeds.size() >= config_.seeds_min &&
+             (config_.seeds.empty() || may_found(config_.self.address));
 }
 
 // ---- inputs ----
@@ -41,16 +49,22 @@ void Bootstrap::step(const BootstrapInput& input, TimePoint now, BootstrapAction
       pending_.erase(pending_.begin());
       durable(pending, out);
     }
+  } else if (const auto* changed = std::get_if<SeedsChanged>(&input)) {
+    use_seeds(changed->seeds);
+    ask_at_ = now;
   }
   time_passes(now, out);
 }
 
 TimePoint Bootstrap::next_deadline() const {
   TimePoint next = ask_at_;
-  if (!member()) {
-    next = std::min(next, round_ ? round_->deadline : founder_ ? propose_at_ : base::kNever);
+  if (member()) {
+    return next;
   }
-  return next;
+  if (!sightings_.empty()) {
+    return std::min(next, survey_ends_);
+  }
+  return std::min(next, round_ ? round_->deadline : founder_ ? propose_at_ : base::kNever);
 }
 
 void Bootstrap::time_passes(TimePoint now, BootstrapActions& out) {
@@ -73,6 +87,10 @@ void Bootstrap::time_passes(TimePoint now, BootstrapActions& out) {
     ask(out);
     repeat_round(out);
     ask_at_ = now + config_.ask_interval;
+  }
+  if (!sightings_.empty()) {
+    consider_joining(now, out);
+    return;
   }
   if (round_ && now >= round_->deadline) {
     out.emplace_back(base::TraceEvent{"founding-round-lost", round_->ballot.round});
@@ -115,7 +133,7 @@ void Bootstrap::on(const Founder& from, const IdentityRequest&, TimePoint, Boots
   send(from.address, who_i_am(), out);
 }
 
-void Bootstrap::on(const Founder& from, const IdentityReply& answer, TimePoint,
+void Bootstrap::on(const Founder& from, const IdentityReply& answer, TimePoint now,
                    BootstrapActions& out) {
   const auto peer = peers_.find(from.address);
   if (peer != peers_.end()) {
@@ -139,10 +157,56 @@ void Bootstrap::on(const Founder& from, const IdentityReply& answer, TimePoint,
     out.emplace_back(base::TraceEvent{"founding-strange-charter"});
   } else if (!is_seed(from.address)) {
     return;
-  } else if (record_.accepted) {
+  } else if (record_.accepted && !includes(record_.accepted->initial_cluster, from.id)) {
     refuse(BootstrapObstacle::kVotedElsewhere, from.address, out);
   } else {
-    join(answer.cluster, from.address, out);
+    // If we voted for an initial cluster with this seed in it, that one was not chosen and never
+    // will be: it needs the vote of a node that is a member of another cluster.
+    sighted(from.address, answer.cluster, now, out);
+  }
+}
+
+// ---- joining ----
+
+void Bootstrap::sighted(const std::string& seed, ClusterId cluster, TimePoint now,
+                        BootstrapActions& out) {
+  if (sightings_.empty()) {
+    round_.reset();
+    survey_ends_ = now + config_.survey;
+    for (const std::string& other : unheard()) {
+      send(other, IdentityRequest{}, out);
+    }
+  }
+  sightings_[seed] = {.cluster = cluster, .at = now};
+  std::erase_if(sightings_, [&](const auto& one) { return now - one.second.at > kSightingLasts; });
+}
+
+// Of the first kFoundersMax seeds.
+std::vector<std::string> Bootstrap::unheard() const {
+  std::vector<std::string> silent;
+  for (const std::string& seed : config_.seeds) {
+    const auto peer = peers_.find(seed);
+    if (may_found(seed) && seed != config_.self.address &&
+        (peer == peers_.end() || !peer->second.stage)) {
+      silent.push_back(seed);
+    }
+  }
+  return silent;
+}
+
+void Bootstrap::consider_joining(TimePoint now, BootstrapActions& out) {
+  if (now >= survey_ends_ || unheard().empty()) {
+    survey_ends_ = base::kNever;
+  }
+  const auto& [address, first] = *sightings_.begin();
+  for (const auto& [other, sighting] : sightings_) {
+    if (sighting.cluster != first.cluster) {
+      refuse(BootstrapObstacle::kDifferentClusters, other, out);
+      return;
+    }
+  }
+  if (survey_ends_ == base::kNever) {
+    join(first.cluster, address, out);
   }
 }
 
@@ -189,10 +253,6 @@ void Bootstrap::decide(const InitialCluster& initial_cluster, BootstrapActions& 
 }
 
 void Bootstrap::join(ClusterId cluster, const std::string& address, BootstrapActions& out) {
-  if (record_.joined != ClusterId() && record_.joined != cluster) {
-    refuse(BootstrapObstacle::kDifferentClusters, address, out);
-    return;
-  }
   round_.reset();
   record_.joined = cluster;
   join_address_ = address;
@@ -281,6 +341,12 @@ void Bootstrap::ask(BootstrapActions& out) {
       send(seed, IdentityRequest{}, out);
     }
   }
+  // In a long list their turn would come after kSightingLasts.
+  if (!member() && others > kAskedInTurn) {
+    for (const auto& [seed, sighting] : sightings_) {
+      send(seed, IdentityRequest{}, out);
+    }
+  }
 }
 
 std::vector<std::string> Bootstrap::unanswered() const {
@@ -321,7 +387,8 @@ BootstrapProgress Bootstrap::progress() const {
                              .present = {},
                              .wanted = wanted(),
                              .unanswered = unanswered(),
-                             .undecided = {}};
+                             .undecided = {},
+                             .clusters = {}};
   for (const auto& [address, peer] : peers_) {
     if (peer.stage && may_found(address)) {
       progress.present.push_back({.seed = peer.founder, .stage = *peer.stage});
@@ -331,6 +398,10 @@ BootstrapProgress Bootstrap::progress() const {
     progress.phase =
         told_ ? BootstrapProgress::Phase::kDone : BootstrapProgress::Phase::kPersisting;
     progress.unanswered.clear();
+  } else if (!sightings_.empty()) {
+    for (const auto& [seed, sighting] : sightings_) {
+      progress.clusters[sighting.cluster].push_back(seed);
+    }
   } else if (round_) {
     progress.phase = round_->proposing ? BootstrapProgress::Phase::kProposing
                                        : BootstrapProgress::Phase::kPreparing;

@@ -49,11 +49,15 @@ struct BootstrapConfig {
   std::vector<std::string> seeds;  // empty: a cluster of one; the first kFoundersMax found it
   // How many founders suffice; 0: all. Requires: > half the seeds.
   std::uint32_t expect = 0;
+  // While the list is shorter than this, this node only joins: for a list that is still growing.
+  std::uint32_t seeds_min = 0;
   Bytes settings;  // brought forward in this node's initial cluster
   Duration ask_interval = base::milliseconds(500);
   // How long a founder leaves the ballot to founders with lower ids, per rank; also the first
   // back-off after a lost round, doubled up to 16 times.
   Duration patience = base::seconds(1);
+  // Once a seed has named its cluster, the others have this long to name another one.
+  Duration survey = base::seconds(2);
   BootstrapBug bug = BootstrapBug::kNone;
 };
 
@@ -75,7 +79,12 @@ struct BootstrapPersisted {
   std::uint64_t sequence = 0;
 };
 struct BootstrapTimeout {};
-using BootstrapInput = std::variant<BootstrapReceived, BootstrapPersisted, BootstrapTimeout>;
+// Replaces BootstrapConfig::seeds. Requires: not empty, and not longer if `expect` is set.
+struct SeedsChanged {
+  std::vector<std::string> seeds;
+};
+using BootstrapInput =
+    std::variant<BootstrapReceived, BootstrapPersisted, BootstrapTimeout, SeedsChanged>;
 
 // ---- actions ----
 struct SendBootstrap {
@@ -127,6 +136,8 @@ struct BootstrapProgress {
   std::size_t wanted = 1;               // founders, this node included
   std::vector<std::string> unanswered;  // seeds that are not there to vote
   std::vector<Founder> undecided;       // founders whose promise or vote is missing
+  // Seeds that belong to a cluster, by its id. Of several clusters none is joined.
+  std::map<ClusterId, std::vector<std::string>> clusters;
 };
 
 class Bootstrap {
@@ -149,6 +160,11 @@ class Bootstrap {
     Founder founder;
     bool votes = false;  // not a member of a cluster
     std::optional<BootstrapStage> stage;
+  };
+  // What a seed said last of its cluster.
+  struct Sighting {
+    ClusterId cluster;
+    TimePoint at;
   };
   // Our own ballot under way.
   struct Round {
@@ -173,6 +189,10 @@ class Bootstrap {
   void on(const Founder& from, const BootstrapRefusal& refusal, TimePoint now,
           BootstrapActions& out);
 
+  void use_seeds(std::vector<std::string> seeds);
+  void sighted(const std::string& seed, ClusterId cluster, TimePoint now, BootstrapActions& out);
+  [[nodiscard]] std::vector<std::string> unheard() const;
+  void consider_joining(TimePoint now, BootstrapActions& out);
   void time_passes(TimePoint now, BootstrapActions& out);
   void ask(BootstrapActions& out);
   [[nodiscard]] bool meet(const BootstrapMessage& message, BootstrapActions& out);
@@ -206,6 +226,9 @@ class Bootstrap {
   base::Prng rng_;
   bool founder_ = false;               // by its own seed list
   std::map<std::string, Peer> peers_;  // by address; the newest node at an address counts
+  // By seed. From the first one on this node neither proposes nor votes.
+  std::map<std::string, Sighting> sightings_;
+  TimePoint survey_ends_ = base::kNever;
   std::optional<Round> round_;
   std::map<std::uint64_t, Pending> pending_;  // persists under way
   std::uint64_t next_sequence_ = 1;

@@ -15,7 +15,7 @@ constexpr std::uint32_t kDoublings = 4;
 void Bootstrap::on(const Founder& from, const Prepare& prepare, TimePoint now,
                    BootstrapActions& out) {
   highest_round_ = std::max(highest_round_, prepare.ballot.round);
-  if (member()) {
+  if (member() || !sightings_.empty()) {
     send(from.address, who_i_am(), out);
     return;
   }
@@ -33,7 +33,7 @@ void Bootstrap::on(const Founder& from, const Accept& accept, TimePoint now,
                    BootstrapActions& out) {
   const Ballot& ballot = accept.vote.ballot;
   highest_round_ = std::max(highest_round_, ballot.round);
-  if (member()) {
+  if (member() || !sightings_.empty()) {
     send(from.address, who_i_am(), out);
     return;
   }

@@ -191,6 +191,46 @@ TEST_SUITE("gossip/founding") {
     CHECK_FALSE(world.core(1).record().founded);
   }
 
+  TEST_CASE("seeds of two clusters are not joined until only one of them answers") {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+      CAPTURE(seed);
+      BootstrapWorld world(seed, BootstrapBug::kNone);
+      world.start(world.add({}));
+      world.start(world.add({}));
+      world.run_for(base::seconds(1));
+      world.set_faults({.delay_max = base::milliseconds(900)});
+      // A node that only joins, and one that could found a cluster.
+      const std::size_t late = world.add(first(seed % 2 == 0 ? 2 : 3));
+      world.start(late);
+      world.run_for(base::seconds(60));
+      CHECK(world.cluster(late) == base::ClusterId());
+      CHECK(world.core(late).progress().clusters.size() == 2);
+      REQUIRE(world.refusals(late).size() == 1);
+      CHECK(world.refusals(late)[0].reason == BootstrapObstacle::kDifferentClusters);
+      world.crash(0);
+      world.run_for(base::seconds(10));
+      CHECK(world.cluster(late) == world.cluster(1));
+      CHECK(world.broken() == "");
+    }
+  }
+
+  TEST_CASE("a list that grows makes a founder once it is long enough") {
+    const base::TimePoint now(base::seconds(1));
+    gossip::Bootstrap core({.self = {.id = base::NodeId(1), .name = "a", .address = "a:1"},
+                            .cluster_name = "c",
+                            .seeds = {"a:1"},
+                            .seeds_min = 2},
+                           {}, base::Prng(1), now);
+    gossip::BootstrapActions out;
+    core.step(gossip::BootstrapTimeout{}, now, out);
+    CHECK(out.empty());
+    CHECK_FALSE(core.progress().founder);
+    core.step(gossip::SeedsChanged{{"c:1", "a:1", "b:1"}}, now, out);
+    CHECK(out.size() == 2);
+    CHECK(core.progress().founder);
+    CHECK(core.progress().wanted == 3);
+  }
+
   TEST_CASE("all restart at once and are told again") {
     BootstrapWorld world(7, BootstrapBug::kNone);
     for (std::size_t i = 0; i < 3; ++i) {

@@ -7,6 +7,7 @@
 #include <spdlog/spdlog.h>
 
 #include "app/cluster/node_facts.h"
+#include "base/hex.h"
 
 namespace brigade::app {
 namespace {
@@ -21,6 +22,15 @@ std::string join(const std::vector<std::string>& texts) {
     all += (all.empty() ? "" : ", ") + text;
   }
   return all;
+}
+
+std::string mixed_seeds(const gossip::BootstrapProgress& progress) {
+  std::string clusters;
+  for (const auto& [cluster, seeds] : progress.clusters) {
+    clusters += (clusters.empty() ? "" : "; ") + join(seeds) + " to " + base::text(cluster);
+  }
+  return "the seeds belong to different clusters (" + clusters +
+         "), so this node joins none: name seeds of one cluster only, or stop the other cluster";
 }
 
 }  // namespace
@@ -42,6 +52,11 @@ void BootstrapDriver::step(const gossip::BootstrapInput& input) {
 
 void BootstrapDriver::received(const gossip::BootstrapMessage& message) {
   step(gossip::BootstrapReceived{message});
+}
+
+void BootstrapDriver::use_seeds(std::vector<std::string> seeds) {
+  config_.seeds = seeds;
+  step(gossip::SeedsChanged{std::move(seeds)});
 }
 
 void BootstrapDriver::wake() {
@@ -132,9 +147,7 @@ void BootstrapDriver::refuse(const gossip::BootstrapRefused& refusal) {
           "all seeds answered, but some are the same node: there are fewer than --expect founders",
           true);
     case gossip::BootstrapObstacle::kDifferentClusters:
-      return deps_.refused("the seeds belong to different clusters (" + at +
-                               " to another one): name seeds of one cluster only",
-                           true);
+      return deps_.refused(mixed_seeds(core_.progress()), false);
     case gossip::BootstrapObstacle::kVotedElsewhere:
       return deps_.refused("this node voted for a cluster with others, but the seed " + at +
                                " belongs to another one: wait for the others, or start with an "
@@ -231,6 +244,17 @@ std::string BootstrapDriver::waiting_for() const {
   const gossip::BootstrapProgress progress = core_.progress();
   const bool decided = progress.phase == gossip::BootstrapProgress::Phase::kDone ||
                        progress.phase == gossip::BootstrapProgress::Phase::kPersisting;
+  if (progress.clusters.size() > 1) {
+    return mixed_seeds(progress);
+  }
+  if (!progress.clusters.empty()) {
+    return "joining the cluster of " + join(progress.clusters.begin()->second);
+  }
+  if (!decided && config_.seeds.size() < config_.seeds_min) {
+    return "waiting to found or join a cluster: --seed-dns has " +
+           std::to_string(config_.seeds.size()) + " of the " + std::to_string(config_.seeds_min) +
+           " addresses that --expect asks for (" + join(config_.seeds) + ")";
+  }
   if (!decided && !progress.founder) {
     return waiting_to_join(progress);
   }

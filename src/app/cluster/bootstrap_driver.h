@@ -37,6 +37,7 @@ class BootstrapDriver {
                   base::Prng rng);
 
   void received(const gossip::BootstrapMessage& message);
+  void use_seeds(std::vector<std::string> seeds);
   // Does what is due.
   void wake();
   [[nodiscard]] base::TimePoint next_deadline() const {
