@@ -4,6 +4,13 @@
 
 namespace brigade::node {
 
+namespace {
+
+// Longer than it takes to elect a leader and to hear from it.
+constexpr Duration kLeaderlessAfter = base::seconds(5);
+
+}  // namespace
+
 Sessions::Sessions(const NodeContext& node) : node_(node), asked_(node.config.shards) {
   for (std::uint32_t shard = 0; shard < node_.config.shards; ++shard) {
     sessions_.emplace_back(ShardId(shard), node_.config.boot, node_.config.start,
@@ -98,14 +105,24 @@ TimePoint Sessions::next_deadline() const {
 
 std::string Sessions::not_ready_because(Instant now) const {
   TimePoint last = TimePoint::min();
+  std::size_t leaderless = 0;
   for (std::uint32_t i = 0; i < sessions_.size(); ++i) {
     if (sessions_[i].answered_at() == TimePoint::min()) {
       return "shard " + std::to_string(i) + " has no leader that answers";
     }
     last = std::max(last, sessions_[i].answered_at());
+    leaderless += now.slow - sessions_[i].answered_at() > kLeaderlessAfter ? 1 : 0;
   }
-  // From then on one shard without a leader is no reason to take away a node that serves the rest.
-  return now.slow - last > node_.config.rules.tau ? "no shard has a leader that answers" : "";
+  if (now.slow - last > node_.config.rules.tau) {
+    return "no shard has a leader that answers";
+  }
+  // All nodes miss the same shards: to take them away for a few would lose the decisions of the
+  // rest.
+  if (2 * leaderless > sessions_.size()) {
+    return std::to_string(leaderless) + " of " + std::to_string(sessions_.size()) +
+           " shards have no leader that answers";
+  }
+  return {};
 }
 
 void Sessions::check_invariants() const {

@@ -43,8 +43,8 @@ class Sessions {
   void on(NodeId from, const ProposeReply& reply, Instant now);
   [[nodiscard]] TimePoint next_deadline() const;
 
-  // Every shard's leader has answered since the start, and some leader did within tau. Empty: so it
-  // is; else what is missing.
+  // Every shard's leader has answered since the start, some leader did within tau, and most are not
+  // silent for longer than an election takes. Empty: so it is; else what is missing.
   [[nodiscard]] std::string not_ready_because(Instant now) const;
   void check_invariants() const;
 

@@ -45,12 +45,28 @@ TEST_CASE("one lost shard takes no node away, to reach no leader at all does") {
   for (int i = 0; i < 60; ++i) {
     member.pass(base::seconds(1));
     member.answered(1);
+    member.answered(2);
     CHECK(member.node.ready(member.at()));
   }
   member.pass(base::seconds(4));
   CHECK_FALSE(member.node.ready(member.at()));
   CHECK(member.reason() == "no shard has a leader that answers");
   member.answered(0);
+  CHECK(member.node.ready(member.at()));
+}
+
+TEST_CASE("a node is not ready while most shards have no leader, but an election is no reason") {
+  Member member;
+  for (std::uint32_t shard = 0; shard < 3; ++shard) {
+    member.answered(shard);
+  }
+  member.pass(base::seconds(4));
+  member.answered(1);
+  CHECK(member.node.ready(member.at()));
+  member.pass(base::seconds(2));
+  member.answered(1);
+  CHECK(member.reason() == "2 of 3 shards have no leader that answers");
+  member.answered(2);
   CHECK(member.node.ready(member.at()));
 }
 
