@@ -105,6 +105,29 @@ std::string read_config(const std::string& path, NodeOptions& options) {
   return {};
 }
 
+base::Status check_seed_dns(const NodeOptions& options, const net::HostPort& advertised) {
+  const auto name = net::parse_host_port(options.seed_dns);
+  if (!name || name->port == 0 || net::is_numeric(name->host)) {
+    return Error{"--seed-dns " + options.seed_dns +
+                 ": expected NAME:PORT, a DNS name with the addresses of all nodes and their "
+                 "--peer port"};
+  }
+  if (!options.seeds.empty()) {
+    return Error{"--seed and --seed-dns both name the seeds: leave one out"};
+  }
+  if (options.expect.value_or(0) == 0) {
+    return Error{
+        "--seed-dns needs --expect N, with N more than half of the nodes: so many must be there to "
+        "found a cluster"};
+  }
+  if (!net::is_numeric(advertised.host) || advertised.port != name->port) {
+    return Error{"--seed-dns lists nodes by IP address, all at port " + std::to_string(name->port) +
+                 ", but this node advertises " + advertised.text() +
+                 ": give --advertise or --peer its IP address and that port"};
+  }
+  return base::ok();
+}
+
 base::Status check_peer(const NodeOptions& options) {
   const auto peer = net::parse_host_port(options.peer);
   if (!peer) {
@@ -118,6 +141,9 @@ base::Status check_peer(const NodeOptions& options) {
   if (advertised->text().size() > gossip::kAddressMax) {
     return Error{"--advertise " + advertised->text() + ": expected at most " +
                  std::to_string(gossip::kAddressMax) + " bytes"};
+  }
+  if (!options.seed_dns.empty()) {
+    return check_seed_dns(options, *advertised);
   }
   for (const std::string& seed : options.seeds) {
     const auto address = net::parse_host_port(seed);
@@ -218,6 +244,8 @@ void add_identity_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--seed", options.seeds,
                   "HOST:PORT of a node to join, repeatable or a comma list")
       ->delimiter(',');
+  node.add_option("--seed-dns", options.seed_dns,
+                  "NAME:PORT in place of --seed: every address of this DNS name is a seed");
   node.add_option("--expect", options.expect, "how many founders to wait for (default: all seeds)");
   node.add_option("--region", options.region, "region of this node");
   node.add_option("--zone", options.zone, "zone of this node");
@@ -299,6 +327,15 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
           "how long this node still decides after SIGTERM, while /readyz says no")
       ->check(duration_validator())
       ->default_str("0s");
+  node.add_option_function<std::string>(
+          "--on-stop",
+          [&](const std::string& text) {
+            options.on_stop = text == "leave" ? OnStop::kLeave : OnStop::kKeep;
+          },
+          "keep this node's data for its next start, or leave: move it to other nodes first, where "
+          "the disk does not outlive the process")
+      ->check(CLI::IsMember(std::vector{"keep", "leave"}))
+      ->default_str(options.on_stop == OnStop::kLeave ? "leave" : "keep");
   node.add_option_function<std::string>(
           "--memory-max", [&](const std::string& text) { options.memory_max = *parse_size(text); },
           "refuse new keys beyond this much memory")

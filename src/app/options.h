@@ -17,6 +17,12 @@ namespace brigade::app {
 
 enum class LogFormat : std::uint8_t { kText, kJson };
 
+// What SIGTERM does with this node's replicas.
+enum class OnStop : std::uint8_t {
+  kKeep,   // they stay in the data directory for the next start
+  kLeave,  // they move to other members, and the next start joins as a new node
+};
+
 // A server that has the rules of the Envoy port.
 struct XdsOptions {
   std::string server;            // host:port; empty: none
@@ -72,6 +78,7 @@ struct NodeOptions {
   std::string data = "./brigade-data";
   std::string cluster = "brigade";
   std::vector<std::string> seeds;  // host:port, as given
+  std::string seed_dns;            // name:port; each of its addresses is a seed
   std::optional<std::uint32_t> expect;
   std::string peer = "127.0.0.1:7420";
   std::string advertise;                 // empty: the bound peer address
@@ -90,7 +97,8 @@ struct NodeOptions {
   std::optional<std::uint32_t> replicas;
   std::chrono::nanoseconds replace_after = std::chrono::minutes(10);
   std::chrono::nanoseconds grace{0};  // between SIGTERM and the end of decisions
-  std::string limits;                 // a file, applied if the cluster has none
+  OnStop on_stop = OnStop::kKeep;
+  std::string limits;  // a file, applied if the cluster has none
   std::chrono::nanoseconds bms_term = std::chrono::seconds(60);
   std::uint64_t memory_max = 0;  // bytes, 0: no bound of our own
   std::string log_level = "info";

@@ -47,6 +47,7 @@ int run_program(int argc, char** argv, const std::string& version) {
   NodeOptions options;
   CLI::App* node = add_node_command(app, options);
   NodeOptions ratelimit_options;
+  ratelimit_options.on_stop = OnStop::kLeave;  // it stands in for pods that have no disks
   const auto environment = read_ratelimit_environment(process_environment, ratelimit_options);
   CLI::App* ratelimit =
       add_node_command(app, ratelimit_options, "ratelimit",

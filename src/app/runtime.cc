@@ -21,6 +21,9 @@ namespace {
 // How long a stop may take: handing rights back and moving leaderships, then saying goodbye.
 constexpr base::Duration kDrainPatience = base::seconds(3);
 constexpr base::Duration kLeavePatience = base::milliseconds(2500);
+// Before those two, for moving the replicas: all three fit into the 30 s that Kubernetes gives a
+// pod.
+constexpr base::Duration kVacatePatience = base::seconds(20);
 // While decisions need nobody, the node looks at demand and levels this often: below the 2 ms ahead
 // that it borrows for (protocol 5.4). When no further request comes, there is no hurry.
 constexpr base::Duration kTurnEveryUnderLoad = base::milliseconds(1);
@@ -55,6 +58,7 @@ Runtime::~Runtime() {
   closed_ = true;
   client_listeners_.close();
   membership_.reset();
+  seed_finder_.reset();
   bootstrap_.reset();
   storage_.reset();
   peers_.reset();
@@ -98,8 +102,8 @@ void Runtime::watch_signals() {
       stop(0);
       return;
     }
-    if (options_.grace > base::Duration::zero() && announced_ && grace_ends_ == base::kNever) {
-      begin_grace();
+    if (grace_ends_ == base::kNever) {
+      prepare_stop();
     } else {
       begin_stop();
     }
@@ -107,12 +111,49 @@ void Runtime::watch_signals() {
   });
 }
 
-void Runtime::begin_grace() {
-  spdlog::info("stopping in {} s: decisions go on, /readyz says no",
-               std::chrono::duration_cast<std::chrono::seconds>(options_.grace).count());
+void Runtime::prepare_stop() {
+  const base::Duration grace = announced_ ? options_.grace : base::Duration::zero();
+  const bool vacates =
+      options_.on_stop == OnStop::kLeave && !node_->leaving() && node_->may_be_relieved();
+  if (!vacates && grace == base::Duration::zero()) {
+    begin_stop();
+    return;
+  }
+  const base::TimePoint now = clock_.now().slow;
+  if (grace > base::Duration::zero()) {
+    spdlog::info("stopping in {} s: decisions go on, /readyz says no",
+                 std::chrono::duration_cast<std::chrono::seconds>(grace).count());
+  }
+  if (vacates) {
+    spdlog::info("leaving the cluster: replicas move to other members, decisions go on");
+    node_->vacate();
+    vacate_ends_ = now + std::max(grace, kVacatePatience);
+    publish_at_ = base::TimePoint{};
+  }
   gateway_.explain("stopping soon: decisions go on until then");
-  grace_ends_ = clock_.now().slow + options_.grace;
+  explain_at_ = base::kNever;
+  grace_ends_ = now + grace;
   touch();
+}
+
+void Runtime::follow_stop(base::TimePoint now) {
+  if (stopping_) {
+    return;
+  }
+  const bool vacating = vacate_ends_ != base::kNever;
+  if (vacating && !ends_for_good_ && node_->replicas().empty()) {
+    // Durable before the drain, which has the cluster remove this id: a start with it would fail.
+    ends_for_good_ = true;
+    storage_->submit({.identity = left_to_rejoin()}, [this] {
+      spdlog::info("left the cluster: the next start in {} joins as a new node", options_.data);
+      vacate_ends_ = base::kNever;
+      touch();
+    });
+  }
+  const bool in_vain = vacating && !ends_for_good_ && !node_->may_be_relieved();
+  if (now >= (vacating && !in_vain ? vacate_ends_ : grace_ends_)) {
+    begin_stop();
+  }
 }
 
 void Runtime::read_files_again() {
@@ -133,8 +174,16 @@ void Runtime::read_files_again() {
 void Runtime::begin_stop() {
   stopping_ = true;
   grace_ends_ = base::kNever;
-  spdlog::info("stopping: handing rights back");
   const base::Instant now = clock_.now();
+  if (std::exchange(vacate_ends_, base::kNever) != base::kNever && !ends_for_good_) {
+    spdlog::warn(
+        "stopping without leaving: {}; the replicas of {} shards stay in {}",
+        node_->may_be_relieved() ? "the move is not finished" : "no other member can take over",
+        node_->replicas().size(), options_.data);
+    node_->stop_vacating(now);
+    publish_at_ = base::TimePoint{};
+  }
+  spdlog::info("stopping: handing rights back");
   client_listeners_.stop_accepting();
   node_->drain();
   stop_deadline_ = now.slow + kDrainPatience;
@@ -197,7 +246,8 @@ bool Runtime::may_stop(base::TimePoint now) {
   if (!stopping_) {
     return false;
   }
-  if (!leaving_ && (node_->drained() || now >= stop_deadline_)) {
+  const bool done = ends_for_good_ ? node_->left() : node_->drained();
+  if (!leaving_ && (done || now >= stop_deadline_)) {
     leaving_ = true;
     stop_deadline_ = now + kLeavePatience;
     membership_->leave();
@@ -314,9 +364,7 @@ void Runtime::turn() {
   client_listeners_.flush();
   announce();
   heed_cluster();
-  if (!stopping_ && now.slow >= grace_ends_) {
-    begin_stop();
-  }
+  follow_stop(now.slow);
   if (may_stop(now.slow)) {
     stop(exit_code_);
     return;
@@ -336,7 +384,8 @@ void Runtime::wake_parts() {
 }
 
 base::TimePoint Runtime::next_deadline(base::Instant now) const {
-  base::TimePoint next = std::min(stop_deadline_, grace_ends_);
+  base::TimePoint next =
+      std::min(stop_deadline_, vacate_ends_ != base::kNever ? vacate_ends_ : grace_ends_);
   if (bootstrap_) {
     next = std::min(next, bootstrap_->next_deadline());
   }

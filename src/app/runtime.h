@@ -21,6 +21,7 @@
 #include "app/cluster/membership.h"
 #include "app/cluster/node_facts.h"
 #include "app/cluster/peers.h"
+#include "app/cluster/seeds.h"
 #include "app/gateway.h"
 #include "app/options.h"
 #include "app/storage_thread.h"
@@ -52,10 +53,11 @@ class Runtime final : public PeerInbox {
   base::Status read_limits();
   base::Status read_users();
   base::Status read_certificate();
-  base::Status identify(storage::Disk& disk, const storage::StoredState& contents);
+  base::Status identify(storage::Disk& disk, storage::StoredState& contents);
   base::Status open_peers();
   [[nodiscard]] ClusterSettings wished_settings() const;
   void compare_settings(const ClusterSettings& founded) const;
+  void find_seeds();
   void begin_bootstrap();
   // Stores that this node is a member, then starts the node; `groups` are its shards' first states.
   void become_member(const gossip::InitialCluster& initial_cluster,
@@ -95,8 +97,10 @@ class Runtime final : public PeerInbox {
   [[nodiscard]] base::TimePoint next_deadline(base::Instant now) const;
   void watch_signals();
   void read_files_again();
-  // A balancer goes on sending requests until it has seen that /readyz says no.
-  void begin_grace();
+  // The first SIGTERM. Decisions go on for --grace, since a balancer sends requests until it has
+  // seen that /readyz says no, and with --on-stop leave until the replicas are elsewhere.
+  void prepare_stop();
+  void follow_stop(base::TimePoint now);
   void begin_stop();
   // Stops if the cluster removed this node, or it has left for good.
   void tell_drain();
@@ -116,8 +120,9 @@ class Runtime final : public PeerInbox {
   NodeFacts facts_;
   std::map<base::ShardId, node::ReplicaSlot> slots_;  // as found at the start
   std::string advertised_;
-  std::vector<std::string> seeds_;  // of --seed; this node's own as advertised_, once it is known
-  std::size_t files_ = 0;           // that this process may have open
+  std::vector<std::string>
+      seeds_;  // of --seed or --seed-dns; this node's own as advertised_, once it is known
+  std::size_t files_ = 0;                // that this process may have open
   std::unique_ptr<WatchedUsers> users_;  // null without --users
   KeysFile keys_file_;
   std::unique_ptr<ClientCertificate> certificate_;  // null: clients speak in the clear
@@ -125,6 +130,7 @@ class Runtime final : public PeerInbox {
   ClientListeners client_listeners_;
   std::unique_ptr<StorageThread> storage_;
   std::unique_ptr<Peers> peers_;
+  std::unique_ptr<SeedFinder> seed_finder_;
   std::unique_ptr<BootstrapDriver> bootstrap_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Membership> membership_;
@@ -140,7 +146,8 @@ class Runtime final : public PeerInbox {
   base::Duration waited_{0};               // how late a turn began, at worst since the last publish
   base::TimePoint publish_at_;             // when load and digest are taken next
   base::TimePoint explain_at_;             // when what is waited for is logged next
-  base::TimePoint grace_ends_ = base::kNever;  // and the stop begins
+  base::TimePoint grace_ends_ = base::kNever;   // and the stop begins
+  base::TimePoint vacate_ends_ = base::kNever;  // the stop waits for replicas to move until then
   bool stopping_ = false;
   base::TimePoint stop_deadline_ = base::kNever;
   bool leaving_ = false;

@@ -9,7 +9,6 @@
 #include <spdlog/spdlog.h>
 
 #include "api/limits_file.h"
-#include "app/cluster/seeds.h"
 #include "app/exposure.h"
 #include "app/runtime.h"
 #include "base/hex.h"
@@ -113,8 +112,15 @@ void Runtime::declare_limits() {
                  });
 }
 
-base::Status Runtime::identify(storage::Disk& disk, const storage::StoredState& contents) {
+base::Status Runtime::identify(storage::Disk& disk, storage::StoredState& contents) {
   auto facts = read_facts(contents);
+  storage::CommitBatch turn;
+  if (facts && facts->rejoins && facts->initial_cluster) {
+    spdlog::info(
+        "this node left its cluster when it was stopped, and joins it again under a new id");
+    turn = forget_former_node(contents, host::draw_node_id(), facts->initial_cluster->cluster);
+    facts = read_facts(contents);
+  }
   if (!facts) {
     return base::Error{"--data " + options_.data + ": " + facts.error().message};
   }
@@ -139,8 +145,8 @@ base::Status Runtime::identify(storage::Disk& disk, const storage::StoredState& 
                        facts_.initial_cluster->cluster_name + "\", not to --cluster " +
                        options_.cluster + ": name that one, or another directory"};
   }
-  storage::CommitBatch turn;
-  turn.identity = started(facts_.id, ++facts_.starts);
+  const auto start = started(facts_.id, ++facts_.starts);
+  turn.identity.insert(turn.identity.end(), start.begin(), start.end());
   if (auto status = disk.commit(turn); !status) {
     return status;
   }
@@ -208,6 +214,9 @@ base::Status Runtime::open() {
   if (!disk) {
     return refused(disk.error());
   }
+  for (const std::string& file : (*disk)->repaired()) {
+    spdlog::warn("{}: cut off a write that was never finished; nothing acknowledged is lost", file);
+  }
   auto contents = (*disk)->load();
   if (!contents) {
     return refused(contents.error());
@@ -236,17 +245,29 @@ base::Status Runtime::open() {
   }
   exit_code_ = 0;
   explain_at_ = clock_.now().slow + kExplainAfter;
-  seeds_ = options_.seeds;
-  canonical_seeds(io_, advertised_, options_.seeds, [this](std::vector<std::string> seeds) {
-    if (!closed_) {
-      seeds_ = std::move(seeds);
-      begin_bootstrap();
-    }
-  });
+  find_seeds();
   if (facts_.initial_cluster) {
     start_node(*facts_.initial_cluster, std::move(contents->groups));
   }
   return base::ok();
+}
+
+void Runtime::find_seeds() {
+  seeds_ = options_.seeds;
+  seed_finder_ = std::make_unique<SeedFinder>(
+      io_, SeedFinder::Sources{.self = advertised_, .seeds = seeds_, .seed_dns = options_.seed_dns},
+      [this](std::vector<std::string> seeds) {
+        seeds_ = std::move(seeds);
+        if (bootstrap_) {
+          bootstrap_->use_seeds(seeds_);
+        } else {
+          begin_bootstrap();
+        }
+        if (membership_) {
+          join_members();
+        }
+        touch();
+      });
 }
 
 ClusterSettings Runtime::wished_settings() const {
@@ -277,7 +298,8 @@ void Runtime::begin_bootstrap() {
       .self = {.id = facts_.id, .name = options_.name, .address = advertised_},
       .cluster_name = options_.cluster,
       .seeds = seeds_,
-      .expect = options_.expect.value_or(0),
+      .expect = options_.seed_dns.empty() ? options_.expect.value_or(0) : 0,
+      .seeds_min = options_.seed_dns.empty() ? 0 : options_.expect.value_or(0),
       .settings = encode(wished_settings())};
   bootstrap_ = std::make_unique<BootstrapDriver>(
       BootstrapDriver::Dependencies{
@@ -313,10 +335,6 @@ void Runtime::begin_bootstrap() {
                 }
               }},
       std::move(config), facts_.bootstrap, base::Prng(host::draw_seed()));
-  if (membership_) {
-    join_members();
-  }
-  touch();
 }
 
 void Runtime::become_member(const gossip::InitialCluster& initial_cluster,
@@ -344,6 +362,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
     return fail("the cluster's settings are of another version of brigade");
   }
   compare_settings(*settings);
+  seed_finder_->slow_down();
   const base::Instant now = clock_.now();
   node::NodeConfig config{.id = facts_.id,
                           .boot = boot_,
@@ -454,10 +473,13 @@ void Runtime::start_membership(const gossip::InitialCluster& initial_cluster) {
 // A restart needs no seed list, and finds members that moved since the cluster was founded.
 void Runtime::join_members() {
   std::vector<std::string> seeds = seeds_;
-  for (const gossip::Founder& founder : facts_.initial_cluster->founders) {
-    seeds.push_back(founder.address);
+  // Where DNS lists all nodes, other addresses are those of pods that are gone.
+  if (options_.seed_dns.empty() || seeds.empty()) {
+    for (const gossip::Founder& founder : facts_.initial_cluster->founders) {
+      seeds.push_back(founder.address);
+    }
+    seeds.insert(seeds.end(), facts_.addresses.begin(), facts_.addresses.end());
   }
-  seeds.insert(seeds.end(), facts_.addresses.begin(), facts_.addresses.end());
   std::erase(seeds, advertised_);
   membership_->join(std::move(seeds));
 }
@@ -491,7 +513,7 @@ std::string Runtime::waiting_for(base::Instant now) const {
 
 void Runtime::announce() {
   const base::Instant now = clock_.now();
-  if (announced_) {
+  if (announced_ || grace_ends_ != base::kNever) {
     return;
   }
   if (node_ && node_->ready(now)) {

@@ -19,6 +19,7 @@ constexpr const char* kFounded = "founding.founded";
 constexpr const char* kJoined = "founding.joined";
 constexpr const char* kInitialClusterRecord = "charter";
 constexpr const char* kLeft = "left";
+constexpr const char* kRejoins = "left.rejoins";
 constexpr const char* kAddresses = "members.addresses";  // one a line
 
 std::string pack(std::uint64_t value) {
@@ -102,6 +103,7 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
   reading.value(kFounded, wire::decode_initial_cluster, facts.bootstrap.founded);
   reading.value(kInitialClusterRecord, wire::decode_initial_cluster, facts.initial_cluster);
   facts.left = reading.find(kLeft) != nullptr;
+  facts.rejoins = reading.find(kRejoins) != nullptr;
   if (const base::Bytes* addresses = reading.find(kAddresses)) {
     std::istringstream lines{std::string(addresses->view())};
     for (std::string line; std::getline(lines, line);) {
@@ -155,6 +157,35 @@ std::vector<storage::IdentityWrite> became_member(const gossip::InitialCluster& 
 
 std::vector<storage::IdentityWrite> left_for_good() {
   return {{.name = kLeft, .value = bytes_of(pack(1))}};
+}
+
+std::vector<storage::IdentityWrite> left_to_rejoin() {
+  std::vector<storage::IdentityWrite> writes = left_for_good();
+  writes.push_back({.name = kRejoins, .value = bytes_of(pack(1))});
+  return writes;
+}
+
+storage::CommitBatch forget_former_node(storage::StoredState& contents, base::NodeId new_id,
+                                        base::ClusterId cluster) {
+  storage::CommitBatch turn;
+  for (const auto& [shard, group] : std::exchange(contents.groups, {})) {
+    turn.groups.push_back({.group = shard, .drop = true});
+  }
+  for (const auto& [name, value] : contents.identity) {
+    if (name != kInitialClusterRecord && name != kAddresses) {
+      turn.identity.push_back({.name = name, .value = {}});
+    }
+  }
+  for (const auto& writes : {started(new_id, 0), voted({.joined = cluster})}) {
+    turn.identity.insert(turn.identity.end(), writes.begin(), writes.end());
+  }
+  for (const storage::IdentityWrite& write : turn.identity) {
+    contents.identity.erase(write.name);
+    if (!write.value.empty()) {
+      contents.identity.emplace(write.name, write.value);
+    }
+  }
+  return turn;
 }
 
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses) {

@@ -30,6 +30,7 @@ struct NodeFacts {
   gossip::BootstrapRecord bootstrap;
   std::optional<gossip::InitialCluster> initial_cluster;  // of the cluster it is a member of
   bool left = false;                                      // that cluster, for good
+  bool rejoins = false;  // it left because it was stopped: the next start joins as a new node
   std::vector<std::string> addresses;  // where other members were last: a hint, may be outdated
 };
 
@@ -41,6 +42,11 @@ std::vector<storage::IdentityWrite> started(base::NodeId id, std::uint32_t start
 std::vector<storage::IdentityWrite> voted(const gossip::BootstrapRecord& record);
 std::vector<storage::IdentityWrite> became_member(const gossip::InitialCluster& initial_cluster);
 std::vector<storage::IdentityWrite> left_for_good();
+std::vector<storage::IdentityWrite> left_to_rejoin();
+// Makes a directory whose node left that of a new member of the same cluster. Removes the replicas,
+// their tombstones and the bootstrap votes from `contents`; the same on disk is what is returned.
+storage::CommitBatch forget_former_node(storage::StoredState& contents, base::NodeId new_id,
+                                        base::ClusterId cluster);
 std::vector<storage::IdentityWrite> met(const std::vector<std::string>& addresses);
 
 // Shard s of a cluster with founders f0..fn-1 (by ascending id) is voted on by f[s], f[s+1], ...

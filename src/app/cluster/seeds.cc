@@ -1,104 +1,127 @@
 #include "app/cluster/seeds.h"
 
 #include <algorithm>
-#include <map>
-#include <memory>
-#include <set>
 #include <utility>
 
-#include <asio/ip/tcp.hpp>
-#include <asio/post.hpp>
-
 #include "app/own_names.h"
-#include "net/address.h"
 
 namespace brigade::app {
 namespace {
 
-using asio::ip::tcp;
-
-struct Lookup {
-  explicit Lookup(asio::io_context& io) : resolver(io) {}
-
-  [[nodiscard]] bool may_be_self(const net::HostPort& seed) const {
-    return seed.port == self.port && seed != self;
-  }
-  // A name that also stands for other machines, as that of all nodes together, is none of this one.
-  [[nodiscard]] bool is_self(const std::string& host) const {
-    const auto& theirs = addresses.at(host);
-    const auto& ours = addresses.at(self.host);
-    const auto here = [&](const asio::ip::address& one) {
-      return one.is_loopback() || ours.contains(one) || local.contains(one);
-    };
-    return std::any_of(theirs.begin(), theirs.end(),
-                       [&](const auto& one) { return ours.contains(one); }) &&
-           std::all_of(theirs.begin(), theirs.end(), here);
-  }
-  void end() {
-    std::vector<std::string> canonical;
-    for (const net::HostPort& seed : seeds) {
-      const std::string text = (may_be_self(seed) && is_self(seed.host) ? self : seed).text();
-      if (std::find(canonical.begin(), canonical.end(), text) == canonical.end()) {
-        canonical.push_back(text);
-      }
-    }
-    done(std::move(canonical));
-  }
-
-  tcp::resolver resolver;
-  net::HostPort self;
-  std::vector<net::HostPort> seeds;
-  std::map<std::string, std::set<asio::ip::address>> addresses;  // by host, once it is looked up
-  std::set<asio::ip::address> local;                             // of this machine's interfaces
-  std::function<void(std::vector<std::string>)> done;
-};
-
-// One host after the other: the resolver has one thread.
-void look_up(const std::shared_ptr<Lookup>& lookup, std::vector<std::string> hosts) {
-  if (hosts.empty()) {
-    lookup->end();
-    return;
-  }
-  const std::string host = std::move(hosts.back());
-  hosts.pop_back();
-  lookup->resolver.async_resolve(
-      host, "", [lookup, host, hosts = std::move(hosts)](const auto&, const auto& results) {
-        for (const auto& one : results) {
-          lookup->addresses[host].insert(one.endpoint().address());
-        }
-        look_up(lookup, hosts);
-      });
-}
+constexpr base::Duration kSeedsAgain = base::milliseconds(500);
+constexpr base::Duration kSeedsAgainAsMember = base::seconds(10);
 
 }  // namespace
 
-void canonical_seeds(asio::io_context& io, const std::string& self,
-                     const std::vector<std::string>& seeds,
-                     std::function<void(std::vector<std::string>)> done) {
-  const auto lookup = std::make_shared<Lookup>(io);
-  lookup->self = net::parse_host_port(self).value();
-  lookup->done = std::move(done);
+SeedFinder::SeedFinder(asio::io_context& io, const Sources& sources, Found found)
+    : resolver_(asio::use_service<net::Resolver>(io)),
+      timer_(io),
+      self_(net::parse_host_port(sources.self).value()),
+      found_(std::move(found)) {
   for (const std::string& text : own_addresses()) {
     std::error_code error;
     const auto address = asio::ip::make_address(text, error);
     if (!error) {
-      lookup->local.insert(address);
+      local_.insert(address);
     }
   }
-  std::vector<std::string> hosts;
-  const auto add = [&](const std::string& host) {
-    if (lookup->addresses.try_emplace(host).second) {
-      hosts.push_back(host);
+  for (const std::string& text : sources.seeds) {
+    const net::HostPort& seed = seeds_.emplace_back(net::parse_host_port(text).value());
+    if (may_be_self(seed)) {
+      answers_.try_emplace(self_.host);
+      answers_.try_emplace(seed.host);
     }
+  }
+  if (!sources.seed_dns.empty()) {
+    seed_dns_ = net::parse_host_port(sources.seed_dns).value();
+    answers_.try_emplace(seed_dns_->host);
+  }
+  timer_.async_wait([this, alive = std::weak_ptr(alive_)](const std::error_code&) {
+    if (!alive.expired()) {
+      look_up();
+    }
+  });
+}
+
+void SeedFinder::look_up() {
+  pending_ = answers_.size();
+  if (pending_ == 0) {
+    looked_up();
+  }
+  for (const auto& one : answers_) {
+    resolver_.resolve(one.first, [this, host = one.first, alive = std::weak_ptr(alive_)](
+                                     const net::Resolver::Answer& answer) {
+      if (alive.expired()) {
+        return;
+      }
+      answers_[host] = answer;
+      if (--pending_ == 0) {
+        looked_up();
+      }
+    });
+  }
+}
+
+void SeedFinder::looked_up() {
+  const bool unknown = std::any_of(answers_.begin(), answers_.end(),
+                                   [](const auto& one) { return one.second.addresses.empty(); });
+  if (seed_dns_ || (unknown && !slow_)) {
+    timer_.expires_after(slow_ ? kSeedsAgainAsMember : kSeedsAgain);
+    timer_.async_wait([this, alive = std::weak_ptr(alive_)](const std::error_code&) {
+      if (!alive.expired()) {
+        look_up();
+      }
+    });
+  }
+  std::vector<std::string> seeds = seed_dns_ ? discovered_seeds() : listed_seeds();
+  // An empty list would found a cluster of one.
+  if (told_ != seeds && !(seed_dns_ && seeds.empty())) {
+    told_ = seeds;
+    found_(std::move(seeds));
+  }
+}
+
+bool SeedFinder::may_be_self(const net::HostPort& seed) const {
+  return seed.port == self_.port && seed != self_;
+}
+
+// A name that also stands for other machines, as that of all nodes together, is none of this one.
+bool SeedFinder::is_self(const std::string& host) const {
+  const net::Addresses& theirs = answers_.at(host).addresses;
+  const net::Addresses& own = answers_.at(self_.host).addresses;
+  const auto ours = [&](const asio::ip::address& one) {
+    return std::find(own.begin(), own.end(), one) != own.end();
   };
-  for (const std::string& text : seeds) {
-    const net::HostPort& seed = lookup->seeds.emplace_back(net::parse_host_port(text).value());
-    if (lookup->may_be_self(seed)) {
-      add(lookup->self.host);
-      add(seed.host);
+  const auto here = [&](const asio::ip::address& one) {
+    return one.is_loopback() || ours(one) || local_.contains(one);
+  };
+  return std::any_of(theirs.begin(), theirs.end(), ours) &&
+         std::all_of(theirs.begin(), theirs.end(), here);
+}
+
+std::vector<std::string> SeedFinder::listed_seeds() const {
+  std::vector<std::string> all;
+  for (const net::HostPort& seed : seeds_) {
+    const std::string text = (may_be_self(seed) && is_self(seed.host) ? self_ : seed).text();
+    if (std::find(all.begin(), all.end(), text) == all.end()) {
+      all.push_back(text);
     }
   }
-  asio::post(io, [lookup, hosts = std::move(hosts)] { look_up(lookup, hosts); });
+  return all;
+}
+
+// A node with an address of each family counts once: under the family that all advertise.
+std::vector<std::string> SeedFinder::discovered_seeds() const {
+  std::error_code ignored;
+  const asio::ip::address own = asio::ip::make_address(self_.host, ignored);
+  std::set<std::string> all;
+  for (const asio::ip::address& address : answers_.at(seed_dns_->host).addresses) {
+    if (address.is_v6() == own.is_v6()) {
+      const std::string host = address == own ? self_.host : address.to_string();
+      all.insert(net::HostPort{.host = host, .port = seed_dns_->port}.text());
+    }
+  }
+  return {all.begin(), all.end()};
 }
 
 }  // namespace brigade::app

@@ -18,6 +18,11 @@ void Lifecycle::drain(bool for_good) {
 // A leader that moves on takes no command any more: what it owes to its own shard goes first.
 void Lifecycle::run(Instant now) {
   if (!draining_) {
+    if (leaving_) {
+      for (auto& [shard, replica] : node_.replicas) {
+        replica->begin_step_down(false, now);
+      }
+    }
     return;
   }
   for (std::uint32_t i = 0; i < node_.config.shards; ++i) {
@@ -75,6 +80,22 @@ std::optional<Refusal> Lifecycle::leave(Instant now) {
   leaving_ = true;
   drain(true);
   return std::nullopt;
+}
+
+void Lifecycle::stop_vacating(Instant now) {
+  leaving_ = false;
+  for (auto& [shard, replica] : node_.replicas) {
+    replica->cancel_step_down(now);
+  }
+}
+
+// A member that has only just joined has sent no digest yet.
+bool Lifecycle::may_be_relieved() const {
+  const auto& peers = node_.members.peers();
+  return std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
+    const NodeDigest* const digest = node_.members.digest(one.first);
+    return one.second.live && (digest == nullptr || !(digest->draining || digest->leaving));
+  });
 }
 
 bool Lifecycle::emptied() const {

@@ -29,6 +29,13 @@ class Lifecycle {
   std::optional<Refusal> end_drain(Instant now);
   // A refusal where nobody could take over what this node stores.
   std::optional<Refusal> leave(Instant now);
+  // Begins to leave without a drain: the replicas move to other members while this node goes on
+  // deciding. drain() completes it once there are none here.
+  void vacate() { leaving_ = true; }
+  // Gives that up: the replicas that are still here stay.
+  void stop_vacating(Instant now);
+  // Some live member may take replicas, as far as it has said.
+  [[nodiscard]] bool may_be_relieved() const;
   void removed() { removed_ = true; }
 
   // An answer to the last words of this node to a shard; others are ignored.

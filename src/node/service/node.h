@@ -90,6 +90,10 @@ class Node {
   // Clean stop: refuses new requests, hands rights back, moves leaderships. For good: only an
   // operator's Drain can be undone.
   void drain() { lifecycle_.drain(true); }
+  // Before a stop for good: moves the replicas to other members, and decides meanwhile.
+  void vacate() { lifecycle_.vacate(); }
+  void stop_vacating(Instant now) { lifecycle_.stop_vacating(now); }
+  [[nodiscard]] bool may_be_relieved() const { return lifecycle_.may_be_relieved(); }
   [[nodiscard]] bool draining() const { return lifecycle_.draining(); }
   [[nodiscard]] bool leaving() const { return lifecycle_.leaving(); }
   [[nodiscard]] bool drained() const { return lifecycle_.drained(); }
@@ -100,8 +104,8 @@ class Node {
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
 
   // ---- state ----
-  // Every shard's leader has answered since the start, some leader did within tau, and this node is
-  // neither drained nor removed.
+  // Every shard's leader has answered since the start, at least half of them still do, and this
+  // node is neither drained nor removed.
   [[nodiscard]] bool ready(Instant now) const;
   [[nodiscard]] std::string not_ready_because(Instant now) const;
   [[nodiscard]] NodeDigest digest(Instant now);
