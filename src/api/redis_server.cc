@@ -25,7 +25,7 @@ class RedisServer::Connection final : public ClientConnection,
       : server_(server),
         alive_(server.alive_),
         socket_(std::move(socket), Protocol::kRedis, server.service_, server.limits_.tls),
-        session_(server.service_, server.info_),
+        session_(server.service_, server.info_, server.next_id_++),
         part_(server.budget_) {}
 
   void read() {
@@ -242,7 +242,12 @@ RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
       budget_(std::make_shared<MemoryBudget>(limits.held)),
       limiter_(limits.connections),
       listener_(std::move(acceptor), [this](Socket socket) { accepted(std::move(socket)); }) {
-  info_ = "# Server\r\nredis_version:7.0.0\r\nserver:brigade\r\nredis_mode:standalone\r\n";
+  // Clients look here for a primary that has loaded its data and is in no Redis Cluster.
+  info_ =
+      "# Server\r\nredis_version:7.0.0\r\nserver:brigade\r\nredis_mode:standalone\r\n\r\n"
+      "# Persistence\r\nloading:0\r\n\r\n"
+      "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n"
+      "# Cluster\r\ncluster_enabled:0\r\n";
   watch();
 }
 

@@ -63,6 +63,7 @@ class RedisServer {
   RedisLimits limits_;
   std::shared_ptr<MemoryBudget> budget_;
   std::string info_;
+  std::int64_t next_id_ = 1;  // of a connection
   ConnectionLimiter limiter_;
   std::set<std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> awaiting_;  // a decision; each once

@@ -29,9 +29,10 @@ class RedisSession final : public DecisionReceiver {
   // Decisions that are awaited at once; the next command waits for one of them.
   static constexpr std::size_t kAwaitedMax = 1024;
 
-  // `info`: what INFO prints. Both outlive the session.
-  RedisSession(DecisionService& service, const std::string& info)
-      : service_(service), info_(info), caller_(service.access_control()) {}
+  // `info`: what INFO prints, in sections that begin with "# Name". Both outlive the session. `id`:
+  // what CLIENT ID answers.
+  RedisSession(DecisionService& service, const std::string& info, std::int64_t id = 1)
+      : service_(service), info_(info), id_(id), caller_(service.access_control()) {}
   ~RedisSession() override { end(); }
   // Nobody waits for an answer any more; the gateway is not touched after this.
   void end();
@@ -61,7 +62,7 @@ class RedisSession final : public DecisionReceiver {
   [[nodiscard]] std::size_t unsent() const;
   // Memory for input and output, in bytes.
   [[nodiscard]] std::size_t held() const {
-    return input_.capacity() + output_.capacity() + unsent() - output_.size();
+    return input_.capacity() + name_.size() + output_.capacity() + unsent() - output_.size();
   }
 
   void decided(std::uint64_t token, const node::Decision& decision) override;
@@ -103,10 +104,13 @@ class RedisSession final : public DecisionReceiver {
   bool may_run(std::string_view name);
   bool may_use(std::string_view limit, std::string_view key);
   bool login(std::string_view token);
-  bool login_with_hello();
+  bool read_hello_options();
   void auth();
   void execute_common(std::string_view name);
+  void client();
+  void command();
   void config();
+  void info();
   void hello();
   void throttle();
   void acquire(bool peek);
@@ -128,6 +132,8 @@ class RedisSession final : public DecisionReceiver {
   bool ended_ = false;
   DecisionService& service_;
   const std::string& info_;
+  std::int64_t id_;
+  std::string name_;  // given by CLIENT SETNAME or HELLO
   access::Caller caller_;
   bool failed_login_ = false;
   std::string own_id_;  // that of the request as the caller's own
