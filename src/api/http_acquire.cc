@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <limits>
 #include <utility>
 
 #include "api/json_fields.h"
@@ -42,8 +43,40 @@ base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   return item;
 }
 
-bool decided(const Decision& decision) {
-  return decision.admitted() || decision.refused() || decision.verdict == Verdict::kNever;
+// What an answer says about coming back.
+struct Retry {
+  std::size_t limit = 0;  // whose verdict it is, by its place in the request
+  bool never = false;
+  Duration after{0};
+};
+
+// Of several limits that refuse, the longest wait counts, and "never" is the longest.
+Retry retry_of(const Decision& decision) {
+  Retry retry{.limit = decision.refused_by,
+              .never = decision.verdict == Verdict::kNever,
+              .after = decision.retry_after};
+  for (std::size_t i = 0; is_refusal(decision) && !retry.never && i < decision.each.size(); ++i) {
+    const Decision& one = decision.each[i];
+    if (one.verdict == Verdict::kNever || (one.refused() && one.retry_after > retry.after)) {
+      retry = {.limit = i, .never = one.verdict == Verdict::kNever, .after = one.retry_after};
+    }
+  }
+  return retry;
+}
+
+// RateLimit's `t`: seconds until `r` grows; 0 when the bucket is full.
+std::int64_t seconds_to_more(const Decision& decision) {
+  if (decision.remaining >= decision.burst) {
+    return 0;
+  }
+  if (decision.window_left > Duration::zero()) {
+    return wait_seconds(decision.window_left);
+  }
+  const std::int64_t left = std::max<std::int64_t>(0, decision.remaining.floor());
+  const base::Tokens next = std::min(decision.burst, base::Tokens::whole(left + 1));
+  const Duration time = decision.rate.time_for(next - decision.remaining);
+  // With nothing left a client waits this long, so it allows for the slowest clock.
+  return left > 0 ? seconds_up(time) : wait_seconds(node::wait_to_tell(time, base::Drift{}));
 }
 
 void append_decision(std::string& out, const Decision& decision, std::uint64_t user) {
@@ -53,10 +86,9 @@ void append_decision(std::string& out, const Decision& decision, std::uint64_t u
   out += R"(,"retry_after_ms":)";
   if (decision.admitted()) {
     out += "-1";
-  } else if (decision.verdict == Verdict::kNever) {
-    out += "-2";
   } else {
-    out += std::to_string(std::max<std::int64_t>(1, milliseconds_up(decision.retry_after)));
+    const Retry retry = retry_of(decision);
+    out += std::to_string(retry.never ? -2 : wait_milliseconds(retry.after));
   }
   out += R"(,"source":")";
   out += to_text(decision.source);
@@ -73,8 +105,9 @@ void append_decision(std::string& out, const Decision& decision, std::uint64_t u
 }
 
 // "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
+// `t` is at most `latest_s`.
 void append_headers(std::string& policy, std::string& state, const std::string& limit,
-                    const Decision& decision) {
+                    const Decision& decision, std::int64_t latest_s) {
   if (decision.burst <= base::Tokens{} || decision.rate <= base::Rate{}) {
     return;
   }
@@ -86,7 +119,7 @@ void append_headers(std::string& policy, std::string& state, const std::string& 
   const std::int64_t remaining = std::max<std::int64_t>(0, decision.remaining.floor());
   state += separator;
   state += '"' + limit + "\";r=" + std::to_string(remaining);
-  state += ";t=" + std::to_string(seconds_up(decision.reset_after()));
+  state += ";t=" + std::to_string(std::min(latest_s, seconds_to_more(decision)));
 }
 
 DecisionError wrong_request(std::string message) {
@@ -138,7 +171,7 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
 
 // Whose verdict it is, by its place in the request.
 std::size_t decisive(std::span<const std::string> limits, const Decision& decision) {
-  return std::min<std::size_t>(decision.refused_by, limits.size() - 1);
+  return std::min<std::size_t>(retry_of(decision).limit, limits.size() - 1);
 }
 
 }  // namespace
@@ -190,25 +223,28 @@ void add_limit_headers(HttpResponse& response, std::span<const std::string> limi
                        const Decision& decision) {
   std::string policy;
   std::string state;
+  const Retry retry = retry_of(decision);
+  const bool waits = decision.refused() && !retry.never;
+  const std::int64_t wait_s =
+      waits ? wait_seconds(retry.after) : std::numeric_limits<std::int64_t>::max();
   if (limits.size() == 1 && decision.each.empty()) {
-    append_headers(policy, state, limits.front(), decision);
+    append_headers(policy, state, limits.front(), decision, wait_s);
   }
   for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
-    append_headers(policy, state, limits[i], decision.each[i]);
+    append_headers(policy, state, limits[i], decision.each[i], wait_s);
   }
   if (!policy.empty()) {
     response.headers.emplace_back("RateLimit-Policy", policy);
     response.headers.emplace_back("RateLimit", state);
   }
-  if (decision.refused()) {
-    const std::int64_t wait = std::max<std::int64_t>(1, seconds_up(decision.retry_after));
-    response.headers.emplace_back("Retry-After", std::to_string(wait));
+  if (waits) {
+    response.headers.emplace_back("Retry-After", std::to_string(wait_s));
   }
 }
 
 std::optional<DecisionError> decision_error(std::span<const std::string> limits,
                                             const Decision& decision) {
-  return decided(decision)
+  return decision.admitted() || is_refusal(decision)
              ? std::nullopt
              : std::optional(verdict_error(decision.verdict, limits[decisive(limits, decision)]));
 }
@@ -219,7 +255,7 @@ HttpResponse acquire_response(std::span<const std::string> limits, bool all,
     HttpResponse response = error_response(error->status, error->code, error->message);
     if (response.status == 503 && decision.retry_after > Duration::zero()) {
       response.headers.emplace_back("Retry-After",
-                                    std::to_string(seconds_up(decision.retry_after)));
+                                    std::to_string(wait_seconds(decision.retry_after)));
     }
     return response;
   }

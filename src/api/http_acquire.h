@@ -36,6 +36,11 @@ struct AcquireBody {
 // Errors say which field is wrong. At most 32 items with `all`, keys of at most 64 KiB.
 base::Result<AcquireBody> read_acquire(std::string_view body);
 
+// Whether it is refused, for now or for good.
+[[nodiscard]] inline bool is_refusal(const node::Decision& decision) {
+  return decision.refused() || decision.verdict == node::Verdict::kNever;
+}
+
 // Why there is no decision; nullopt when there is one, admitted or refused. Requires: `limits` are
 // those of the request.
 struct DecisionError {

@@ -164,11 +164,9 @@ void RedisSession::reply_throttle(const node::Decision& decision, const Refill& 
   }
   // From the client's own numbers, which may be no whole nano-tokens a second.
   const auto full = time_for(decision.burst - decision.remaining, refill.count, refill.period_s);
-  add_numbers(
-      {decision.admitted() ? 0 : 1, decision.burst.floor(),
-       std::max<std::int64_t>(0, decision.remaining.floor()),
-       decision.refused() ? std::max<std::int64_t>(1, seconds_up(decision.retry_after)) : -1,
-       seconds_up(full)});
+  add_numbers({decision.admitted() ? 0 : 1, decision.burst.floor(),
+               std::max<std::int64_t>(0, decision.remaining.floor()),
+               decision.refused() ? wait_seconds(decision.retry_after) : -1, seconds_up(full)});
 }
 
 void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t user) {
@@ -184,7 +182,7 @@ void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t u
   } else if (decision.verdict == node::Verdict::kNever) {
     add_number(-2);
   } else {
-    add_number(std::max<std::int64_t>(1, milliseconds_up(decision.retry_after)));
+    add_number(wait_milliseconds(decision.retry_after));
   }
   add_bulk(node::to_text(decision.source));
   if (decision.reservation.sequence != 0) {

@@ -113,7 +113,7 @@ TEST_CASE("an admission is 200 with remaining in whole tokens and the IETF heade
   CHECK(response.body == R"({"admitted":true,"remaining":12,"retry_after_ms":-1,)"
                          R"("source":"local","reservation":null})");
   CHECK(header(response, "RateLimit-Policy") == R"("api";q=2000;w=2)");
-  CHECK(header(response, "RateLimit") == R"("api";r=12;t=2)");
+  CHECK(header(response, "RateLimit") == R"("api";r=12;t=1)");
   CHECK(header(response, "Retry-After") == "-");
 }
 
@@ -215,7 +215,7 @@ TEST_CASE("several limits: each one's result, and who refused") {
   REQUIRE(body["results"].size() == 2);
   CHECK(body["results"][0]["limit"] == "api");
   CHECK(body["results"][1]["admitted"] == false);
-  CHECK(header(response, "RateLimit") == R"("api";r=12;t=2, "per/user";r=12;t=2)");
+  CHECK(header(response, "RateLimit") == R"("api";r=12;t=1, "per/user";r=12;t=1)");
 
   decision.verdict = Verdict::kAdmitted;
   const json admitted = json::parse(answer(decision, {"api", "per/user"}, true).body);

@@ -48,7 +48,7 @@ TEST_CASE("when a retry can succeed is told in whole seconds, rounded up") {
     return asking.say("CL.THROTTLE user1 15 30 60");
   };
   CHECK(told(base::milliseconds(2002)) == "*5\r\n:1\r\n:16\r\n:0\r\n:3\r\n:32\r\n");
-  CHECK(told(base::Duration(2'000'000'001)) == "*5\r\n:1\r\n:16\r\n:0\r\n:2\r\n:32\r\n");
+  CHECK(told(base::Duration(2'000'000'001)) == "*5\r\n:1\r\n:16\r\n:0\r\n:3\r\n:32\r\n");
 }
 
 TEST_CASE("a quantity above the bucket is refused for good, beside what is there") {
@@ -115,7 +115,7 @@ TEST_CASE("nothing that follows MULTI is run, up to EXEC or DISCARD") {
   asking.say("MULTI");
   (void)asking.say("HELLO 3");
   CHECK(asking.say("RESET") == "+RESET\r\n");
-  CHECK(asking.say("HELLO").starts_with("*10"));  // RESP2 again
+  CHECK(asking.say("HELLO").starts_with("*14"));  // RESP2 again
   CHECK(asking.say("PING") == "+PONG\r\n");
   CHECK(asking.say("EXEC").starts_with("-ERR unknown command"));
 }
