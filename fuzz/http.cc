@@ -1,4 +1,6 @@
 // HTTP: whatever a client sends, in whatever pieces, is the same requests; each has one answer.
+#include <algorithm>
+
 #include "api/http_request_reader.h"
 #include "api/http_session.h"
 #include "fuzz/bytes.h"
@@ -9,7 +11,7 @@ using namespace brigade;
 namespace {
 
 // What was understood, as text.
-std::string run(const std::vector<std::string_view>& parts) {
+std::string run(const std::vector<std::string_view>& parts, bool may_have_body) {
   using State = api::HttpRequestReader::State;
   api::ScriptedService desk;
   desk.next = node::Decision{.verdict = node::Verdict::kRefused};
@@ -32,10 +34,46 @@ std::string run(const std::vector<std::string_view>& parts) {
           log += std::to_string(response.status) + ' ' + response.body + '\n';
         });
         fuzz::require(answers == 1);
+        if (api::is_check(reader.request().path)) {
+          for (const auto& asked : desk.asked) {
+            log += asked.key + '\n';
+          }
+          // Whether a check's body is skipped or ends the connection depends on the pieces.
+          if (may_have_body || !reader.keep_alive()) {
+            return log;
+          }
+        }
+        desk.asked.clear();
       }
     }
   }
   return log;
+}
+
+// The input's first line is a visitor's query, the other lines are the values of his headers.
+// Whatever they are, a check is read, and his address is charged at least one token.
+void refused_visitor_stays_refused(std::string_view input) {
+  std::string query(api::take_item(input, '\n'));
+  std::erase_if(query, [](char c) { return c == '\r'; });
+  std::string bytes = "GET /v1/check/web?" + query + " HTTP/1.1\r\n";
+  for (const char* name : {"Host", "X-Forwarded-Host", "X-Api-Key", "X-Api-Key", "Cookie", "Origin",
+                           "X-Forwarded-For", "Connection", "Content-Length", "Upgrade"}) {
+    bytes.append(name).append(": ").append(api::take_item(input, '\n')).append("\r\n");
+  }
+  bytes += "X-Forwarded-For: 192.0.2.1\r\nX-Forwarded-Uri: /?" + query + "\r\n\r\n";
+  api::HttpRequestReader reader({});
+  fuzz::require(reader.feed(bytes).state == api::HttpRequestReader::State::kRequest);
+  api::ScriptedService desk;
+  desk.next = node::Decision{.verdict = node::Verdict::kAdmitted};
+  desk.per_key = {"web"};
+  api::HttpSession session(desk, [] { return 1; });
+  int status = 0;
+  session.handle(reader.request(),
+                 [&](const api::HttpResponse& response) { status = response.status; });
+  const bool charged = std::any_of(desk.asked.begin(), desk.asked.end(), [](const auto& one) {
+    return one.key == "192.0.2.1" && one.cost >= node::Tokens::whole(1) && !one.peek;
+  });
+  fuzz::require(status == 200 ? charged : status == 429 || status == 403);
 }
 
 }  // namespace
@@ -45,6 +83,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     return 0;
   }
   const std::string_view all = fuzz::text(data, size).substr(1);
-  fuzz::require(run({all}) == run(fuzz::pieces(all, data[0])));
+  std::string lower(all);
+  std::transform(lower.begin(), lower.end(), lower.begin(), api::lower_case);
+  std::erase(lower, '\r');
+  const bool may_have_body = lower.find("content-length") != std::string::npos;
+  fuzz::require(run({all}, may_have_body) == run(fuzz::pieces(all, data[0]), may_have_body));
+  refused_visitor_stays_refused(all);
   return 0;
 }

@@ -173,6 +173,9 @@ void texts(const std::string& root) {
         "\r\n0\r\n\r\n",
         "GET /v1/check/web,api?by=X-Api-Key,address&cost=2&refuse=403 HTTP/1.1\r\nX-Api-Key: a\r\n"
         "X-Forwarded-For: 1.2.3.4, 2001:db8::1\r\nX-Forwarded-Uri: /?by=x\r\n\r\n",
+        "QUERY http://n1/v1/check/web&by=Cookie/a?b HTTP/1.0\r\nCookie: a  b\r\n"
+        "Connection: keep-alive\r\n\r\nGET /v1/check/web HTTP/1.1\r\nContent-Length: 1\r\n\r\nx",
+        "by=X-Api-Key&cost=0\nshop\nshop\na\n[::1]:80\n",
         "PUT /v1/limits?prune=true HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 10\r\n\r\n"
         "limits: []"}) {
     http.add("7" + std::string(request));

@@ -9,6 +9,8 @@ configure_file(dashboard/assets.cc.in dashboard_assets.cc @ONLY)
 
 brigade_room(api
   SOURCES
+    check_options.cc
+    check_reader.cc
     cluster_history.cc
     connection_limiter.cc
     dashboard.cc
@@ -34,6 +36,7 @@ brigade_room(api
     metrics_text.cc
     redis_connection_commands.cc
     users_file.cc
+    visitor_keys.cc
     yaml_error.cc
     yaml_fields.cc
   HOT

@@ -1,7 +1,9 @@
 #include "api/http_message.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <ctime>
 
 #include "api/json_text.h"
 
@@ -28,16 +30,21 @@ bool same_letters(std::string_view text, std::string_view lower) {
                     [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; });
 }
 
-std::string_view header_value(std::string_view headers, std::string_view name) {
+std::optional<std::string_view> take_header(std::string_view& headers, std::string_view name) {
   while (!headers.empty()) {
     headers.remove_prefix(1);
     const std::size_t end = std::min(headers.find('\n'), headers.size());
-    if (const auto value = value_in(headers.substr(0, end), name)) {
-      return *value;
-    }
+    const auto value = value_in(headers.substr(0, end), name);
     headers.remove_prefix(end);
+    if (value) {
+      return value;
+    }
   }
-  return {};
+  return std::nullopt;
+}
+
+std::string_view header_value(std::string_view headers, std::string_view name) {
+  return take_header(headers, name).value_or(std::string_view());
 }
 
 std::string_view last_header_value(std::string_view headers, std::string_view name) {
@@ -49,6 +56,22 @@ std::string_view last_header_value(std::string_view headers, std::string_view na
     headers = headers.substr(0, begin);
   }
   return {};
+}
+
+bool is_authority(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("-_.:[]%").find(c) != std::string_view::npos;
+  });
+}
+
+// The program never sets a locale, so the names of days and months are English.
+std::string http_date(std::int64_t wall_ms) {
+  const std::time_t seconds = wall_ms / 1000;
+  std::tm time{};
+  gmtime_r(&seconds, &time);
+  std::array<char, 40> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%a, %d %b %Y %H:%M:%S GMT", &time)};
 }
 
 HttpResponse error_response(int status, std::string_view code, std::string_view message) {

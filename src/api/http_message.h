@@ -2,6 +2,7 @@
 // functions of them, tested without a socket.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +23,10 @@ struct HttpRequest {
   std::string_view fetch_site;  // Sec-Fetch-Site
   std::string_view authorization;
   std::string_view headers;  // all of them, "\nname:value" each; see header_value()
+  // Of a check: X-Forwarded-Uri from its '?' on, where `headers` lack it or have it cut off.
+  std::string_view forwarded_query;
+  // A check had more or longer headers that name keys than the reader keeps.
+  bool keys_dropped = false;
 
   std::string_view client;  // its address
   std::string_view user;    // whose token it showed; empty: nobody's
@@ -41,6 +46,16 @@ HttpResponse bad_request(std::string_view message);
 // The first header of this name, the last one, or nothing. Requires: `name` is in lower case.
 std::string_view header_value(std::string_view headers, std::string_view name);
 std::string_view last_header_value(std::string_view headers, std::string_view name);
+// The next header of this name; `headers` is left with what follows it. Requires the same.
+std::optional<std::string_view> take_header(std::string_view& headers, std::string_view name);
+// Whether `text` has only characters that names, addresses and ports have.
+bool is_authority(std::string_view text);
+// The value of a Date header (RFC 9110, 5.6.7), from milliseconds since 1970.
+std::string http_date(std::int64_t wall_ms);
+
+constexpr char lower_case(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
+}
 // Whether `text` is `lower` in any case. Requires: `lower` is in lower case.
 bool same_letters(std::string_view text, std::string_view lower);
 

@@ -1,6 +1,5 @@
 #include "api/http_request_reader.h"
 
-#include <algorithm>
 #include <utility>
 
 #include <http_parser.h>
@@ -12,14 +11,6 @@ namespace {
 constexpr std::array<std::string_view, 5> kNames{"expect", "host", "origin", "sec-fetch-site",
                                                  "authorization"};
 constexpr std::string_view kContinue = "100-continue";
-
-// Of the characters that names, addresses and ports have.
-bool is_authority(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           std::string_view("-_.:[]%").find(c) != std::string_view::npos;
-  });
-}
 
 }  // namespace
 
@@ -122,7 +113,15 @@ HttpRequestReader::HttpRequestReader(const HttpReadLimits& limits)
 
 HttpRequestReader::~HttpRequestReader() = default;
 
+void HttpRequestReader::release() {
+  if (whole_ && !refusal_) {
+    begin();
+  }
+}
+
 void HttpRequestReader::begin() {
+  check_.clear();
+  reading_ = Reading::kUnknown;
   method_.clear();
   target_.clear();
   path_ = query_ = {};
@@ -199,12 +198,38 @@ HttpRequestReader::Fed HttpRequestReader::feed(std::string_view bytes) {
   if (refusal_) {
     return {.state = State::kRefused, .used = bytes.size()};
   }
-  if (whole_) {
-    begin();
-  }
+  release();
   if (bytes.empty()) {
     return {};
   }
+  if (reading_ == Reading::kParser) {
+    return parse(bytes);
+  }
+  const CheckReader::Fed fed = check_.feed(bytes);
+  switch (fed.state) {
+    case CheckReader::State::kMore:
+      return {.state = State::kMore, .used = fed.used};
+    case CheckReader::State::kWhole:
+      reading_ = Reading::kCheck;
+      whole_ = true;
+      return {.state = State::kRequest, .used = fed.used};
+    case CheckReader::State::kMalformed:
+      refuse(
+          bad_request("expected METHOD /v1/check/LIMIT HTTP/1.1, with a path of at most 16 KiB"));
+      break;
+    case CheckReader::State::kOther:
+      reading_ = Reading::kParser;
+      if (check_.start().empty() || parse(check_.start()).state == State::kMore) {
+        const Fed rest = parse(bytes.substr(fed.used));
+        return {.state = rest.state, .used = fed.used + rest.used};
+      }
+      break;
+  }
+  return {.state = State::kRefused, .used = bytes.size()};
+}
+
+// Requires: `bytes` is not empty, which the parser would take for the end of the connection.
+HttpRequestReader::Fed HttpRequestReader::parse(std::string_view bytes) {
   static const http_parser_settings kCallbacks = Parser::callbacks();
   http_parser& parser = parser_->state;
   const std::size_t used = http_parser_execute(&parser, &kCallbacks, bytes.data(), bytes.size());
@@ -240,6 +265,9 @@ bool HttpRequestReader::split_target() {
 }
 
 HttpRequest HttpRequestReader::request() const {
+  if (reading_ == Reading::kCheck) {
+    return check_.request();
+  }
   return {.method = method_,
           .path = path_,
           .query = query_,
@@ -252,11 +280,14 @@ HttpRequest HttpRequestReader::request() const {
 }
 
 bool HttpRequestReader::keep_alive() const {
-  return http_should_keep_alive(&parser_->state) != 0;
+  return reading_ == Reading::kCheck ? check_.keep_alive()
+                                     : http_should_keep_alive(&parser_->state) != 0;
 }
 
 bool HttpRequestReader::http_1_0() const {
-  return parser_->state.http_major == 1 && parser_->state.http_minor == 0;
+  return reading_ == Reading::kCheck
+             ? check_.http_1_0()
+             : parser_->state.http_major == 1 && parser_->state.http_minor == 0;
 }
 
 bool HttpRequestReader::take_expectation() {

@@ -1,5 +1,6 @@
 // Reads HTTP/1.x requests out of bytes as they arrive. Knows no socket; the grammar is
-// http_parser's (RFC 9112), limits and errors are ours.
+// http_parser's (RFC 9112), limits and errors are ours. Requests to /v1/check go to a CheckReader
+// instead, and these limits do not apply to them.
 #pragma once
 
 #include <array>
@@ -10,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "api/check_reader.h"
 #include "api/http_message.h"
 
 namespace brigade::api {
@@ -39,7 +41,10 @@ class HttpRequestReader {
   // After kRequest the next call begins the next request.
   Fed feed(std::string_view bytes);
 
-  // Views live until the next feed. Requires: the last state was kRequest.
+  // Forgets a whole request now instead of at the next feed, and frees what a large one took.
+  void release();
+
+  // Views live until the next feed or release. Requires: the last state was kRequest.
   [[nodiscard]] HttpRequest request() const;
   // Whether the client wants the connection to stay, and whether that must be said (HTTP/1.0).
   [[nodiscard]] bool keep_alive() const;
@@ -48,8 +53,8 @@ class HttpRequestReader {
   [[nodiscard]] const HttpResponse& refusal() const { return *refusal_; }
   // Memory for the request that is read, in bytes.
   [[nodiscard]] std::size_t held() const {
-    std::size_t bytes =
-        target_.capacity() + body_.capacity() + field_.capacity() + all_headers_.capacity();
+    std::size_t bytes = target_.capacity() + body_.capacity() + field_.capacity() +
+                        all_headers_.capacity() + check_.held();
     for (const Header& header : headers_) {
       bytes += header.value.capacity();
     }
@@ -67,7 +72,11 @@ class HttpRequestReader {
     bool sent = false;
   };
 
+  // Who reads the request; its first bytes decide.
+  enum class Reading : std::uint8_t { kUnknown, kCheck, kParser };
+
   void begin();
+  Fed parse(std::string_view bytes);
   bool begin_value();
   [[nodiscard]] bool in_trailer() const;
   bool count_head(std::size_t bytes);
@@ -77,6 +86,8 @@ class HttpRequestReader {
 
   HttpReadLimits limits_;
   std::unique_ptr<Parser> parser_;
+  CheckReader check_;
+  Reading reading_ = Reading::kUnknown;
   std::string method_;
   std::string target_;  // as sent
   std::string_view path_;

@@ -58,9 +58,11 @@ struct Framing {
   bool without_body = false;  // to HEAD
 };
 
-void append_response(std::string& out, const HttpResponse& response, const Framing& framing) {
+void append_response(std::string& out, const HttpResponse& response, const Framing& framing,
+                     std::string_view date) {
   out += "HTTP/1.1 " + std::to_string(response.status) + ' ';
   out += reason_phrase(response.status);
+  out.append("\r\nDate: ").append(date);
   if (!response.content_type.empty()) {
     out.append("\r\nContent-Type: ").append(response.content_type);
   }
@@ -212,6 +214,7 @@ class HttpServer::Connection final : public ClientConnection,
         answered(reader_.refusal());
       } else if (fed.state == HttpRequestReader::State::kRequest) {
         decide();
+        reader_.release();
       }
     }
     processing_ = false;
@@ -227,7 +230,8 @@ class HttpServer::Connection final : public ClientConnection,
     deciding_ = true;
     if (health_only_) {
       framing_.keep_alive = false;
-      if (!HttpSession::checks_health(request)) {
+      // A proxy would show the error to its visitor.
+      if (!HttpSession::checks_health(request) && !is_check(request.path)) {
         answered(error_response(503, "too_many_connections",
                                 "this node has as many connections as it takes: use fewer, or ask "
                                 "another one"));
@@ -249,7 +253,7 @@ class HttpServer::Connection final : public ClientConnection,
     }
     deciding_ = false;
     last_ = !framing_.keep_alive;
-    append_response(out_, response, framing_);
+    append_response(out_, response, framing_, server_.date());
     used_at_ = SteadyClock::now();
     read_by_ = *used_at_ + limits_.reading;
     if (processing_) {
@@ -352,6 +356,14 @@ HttpServer::~HttpServer() {
   for (const auto& connection : connections_) {
     connection->end();
   }
+}
+
+const std::string& HttpServer::date() {
+  const std::int64_t now_ms = wall_clock_();
+  if (std::exchange(date_s_, now_ms / 1000) != now_ms / 1000) {
+    date_ = http_date(now_ms);
+  }
+  return date_;
 }
 
 void HttpServer::renew_callers() {

@@ -2,13 +2,14 @@
 // each.
 //
 // Threads: single-threaded (the io_context's). Limits: HttpLimits; connections beyond them take the
-// place of idle ones (connection_limiter.h), are asked for the node's health only, or closed. Bytes
-// that are no HTTP, and messages above the limits, are answered and end their connection and no
-// other. One request of a connection is decided at a time; a client that does not read its answers
-// is not read from either.
+// place of idle ones (connection_limiter.h), are asked for the node's health or one check only, or
+// closed. Bytes that are no HTTP, and messages above the limits, are answered and end their
+// connection and no other. One request of a connection is decided at a time; a client that does not
+// read its answers is not read from either.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
@@ -61,9 +62,13 @@ class HttpServer {
  private:
   class Connection;
   void accepted(Listener::Socket socket);
+  // The value of the Date header now.
+  const std::string& date();
 
   DecisionService& service_;
   HttpSession::WallClock wall_clock_;
+  std::string date_;
+  std::int64_t date_s_ = -1;  // the second that date_ tells
   HttpLimits limits_;
   const std::vector<std::string> own_names_;
   std::shared_ptr<MemoryBudget> budget_;

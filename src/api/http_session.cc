@@ -1,5 +1,6 @@
 #include "api/http_session.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -187,12 +188,16 @@ void HttpSession::acquire(const HttpRequest& request, Answer answer) {
 
 void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
   auto found = parked_.extract(token);
-  if (!found.empty()) {
-    const Parked& parked = found.mapped();
-    parked.answer(parked.check
-                      ? checked(parked.limits, decision, *parked.check, parked.client)
-                      : acquire_response(parked.limits, parked.all, decision, parked.user));
+  if (found.empty()) {
+    return;
   }
+  Parked& parked = found.mapped();
+  if (parked.after_peek && !is_refusal(decision)) {
+    run_check(*parked.after_peek, parked.client, std::move(parked.answer));
+    return;
+  }
+  parked.answer(parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
+                             : acquire_response(parked.limits, parked.all, decision, parked.user));
 }
 
 // ---- proxies ----
@@ -204,34 +209,61 @@ void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer
   if (!wrong && caller_.restricted()) {
     wrong = refuse_proxy(request, routed.needs);
   }
+  const CheckStatuses& statuses = check_.options.statuses;
   if (wrong) {
     service_.undecided(request.client, *wrong);
-    answer(undecided_response(check_.statuses.undecided, *wrong));
-    return;
+    answer(undecided_response(statuses.undecided, *wrong));
+  } else if (check_.refused) {
+    answer(check_response({}, {.verdict = node::Verdict::kNever}, statuses.refused));
+  } else {
+    run_check(check_, request.client, std::move(answer));
+  }
+}
+
+// A peek that gets no decision is passed over: the visitor may have chosen its bucket.
+void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer answer) {
+  const CheckStatuses statuses = check.options.statuses;
+  while (!check.peeked.empty()) {
+    const CheckPart part = std::move(check.peeked.back());
+    check.peeked.pop_back();
+    const std::uint64_t token = next_token_++;
+    const auto decision = service_.acquire(
+        Protocol::kHttp, {.limit = part.limit, .key = part.key, .cost = part.cost, .peek = true},
+        *this, token);
+    if (!decision) {
+      parked_.emplace(token, Parked{.limits = {part.limit},
+                                    .check = statuses,
+                                    .after_peek = std::make_unique<CheckRequest>(check),
+                                    .client = std::string(client),
+                                    .answer = std::move(answer)});
+      return;
+    }
+    if (is_refusal(*decision)) {
+      answer(check_response({&part.limit, 1}, *decision, statuses.refused));
+      return;
+    }
   }
   const std::uint64_t token = next_token_++;
-  if (const auto decision = decide_check(token)) {
-    answer(checked(check_.limits, *decision, check_.statuses, request.client));
+  if (const auto decision = charge(check.charged, token)) {
+    answer(checked(check.limits, *decision, statuses, client));
     return;
   }
-  parked_.emplace(token, Parked{.limits = check_.limits,
-                                .check = check_.statuses,
-                                .client = std::string(request.client),
+  parked_.emplace(token, Parked{.limits = check.limits,
+                                .check = statuses,
+                                .client = std::string(client),
                                 .answer = std::move(answer)});
 }
 
-std::optional<node::Decision> HttpSession::decide_check(std::uint64_t token) {
-  const auto part = [&](std::size_t i) -> node::AcquireRequest {
-    return {.limit = check_.limits[i], .key = check_.keys[i], .cost = check_.cost};
+std::optional<node::Decision> HttpSession::charge(std::span<const CheckPart> parts,
+                                                  std::uint64_t token) {
+  const auto request_of = [](const CheckPart& part) -> node::AcquireRequest {
+    return {.limit = part.limit, .key = part.key, .cost = part.cost};
   };
-  if (check_.limits.size() == 1) {
-    return service_.acquire(Protocol::kHttp, part(0), *this, token);
+  if (parts.size() == 1) {
+    return service_.acquire(Protocol::kHttp, request_of(parts.front()), *this, token);
   }
-  std::vector<node::AcquireRequest> requests;
-  requests.reserve(check_.limits.size());
-  for (std::size_t i = 0; i < check_.limits.size(); ++i) {
-    requests.push_back(part(i));
-  }
+  std::vector<node::AcquireRequest> requests(parts.size());
+  std::transform(parts.begin(), parts.end(), requests.begin(), request_of);
   return service_.acquire_all(Protocol::kHttp, requests, *this, token);
 }
 
@@ -243,12 +275,14 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
   if (caller_.user().may.allow(needs)) {
     return std::nullopt;
   }
-  const std::string_view token = header_value(request.headers, "brigade-token");
-  if (token.empty()) {
+  // A proxy that adds its header instead of replacing the visitor's sends two.
+  const std::string_view first = header_value(request.headers, "brigade-token");
+  const std::string_view last = last_header_value(request.headers, "brigade-token");
+  if (first.empty() && last.empty()) {
     service_.denied(Protocol::kHttp, Denial::kNoToken);
     return "a token is needed, in the header Brigade-Token; `brigade user new` makes one";
   }
-  if (const auto wrong = caller_.login(token)) {
+  if (const auto wrong = caller_.login(last); wrong && (first == last || caller_.login(first))) {
     service_.denied(Protocol::kHttp, Denial::kWrongToken);
     return "Brigade-Token: " + *wrong;
   }
@@ -256,10 +290,12 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
   for (std::size_t i = 0; i < check_.limits.size() && !refusal; ++i) {
     refusal = access::limit_refusal(caller_.user(), check_.limits[i]);
   }
-  for (std::size_t i = 0; i < check_.keys.size() && !refusal; ++i) {
-    refusal = access::key_refusal(caller_.user(), check_.keys[i]);
-    if (refusal) {  // the visitor may have chosen the key: it must not let him through
-      check_.statuses.undecided = check_.statuses.refused;
+  for (const auto* parts : {&check_.charged, &check_.peeked}) {
+    for (std::size_t i = 0; i < parts->size() && !refusal; ++i) {
+      refusal = access::key_refusal(caller_.user(), (*parts)[i].key);
+      if (refusal) {  // the visitor may have chosen the key: it must not let him through
+        check_.options.statuses.undecided = check_.options.statuses.refused;
+      }
     }
   }
   if (refusal) {
@@ -269,7 +305,7 @@ std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
 }
 
 HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
-                                  const node::Decision& decision, CheckRequest::Statuses statuses,
+                                  const node::Decision& decision, CheckStatuses statuses,
                                   std::string_view client) {
   if (const auto error = decision_error(limits, decision)) {
     service_.undecided(client, error->message);

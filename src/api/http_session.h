@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -56,9 +57,10 @@ class HttpSession final : public DecisionReceiver {
   struct Parked {
     std::vector<std::string> limits;
     bool all = false;
-    std::uint64_t user = 0;                                      // whose reservations
-    std::optional<CheckRequest::Statuses> check = std::nullopt;  // a proxy asked
-    std::string client = {};                                     // its address
+    std::uint64_t user = 0;                              // whose reservations
+    std::optional<CheckStatuses> check = std::nullopt;   // a proxy asked
+    std::unique_ptr<CheckRequest> after_peek = nullptr;  // what is left of its check
+    std::string client = {};                             // the proxy's address
     Answer answer;
   };
 
@@ -73,9 +75,11 @@ class HttpSession final : public DecisionReceiver {
   void check(const Routed& routed, const HttpRequest& request, Answer answer);
   // Why the proxy may not ask what is in check_; nullopt if it may.
   std::optional<std::string> refuse_proxy(const HttpRequest& request, access::Permission needs);
-  std::optional<node::Decision> decide_check(std::uint64_t token);
+  // Peeks at the buckets that are not charged, one after the other, and then charges the others.
+  void run_check(CheckRequest& check, std::string_view client, Answer answer);
+  std::optional<node::Decision> charge(std::span<const CheckPart> parts, std::uint64_t token);
   HttpResponse checked(const std::vector<std::string>& limits, const node::Decision& decision,
-                       CheckRequest::Statuses statuses, std::string_view client);
+                       CheckStatuses statuses, std::string_view client);
   void settle(const HttpRequest& request, Answer answer);
   [[nodiscard]] HttpResponse history(const Routed& routed);
   [[nodiscard]] HttpResponse metrics();

@@ -1,5 +1,6 @@
 brigade_test(api
   SOURCES
+    check_visitors_test.cc
     cluster_history_test.cc
     connection_limiter_test.cc
     memory_budget_test.cc
@@ -15,9 +16,11 @@ brigade_test(api
     limits_file_test.cc
     decision_metrics_test.cc
     redis_acquire_test.cc
+    redis_connection_test.cc
     redis_http_test.cc
     redis_settle_test.cc
     redis_throttle_test.cc
     redis_users_test.cc
+    told_waits_test.cc
     users_file_test.cc
   DEPS brigade_api)

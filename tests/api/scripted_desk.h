@@ -23,6 +23,7 @@ class ScriptedService final : public DecisionService {
     node::Duration wait{0};
     bool reserve = false;
     bool charge = false;
+    bool peek = false;
     Protocol protocol = Protocol::kRedis;
   };
   struct Waiting {
@@ -113,6 +114,7 @@ class ScriptedService final : public DecisionService {
                      .wait = request.wait,
                      .reserve = request.reserve,
                      .charge = request.charge,
+                     .peek = request.peek,
                      .protocol = protocol});
   }
   std::optional<node::Decision> decide(DecisionReceiver& receiver, std::uint64_t token) {
