@@ -83,7 +83,8 @@ bool to_integer(std::string_view text, std::int64_t& out) {
 bool to_tokens(std::string_view text, Tokens& out) {
   const std::size_t dot = text.find('.');
   std::int64_t whole = 0;
-  if (!to_integer(text.substr(0, dot), whole) || whole < 0 ||
+  // "-0" is a whole number too, and its sign would be lost.
+  if (text.find('-') != std::string_view::npos || !to_integer(text.substr(0, dot), whole) ||
       whole > Tokens::kMaxMicro / Tokens::kMicro - 1) {
     return false;
   }

@@ -269,6 +269,12 @@ TEST_CASE("a visitor's Brigade-Token beside the proxy's does not prevent the dec
   CHECK(proxy.get("web", wrong).empty());
 }
 
+TEST_CASE("a cost between -1 and 0 is not read as a positive one") {
+  Connection proxy;
+  CHECK(proxy.get("web&cost=-0.5").empty());
+  CHECK(proxy.service.unanswered_checks.size() == 1);
+}
+
 TEST_CASE("the Date header is written as HTTP wants it") {
   CHECK(http_date(784'111'777'999) == "Sun, 06 Nov 1994 08:49:37 GMT");
 }
