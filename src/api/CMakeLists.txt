@@ -20,6 +20,7 @@ brigade_room(api
     http_admin.cc
     http_browser_rules.cc
     http_check.cc
+    http_key_review.cc
     http_message.cc
     http_request_reader.cc
     http_routes.cc
@@ -30,6 +31,7 @@ brigade_room(api
     json_limits.cc
     json_text.cc
     json_views.cc
+    key_warnings.cc
     limit_changes.cc
     limits_file.cc
     listener.cc

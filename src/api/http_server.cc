@@ -94,7 +94,7 @@ class HttpServer::Connection final : public ClientConnection,
         socket_(std::move(socket), Protocol::kHttp, server.service_, server.limits_.tls),
         client_(std::move(client)),
         timer_(socket_.get_executor()),
-        session_(server.service_, server.wall_clock_, server.own_names_),
+        session_(server.service_, server.wall_clock_, server.own_names_, server.open_levels_),
         reader_(server.limits_.message),
         part_(server.budget_),
         health_only_(health_only) {}

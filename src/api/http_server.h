@@ -13,6 +13,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <asio/io_context.hpp>
@@ -56,6 +57,8 @@ class HttpServer {
   // The users were replaced: ends connections that wait for what was asked with a token that is
   // worth nothing now.
   void renew_callers();
+  // Tells connections that are accepted from now on about the keys of Envoy's rules.
+  void set_open_levels(OpenLevels levels) { open_levels_ = std::move(levels); }
   // No further connections; those that exist go on until their clients leave.
   void stop_accepting() { listener_.stop(); }
 
@@ -71,6 +74,7 @@ class HttpServer {
   std::int64_t date_s_ = -1;  // the second that date_ tells
   HttpLimits limits_;
   const std::vector<std::string> own_names_;
+  OpenLevels open_levels_;
   std::shared_ptr<MemoryBudget> budget_;
   ConnectionLimiter limiter_;
   std::set<std::shared_ptr<Connection>> connections_;

@@ -11,6 +11,7 @@
 #include "api/http_acquire.h"
 #include "api/http_admin.h"
 #include "api/http_browser_rules.h"
+#include "api/http_key_review.h"
 #include "api/http_routes.h"
 #include "api/json_history.h"
 #include "api/json_views.h"
@@ -18,10 +19,11 @@
 namespace brigade::api {
 
 HttpSession::HttpSession(DecisionService& service, WallClock wall_clock,
-                         std::span<const std::string> own_names)
+                         std::span<const std::string> own_names, OpenLevels open_levels)
     : service_(service),
       wall_clock_(std::move(wall_clock)),
       own_names_(own_names),
+      open_levels_(std::move(open_levels)),
       caller_(service.access_control()) {}
 
 HttpSession::~HttpSession() {
@@ -123,14 +125,19 @@ void HttpSession::manage(const Routed& routed, const HttpRequest& request, Answe
   }
   auto& admin = std::get<AdminCall>(call);
   const std::string who(known.user.empty() ? request.client : known.user);
+  if (const auto refusal =
+          caller_.restricted() ? change_refusal(caller_.user(), admin.request) : std::nullopt) {
+    answer(*refuse(Denial::kNotAllowed, *refusal));
+    return;
+  }
+  if (auto error = review_keys(admin, open_levels_)) {
+    answer(std::move(*error));
+    return;
+  }
   if (!caller_.restricted()) {
     service_.admin(admin.request, who,
                    [render = std::move(admin.render), answer = std::move(answer)](
                        const node::AdminReply& reply) { answer(render(reply)); });
-    return;
-  }
-  if (const auto refusal = change_refusal(caller_.user(), admin.request)) {
-    answer(*refuse(Denial::kNotAllowed, *refusal));
     return;
   }
   service_.admin(admin.request, who,

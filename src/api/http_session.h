@@ -19,6 +19,7 @@
 #include "api/http_check.h"
 #include "api/http_message.h"
 #include "api/http_routes.h"
+#include "api/key_warnings.h"
 
 namespace brigade::api {
 
@@ -33,7 +34,7 @@ class HttpSession final : public DecisionReceiver {
   // `own_names`: what this node is called besides its addresses (http_browser_rules.h). Requires:
   // they and the gateway outlive the session.
   HttpSession(DecisionService& service, WallClock wall_clock,
-              std::span<const std::string> own_names = {});
+              std::span<const std::string> own_names = {}, OpenLevels open_levels = nullptr);
   ~HttpSession() override;
   HttpSession(const HttpSession&) = delete;
   HttpSession& operator=(const HttpSession&) = delete;
@@ -88,6 +89,7 @@ class HttpSession final : public DecisionReceiver {
   DecisionService& service_;
   WallClock wall_clock_;
   std::span<const std::string> own_names_;
+  OpenLevels open_levels_;
   access::Caller caller_;  // of the latest request
   CheckRequest check_;     // likewise
   std::uint64_t next_token_ = 1;

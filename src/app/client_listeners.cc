@@ -60,6 +60,9 @@ base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& opti
         std::move(listening->acceptor), gateway, [] { return host::Clock::wall_ms(); },
         api::HttpLimits{.connections = {.all = place.connections_max}, .tls = place.tls},
         own_names(options));
+    http_->set_open_levels([this](const std::string& limit) {
+      return envoy_ ? envoy_->open_levels(limit) : std::vector<std::string>();
+    });
   }
   return options.envoy.opens() ? open_envoy(io, options, place, gateway) : base::ok();
 }

@@ -8,6 +8,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include "api/key_warnings.h"
 #include "api/limits_file.h"
 #include "app/exposure.h"
 #include "app/runtime.h"
@@ -68,6 +69,9 @@ base::Status Runtime::read_limits() {
     return limits.error();
   }
   limits_ = std::move(limits).value();
+  for (const std::string& warning : api::key_warnings(limits_, nullptr)) {
+    spdlog::warn("--limits: {}", warning);
+  }
   return base::ok();
 }
 

@@ -12,6 +12,7 @@ brigade_test(api
     http_session_test.cc
     http_users_test.cc
     json_test.cc
+    key_warnings_test.cc
     limit_changes_test.cc
     limits_file_test.cc
     decision_metrics_test.cc

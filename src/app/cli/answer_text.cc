@@ -104,12 +104,21 @@ Outcome settle_outcome(const json& answer) {
           .err = {}};
 }
 
+std::string warnings_text(const std::vector<std::string>& warnings) {
+  std::string text;
+  for (const std::string& warning : warnings) {
+    text += "brigade: warning: " + printable(warning) + '\n';
+  }
+  return text;
+}
+
 Outcome done_outcome(const std::string& what, const json& answer) {
   Outcome outcome{.out = what + '\n'};
   if (const auto laggards = texts_at(answer, "laggards"); !laggards.empty()) {
     outcome.exit_code = kNegative;
     outcome.err = "brigade: committed, but not served yet by " + printable(joined(laggards)) + '\n';
   }
+  outcome.err += warnings_text(texts_at(answer, "warnings"));
   return outcome;
 }
 
@@ -140,7 +149,9 @@ Outcome overrides_outcome(const json& answer, double now_ms) {
                settings_text(one), expiry_text(one, now_ms), or_dash(text_at(one, "author")),
                or_dash(text_at(one, "reason"))});
   }
-  return {.exit_code = kOk, .out = table.empty() ? "no overrides\n" : table.text(), .err = {}};
+  return {.exit_code = kOk,
+          .out = table.empty() ? "no overrides\n" : table.text(),
+          .err = warnings_text(texts_at(answer, "warnings"))};
 }
 
 }  // namespace brigade::cli

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "app/cli/api_call.h"
 
@@ -15,6 +16,8 @@ Outcome wait_note(const json& limit, long long wait_ms);
 Outcome settle_outcome(const json& answer);
 // `what` was committed ("applied 3 limits"). Exit code 1 when live members do not serve it yet.
 Outcome done_outcome(const std::string& what, const json& answer);
+// Lines for the standard error.
+std::string warnings_text(const std::vector<std::string>& warnings);
 Outcome transfer_outcome(const json& answer);
 // A table of GET /v1/events.
 std::string events_text(const json& answer);
