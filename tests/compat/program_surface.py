@@ -112,6 +112,9 @@ def serving_surface(cluster: Cluster) -> Iterator[str]:
     reservation = reserve()
     for command in REDIS_COMMANDS:
         reply = cluster.redis(*command.replace("$RESERVATION", reservation).split())
+        if command == "HELLO 2" and isinstance(reply, list):  # a map written as a list, which may gain entries
+            entries = dict(zip(reply[::2], reply[1::2], strict=True))
+            reply = [part for name in ("server", "version", "proto", "mode", "role") for part in (name, entries.get(name))]
         if redis_shape(reply) != "-ERR" or "nosuch" in command:
             yield f"redis {command}: {redis_shape(reply)}"
         else:
