@@ -6,6 +6,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
@@ -112,6 +113,12 @@ class Node(Server):
             raise CannotRun(f"limits were not applied: {done.stderr}")
 
 
+def unwind(number, _frame):
+    """Ends this program through Bench.__exit__, which a second signal must not interrupt."""
+    signal.signal(number, lambda *_: None)
+    sys.exit(128 + number)
+
+
 class Bench:
     """What one row starts; everything of it is stopped and deleted at the end."""
 
@@ -120,6 +127,8 @@ class Bench:
         self.servers = []
 
     def __enter__(self):
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, unwind)
         return self
 
     def __exit__(self, *_):

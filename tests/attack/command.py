@@ -90,7 +90,7 @@ def run(options):
     """Leaves nothing behind, however it ends, but the logs of an attack that broke something."""
     attack, besides = ATTACKS[options.attack]
     options.seed = options.seed or int(time.time())
-    for number in (signal.SIGTERM, signal.SIGINT):
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(number, stop)
     signal.signal(signal.SIGALRM, too_long)
     signal.alarm(int(options.seconds + besides))

@@ -15,6 +15,8 @@ import time
 import urllib.error
 import urllib.request
 
+from termination import stop_cleanly_at_signals
+
 # What client_documents --install brings: programs and libraries that Debian lacks.
 LIBRARIES = pathlib.Path(__file__).resolve().parents[2] / "build/libraries"
 BRIGADE = os.path.abspath(os.environ.get("BRIGADE_BIN", "build/release/brigade"))
@@ -24,6 +26,8 @@ PATIENCE = 60.0
 READY_WITHIN = 90.0
 ENDS_WITHIN = 60.0
 HANDED_OUT = set()  # ports
+
+stop_cleanly_at_signals()
 
 
 def free_ports(count):
