@@ -68,6 +68,7 @@ class GrpcClient {
       headers.emplace_back("content-type", "application/grpc");
     }
     std::vector<nghttp2_nv> fields;
+    fields.reserve(headers.size());
     for (auto& [name, value] : headers) {
       fields.push_back({.name = reinterpret_cast<std::uint8_t*>(name.data()),
                         .value = reinterpret_cast<std::uint8_t*>(value.data()),
