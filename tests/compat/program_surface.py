@@ -16,6 +16,7 @@ from surface_examples import (
     RATE,
     REDIS_COMMANDS,
     SURFACE_LIMITS,
+    WHY,
     Call,
 )
 from surface_lines import NOT_OFFERED, REQUIRES, redis_shape, shape
@@ -99,6 +100,8 @@ def serving_surface(cluster: Cluster) -> Iterator[str]:
         if line.startswith("ready "):
             yield from (f"ready line: {word.split('=')[0]}" for word in line.split())
     cluster.declare(SURFACE_LIMITS)
+    for node in ("n1", "n2"):  # or the lender of the transfers would lose its share to the receiver's demand
+        cluster.http("PUT", f"/v1/overrides/moved/{node}", {"pin": 1000} | WHY)
     for _ in range(25):  # every node gets a share, and buckets that begin empty fill
         for node in HOSTS:
             cluster.http("POST", "/v1/acquire", {"limit": "api"}, node=node)
