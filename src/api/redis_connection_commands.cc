@@ -267,21 +267,17 @@ void RedisSession::hello() {
     }
     resp3_ = version == 3;
   }
-  add(resp3_ ? "%7\r\n" : "*14\r\n");
+  add(resp3_ ? "%5\r\n" : "*10\r\n");
   add_bulk("server");
   add_bulk("brigade");
   add_bulk("version");
   add_bulk("7.0.0");
   add_bulk("proto");
   add_number(resp3_ ? 3 : 2);
-  add_bulk("id");
-  add_number(id_);
   add_bulk("mode");
   add_bulk("standalone");
   add_bulk("role");
   add_bulk("master");
-  add_bulk("modules");
-  add("*0\r\n");
 }
 
 }  // namespace brigade::api

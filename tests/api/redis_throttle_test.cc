@@ -115,7 +115,7 @@ TEST_CASE("nothing that follows MULTI is run, up to EXEC or DISCARD") {
   asking.say("MULTI");
   (void)asking.say("HELLO 3");
   CHECK(asking.say("RESET") == "+RESET\r\n");
-  CHECK(asking.say("HELLO").starts_with("*14"));  // RESP2 again
+  CHECK(asking.say("HELLO").starts_with("*10"));  // RESP2 again
   CHECK(asking.say("PING") == "+PONG\r\n");
   CHECK(asking.say("EXEC").starts_with("-ERR unknown command"));
 }
