@@ -98,15 +98,7 @@ void SessionServer::answer(const Asked& asked, base::TimePoint now, SessionWork&
     tell_limits(renew.config_known, reply);
   }
   if (reply.live) {
-    for (const auto& [id, ledger] : store_.ledgers()) {
-      const auto share = ledger.shares().find(renew.account);
-      if (share == ledger.shares().end()) {
-        continue;
-      }
-      if (!shares_.settled(id, renew.account, share->second) || share->second.shrinking) {
-        reply.rights.push_back(share->second.rights(id));
-      }
-    }
+    reply.rights = shares_.unconfirmed(renew.account);
     for (const auto& [name, one] : store_.overrides()) {
       if (one.rule.no_lend && one.node == asked.from) {
         reply.no_lend.push_back(one.limit);
@@ -164,16 +156,28 @@ void SessionServer::applied(std::uint64_t, const Command& command, const Outcome
   } else if (const auto* change = std::get_if<ChangeShares>(&command)) {
     shares_.applied(*change, outcome, now, work.sends);
   }
-  // Those three bring neither ledgers nor sessions: whether some went, their number tells.
-  const bool only_takes = std::holds_alternative<ChangeShares>(command) ||
-                          std::holds_alternative<StrictBatch>(command) ||
-                          std::holds_alternative<SpendAhead>(command);
-  if (!only_takes || store_.ledgers().size() != ledgers_seen_) {
-    ledgers_seen_ = store_.ledgers().size();
-    shares_.look_again();
-  }
+  follow(command, now);
   if (const auto* reclaim = std::get_if<ReclaimSession>(&command)) {
     watch_.gone(reclaim->account);
+  }
+}
+
+void SessionServer::follow(const Command& command, base::TimePoint now) {
+  if (const auto* change = std::get_if<Configure>(&command); change != nullptr && !change->prune) {
+    for (const bucket::LimitSpec& limit : change->limits) {
+      shares_.look_again(limit.name, now);
+    }
+    for (const std::string& name : change->dropped) {
+      shares_.look_again(name, now);
+    }
+  } else if (const auto* set = std::get_if<SetOverride>(&command)) {
+    shares_.look_again(set->limit, now);
+  } else if (const auto* clear = std::get_if<ClearOverride>(&command)) {
+    shares_.look_again(clear->limit, now);
+  } else if (!std::holds_alternative<ChangeShares>(command) &&
+             !std::holds_alternative<StrictBatch>(command) &&
+             !std::holds_alternative<SpendAhead>(command)) {
+    shares_.look_again();
   }
 }
 

@@ -66,6 +66,8 @@ class SessionServer {
   void renewed(Account account, base::TimePoint now);
   void answer(const Asked& asked, base::TimePoint now, SessionWork& work);
   void reclaim_expired(base::TimePoint now, SessionWork& work);
+  // Has the allocator look at the limits whose shares this command may concern.
+  void follow(const Command& command, base::TimePoint now);
   void tell_limits(Version known, RenewReply& reply) const;
 
   Rules rules_;
@@ -78,7 +80,6 @@ class SessionServer {
   std::vector<Asked> asked_;    // that the one under way answers
 
   ShareAllocator shares_;
-  std::size_t ledgers_seen_ = 0;  // in the store, when last looked for the gone
 };
 
 }  // namespace brigade::node

@@ -13,7 +13,7 @@ constexpr base::Duration kSizingEvery = base::milliseconds(250);
 constexpr base::Duration kSizingPace = base::milliseconds(20);
 // Limits are sized so far apart, not all in one turn.
 constexpr base::Duration kApart = base::milliseconds(2);
-// A report older than this says nothing any more.
+// A report of load that is older than this says nothing any more.
 constexpr base::Duration kReportAgeMax = base::seconds(4);
 // Load that jumped so lately is followed, not foreseen: a model would average what comes and goes.
 constexpr base::Duration kSteady = base::seconds(15);
@@ -34,6 +34,11 @@ ShareAllocator::ShareAllocator(NodeId self, const Rules& rules, const TokenStore
                                base::TimePoint now)
     : self_(self), rules_(rules), store_(store), next_sample_(now + kSizingEvery) {}
 
+bool ShareAllocator::Limit::has_load() const {
+  return std::any_of(reports.begin(), reports.end(),
+                     [](const auto& one) { return one.second.load > Rate{}; });
+}
+
 // Never sooner than kSizingPace after the last time.
 void ShareAllocator::look_soon(const LedgerId& id, Limit& limit, base::TimePoint at) {
   if (limit.sized_at != base::TimePoint::min()) {
@@ -46,14 +51,30 @@ void ShareAllocator::look_soon(const LedgerId& id, Limit& limit, base::TimePoint
   }
 }
 
+void ShareAllocator::look_anew(const LedgerId& id, base::TimePoint now) {
+  Limit& limit = limits_[id];
+  limit.active = true;
+  limit.sized_at = base::TimePoint::min();
+  look_soon(id, limit, now);
+}
+
+void ShareAllocator::forget(const LedgerId& id) {
+  if (const auto limit = limits_.find(id); limit != limits_.end()) {
+    due_.erase({limit->second.due, id});
+    limits_.erase(limit);
+  }
+}
+
 void ShareAllocator::follow_store(base::TimePoint now) {
   forget_the_gone();
   for (const auto& [id, ledger] : store_.ledgers()) {
-    Limit& limit = limits_[id];
-    limit.active = true;
-    limit.sized_at = base::TimePoint::min();
-    look_soon(id, limit, now);
+    look_anew(id, now);
   }
+}
+
+void ShareAllocator::look_again(const std::string& limit, base::TimePoint now) {
+  const LedgerId id{.limit = limit, .key = {}};
+  store_.ledger(id) != nullptr ? look_anew(id, now) : forget(id);
 }
 
 // ---- what nodes say ----
@@ -142,10 +163,13 @@ void ShareAllocator::shrunk(const AckShrink& ack, base::TimePoint now) {
   Limit& limit = limits_[ack.ledger];
   const auto share = ledger->shares().find(ack.account);
   if (limit.proposed.contains(ack.account) || share == ledger->shares().end() ||
-      !share->second.shrinking || share->second.epoch != ack.epoch) {
+      share->second.epoch != ack.epoch) {
     return;
   }
   confirmed(ack.account, {.ledger = ack.ledger, .epoch = ack.epoch}, now);
+  if (!share->second.shrinking) {
+    return;  // it was acknowledged before, perhaps to the last leader
+  }
   if (ack.size > share->second.shrinking->size || ack.rate > share->second.shrinking->rate) {
     limit.leased_until[ack.account] =
         now + (lingers(ack.account) ? kAssignmentsAgain : bucket::kLeaseLasts / 2);
@@ -163,6 +187,14 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
   std::map<Account, std::vector<Rights>> told;
   for (std::size_t i = 0; i < command.changes.size(); ++i) {
     const auto& [id, account] = subject_of(command.changes[i]);
+    const Ledger* ledger = store_.ledger(id);
+    if (ledger == nullptr) {
+      forget(id);
+      continue;
+    }
+    if (const auto open = unconfirmed_.find(account); open != unconfirmed_.end()) {
+      open->second.insert(id);
+    }
     Limit& limit = limits_[id];
     limit.proposed.erase(account);
     if (i >= outcome.changes.size() || outcome.changes[i] != Applied::kDone) {
@@ -182,10 +214,6 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
         grow != nullptr && session != store_.sessions().end() && !lingers(account)) {
       limit.index.granted(session->second.node, *grow, now);
     }
-    const Ledger* ledger = store_.ledger(id);
-    if (ledger == nullptr) {
-      continue;
-    }
     if (const auto share = ledger->shares().find(account); share != ledger->shares().end()) {
       told[account].push_back(share->second.rights(id));
     }
@@ -202,6 +230,7 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
 
 void ShareAllocator::forget_the_gone() {
   const auto gone = [&](const auto& entry) { return !store_.sessions().contains(entry.first); };
+  std::erase_if(unconfirmed_, gone);
   std::set<NodeId> nodes;
   for (const auto& [account, session] : store_.sessions()) {
     nodes.insert(session.node);
@@ -247,6 +276,29 @@ bool ShareAllocator::settled(const LedgerId& id, Account account, const Share& s
   return seen != limit->second.confirmed.end() && seen->second >= share.epoch;
 }
 
+std::vector<Rights> ShareAllocator::unconfirmed(Account account) {
+  const auto [open, fresh] = unconfirmed_.try_emplace(account);
+  if (fresh) {
+    for (const auto& [id, ledger] : store_.ledgers()) {
+      open->second.insert(open->second.end(), id);
+    }
+  }
+  std::vector<Rights> rights;
+  std::erase_if(open->second, [&](const LedgerId& id) {
+    const Ledger* ledger = store_.ledger(id);
+    if (ledger == nullptr || !ledger->shares().contains(account)) {
+      return true;
+    }
+    const Share& share = ledger->shares().at(account);
+    const bool done = settled(id, account, share) && !share.shrinking;
+    if (!done) {
+      rights.push_back(share.rights(id));
+    }
+    return done;
+  });
+  return rights;
+}
+
 std::vector<Account> ShareAllocator::busy(const LedgerId& id, const Limit& limit,
                                           const SessionExpiry& sessions,
                                           base::TimePoint now) const {
@@ -283,7 +335,9 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
   }
   std::map<Account, Reported> fresh;
   for (const auto& [account, reported] : limit.reports) {
-    if (now - reported.at <= kReportAgeMax) {
+    // A node with thousands of limits seldom repeats that one is idle, but says when that ends.
+    const bool idle = reported.load == Rate{} && !lingers(account);
+    if (idle || now - reported.at <= kReportAgeMax) {
       Reported& one = fresh.emplace(account, reported).first->second;
       const bool steady = now > reported.jumped + kSteady;
       one.predicted =
@@ -350,12 +404,11 @@ void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now,
     limit.proposed.insert(account);
     changes.push_back(std::move(step));
   }
-  const bool loaded = std::any_of(limit.reports.begin(), limit.reports.end(),
-                                  [](const auto& one) { return one.second.load > Rate{}; });
   const bool moves = std::any_of(limit.plan.targets.begin(), limit.plan.targets.end(),
                                  [](const auto& one) { return one.second.lacks; });
-  limit.active = loaded || moves || !limit.proposed.empty() || !limit.shrinking_since.empty() ||
-                 ledger.pool().rate != Rate{} || ledger.pool().size != Tokens{};
+  limit.active = limit.has_load() || moves || !limit.proposed.empty() ||
+                 !limit.shrinking_since.empty() || ledger.pool().rate != Rate{} ||
+                 ledger.pool().size != Tokens{};
 }
 
 // Samples are equidistant, whatever made a sizing come early.
@@ -373,14 +426,16 @@ void ShareAllocator::observe_load(base::TimePoint now, SessionExpiry& sessions,
   base::TimePoint next = now;
   for (auto& [id, limit] : limits_) {
     limit.fairness.age();
-    const Ledger* ledger = store_.ledger(id);
-    if (!limit.active || ledger == nullptr) {
+    const Ledger* ledger = limit.active ? store_.ledger(id) : nullptr;
+    if (ledger == nullptr) {
       continue;
     }
     look_soon(id, limit, next);
     next += apart;
+    // Limits that nobody asks for must not take the places of the forecasts.
+    const bool predicts = rules_.predicts && limit.has_load();
     for (const auto& [account, reported] : limit.reports) {
-      if (rules_.predicts && now - reported.at <= kReportAgeMax) {
+      if (predicts && now - reported.at <= kReportAgeMax) {
         forecasts_.observe(id, account, reported.load);
       }
     }
@@ -410,7 +465,10 @@ std::vector<ShareChange> ShareAllocator::tick(base::TimePoint now, ShardTime sta
     observe_load(now, sessions, sends);
   }
   std::vector<ShareChange> changes;
-  while (!due_.empty() && due_.begin()->first <= now) {
+  for (std::size_t sized = 0; now >= next_slice_ && !due_.empty() && due_.begin()->first <= now;) {
+    if (++sized == kSizedMax) {
+      next_slice_ = now + kApart;
+    }
     const LedgerId id = due_.extract(due_.begin()).value().second;
     Limit& limit = limits_[id];
     limit.due = base::kNever;
@@ -425,7 +483,8 @@ base::TimePoint ShareAllocator::next_deadline() const {
   if (store_.ledgers().empty()) {
     return base::kNever;
   }
-  const base::TimePoint due = due_.empty() ? base::kNever : due_.begin()->first;
+  const base::TimePoint due =
+      due_.empty() ? base::kNever : std::max(due_.begin()->first, next_slice_);
   return changed_ ? base::TimePoint::min() : std::min(next_sample_, due);
 }
 

@@ -4,11 +4,13 @@
 //
 // Threads: single-threaded (owner: allocator). All state here is memory; nothing of it is a promise
 // except what the token store holds. A limit is looked at when its load moves, at most every
-// kSizingPace, and every kSizingEvery while it has any.
+// kSizingPace, and every kSizingEvery while it has any. Limits: kSizedMax limits in one tick.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -26,6 +28,8 @@ namespace brigade::node {
 
 class ShareAllocator {
  public:
+  static constexpr std::size_t kSizedMax = 128;
+
   // `self`: the node that leads; it gets what no node needs, and lends it.
   ShareAllocator(NodeId self, const Rules& rules, const TokenStore& store, base::TimePoint now);
 
@@ -44,8 +48,10 @@ class ShareAllocator {
 
   void applied(const ChangeShares& command, const Outcome& outcome, base::TimePoint now,
                std::vector<Send>& sends);
-  // Limits, sessions or overrides changed: the next tick looks at all of them.
+  // Sessions changed, or limits that are not named: the next ticks look at all limits.
   void look_again() { changed_ = true; }
+  // This limit or its overrides changed.
+  void look_again(const std::string& limit, base::TimePoint now);
 
   // Plans what is due. Returns the changes to propose, as one entry. A session that has not
   // acknowledged a shrink for tau is renewed no more.
@@ -55,8 +61,8 @@ class ShareAllocator {
   // Everything proposed before is applied by now; what had only gathered is decided anew.
   void resume();
 
-  // The node has confirmed its share as it is.
-  [[nodiscard]] bool settled(const LedgerId& id, Account account, const Share& share) const;
+  // The shares of this account that its node has not confirmed, or has to shrink.
+  [[nodiscard]] std::vector<Rights> unconfirmed(Account account);
   [[nodiscard]] FairnessMeter::Figures fairness(const LedgerId& id) const;
 
  private:
@@ -77,8 +83,14 @@ class ShareAllocator {
     base::TimePoint sized_at = base::TimePoint::min();
     base::TimePoint due = base::kNever;  // when it is planned next
     bool active = true;                  // it has load, or shares that move
+
+    [[nodiscard]] bool has_load() const;
   };
 
+  // The node has confirmed its share as it is.
+  [[nodiscard]] bool settled(const LedgerId& id, Account account, const Share& share) const;
+  void look_anew(const LedgerId& id, base::TimePoint now);
+  void forget(const LedgerId& id);
   void look_soon(const LedgerId& id, Limit& limit, base::TimePoint at);
   void heard(NodeId from, Account account, const LedgerId& id, const bucket::BucketState& own,
              base::TimePoint now);
@@ -104,7 +116,10 @@ class ShareAllocator {
   std::map<LedgerId, Limit> limits_;
   LoadForecasts forecasts_;
   std::set<std::pair<base::TimePoint, LedgerId>> due_;
-  bool changed_ = true;  // the store has, since follow_store()
+  // Of each account that has renewed here: the ledgers in which it may have something to confirm.
+  std::map<Account, std::set<LedgerId>> unconfirmed_;
+  base::TimePoint next_slice_ = base::TimePoint::min();  // after a tick that left limits due
+  bool changed_ = true;                                  // the store has, since follow_store()
   base::TimePoint next_sample_;
 };
 

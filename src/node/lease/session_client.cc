@@ -116,6 +116,23 @@ void SessionClient::expire(Instant now) {
   }
 }
 
+// A leader that lacks a confirmation repeats the rights, and adopt() answers those. Buckets without
+// rights are always listed: that is how this node learns that their ledgers are closed.
+std::vector<Confirmation> SessionClient::confirmations() {
+  const std::size_t count = shares_.size();
+  const std::size_t first = next_confirmed_ < count ? next_confirmed_ : 0;
+  next_confirmed_ = first + kConfirmedMax;
+  std::vector<Confirmation> confirmed;
+  std::size_t position = 0;
+  for (const auto& [id, own] : shares_) {
+    if ((position >= first && position < next_confirmed_) || own->bucket().size() == Tokens{}) {
+      confirmed.push_back({.ledger = id, .epoch = own->epoch()});
+    }
+    ++position;
+  }
+  return confirmed;
+}
+
 std::optional<PeerMessage> SessionClient::due(
     Instant now, const std::function<std::vector<DemandReport>()>& demands) {
   if (now.slow < next_deadline()) {
@@ -132,9 +149,7 @@ std::optional<PeerMessage> SessionClient::due(
       .shard = shard_, .account = account_, .boot = boot_, .config_known = config_known_};
   if (account_) {
     renew.sent = now.fast.time_since_epoch().count();
-    for (const auto& [id, own] : shares_) {
-      renew.confirmed.push_back({.ledger = id, .epoch = own->epoch()});
-    }
+    renew.confirmed = confirmations();
     renew.demands = demands();
   }
   const bool settled =

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -29,6 +30,8 @@ struct SessionEvents {
 class SessionClient {
  public:
   using Buckets = std::map<LedgerId, ShareBucket*>;
+  // A renewal confirms so many of the buckets that hold rights, in rotation.
+  static constexpr std::size_t kConfirmedMax = 256;
 
   // `start`: how often this node was started, this process included. `linger`: how long after its
   // end what it gave may still be used; such a session is never returned, it runs out.
@@ -90,6 +93,7 @@ class SessionClient {
   // The same, and there is nothing to return of it.
   void close();
   void give_back(Account account, Instant now);
+  std::vector<Confirmation> confirmations();
   // `sent`: when the renewal left that they answer, if they answer one.
   std::optional<ShrunkNotice> adopt(const std::vector<Rights>& rights, TimePoint sent, Instant now);
 
@@ -99,6 +103,7 @@ class SessionClient {
   Rules rules_;
   base::Duration linger_;
   Buckets shares_;
+  std::size_t next_confirmed_ = 0;  // position in shares_
   std::uint64_t attempt_ = 1;
   Account account_;
   // Of the last session, until a new one is open: it is returned then, so that its rights

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/coverage.h"
@@ -105,16 +106,32 @@ bool LocalLimits::on(NodeId from, const RenewReply& answer, Instant now) {
   for (std::size_t i = 0; news.limits && i < answer.limits.size(); ++i) {
     serve(answer.limits[i], now);
   }
-  for (const auto& [limit, shard] : buckets_) {
-    if (shard == answer.shard) {
-      limit->forbid_lending(std::find(answer.no_lend.begin(), answer.no_lend.end(),
-                                      limit->config().spec.name) != answer.no_lend.end());
-    }
-  }
+  follow_leader(from, answer, now);
   if (auto notice = session.adopt(answer, now)) {
     node_.outbox.send(from, std::move(*notice));
   }
   return true;
+}
+
+// A new leader, and a new session, know nothing of this node's buckets. If one renewal has no room
+// for all reports that are due, the next one follows at once.
+void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant now) {
+  const std::pair listener(leader, answer.account);
+  const bool is_new = std::exchange(reported_to_[answer.shard], listener) != listener;
+  const std::set<std::string_view> no_lend(answer.no_lend.begin(), answer.no_lend.end());
+  std::size_t count = 0;
+  bool due = false;
+  for (Bucket& one : buckets_) {
+    if (one.shard == answer.shard) {
+      one.limit->forbid_lending(!no_lend.empty() && no_lend.contains(one.limit->ledger().limit));
+      one.report_due = one.report_due || is_new;
+      due = due || one.report_due;
+      ++count;
+    }
+  }
+  if (answer.live && due && count > kDemandsMax) {
+    sessions_.of(answer.shard).hurry(now);
+  }
 }
 
 void LocalLimits::on(NodeId from, const RightsNotice& notice, Instant now) {
@@ -161,8 +178,8 @@ void LocalLimits::heard(NodeId peer, const NodeDigest& digest, Instant now) {
 
 void LocalLimits::left(NodeId peer) {
   peers_.left(peer);
-  for (const auto& [limit, shard] : buckets_) {
-    limit->left(peer);  // it has no tokens to lend any more
+  for (const Bucket& one : buckets_) {
+    one.limit->left(peer);  // it has no tokens to lend any more
   }
 }
 
@@ -170,8 +187,12 @@ void LocalLimits::left(NodeId peer) {
 
 void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   const std::string& name = config.spec.name;
-  configs_[name] = config;
   ServedLimit& served = served_.edit()[name];
+  if (!served.dropped && served.config.version == config.version &&
+      served.config.spec == config.spec) {
+    return;  // after a deletion all limits of the shard are told again
+  }
+  configs_[name] = config;
   served.config = config;
   served.keys = KeySpace(name, node_.config.key_seed);
   served.dropped = false;
@@ -182,13 +203,9 @@ void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   if (served.shared) {
     // Also when it is not spread any more: its rights then go back by way of the sizing.
     served.shared->configure(config, now, changes_);
+    buckets_[served.position].report_due = true;
   } else if (!served.has_owner) {
-    // Also while it drains: it may take part again.
-    served.shared = std::make_unique<SharedLimit>(config, node_.config.id, node_.config.rules,
-                                                  base::Prng(node_.rng.next()), now);
-    served.shared->stop_leasing(draining_);
-    sessions_.of(home_of(name)).attach(served.shared->ledger(), served.shared->share(), now);
-    index_buckets();
+    add_bucket(served, now);  // also while it drains: it may take part again
   }
 }
 
@@ -219,48 +236,55 @@ void LocalLimits::forget_if_dropped(const std::string& limit) {
   }
 }
 
-void LocalLimits::index_buckets() {
-  buckets_.clear();
-  for (const auto& [name, served] : served_) {
-    if (served.shared) {
-      buckets_.push_back({.limit = served.shared.get(), .shard = home_of(name)});
-    }
-  }
-  std::sort(buckets_.begin(), buckets_.end(),
-            [](const Bucket& a, const Bucket& b) { return a.limit->ledger() < b.limit->ledger(); });
-  awake_.clear();
-  awake_.reserve(buckets_.size());
-  by_hash_.clear();
-  for (std::size_t i = 0; i < buckets_.size(); ++i) {
-    by_hash_[PeerTable::hash_of(buckets_[i].limit->ledger())] = buckets_[i].limit;
-    buckets_[i].limit->report_to(awake_, i);
+void LocalLimits::add_bucket(ServedLimit& served, Instant now) {
+  served.shared = std::make_unique<SharedLimit>(served.config, node_.config.id, node_.config.rules,
+                                                base::Prng(node_.rng.next()), now);
+  SharedLimit& limit = *served.shared;
+  const ShardId shard = home_of(limit.ledger().limit);
+  limit.stop_leasing(draining_);
+  sessions_.of(shard).attach(limit.ledger(), limit.share(), now);
+  by_hash_[PeerTable::hash_of(limit.ledger())] = &limit;
+  served.position = buckets_.size();
+  buckets_.push_back({.limit = &limit, .shard = shard});
+  awake_.reserve(buckets_.capacity());  // a request that wakes a bucket must not allocate
+  limit.report_to(awake_, served.position);
+}
+
+// The last bucket takes its position.
+void LocalLimits::remove_bucket(ServedLimit& served, Instant now) {
+  const std::unique_ptr<SharedLimit> limit = std::move(served.shared);
+  const std::size_t freed = served.position;
+  const std::size_t last = buckets_.size() - 1;
+  sessions_.of(buckets_[freed].shard).detach(limit->ledger(), now);
+  by_hash_.erase(PeerTable::hash_of(limit->ledger()));
+  std::erase_if(awake_, [&](std::size_t one) { return one == freed || one == last; });
+  buckets_[freed] = buckets_[last];
+  buckets_.pop_back();
+  if (freed != last) {
+    SharedLimit& moved = *buckets_[freed].limit;
+    find(moved.ledger().limit)->position = freed;
+    moved.report_to(awake_, freed);
   }
 }
 
-std::unique_ptr<SharedLimit> LocalLimits::take_out(const LedgerId& id) {
+bool LocalLimits::is_over(const LedgerId& id) {
   const SharedLimit* const limit = bucket(id);
   // What holds rights or has somebody waiting is not over.
   if (limit == nullptr || limit->busy() || limit->share().bucket().size() > Tokens{} ||
       std::any_of(parked_.begin(), parked_.end(),
                   [&](const auto& one) { return one.second.ledger == id; })) {
-    return nullptr;
+    return false;
   }
-  ServedLimit& served = *find(id.limit);
-  const bool over = served.dropped || served.has_owner;
-  return over ? std::move(served.shared) : nullptr;  // else it was declared again since
+  const ServedLimit& served = *find(id.limit);
+  return served.dropped || served.has_owner;  // else it was declared again since
 }
 
 void LocalLimits::end_closed(const std::vector<LedgerId>& closed, Instant now) {
-  std::vector<std::unique_ptr<SharedLimit>> ended;
   for (const LedgerId& id : closed) {
-    if (auto limit = take_out(id)) {
-      sessions_.of(home_of(id.limit)).detach(id, now);
-      ended.push_back(std::move(limit));
+    if (is_over(id)) {
+      remove_bucket(*find(id.limit), now);
       forget_if_dropped(id.limit);
     }
-  }
-  if (!ended.empty()) {
-    index_buckets();
   }
 }
 
@@ -269,8 +293,8 @@ void LocalLimits::end_closed(const std::vector<LedgerId>& closed, Instant now) {
 void LocalLimits::run(Instant now, Actions& out) {
   std::sort(awake_.begin(), awake_.end());
   for (const std::size_t number : awake_) {
-    const auto& [limit, shard] = buckets_[number];
-    limit->turn(peers_, node_.outbox.leaders().leader(shard), now, out);
+    const Bucket& one = buckets_[number];
+    one.limit->turn(peers_, node_.outbox.leaders().leader(one.shard), now, out);
   }
   for (Send& send : out.sends) {
     if (auto* load = std::get_if<LoadNotice>(&send.message)) {
@@ -295,8 +319,8 @@ TimePoint LocalLimits::next_deadline() const {
 
 void LocalLimits::set_draining(bool draining) {
   draining_ = draining;
-  for (const auto& [limit, shard] : buckets_) {
-    limit->stop_leasing(draining);
+  for (const Bucket& one : buckets_) {
+    one.limit->stop_leasing(draining);
   }
 }
 
@@ -309,58 +333,68 @@ bool LocalLimits::lends(ShardId shard) const {
 
 // ---- state ----
 
-// Where there are more than kDemandsMax: half of them those whose demand changed, by how much is
-// asked for; the others those that were not reported for longest, so that everyone has its turn.
+// Where there are more than kDemandsMax, half of them are chosen by their load: first those whose
+// demand changed, by how much is asked for, then those that have any. The others are those that are
+// due, then those that were not reported for longest, so that each has its turn.
 std::vector<DemandReport> LocalLimits::demands(ShardId shard, Instant now) {
   struct Candidate {
-    SharedLimit* limit;
     Rate moved;
+    bool idle = false;
+    std::tuple<bool, TimePoint, std::size_t> turn;  // the lowest is next; ends with its position
   };
   std::vector<Candidate> candidates;
-  for (const auto& [limit, where] : buckets_) {
-    if (where == shard) {
-      const bool moved = limit->load_moved(now);
+  for (std::size_t i = 0; i < buckets_.size(); ++i) {
+    if (const Bucket& one = buckets_[i]; one.shard == shard) {
+      const Rate offered = one.limit->offered(now);
       candidates.push_back(
-          {.limit = limit,
-           .moved = moved ? limit->offered(now) + Rate::nano_per_second(1) : Rate{}});
+          {.moved = one.limit->load_moved(now) ? offered + Rate::nano_per_second(1) : Rate{},
+           .idle = offered == Rate{},
+           .turn = {!one.report_due, one.limit->reported_at(), i}});
     }
   }
   if (candidates.size() > kDemandsMax) {
     const auto first_half = candidates.begin() + kDemandsMax / 2;
     std::nth_element(candidates.begin(), first_half, candidates.end(),
                      [](const Candidate& a, const Candidate& b) {
-                       return a.moved != b.moved ? a.moved > b.moved
-                                                 : a.limit->ledger() < b.limit->ledger();
+                       return std::tie(b.moved, a.idle, a.turn) < std::tie(a.moved, b.idle, b.turn);
                      });
     std::nth_element(first_half, candidates.begin() + kDemandsMax, candidates.end(),
-                     [](const Candidate& a, const Candidate& b) {
-                       return a.limit->reported_at() != b.limit->reported_at()
-                                  ? a.limit->reported_at() < b.limit->reported_at()
-                                  : a.limit->ledger() < b.limit->ledger();
-                     });
+                     [](const Candidate& a, const Candidate& b) { return a.turn < b.turn; });
     candidates.erase(candidates.begin() + kDemandsMax, candidates.end());
   }
   std::vector<DemandReport> reports;
   reports.reserve(candidates.size());
-  for (const Candidate& one : candidates) {
+  for (const Candidate& chosen : candidates) {
+    Bucket& one = buckets_[std::get<std::size_t>(chosen.turn)];
+    one.report_due = false;
     reports.push_back(one.limit->report(now));
     reports.back().pressed = pressed_;
   }
   return reports;
 }
 
+std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, Instant now) {
+  const ServedLimit* const served = find(limit);
+  if (served == nullptr) {
+    return std::nullopt;
+  }
+  if (served->shared) {
+    return served->shared->bucket_report(now);
+  }
+  return BucketReport{.ledger = {.limit = std::string(limit), .key = {}},
+                      .totals = {.admitted = served->admitted, .refused = served->refused},
+                      .offered = served->offered(now),
+                      .shadowed = served->shadowed};
+}
+
 std::vector<BucketReport> LocalLimits::buckets(Instant now) {
   std::vector<BucketReport> reports;
-  reports.reserve(buckets_.size() + served_.size());
-  for (const auto& [limit, shard] : buckets_) {
-    reports.push_back(limit->bucket_report(now));
-  }
-  for (const auto& [name, served] : served_) {
-    if (served.has_owner && !served.shared && !served.dropped) {
-      reports.push_back({.ledger = {.limit = name, .key = {}},
-                         .totals = {.admitted = served.admitted, .refused = served.refused},
-                         .offered = served.offered(now),
-                         .shadowed = served.shadowed});
+  reports.reserve(configs_.size());
+  for (const bool spread : {true, false}) {
+    for (const auto& [name, config] : configs_) {
+      if (config.spec.is_spread() == spread) {
+        reports.push_back(*bucket_report(name, now));
+      }
     }
   }
   return reports;
@@ -369,15 +403,16 @@ std::vector<BucketReport> LocalLimits::buckets(Instant now) {
 std::vector<FreeReport> LocalLimits::free(Instant now) {
   std::vector<FreeReport> free;
   free.reserve(buckets_.size());
-  for (const auto& [limit, shard] : buckets_) {
-    free.push_back(limit->free_report(now));
+  for (const Bucket& one : buckets_) {
+    free.push_back(one.limit->free_report(now));
   }
   // There is room for a few: the leaders of the limits' shards know of all.
-  std::sort(free.begin(), free.end(), [](const FreeReport& a, const FreeReport& b) {
-    return a.own.level != b.own.level ? a.own.level > b.own.level : a.limit < b.limit;
-  });
-  free.resize(std::min(free.size(), NodeDigest::kMaxFreeReports));
-  return free;
+  const auto most = static_cast<std::ptrdiff_t>(std::min(free.size(), NodeDigest::kMaxFreeReports));
+  std::partial_sort(
+      free.begin(), free.begin() + most, free.end(), [](const FreeReport& a, const FreeReport& b) {
+        return a.own.level != b.own.level ? a.own.level > b.own.level : a.limit < b.limit;
+      });
+  return {free.begin(), free.begin() + most};
 }
 
 Rate LocalLimits::offered(Instant now) const {
@@ -389,8 +424,8 @@ Rate LocalLimits::offered(Instant now) const {
 }
 
 void LocalLimits::check_invariants() const {
-  for (const auto& [limit, shard] : buckets_) {
-    limit->check_invariants();
+  for (const Bucket& one : buckets_) {
+    one.limit->check_invariants();
   }
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/hashed_name.h"
@@ -24,6 +25,7 @@ struct ServedLimit {
   ConfigRecord config;
   KeySpace keys;
   std::unique_ptr<SharedLimit> shared;
+  std::size_t position = 0;                   // of `shared` among the node's buckets
   bool has_owner = false;                     // not spread: the leader of a shard decides it
   bool dropped = false;                       // deleted: refuses, until its ledgers are closed
   std::optional<bucket::DemandMeter> demand;  // of what an owner decides
@@ -107,7 +109,10 @@ class LocalLimits {
   [[nodiscard]] RefusedKeys& refused_keys() { return refused_keys_; }
   [[nodiscard]] const ConfigsByName& configs() const { return configs_; }
   [[nodiscard]] std::vector<DemandReport> demands(ShardId shard, Instant now);
+  // Spread limits first, each kind by name.
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now);
+  // Nullopt: this node has nothing of that limit.
+  [[nodiscard]] std::optional<BucketReport> bucket_report(std::string_view limit, Instant now);
   // Those of which most is free, for gossip.
   [[nodiscard]] std::vector<FreeReport> free(Instant now);
   [[nodiscard]] Rate offered(Instant now) const;
@@ -118,16 +123,19 @@ class LocalLimits {
   struct Bucket {
     SharedLimit* limit = nullptr;
     ShardId shard;
+    bool report_due = true;  // the shard's leader needs a new report to size its share
   };
 
   void serve(const ConfigRecord& config, Instant now);
   void stop_serving_others(ShardId shard, const std::vector<ConfigRecord>& limits);
   void forget_if_dropped(const std::string& limit);
-  void index_buckets();
+  void add_bucket(ServedLimit& served, Instant now);
+  void remove_bucket(ServedLimit& served, Instant now);
+  void follow_leader(NodeId leader, const RenewReply& answer, Instant now);
   // Their ledgers are gone: so is what this node had of them.
   void end_closed(const std::vector<LedgerId>& closed, Instant now);
-  // Null while it is in use, whatever an old answer says.
-  std::unique_ptr<SharedLimit> take_out(const LedgerId& id);
+  // False while it is in use, whatever an old answer says.
+  [[nodiscard]] bool is_over(const LedgerId& id);
   [[nodiscard]] ShardId home_of(std::string_view limit) const {
     return ShardMap::home_of(limit, node_.config.shards);
   }
@@ -137,7 +145,9 @@ class LocalLimits {
   PeerTable peers_;
   ConfigsByName configs_;
   base::NameMap<ServedLimit> served_;
-  std::vector<Bucket> buckets_;                              // in order of ledgers
+  std::vector<Bucket> buckets_;
+  // By shard: the leader and the account that the latest reports went to.
+  std::map<ShardId, std::pair<NodeId, Account>> reported_to_;
   std::unordered_map<std::uint64_t, SharedLimit*> by_hash_;  // as digests name them
   std::vector<std::size_t> awake_;  // positions in buckets_: those with something to do in turns
   std::map<Ticket, QueuedRequest> parked_;
