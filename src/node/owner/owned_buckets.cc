@@ -34,10 +34,6 @@ base::Duration nested(base::Duration d, Drift drift) {
   return base::Duration(static_cast<std::int64_t>(n / (1'000'000 + drift.ppm)));
 }
 
-bool at_home(const bucket::LimitSpec& spec) {
-  return spec.is_owned() && !logs_ahead(spec);
-}
-
 }  // namespace
 
 OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now)
@@ -56,7 +52,8 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
   } else if (first) {
     unbroken_since_ = now.slow - kAlways;
   }
-  // What a Handover does not list has nodes' shares still, or the log had the last of them since.
+  // What a Handover does not list is unspent, or has nodes' shares still, or the log had the last
+  // of them since.
   follow_limits(first || term.handover != nullptr || bug_ == Bug::kTakeoverFull, now);
 }
 
@@ -120,6 +117,16 @@ void OwnedBuckets::say_all(const Names& names, std::vector<LimitBuckets>& out, s
   }
 }
 
+bool OwnedBuckets::is_unspent(const std::string& name, const Owned& owned, Instant now) const {
+  if (owned.implicit || !owned.keys.as_new(now.slow)) {
+    return false;
+  }
+  const KeyHash any{.high = owned.spec.per_key ? 1U : 0U, .low = 0};
+  const LoggedBuckets::Limit* buckets = store_.buckets().find(name, any);
+  return buckets != nullptr && buckets->keys.as_new(base::TimePoint(store_.meta().stamp));
+}
+
+// Unspent limits are left out, of which there may be thousands: the log has them as they are.
 void OwnedBuckets::hand_over(Handover& handover, Instant now) {
   BRIGADE_CHECK(lender_.empty() || bug_ == Bug::kHandoverAroundLeases);
   handed_over_ = true;
@@ -130,7 +137,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
     // Nobody spends of a bucket whose parts are out; they may come back before the handover does.
     if (KeyLimits::is_one(name)) {
       handover.limits.push_back(in_memory(name, owned, 1, now));
-    } else if (!awaiting_shares_.contains(name)) {
+    } else if (!awaiting_shares_.contains(name) && !is_unspent(name, owned, now)) {
       many.insert(name);
     }
   }
@@ -199,49 +206,6 @@ bucket::KeyBuckets OwnedBuckets::logged(const bucket::LimitSpec& spec, bool know
   return {terms, buckets->keys.listing(SIZE_MAX, shards_now), SIZE_MAX, now.slow};
 }
 
-void OwnedBuckets::follow(Instant now) {
-  ahead_.follow();
-  follow_limits(true, now);
-}
-
-// `known`: what the log has of a limit that is new here was written for this.
-void OwnedBuckets::follow_limits(bool known, Instant now) {
-  for (auto it = owned_.begin(); it != owned_.end();) {
-    const ConfigRecord* config = store_.limit(it->first);
-    const bool over = config == nullptr ? !it->second.implicit : !at_home(config->spec);
-    it = over ? owned_.erase(it) : std::next(it);
-  }
-  reservations_.forget_limits([&](const std::string& name) {
-    const ConfigRecord* config = store_.limit(name);
-    return config == nullptr ? !name.starts_with(bucket::kImplicitNames) : !config->spec.is_owned();
-  });
-  for (const auto& [name, config] : store_.limits()) {
-    follow_limit(config, known, now);
-  }
-  store_.key_limits().for_each(
-      [&](const ConfigRecord& config) { follow_limit(config, known, now); });
-  follow_shares(now);
-}
-
-void OwnedBuckets::follow_limit(const ConfigRecord& config, bool known, Instant now) {
-  if (!at_home(config.spec)) {
-    return;
-  }
-  const std::string& name = config.spec.name;
-  const auto owned = owned_.find(name);
-  if (owned == owned_.end()) {
-    bucket::KeyBuckets keys = logged(config.spec, known, now);
-    owned_.edit().emplace(name, Owned{.keys = std::move(keys)});
-  } else if (!TokenStore::keeps_buckets(owned->second.spec, config.spec)) {
-    cut(owned->second, name, now);
-    owned->second.keys = logged(config.spec, known, now);
-  }
-  Owned& ours = owned_.find(name)->second;
-  ours.config = &config;
-  ours.spec = config.spec;
-  ours.keys.allow(static_cast<std::size_t>(config.spec.max_keys));
-}
-
 void OwnedBuckets::sweep(Instant now) {
   settle_leases(now);
   lender_.sweep(now.slow);
@@ -262,11 +226,11 @@ void OwnedBuckets::sweep(Instant now) {
 void OwnedBuckets::make_room(std::size_t more_keys) {
   ahead_.allow(more_keys);
   for (auto& [name, owned] : owned_) {
-    const ConfigRecord* config = store_.limit(name);
     // Nobody makes its key up.
-    const bool few = config != nullptr && (!config->spec.per_key || KeyLimits::is_one(name));
-    owned.keys.allow(std::min(std::max<std::size_t>(store_.max_keys(name), 1),
-                              owned.keys.size() + more_keys + (few ? 1 : 0)));
+    const bool few = owned.config != nullptr && (!owned.spec.per_key || KeyLimits::is_one(name));
+    owned.keys.allow(
+        std::min(std::max<std::size_t>(static_cast<std::size_t>(owned.spec.max_keys), 1),
+                 owned.keys.size() + more_keys + (few ? 1 : 0)));
   }
 }
 

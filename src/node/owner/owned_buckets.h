@@ -122,6 +122,8 @@ class OwnedBuckets {
   void follow_keys(Instant now);
   // Follows the configuration: tables of deleted limits go, new limits get theirs, policies change.
   void follow(Instant now);
+  // The same after this change was applied: looks only at the limits and keys that it concerns.
+  void follow(const Configure& change, Instant now);
   // Some keys were asked for lately: the rounds are worth their heartbeats.
   [[nodiscard]] bool wanted(Instant now) const { return now.slow < wanted_until_; }
   void want(Instant now) { wanted_until_ = now.slow + base::seconds(10); }
@@ -155,6 +157,12 @@ class OwnedBuckets {
     KeyHash swept = {};
   };
 
+  // Its buckets are in memory here.
+  [[nodiscard]] static bool at_home(const bucket::LimitSpec& spec) {
+    return spec.is_owned() && !logs_ahead(spec);
+  }
+  // Nothing of it is spent, neither here nor as the log has it.
+  [[nodiscard]] bool is_unspent(const std::string& name, const Owned& owned, Instant now) const;
   void inherit(const Handover& handover, Instant now);
   [[nodiscard]] Names changed_by(const Configure& entry) const;
   // Before a touch of this key, or of all keys of a limit: level + leased + refundable <= size.
@@ -176,6 +184,9 @@ class OwnedBuckets {
   void say_all(const Names& names, std::vector<LimitBuckets>& out, std::size_t& room,
                Instant now) const;
   void follow_limits(bool known, Instant now);
+  // Its limit is deleted, or is kept in memory no more.
+  [[nodiscard]] bool has_ended(const std::string& name, const Owned& owned) const;
+  void forget_ended_reservations();
   void follow_limit(const ConfigRecord& config, bool known, Instant now);
   // Keys with terms of their own, or that get them.
   void say_key(const LedgerId& id, Configure& entry, Instant now);
@@ -207,6 +218,7 @@ class OwnedBuckets {
   std::optional<Names> changed_;  // limits whose buckets the change under way changes
   // Keys whose buckets it moves or changes: of each, its limit's name.
   std::unordered_map<KeyHash, std::string, base::KeyHashed> changed_keys_;
+  Names moved_keys_;  // their own policies' names, from follow_keys() until follow()
 };
 
 }  // namespace brigade::node

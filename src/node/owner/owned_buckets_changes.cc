@@ -72,7 +72,9 @@ void OwnedBuckets::say_key(const LedgerId& id, Configure& entry, Instant now) {
 
 void OwnedBuckets::follow_keys(Instant now) {
   for (const auto& [key, limit] : changed_keys_) {
-    follow_key({.limit = limit, .key = key}, now);
+    const LedgerId id{.limit = limit, .key = key};
+    follow_key(id, now);
+    moved_keys_.insert(KeyLimits::name_of(id));
   }
 }
 
@@ -89,6 +91,83 @@ void OwnedBuckets::follow_key(const LedgerId& id, Instant now) {
     const base::TimePoint shards_now(ahead_.stamp(now));
     owned->second.keys.set(id.key, known->keys.spent(id.key, shards_now), now.slow);
   }
+}
+
+void OwnedBuckets::follow(Instant now) {
+  moved_keys_.clear();
+  ahead_.follow();
+  follow_limits(true, now);
+}
+
+void OwnedBuckets::follow(const Configure& change, Instant now) {
+  if (change.prune) {
+    follow(now);  // it does not name what it deleted
+    return;
+  }
+  Names names = std::exchange(moved_keys_, {});
+  names.insert(change.dropped.begin(), change.dropped.end());
+  for (const bucket::LimitSpec& spec : change.limits) {
+    names.insert(spec.name);
+    for (const KeyHash& key : store_.key_limits().of(spec.name)) {
+      names.insert(KeyLimits::name_of({.limit = spec.name, .key = key}));
+    }
+  }
+  ahead_.follow();
+  forget_ended_reservations();
+  for (const std::string& name : names) {
+    const auto owned = owned_.find(name);
+    if (owned != owned_.end() && has_ended(name, owned->second)) {
+      owned_.erase(owned);
+    } else if (const ConfigRecord* config = store_.limit(name)) {
+      follow_limit(*config, true, now);
+    }
+  }
+  follow_shares(now);
+}
+
+bool OwnedBuckets::has_ended(const std::string& name, const Owned& owned) const {
+  const ConfigRecord* config = store_.limit(name);
+  return config == nullptr ? !owned.implicit : !at_home(config->spec);
+}
+
+void OwnedBuckets::forget_ended_reservations() {
+  reservations_.forget_limits([&](const std::string& name) {
+    const ConfigRecord* config = store_.limit(name);
+    return config == nullptr ? !name.starts_with(bucket::kImplicitNames) : !config->spec.is_owned();
+  });
+}
+
+// `known`: what the log has of a limit that is new here was written for this.
+void OwnedBuckets::follow_limits(bool known, Instant now) {
+  for (auto it = owned_.begin(); it != owned_.end();) {
+    it = has_ended(it->first, it->second) ? owned_.erase(it) : std::next(it);
+  }
+  forget_ended_reservations();
+  for (const auto& [name, config] : store_.limits()) {
+    follow_limit(config, known, now);
+  }
+  store_.key_limits().for_each(
+      [&](const ConfigRecord& config) { follow_limit(config, known, now); });
+  follow_shares(now);
+}
+
+void OwnedBuckets::follow_limit(const ConfigRecord& config, bool known, Instant now) {
+  if (!at_home(config.spec)) {
+    return;
+  }
+  const std::string& name = config.spec.name;
+  const auto owned = owned_.find(name);
+  if (owned == owned_.end()) {
+    bucket::KeyBuckets keys = logged(config.spec, known, now);
+    owned_.edit().emplace(name, Owned{.keys = std::move(keys)});
+  } else if (!TokenStore::keeps_buckets(owned->second.spec, config.spec)) {
+    cut(owned->second, name, now);
+    owned->second.keys = logged(config.spec, known, now);
+  }
+  Owned& ours = owned_.find(name)->second;
+  ours.config = &config;
+  ours.spec = config.spec;
+  ours.keys.allow(static_cast<std::size_t>(config.spec.max_keys));
 }
 
 }  // namespace brigade::node

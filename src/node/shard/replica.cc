@@ -333,7 +333,7 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
     session_server_->applied(entry.id.index.value(), command, outcome, now.slow, work_);
   }
   if (owned_ && std::holds_alternative<Configure>(command)) {
-    owned_->follow(now);
+    owned_->follow(std::get<Configure>(command), now);
   } else if (owned_ && store_.ledgers().size() != ledgers) {
     owned_->follow_shares(now);
   }
