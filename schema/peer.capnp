@@ -368,6 +368,9 @@ struct SurveyRequest {
   keys @1 :Bool;
   only @2 :Common.LedgerId;
   refused @3 :Text;
+  partial @4 :Bool;
+  limits @5 :List(Text);
+  busiest @6 :UInt32;
 }
 
 struct SurveyReply {

@@ -86,6 +86,13 @@ class DecisionService {
   // user, or the address of a client.
   virtual void admin(const node::AdminRequest& request, const std::string& who,
                      std::function<void(const node::AdminReply&)> answer) = 0;
+  // Runs `work` on another thread, where it holds up no decision, and afterwards `then` on this
+  // one. False: too much work waits already, and neither is called.
+  virtual bool in_background(const std::function<void()>& work, const std::function<void()>& then) {
+    work();
+    then();
+    return true;
+  }
   // Who may do what; null when everybody may do everything. The same for as long as this lives.
   [[nodiscard]] virtual const access::AccessControl* access_control() const { return nullptr; }
   // A request was not carried out for want of a permission.

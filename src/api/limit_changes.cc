@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 #include <utility>
 
@@ -22,6 +21,7 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 
 // So many fields of one limit are told of in an event: it may have thousands of keys.
 constexpr std::size_t kFieldsOfEvent = 20;
+constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
 
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields) {
   for (const auto& [key, value] : object.items()) {
@@ -73,12 +73,18 @@ std::string side_text(const std::vector<FieldChange>& fields, std::string FieldC
   return text;
 }
 
-ChangeEvent limit_event(const std::string& name, const LimitSpec* before, const LimitSpec* after) {
+ChangeEvent limit_event(const node::ChangedLimit& limit) {
+  const LimitSpec* const before = limit.before ? &*limit.before : nullptr;
+  const LimitSpec* const after = limit.after ? &*limit.after : nullptr;
   const auto fields = changed_fields(before, after);
-  return {.limit = name,
-          .member = {},
-          .from = before != nullptr ? side_text(fields, &FieldChange::from) : "",
-          .to = after != nullptr ? side_text(fields, &FieldChange::to) : ""};
+  ChangeEvent event{.limit = (after != nullptr ? after : before)->name,
+                    .member = {},
+                    .from = before != nullptr ? side_text(fields, &FieldChange::from) : "",
+                    .to = after != nullptr ? side_text(fields, &FieldChange::to) : ""};
+  if (!limit.confirmed) {
+    event.to = (after != nullptr ? event.to : "deleted") + kUnconfirmed;
+  }
+  return event;
 }
 
 std::string override_text(const node::OverrideRule& rule) {
@@ -135,61 +141,25 @@ std::vector<FieldChange> changed_fields(const LimitSpec* before, const LimitSpec
   return changes;
 }
 
-std::vector<ChangeEvent> limit_events(const node::AdminRequest& request,
-                                      const node::ConfigsByName& limits) {
+std::vector<ChangeEvent> limit_events(const node::AdminReply& reply) {
+  const auto* done = std::get_if<node::Done>(&reply);
+  const auto* refusal = std::get_if<node::Refusal>(&reply);
   std::vector<ChangeEvent> events;
-  std::size_t others = 0;
-  const auto add = [&](const std::string& name, const LimitSpec* before, const LimitSpec* after) {
-    if (events.size() < kEventsOfRequest) {
-      events.push_back(limit_event(name, before, after));
-    } else {
-      ++others;
-    }
-  };
-  if (const auto* erase = std::get_if<node::DeleteLimit>(&request)) {
-    if (const auto found = limits.find(erase->name); found != limits.end()) {
-      add(erase->name, &found->second.spec, nullptr);
-    }
-  } else if (const auto* put = std::get_if<node::PutLimits>(&request)) {
-    std::set<std::string_view> listed;
-    for (const LimitSpec& limit : put->limits) {
-      listed.insert(limit.name);
-      const auto found = limits.find(limit.name);
-      const LimitSpec* const before = found != limits.end() ? &found->second.spec : nullptr;
-      if (before == nullptr || *before != limit) {
-        add(limit.name, before, &limit);
-      }
-    }
-    for (const auto& [name, config] : limits) {
-      if (put->prune && !listed.contains(name)) {
-        add(name, &config.spec, nullptr);
-      }
-    }
+  if (done == nullptr && refusal == nullptr) {
+    return events;
   }
-  if (const auto* recover = std::get_if<node::RecoverShard>(&request)) {
-    events.push_back({.limit = "shard " + std::to_string(recover->shard.value()),
-                      .from = "most voters lost",
-                      .to = "goes on from this node's copy"});
+  const node::ChangedLimits& changed = done != nullptr ? done->changed : refusal->changed;
+  for (const node::ChangedLimit& limit : changed.listed) {
+    events.push_back(limit_event(limit));
   }
-  if (others > 0) {
-    events.push_back({.to = std::to_string(others) + " more limits"});
+  if (changed.more > 0) {
+    events.push_back({.to = std::to_string(changed.more) + " more limits"});
+  }
+  if (changed.more_unconfirmed > 0) {
+    events.push_back({.to = std::to_string(changed.more_unconfirmed) +
+                            " more limits (not confirmed by their shards)"});
   }
   return events;
-}
-
-bool may_change_keys(const node::AdminRequest& request) {
-  const auto* put = std::get_if<node::PutLimits>(&request);
-  return put != nullptr && std::any_of(put->limits.begin(), put->limits.end(),
-                                       [](const LimitSpec& limit) { return limit.per_key; });
-}
-
-node::ConfigsByName with_keys(node::ConfigsByName limits, const node::StatusView& told) {
-  for (const node::LimitView& view : told.limits) {
-    if (const auto found = limits.find(view.spec.name); found != limits.end()) {
-      found->second.spec.keys = view.spec.keys;
-    }
-  }
-  return limits;
 }
 
 std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
@@ -213,6 +183,11 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
   }
   if (const auto* reset = std::get_if<node::ResetBucket>(&request)) {
     return {{.limit = reset->limit, .key = reset->key, .to = "reset: its bucket is full"}};
+  }
+  if (const auto* recover = std::get_if<node::RecoverShard>(&request)) {
+    return {{.limit = "shard " + std::to_string(recover->shard.value()),
+             .from = "most voters lost",
+             .to = "goes on from this node's copy"}};
   }
   return {};
 }

@@ -1,14 +1,12 @@
 // What changes of limits and overrides change, for people.
 #pragma once
 
-#include <map>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "bucket/limit_spec.h"
 #include "node/types/admin.h"
-#include "node/types/records.h"
 
 namespace brigade::api {
 
@@ -25,18 +23,11 @@ struct FieldChange {
 std::vector<FieldChange> changed_fields(const bucket::LimitSpec* before,
                                         const bucket::LimitSpec* after);
 
-// So many limits have an event of their own when one request changes them; the others share one.
-constexpr std::size_t kEventsOfRequest = 20;
-
-// What the request changes, if it is carried out, where these are the limits. Empty for requests
-// that change none, or nothing.
-std::vector<node::ChangeEvent> limit_events(const node::AdminRequest& request,
-                                            const node::ConfigsByName& limits);
-// Whether this concerns keys with terms of their own: then the limits must be given with these.
-bool may_change_keys(const node::AdminRequest& request);
-// The limits with the keys that a node has told of.
-node::ConfigsByName with_keys(node::ConfigsByName limits, const node::StatusView& told);
-// The same of overrides, and of buckets that are reset.
+// The limits that a request changed, as its answer tells them: also an answer that refuses it
+// halfway. Limits beyond those that are listed share one event.
+std::vector<node::ChangeEvent> limit_events(const node::AdminReply& reply);
+// What the request changes of overrides, if it is carried out, where these are set. Also tells of
+// buckets that are reset, and of shards that are recovered.
 std::vector<node::ChangeEvent> override_events(const node::AdminRequest& request,
                                                std::span<const node::Override> overrides);
 

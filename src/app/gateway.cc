@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include <asio/post.hpp>
 #include <spdlog/spdlog.h>
 
 #include "api/limit_changes.h"
 #include "envoy/rules.h"
-#include "node/service/limit_copies.h"
 
 namespace brigade::app {
 namespace {
@@ -16,6 +16,8 @@ namespace {
 constexpr const char* kThrottleLimit = "cl.throttle";
 constexpr base::Duration kWarnEvery = base::seconds(60);
 constexpr base::Duration kPageLasts = base::milliseconds(100);
+// Each may hold a status or a file of thousands of limits.
+constexpr std::size_t kBackgroundJobsMax = 32;
 
 node::Decision no_node() {
   return {.verdict = node::Verdict::kNoRights};
@@ -245,49 +247,30 @@ void Gateway::abandon(api::DecisionReceiver& receiver) {
 
 // ---- control ----
 
-// A file of limits does not name those of Envoy's rules: these stay.
-node::AdminRequest Gateway::without_rules_limits(const node::AdminRequest& request) const {
-  const auto* put = std::get_if<node::PutLimits>(&request);
-  if (put == nullptr || !put->prune || node_ == nullptr) {
-    return request;
-  }
-  node::PutLimits all = *put;
-  for (const std::string& name : node::unlisted(node_->limits(), put->limits)) {
-    if (name.starts_with(envoy::kLimitNames)) {
-      all.limits.push_back(node_->limits().at(name).spec);
-    }
-  }
-  return all;
-}
-
-void Gateway::admin(const node::AdminRequest& asked, const std::string& who,
+void Gateway::admin(const node::AdminRequest& request, const std::string& who,
                     std::function<void(const node::AdminReply&)> answer) {
-  const node::AdminRequest request = without_rules_limits(asked);
-  if (node_ != nullptr && api::may_change_keys(request)) {
-    manage(node::GetStatus{.keys = true}, [this, request, who, answer = std::move(answer)](
-                                              const node::AdminReply& reply) {
-      const auto* told = std::get_if<node::StatusView>(&reply);
-      const auto limits =
-          api::with_keys(node_->limits(), told != nullptr ? *told : node::StatusView());
-      node::AdminRequest shown = request;
-      auto* const put = std::get_if<node::PutLimits>(&shown);
-      for (std::size_t i = 0; told == nullptr && put != nullptr && i < put->limits.size(); ++i) {
-        put->limits[i].keys.clear();  // whether these change is not known
+  const auto* limits = std::get_if<node::PutLimits>(&request);
+  if (limits != nullptr || std::holds_alternative<node::DeleteLimit>(request)) {
+    AdminDone done = [this, who, answer = std::move(answer)](const node::AdminReply& reply) {
+      if (auto events = api::limit_events(reply); !events.empty()) {
+        changed(std::move(events), who);
       }
-      change(request, api::limit_events(shown, limits), who, answer);
-    });
-    return;
-  }
-  if (std::holds_alternative<node::ResetBucket>(request)) {
-    change(request, api::override_events(request, {}), who, std::move(answer));
+      answer(reply);
+    };
+    if (limits != nullptr && limits->prune) {
+      // A file of limits does not name those of Envoy's rules: these stay.
+      node::PutLimits sparing = *limits;
+      sparing.spared = envoy::kLimitNames;
+      manage(std::move(sparing), std::move(done));
+    } else {
+      manage(request, std::move(done));
+    }
     return;
   }
   const auto* put = std::get_if<node::PutOverride>(&request);
   const auto* erase = std::get_if<node::DeleteOverride>(&request);
   if (node_ == nullptr || (put == nullptr && erase == nullptr)) {
-    const auto limits = node_ != nullptr ? api::limit_events(request, node_->limits())
-                                         : std::vector<node::ChangeEvent>();
-    change(request, limits, who, std::move(answer));
+    change(request, api::override_events(request, {}), who, std::move(answer));
     return;
   }
   // Only the leader of the limit's, or the key's, shard knows what the override was.
@@ -299,6 +282,25 @@ void Gateway::admin(const node::AdminRequest& asked, const std::string& who,
     const std::vector<node::Override> none;
     change(request, api::override_events(request, before != nullptr ? *before : none), who, answer);
   });
+}
+
+bool Gateway::in_background(const std::function<void()>& work, const std::function<void()>& then) {
+  if (background_jobs_ >= kBackgroundJobsMax) {
+    return false;
+  }
+  if (!background_) {
+    background_.emplace(1);
+  }
+  ++background_jobs_;
+  asio::post(*background_, [this, work = work, then = then]() mutable {
+    work();
+    work = nullptr;  // what it holds is freed on this thread, and what `then` holds on the loop
+    calls_.post([this, then = std::move(then)] {
+      --background_jobs_;
+      then();
+    });
+  });
+  return true;
 }
 
 void Gateway::change(const node::AdminRequest& request, std::vector<node::ChangeEvent> events,
@@ -350,17 +352,18 @@ void Gateway::manage(const node::AdminRequest& request, AdminDone done) {
 }
 
 void Gateway::deliver_early() {
-  deliver(std::exchange(early_, {}));
+  auto answers = std::exchange(early_, {});
+  deliver(answers);
 }
 
-void Gateway::deliver(const std::vector<node::AdminAnswer>& answers) {
-  for (const node::AdminAnswer& answer : answers) {
+void Gateway::deliver(std::vector<node::AdminAnswer>& answers) {
+  for (node::AdminAnswer& answer : answers) {
     auto found = admins_.extract(answer.ticket);
     if (!found) {
       continue;
     }
-    if (const auto* status = std::get_if<node::StatusView>(&answer.reply)) {
-      node::StatusView view = *status;
+    if (auto* status = std::get_if<node::StatusView>(&answer.reply)) {
+      node::StatusView& view = *status;
       view.version = facts_.version;
       for (node::MemberView& member : view.members) {
         if (member.info.id == view.node.id) {
@@ -370,10 +373,8 @@ void Gateway::deliver(const std::vector<node::AdminAnswer>& answers) {
       view.cluster_id = facts_.cluster;
       view.cluster_name = facts_.cluster_name;
       history_.saw(view, host::Clock::wall_ms());
-      found.mapped()(std::move(view));
-    } else {
-      found.mapped()(answer.reply);
     }
+    found.mapped()(answer.reply);
   }
 }
 

@@ -16,6 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include <asio/thread_pool.hpp>
+
 #include "api/decision_metrics.h"
 #include "api/decision_service.h"
 #include "host/clock.h"
@@ -37,6 +39,7 @@ struct GatewayCalls {
       schedule_turn;  // levels moved: a turn before long is enough
   std::function<std::vector<api::SampledFamily>()> sampled;  // what only others can count
   std::function<std::vector<api::KeyHolder>()> key_holders;
+  std::function<void(std::function<void()>)> post;  // runs it on the loop; called on any thread
 };
 
 class Gateway final : public api::DecisionService {
@@ -52,7 +55,7 @@ class Gateway final : public api::DecisionService {
   // What a settled turn answered.
   void deliver(std::vector<node::Answer>& answers);
   void deliver(const std::vector<node::SettleAnswer>& answers);
-  void deliver(const std::vector<node::AdminAnswer>& answers);
+  void deliver(std::vector<node::AdminAnswer>& answers);
   // What is wrong with copies of shards here, in the log and as events.
   void tell(const std::vector<node::CopyProblem>& problems);
   // Answers what was asked while there was no node.
@@ -86,6 +89,7 @@ class Gateway final : public api::DecisionService {
   void abandon(api::DecisionReceiver& receiver) override;
   void admin(const node::AdminRequest& request, const std::string& who,
              std::function<void(const node::AdminReply&)> answer) override;
+  bool in_background(const std::function<void()>& work, const std::function<void()>& then) override;
   const access::AccessControl* access_control() const override { return access_control_; }
   void denied(api::Protocol protocol, api::Denial reason) override {
     page_until_ = {};
@@ -130,7 +134,6 @@ class Gateway final : public api::DecisionService {
   // Has the node do it.
   void manage(const node::AdminRequest& request, AdminDone done);
   // The same, and tells of these events if it did.
-  [[nodiscard]] node::AdminRequest without_rules_limits(const node::AdminRequest& request) const;
   void change(const node::AdminRequest& request, std::vector<node::ChangeEvent> events,
               const std::string& who, AdminDone done);
   void changed(std::vector<node::ChangeEvent> events, const std::string& who);
@@ -172,6 +175,8 @@ class Gateway final : public api::DecisionService {
       warn_again_;  // of refused clients
   base::TimePoint warn_undecided_again_{};
   std::map<std::string, base::TimePoint, std::less<>> warn_not_offered_again_;  // by limit
+  std::size_t background_jobs_ = 0;
+  std::optional<asio::thread_pool> background_;  // begins with the first job; ends first
 };
 
 }  // namespace brigade::app

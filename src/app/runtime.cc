@@ -44,14 +44,16 @@ double in_ms(base::Duration duration) {
 Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
       keys_file_(io_, options_.keys),
-      gateway_(clock_, {.touch = [this] { touch(); },
-                        .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
-                        .sampled = [this] { return sampled(); },
-                        .key_holders =
-                            [this] {
-                              return membership_ ? membership_->key_holders()
-                                                 : std::vector<api::KeyHolder>();
-                            }}),
+      gateway_(clock_,
+               {.touch = [this] { touch(); },
+                .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
+                .sampled = [this] { return sampled(); },
+                .key_holders =
+                    [this] {
+                      return membership_ ? membership_->key_holders()
+                                         : std::vector<api::KeyHolder>();
+                    },
+                .post = [this](std::function<void()> work) { asio::post(io_, std::move(work)); }}),
       signals_(io_) {}
 
 Runtime::~Runtime() {

@@ -21,6 +21,9 @@ brigade_room(node
     service/key_commands.cc
     service/lifecycle.cc
     service/limit_copies.cc
+    service/limit_operation.cc
+    service/limit_plan.cc
+    service/limit_views.cc
     service/members.cc
     service/multi_acquires.cc
     service/outbox.cc

@@ -194,6 +194,11 @@ void put(EncodeOptions options, Builder to, const node::SurveyRequest& message) 
   to.setKeys(message.keys);
   put(options, to.initOnly(), message.only);
   to.setRefused(text(message.refused));
+  to.setPartial(message.partial);
+  if (!message.limits.empty()) {
+    put_texts(to.initLimits(size_of(message.limits)), message.limits);
+  }
+  to.setBusiest(message.busiest);
 }
 template <class Reader>
 void get(Reader from, node::SurveyRequest& message, Checks& checks) {
@@ -201,6 +206,9 @@ void get(Reader from, node::SurveyRequest& message, Checks& checks) {
   message.keys = from.getKeys();
   get(from.getOnly(), message.only, checks);
   message.refused = to_text(from.getRefused());
+  message.partial = from.getPartial();
+  get_texts(from.getLimits(), message.limits, checks);
+  message.busiest = from.getBusiest();
 }
 
 template <class Builder>

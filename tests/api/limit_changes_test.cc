@@ -15,41 +15,44 @@ bucket::LimitSpec limit(const std::string& name, std::int64_t per_second) {
   return spec;
 }
 
-const node::ConfigsByName kLimits{{"api", {.spec = limit("api", 10)}},
-                                  {"old", {.spec = limit("old", 5)}}};
+std::vector<ChangeEvent> events_of(std::vector<node::ChangedLimit> listed) {
+  return limit_events(node::Done{.changed = {.listed = std::move(listed)}});
+}
 
 TEST_CASE("a limit's event says what it was and is, and names only what differs") {
   bucket::LimitSpec strict = limit("new", 1);
   strict.mode = bucket::Mode::kStrict;
-  const auto events =
-      limit_events(node::PutLimits{.limits = {limit("api", 20), strict, limit("old", 5)}}, kLimits);
-  REQUIRE(events.size() == 2);
+  const auto events = events_of({{.before = limit("api", 10), .after = limit("api", 20)},
+                                 {.after = strict},
+                                 {.before = limit("old", 5)}});
+  REQUIRE(events.size() == 3);
   CHECK(events[0] == ChangeEvent{.limit = "api", .from = "rate 10/s", .to = "rate 20/s"});
   CHECK(events[1] == ChangeEvent{.limit = "new", .to = "mode strict, rate 1/s, burst 20"});
-  const ChangeEvent gone{.limit = "old", .from = "rate 5/s, burst 20"};
-  CHECK(limit_events(node::DeleteLimit{.name = "old"}, kLimits) == std::vector{gone});
-  CHECK(limit_events(node::PutLimits{.limits = {limit("api", 10)}, .prune = true}, kLimits) ==
-        std::vector{gone});
-  CHECK(limit_events(node::DeleteLimit{.name = "none"}, kLimits).empty());
-  CHECK(limit_events(node::Drain{}, kLimits).empty());
+  CHECK(events[2] == ChangeEvent{.limit = "old", .from = "rate 5/s, burst 20"});
+  CHECK(limit_events(node::Done{}).empty());
+  CHECK(limit_events(node::Refusal::conflict("too many")).empty());
 }
 
 TEST_CASE("a field that was not there has a word all the same") {
   bucket::LimitSpec keyed = limit("api", 10);
   keyed.per_key = true;
-  const auto events = limit_events(node::PutLimits{.limits = {keyed}}, kLimits);
+  const auto events = events_of({{.before = limit("api", 10), .after = keyed}});
   REQUIRE(events.size() == 1);
   CHECK(events[0] == ChangeEvent{.limit = "api", .from = "per -", .to = "per key"});
 }
 
-TEST_CASE("a large file has some events and a number") {
-  node::PutLimits put;
-  for (int i = 0; i < 1000; ++i) {
-    put.limits.push_back(limit("l" + std::to_string(i), 1));
-  }
-  const auto events = limit_events(put, kLimits);
-  REQUIRE(events.size() == kEventsOfRequest + 1);
-  CHECK(events.back() == ChangeEvent{.to = "980 more limits"});
+TEST_CASE("a request that fails halfway has events of what it changed, and may have changed") {
+  node::Refusal refusal = node::Refusal::unavailable("shard 3 has no leader");
+  refusal.changed = {.listed = {{.before = limit("api", 10), .after = limit("api", 20)},
+                                {.before = limit("old", 5), .confirmed = false}},
+                     .more = 980,
+                     .more_unconfirmed = 7};
+  const auto events = limit_events(refusal);
+  REQUIRE(events.size() == 4);
+  CHECK(events[0] == ChangeEvent{.limit = "api", .from = "rate 10/s", .to = "rate 20/s"});
+  CHECK(events[1].to == "deleted (not confirmed by its shard)");
+  CHECK(events[2] == ChangeEvent{.to = "980 more limits"});
+  CHECK(events[3] == ChangeEvent{.to = "7 more limits (not confirmed by their shards)"});
 }
 
 TEST_CASE("an override's event has the override that it replaces") {
@@ -73,16 +76,14 @@ TEST_CASE("an override's event has the override that it replaces") {
 TEST_CASE("keys with other limits have events, by the file and by hand") {
   bucket::LimitSpec keyed = limit("api", 10);
   keyed.per_key = true;
-  const node::ConfigsByName before{{"api", {.spec = keyed}}};
+  const bucket::LimitSpec before = keyed;
   const bucket::KeyTerms terms{
       .rate = {.amount = base::Tokens::whole(5), .period = base::seconds(1)},
       .burst = base::Tokens::whole(7)};
   for (int i = 0; i < 30; ++i) {
     keyed.keys.push_back({.key = "k" + std::to_string(10 + i), .terms = terms});
   }
-  const node::PutLimits put{.limits = {keyed}};
-  CHECK(may_change_keys(put));
-  const auto events = limit_events(put, before);
+  const auto events = events_of({{.before = before, .after = keyed}});
   REQUIRE(events.size() == 1);
   CHECK(events[0].to.starts_with("keys.k10.rate 5/s, keys.k10.burst 7, keys.k11.rate 5/s"));
   CHECK(events[0].to.ends_with(" and 40 more"));

@@ -23,6 +23,7 @@ brigade_test(node
     service/overload_detector_test.cc
     service/leader_search_test.cc
     service/limit_copies_test.cc
+    service/many_limits_test.cc
     service/override_checks_test.cc
     service/override_test.cc
     service/own_terms_test.cc

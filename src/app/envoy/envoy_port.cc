@@ -233,7 +233,7 @@ void EnvoyPort::declared(const SharedRules& rules, const node::AdminReply& reply
 
 // Limits of rules that went while no process had both: a new pod comes with new files.
 void EnvoyPort::find_old() {
-  decisions_.admin(node::GetStatus{}, source(),
+  decisions_.admin(node::GetStatus{.buckets = false}, source(),
                    [this, alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
                      const auto* status = std::get_if<node::StatusView>(&reply);
                      if (alive.expired() || status == nullptr) {
@@ -249,25 +249,26 @@ void EnvoyPort::find_old() {
 }
 
 void EnvoyPort::drop_old(TimePoint now) {
-  for (auto it = old_.begin(); it != old_.end();) {
-    if (now < it->second) {
-      ++it;
-      continue;
+  node::PutLimits request;
+  for (auto& [name, due] : old_) {
+    if (now >= due) {
+      spdlog::info("{}: {} is in no rule any more and is deleted", source(), name);
+      due = now + kDeleteAgain;
+      request.dropped.push_back(name);
     }
-    spdlog::info("{}: {} is in no rule any more and is deleted", source(), it->first);
-    it->second = now + kDeleteAgain;
-    decisions_.admin(node::DeleteLimit{.name = it->first}, source(),
-                     [this, name = it->first,
-                      alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
-                       const auto* refusal = std::get_if<node::Refusal>(&reply);
-                       const bool gone =
-                           refusal == nullptr || refusal->kind == node::Refusal::Kind::kNotFound;
-                       if (!alive.expired() && gone) {
+  }
+  if (request.dropped.empty()) {
+    return;
+  }
+  decisions_.admin(request, source(),
+                   [this, names = request.dropped,
+                    alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
+                     if (!alive.expired() && std::holds_alternative<node::Done>(reply)) {
+                       for (const std::string& name : names) {
                          old_.erase(name);
                        }
-                     });
-    ++it;
-  }
+                     }
+                   });
 }
 
 std::vector<api::SampledFamily> EnvoyPort::metrics() const {

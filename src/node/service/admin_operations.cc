@@ -1,18 +1,15 @@
 #include "node/service/admin_operations.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/service/limit_copies.h"
 #include "node/service/override_checks.h"
 
 namespace brigade::node {
 namespace {
 
 constexpr Duration kCommitPatience = base::seconds(10);
-constexpr Duration kServePatience = base::seconds(5);
 constexpr Duration kSurveyPatience = base::milliseconds(500);
 constexpr Duration kRecoverPatience = base::seconds(10);
 constexpr Duration kPullPatience = base::seconds(2);
@@ -33,27 +30,37 @@ const bucket::LimitSpec* AdminOperations::declared(const std::string& limit) con
 }
 
 void AdminOperations::begin(const AdminRequest& request, Ticket ticket, Instant now) {
+  const auto change_limits = [&](PutLimits put) {
+    limit_operations_.try_emplace(ticket, node_, sessions_, limits_.configs(), std::move(put), now);
+  };
   std::optional<Refusal> refused;
-  Operation operation{
-      .request = request, .deadline = now.slow + kCommitPatience, .retry_at = now.slow};
-  if (operations_.size() >= kMost) {
+  if (operations_.size() + limit_operations_.size() >= kMost) {
     refused = Refusal::unavailable("too many requests at once; try again");
+  } else if (const auto* put = std::get_if<PutLimits>(&request)) {
+    change_limits(*put);
+  } else if (const auto* erase = std::get_if<DeleteLimit>(&request)) {
+    refused = mistake_in(*erase, declared(erase->name));
+    if (!refused) {
+      change_limits({.dropped = {erase->name}});
+    }
   } else {
+    Operation operation{
+        .request = request, .deadline = now.slow + kCommitPatience, .retry_at = now.slow};
     refused = start(operation, ticket, now);
+    if (!refused) {
+      operations_.emplace(ticket, std::move(operation));
+    }
   }
   if (refused) {
     node_.outbox.answer(AdminAnswer{.ticket = ticket, .reply = *std::move(refused)});
-  } else {
-    operations_.emplace(ticket, std::move(operation));
   }
 }
 
 std::optional<Refusal> AdminOperations::start(Operation& operation, Ticket ticket, Instant now) {
-  if (const auto* put = std::get_if<PutLimits>(&operation.request)) {
-    start_put(operation, *put);
-  } else if (const auto* erase = std::get_if<DeleteLimit>(&operation.request)) {
-    operation.waiting[home_of(erase->name)] = Configure{.dropped = {erase->name}};
-    return mistake_in(*erase, declared(erase->name));
+  if (const auto* status = std::get_if<GetStatus>(&operation.request)) {
+    operation.chosen = matching_limits(*status, limits_.configs());
+    operation.ranks = operation.chosen && operation.chosen->names.size() > status->most;
+    start_survey(operation, ticket, now);
   } else if (const auto* move = std::get_if<Transfer>(&operation.request)) {
     return start_transfer(operation, *move, ticket, now);
   } else if (const auto* drain = std::get_if<Drain>(&operation.request)) {
@@ -79,62 +86,6 @@ std::optional<Refusal> AdminOperations::start(Operation& operation, Ticket ticke
   const auto* refused = std::get_if<ListRefused>(&operation.request);
   return refused != nullptr ? mistake_in_key(refused->limit, declared(refused->limit))
                             : std::nullopt;
-}
-
-void AdminOperations::start_put(Operation& operation, const PutLimits& put) const {
-  std::map<ShardId, Configure> commands;
-  for (std::uint32_t i = 0; put.prune && i < node_.members.self().shards; ++i) {
-    commands[ShardId(i)].prune = true;
-  }
-  for (const bucket::LimitSpec& limit : put.limits) {
-    commands[home_of(limit.name)].limits.push_back(limit);
-  }
-  for (auto& [shard, command] : commands) {
-    keys().declare(command, shard);
-  }
-  operation.waiting.insert(commands.begin(), commands.end());
-}
-
-std::vector<std::string> AdminOperations::deleted_by(const Operation& operation) const {
-  if (const auto* erase = std::get_if<DeleteLimit>(&operation.request)) {
-    return {erase->name};
-  }
-  const PutLimits& put = std::get<PutLimits>(operation.request);
-  // Of limits that this node does not know yet, leaders hear all the same (limit_copies.h).
-  return put.prune ? unlisted(limits_.configs(), put.limits) : std::vector<std::string>();
-}
-
-void AdminOperations::copy_limits(Operation& operation) {
-  using Step = Operation::Step;
-  const auto* put = std::get_if<PutLimits>(&operation.request);
-  if (operation.step == Step::kCopyLimits ||
-      (put == nullptr && !std::holds_alternative<DeleteLimit>(operation.request))) {
-    return;
-  }
-  const bool deletes = operation.step == Step::kDecide;
-  operation.step = deletes ? Step::kCopyDeleted : Step::kCopyLimits;
-  const std::vector<std::string> dropped =
-      deletes ? deleted_by(operation) : std::vector<std::string>();
-  for (std::uint32_t i = 0; i < node_.members.self().shards; ++i) {
-    const ShardId shard(i);
-    Configure copy;
-    for (std::size_t at = 0; !deletes && put != nullptr && at < put->limits.size(); ++at) {
-      const bucket::LimitSpec& limit = put->limits[at];
-      if (home_of(limit.name) != shard) {
-        copy.limits.push_back(limit);
-        copy.versions.push_back(operation.versions.at(home_of(limit.name)));
-      }
-    }
-    std::copy_if(dropped.begin(), dropped.end(), std::back_inserter(copy.dropped),
-                 [&](const std::string& name) { return home_of(name) != shard; });
-    keys().declare(copy, shard);
-    if (!copy.limits.empty() || !copy.dropped.empty()) {
-      operation.waiting[shard] = std::move(copy);
-    }
-  }
-  if (deletes && operation.waiting.empty()) {
-    copy_limits(operation);
-  }
 }
 
 std::optional<Refusal> AdminOperations::start_override(Operation& operation) {
@@ -200,19 +151,26 @@ void AdminOperations::start_survey(Operation& operation, Ticket ticket, Instant 
   operation.surveys_until = std::min(operation.surveys_until, now.slow + kLeadersPatience);
   operation.silent.clear();
   operation.surveys.clear();
-  SurveyRequest request{.ticket = ticket};
+  SurveyRequest request{.ticket = ticket, .partial = true};
   if (const auto* list = std::get_if<ListOverrides>(&operation.request)) {
     request.keys = true;
     request.only = keys().only(*list);
   } else if (const auto* status = std::get_if<GetStatus>(&operation.request)) {
     request.keys = status->keys;
+    request.only.limit = status->limit;
+    request.partial = operation.chosen || !status->buckets;
+    if (operation.ranks) {
+      request.busiest = static_cast<std::uint32_t>(status->most);
+    } else if (operation.chosen && status->buckets) {
+      request.limits = operation.chosen->names;
+    }
   } else if (const auto* refused = std::get_if<ListRefused>(&operation.request)) {
     request.refused = refused->limit;
   }
   for (const auto& [id, peer] : node_.members.peers()) {
     if (peer.live) {
       operation.silent.insert(id);
-      node_.outbox.send(id, request);
+      node_.outbox.send(id, survey_for(peer, request));
     }
   }
   operation.surveys[node_.members.self().id] = own_survey(request, now);
@@ -238,6 +196,9 @@ void AdminOperations::submit(Operation& operation) {
 }
 
 void AdminOperations::on(NodeId from, const ProposeReply& reply, Instant now) {
+  for (auto& [ticket, operation] : limit_operations_) {
+    operation.on(from, reply, now);
+  }
   for (auto& [ticket, operation] : operations_) {
     const auto asked = std::find_if(operation.asked.begin(), operation.asked.end(),
                                     [&](const auto& one) { return one.second == reply.ticket; });
@@ -261,13 +222,7 @@ void AdminOperations::on(NodeId from, const ProposeReply& reply, Instant now) {
                !operation.repeated) {
       operation.refused = not_there(*clear);
     }
-    if (operation.step == Operation::Step::kDecide) {
-      operation.versions[shard] = reply.outcome.version;
-    }
-    if (operation.waiting.empty() && !operation.refused) {
-      copy_limits(operation);
-      operation.retry_at = now.slow;
-    }
+    operation.versions[shard] = reply.outcome.version;
     if (operation.waiting.empty()) {
       committed(operation, now);
     }
@@ -278,8 +233,7 @@ void AdminOperations::on(NodeId from, const ProposeReply& reply, Instant now) {
   }
 }
 
-void AdminOperations::committed(Operation& operation, Instant now) {
-  operation.deadline = now.slow + kServePatience;
+void AdminOperations::committed(const Operation& operation, Instant now) {
   sessions_.hurry(now);
   for (const auto& [id, peer] : node_.members.peers()) {
     for (const auto& [shard, version] : operation.versions) {
@@ -291,15 +245,15 @@ void AdminOperations::committed(Operation& operation, Instant now) {
 }
 
 void AdminOperations::serves(NodeId member, const ConfigHint& hint) {
-  for (auto& [ticket, operation] : operations_) {
-    operation.served[{member, hint.shard}] = hint.version;
-    if (operation.waiting.empty()) {
-      operation.retry_at = TimePoint{};
-    }
+  for (auto& [ticket, operation] : limit_operations_) {
+    operation.serves(member, hint);
   }
 }
 
 void AdminOperations::new_leader(Instant now) {
+  for (auto& [ticket, operation] : limit_operations_) {
+    operation.new_leader(now);
+  }
   for (auto& [ticket, operation] : operations_) {
     operation.retry_at = std::min(operation.retry_at, now.slow);
   }

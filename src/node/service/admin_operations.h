@@ -1,4 +1,5 @@
-// What operators ask: limits, overrides, transfers, status, draining and leaving.
+// What operators ask: overrides, transfers, status, draining and leaving. Changes of limits are
+// passed on to a LimitOperation each.
 //
 // Threads: single-threaded (owner: node). Limits: kMost operations at once, refused beyond.
 #pragma once
@@ -6,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +17,8 @@
 #include "node/service/cluster_status.h"
 #include "node/service/key_commands.h"
 #include "node/service/lifecycle.h"
+#include "node/service/limit_operation.h"
+#include "node/service/limit_views.h"
 #include "node/service/shard_recovery.h"
 #include "node/types/key_space.h"
 
@@ -59,7 +63,6 @@ class AdminOperations {
     std::map<ShardId, Command> waiting;  // shards that have not committed yet
     std::map<ShardId, Ticket> asked;     // our tickets
     std::map<ShardId, Version> versions;
-    std::map<std::pair<NodeId, ShardId>, Version> served;  // by members, as they say
     std::set<NodeId> silent;  // peers that have not answered the survey
     Surveys surveys;
     TimePoint surveys_until = base::kNever;
@@ -68,11 +71,11 @@ class AdminOperations {
     std::optional<Refusal> refused;
     NodeId removes;
     bool repeated = false;  // a command may have been committed without our being told
-    // Once limits are decided the other shards copy them: first what is deleted, or together there
-    // might be more than a shard takes.
-    enum class Step : std::uint8_t { kDecide, kCopyDeleted, kCopyLimits };
-    Step step = Step::kDecide;
     bool recovers = false;  // a shard: its members have said what they have
+    // Of a status: the limits that it shows, if not all. The busiest are found by a first survey.
+    std::optional<ChosenLimits> chosen;
+    bool ranks = false;
+    std::unique_ptr<LimitViews> views;  // once the members have answered
   };
   // Tokens that an operator moves to this node.
   struct TransferJob {
@@ -85,7 +88,6 @@ class AdminOperations {
 
   // Each: why it is refused at once; nullopt: it is under way.
   std::optional<Refusal> start(Operation& operation, Ticket ticket, Instant now);
-  void start_put(Operation& operation, const PutLimits& put) const;
   std::optional<Refusal> start_override(Operation& operation);
   std::optional<Refusal> start_transfer(Operation& operation, const Transfer& move, Ticket ticket,
                                         Instant now);
@@ -95,24 +97,21 @@ class AdminOperations {
   // Begins once the members have said what they have.
   void recover(Operation& operation, Instant now);
   void submit(Operation& operation);
-  // The shards of these names have decided: the others are to copy that (protocol 4.8).
-  void copy_limits(Operation& operation);
-  [[nodiscard]] std::vector<std::string> deleted_by(const Operation& operation) const;
-  [[nodiscard]] std::optional<AdminReply> surveyed(const Operation& operation, Instant now) const;
+  std::optional<AdminReply> surveyed(Operation& operation, Ticket ticket, Instant now);
   // Whether it is told what only the leader of this shard knows.
   [[nodiscard]] bool asks_leader(const Operation& operation, ShardId shard) const;
   // Of what only leaders know, the first shard whose leader has not told it.
   [[nodiscard]] std::optional<ShardId> missing_leader(const Operation& operation) const;
   // All shards have committed it.
-  void committed(Operation& operation, Instant now);
-  [[nodiscard]] StatusView status(const Operation& operation, Instant now) const;
+  void committed(const Operation& operation, Instant now);
+  // Nullopt: its limits take further turns.
+  std::optional<AdminReply> status(Operation& operation, Instant now);
   // Nullopt: it is not over.
-  std::optional<AdminReply> outcome(const Operation& operation, Instant now);
-  [[nodiscard]] std::optional<AdminReply> configured(const Operation& operation, bool over) const;
-  // Members that do not serve these versions yet.
-  [[nodiscard]] std::vector<std::string> laggards(const Operation& operation) const;
+  std::optional<AdminReply> outcome(Operation& operation, Ticket ticket, Instant now);
+  void run_limit_operations(Instant now);
   void keep(const std::vector<ChangeEvent>& changes);
   [[nodiscard]] SurveyReply own_survey(const SurveyRequest& request, Instant now);
+  void report_limits(const SurveyRequest& request, Instant now, SurveyReply& answer);
   [[nodiscard]] const bucket::LimitSpec* declared(const std::string& limit) const;
   [[nodiscard]] KeyCommands keys() const {
     return {node_.config.key_seed, node_.members.self().shards};
@@ -130,6 +129,8 @@ class AdminOperations {
   const LoadReport& load_;
   ShardRecovery recovery_;
   std::map<Ticket, Operation> operations_;
+  LimitOperations limit_operations_;
+  std::size_t views_left_ = 0;  // that may still be made in this turn
   std::vector<TransferJob> transfers_;
   std::vector<NodeId> removed_;
   std::set<ChangeEvent> changes_;  // the latest in the cluster

@@ -25,58 +25,17 @@ RefusedReport refused_by(const Surveys& surveys) {
 
 // ---- outcomes ----
 
-std::vector<std::string> AdminOperations::laggards(const Operation& operation) const {
-  // By what it said for this operation, or says to all by gossip.
-  const auto behind = [&](NodeId member, const std::vector<Version>& serves) {
-    return std::any_of(operation.versions.begin(), operation.versions.end(), [&](const auto& one) {
-      const auto said = operation.served.find({member, one.first});
-      const bool gossiped =
-          one.first.value() < serves.size() && serves[one.first.value()] >= one.second;
-      return !gossiped && (said == operation.served.end() || said->second < one.second);
-    });
-  };
-  std::vector<std::string> names;
-  std::vector<Version> own;
-  for (const SessionClient& session : sessions_.all()) {
-    own.push_back(session.config_known());
+std::optional<AdminReply> AdminOperations::status(Operation& operation, Instant now) {
+  if (!operation.views->build(limits_.configs(), views_left_)) {
+    return std::nullopt;
   }
-  if (behind(node_.members.self().id, own)) {
-    names.push_back(node_.members.self().name);
-  }
-  for (const auto& [id, peer] : node_.members.peers()) {
-    const NodeDigest* const digest = node_.members.digest(id);
-    if (peer.live && behind(id, digest == nullptr ? std::vector<Version>() : digest->configs)) {
-      names.push_back(peer.name);
-    }
-  }
-  return names;
-}
-
-std::optional<AdminReply> AdminOperations::configured(const Operation& operation, bool over) const {
-  Done done;
-  for (const auto& [shard, version] : operation.versions) {
-    done.version = std::max(done.version, version.value());
-  }
-  done.laggards = laggards(operation);
-  for (const auto& [shard, command] : operation.waiting) {
-    done.laggards.push_back("shard " + std::to_string(shard.value()));
-  }
-  return done.laggards.empty() || over ? std::optional<AdminReply>(done) : std::nullopt;
-}
-
-StatusView AdminOperations::status(const Operation& operation, Instant now) const {
   const Duration uptime = now.slow - node_.started;
-  StatusView status = status_of(operation.surveys, node_.members,
+  StatusView status = status_of(operation.views->surveys(), node_.members,
                                 {.uptime_s = std::chrono::duration<double>(uptime).count(),
                                  .load = load_,
-                                 .draining = lifecycle_.draining(),
-                                 .limits = limits_.configs()});
+                                 .draining = lifecycle_.draining()});
+  operation.views->move_to(status);
   status.changes.assign(changes_.begin(), changes_.end());
-  std::vector<KeyRecord> keys;
-  for (const auto& [id, survey] : operation.surveys) {
-    keys.insert(keys.end(), survey.keys.begin(), survey.keys.end());
-  }
-  add_declared(keys, status.limits);
   return status;
 }
 
@@ -118,29 +77,21 @@ std::optional<ShardId> AdminOperations::missing_leader(const Operation& operatio
   return std::nullopt;
 }
 
-std::optional<AdminReply> AdminOperations::outcome(const Operation& operation, Instant now) {
+std::optional<AdminReply> AdminOperations::outcome(Operation& operation, Ticket ticket,
+                                                   Instant now) {
   if (operation.refused) {
     return *operation.refused;
+  }
+  if (operation.views) {
+    return status(operation, now);
   }
   const bool over = now.slow >= operation.deadline;
   const auto when = [](bool so, AdminReply reply) {
     return so ? std::optional<AdminReply>(std::move(reply)) : std::nullopt;
   };
   const AdminRequest& request = operation.request;
-  const bool changes_limits =
-      std::holds_alternative<PutLimits>(request) || std::holds_alternative<DeleteLimit>(request);
-  // Decided, and only some copies are missing: leaders catch up on these by themselves.
-  const bool decided = changes_limits && operation.step != Operation::Step::kDecide;
-  if (!operation.waiting.empty() && !(decided && over)) {
-    const std::string some = changes_limits && !operation.versions.empty()
-                                 ? "; the limits of other shards are changed"
-                                 : "";
-    return when(over, Refusal::unavailable(
-                          "shard " + std::to_string(operation.waiting.begin()->first.value()) +
-                          " has no leader that commits; look at `brigade shards`" + some));
-  }
-  if (changes_limits) {
-    return configured(operation, over);
+  if (!operation.waiting.empty()) {
+    return when(over, no_leader_commits(operation.waiting.begin()->first));
   }
   if (std::holds_alternative<PutOverride>(request) ||
       std::holds_alternative<DeleteOverride>(request) ||
@@ -168,11 +119,12 @@ std::optional<AdminReply> AdminOperations::outcome(const Operation& operation, I
     removed_.push_back(operation.removes);
     return Done{};
   }
-  return operation.silent.empty() || over ? surveyed(operation, now) : std::nullopt;
+  return operation.silent.empty() || over ? surveyed(operation, ticket, now) : std::nullopt;
 }
 
 // All members have answered, or time is up.
-std::optional<AdminReply> AdminOperations::surveyed(const Operation& operation, Instant now) const {
+std::optional<AdminReply> AdminOperations::surveyed(Operation& operation, Ticket ticket,
+                                                    Instant now) {
   if (const auto shard = missing_leader(operation)) {
     return now.slow < operation.surveys_until
                ? std::nullopt
@@ -181,7 +133,14 @@ std::optional<AdminReply> AdminOperations::surveyed(const Operation& operation, 
                      " has no leader that answers: what is set for its keys and limits is "
                      "not known now; look at `brigade shards`"));
   }
-  if (std::holds_alternative<GetStatus>(operation.request)) {
+  if (const auto* asked = std::get_if<GetStatus>(&operation.request)) {
+    if (std::exchange(operation.ranks, false)) {
+      keep_busiest(*operation.chosen, operation.surveys, asked->most);
+      start_survey(operation, ticket, now);
+      return std::nullopt;
+    }
+    operation.views = std::make_unique<LimitViews>(
+        node_.members, std::exchange(operation.surveys, {}), std::move(operation.chosen));
     return status(operation, now);
   }
   if (std::holds_alternative<ListRefused>(operation.request)) {
@@ -200,7 +159,20 @@ std::optional<AdminReply> AdminOperations::surveyed(const Operation& operation, 
   return all;
 }
 
+void AdminOperations::run_limit_operations(Instant now) {
+  for (auto it = limit_operations_.begin(); it != limit_operations_.end();) {
+    if (auto reply = it->second.run(limit_operations_, now)) {
+      node_.outbox.answer(AdminAnswer{.ticket = it->first, .reply = std::move(*reply)});
+      it = limit_operations_.erase(it);
+    } else {
+      ++it;
+    }
+  }
+}
+
 void AdminOperations::run(Instant now) {
+  run_limit_operations(now);
+  views_left_ = LimitViews::kPerTurn;
   for (auto it = operations_.begin(); it != operations_.end();) {
     Operation& operation = it->second;
     if (now.slow < std::min(operation.retry_at, operation.deadline)) {
@@ -208,9 +180,12 @@ void AdminOperations::run(Instant now) {
       continue;
     }
     recover(operation, now);
-    if (auto reply = outcome(operation, now)) {
+    if (auto reply = outcome(operation, it->first, now)) {
       node_.outbox.answer(AdminAnswer{.ticket = it->first, .reply = std::move(*reply)});
       it = operations_.erase(it);
+    } else if (operation.views) {
+      operation.retry_at = now.slow;
+      ++it;
     } else {
       if (now.slow >= operation.deadline && !operation.surveys.empty()) {
         start_survey(operation, it->first, now);
@@ -230,22 +205,48 @@ TimePoint AdminOperations::next_deadline(Instant now) const {
   for (const auto& [ticket, operation] : operations_) {
     next = std::min({next, operation.deadline, operation.retry_at});
   }
+  for (const auto& [ticket, operation] : limit_operations_) {
+    next = std::min(next, operation.next_deadline());
+  }
   return next;
 }
 
 // ---- surveys ----
 
+void AdminOperations::report_limits(const SurveyRequest& request, Instant now,
+                                    SurveyReply& answer) {
+  if (!request.partial) {
+    answer.buckets = limits_.buckets(now);
+  } else if (request.busiest > 0) {
+    answer.buckets = busiest_buckets(limits_.buckets(now), request.busiest);
+  }
+  if (request.partial && request.limits.empty()) {
+    return;
+  }
+  const std::set<std::string_view> named(request.limits.begin(), request.limits.end());
+  for (const std::string_view limit : named) {
+    if (auto bucket = request.partial ? limits_.bucket_report(limit, now) : std::nullopt) {
+      answer.buckets.push_back(*std::move(bucket));
+    }
+  }
+  for (const auto& [shard, replica] : node_.replicas) {
+    for (PoolReport& pool : replica->pools(now)) {
+      if (!request.partial || named.contains(pool.ledger.limit)) {
+        answer.pools.push_back(std::move(pool));
+      }
+    }
+  }
+}
+
 SurveyReply AdminOperations::own_survey(const SurveyRequest& request, Instant now) {
-  SurveyReply answer{.buckets = limits_.buckets(now)};
+  SurveyReply answer;
+  report_limits(request, now, answer);
   answer.changes.assign(changes_.begin(), changes_.end());
   if (!request.refused.empty()) {
     answer.refused = limits_.refused_keys().report(request.refused, now.slow);
   }
   for (const auto& [shard, replica] : node_.replicas) {
     answer.replicas.push_back(replica->report(now));
-    for (PoolReport& pool : replica->pools(now)) {
-      answer.pools.push_back(std::move(pool));
-    }
     if (replica->serves()) {
       for (const auto& [name, value] : replica->store().overrides()) {
         answer.overrides.push_back(value);
@@ -268,8 +269,11 @@ void AdminOperations::on(NodeId from, const SurveyRequest& request, Instant now)
 
 void AdminOperations::on(NodeId from, const SurveyReply& answer) {
   keep(answer.changes);
+  for (auto& [ticket, operation] : limit_operations_) {
+    operation.on(answer);
+  }
   const auto found = operations_.find(answer.ticket);
-  if (found != operations_.end() && found->second.silent.erase(from) > 0) {
+  if (found != operations_.end() && !found->second.views && found->second.silent.erase(from) > 0) {
     found->second.surveys[from] = answer;
     found->second.retry_at = TimePoint{};
   }

@@ -1,14 +1,9 @@
 #include "node/service/cluster_status.h"
 
 #include <algorithm>
-#include <string_view>
 #include <tuple>
-#include <unordered_map>
 #include <utility>
 #include <vector>
-
-#include "bucket/fairness.h"
-#include "node/types/key_space.h"
 
 namespace brigade::node {
 namespace {
@@ -85,44 +80,6 @@ ClusterVersion version_of(const Surveys& surveys) {
   return lowest;
 }
 
-// What members say of each limit.
-struct Reports {
-  const PoolReport* pool = nullptr;
-  std::vector<std::pair<NodeId, const BucketReport*>> buckets;
-};
-using ReportsByLimit = std::unordered_map<std::string_view, Reports>;
-
-ReportsByLimit by_limit(const Surveys& surveys) {
-  ReportsByLimit all;
-  for (const auto& [id, survey] : surveys) {
-    for (const PoolReport& pool : survey.pools) {
-      all[pool.ledger.limit].pool = &pool;
-    }
-    for (const BucketReport& bucket : survey.buckets) {
-      all[bucket.ledger.limit].buckets.emplace_back(id, &bucket);
-    }
-  }
-  return all;
-}
-
-LimitView limit_view(const bucket::LimitSpec& spec, const ReportsByLimit& reports,
-                     const Members& members) {
-  LimitView limit{.spec = spec,
-                  .shard = ShardMap::home_of(spec.name, members.self().shards).value(),
-                  .pool = {.effective_rate = spec.rate, .effective_burst = spec.burst}};
-  if (const auto found = reports.find(spec.name); found != reports.end()) {
-    limit.pool = found->second.pool != nullptr ? *found->second.pool : limit.pool;
-    for (const auto& [id, bucket] : found->second.buckets) {
-      const bucket::LendFlow flow{.lent = bucket->totals.lent, .borrowed = bucket->totals.borrowed};
-      limit.lend_balance = std::max(limit.lend_balance, bucket::lend_imbalance(flow));
-      limit.buckets.push_back({.node = members.name_of(id), .report = *bucket});
-    }
-  }
-  std::sort(limit.buckets.begin(), limit.buckets.end(),
-            [](const BucketView& a, const BucketView& b) { return a.node < b.node; });
-  return limit;
-}
-
 std::vector<MemberView> member_views(const Surveys& surveys, const Members& members,
                                      const MemberView& own) {
   std::vector<MemberView> views{own};
@@ -149,6 +106,15 @@ std::vector<MemberView> member_views(const Surveys& surveys, const Members& memb
 
 }  // namespace
 
+SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request) {
+  if (member.version < kManyLimitsVersion) {
+    request.partial = false;
+    request.limits.clear();
+    request.busiest = 0;
+  }
+  return request;
+}
+
 StatusView status_of(const Surveys& surveys, const Members& members, const OwnStatus& own) {
   const NodeConfig& self = members.self();
   StatusView view{.node = {.id = self.id,
@@ -163,10 +129,6 @@ StatusView status_of(const Surveys& surveys, const Members& members, const OwnSt
                               {.info = view.node, .load = own.load, .draining = own.draining});
   view.shards = shard_views(surveys, members);
   view.cluster_version = version_of(surveys);
-  const ReportsByLimit reports = by_limit(surveys);
-  for (const auto& [name, config] : own.limits) {
-    view.limits.push_back(limit_view(config.spec, reports, members));
-  }
   return view;
 }
 

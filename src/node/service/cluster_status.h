@@ -11,14 +11,17 @@ namespace brigade::node {
 // By member; those that did not answer in time are missing.
 using Surveys = std::map<NodeId, SurveyReply>;
 
+// The request as this member can read it: an older program is asked for all limits.
+[[nodiscard]] SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request);
+
 // Of the node that was asked: what it alone knows.
 struct OwnStatus {
   double uptime_s = 0;
   const LoadReport& load;
   bool draining = false;
-  const ConfigsByName& limits;
 };
 
+// Without the limits: LimitViews adds those.
 [[nodiscard]] StatusView status_of(const Surveys& surveys, const Members& members,
                                    const OwnStatus& own);
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <utility>
 
 #include "node/store/request_ids.h"
@@ -92,20 +91,6 @@ void add_overrides(const std::vector<KeyRecord>& keys, std::vector<Override>& ou
   for (const KeyRecord& one : keys) {
     if (one.by_hand.terms) {
       out.push_back({.limit = one.id.limit, .node = {}, .rule = one.by_hand, .key = one.key});
-    }
-  }
-}
-
-void add_declared(const std::vector<KeyRecord>& keys, std::vector<LimitView>& limits) {
-  std::map<std::string_view, std::map<std::string, bucket::KeyTerms>> declared;
-  for (const KeyRecord& one : keys) {
-    if (one.declared) {
-      declared[one.id.limit].emplace(one.key, *one.declared);
-    }
-  }
-  for (LimitView& limit : limits) {
-    for (const auto& [key, terms] : declared[limit.spec.name]) {
-      limit.spec.keys.push_back({.key = key, .terms = terms});
     }
   }
 }

@@ -47,8 +47,7 @@ std::vector<KeyRecord> wanted_keys(const std::vector<KeyRecord>& all, const Ledg
 // Why it is refused; nullopt: it is not. Null: no such limit is declared.
 std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec);
 std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitSpec* spec);
-// As operators see what was said by hand, and as a file declares the rest.
+// As operators see what was said by hand.
 void add_overrides(const std::vector<KeyRecord>& keys, std::vector<Override>& out);
-void add_declared(const std::vector<KeyRecord>& keys, std::vector<LimitView>& limits);
 
 }  // namespace brigade::node

@@ -9,6 +9,8 @@ namespace {
 
 // Longer than it takes the node that was asked for a change to do it.
 constexpr Duration kCompareEvery = base::seconds(1);
+// After an entry that had no room for all that is missing.
+constexpr Duration kCompareSoon = base::milliseconds(100);
 
 }  // namespace
 
@@ -37,28 +39,43 @@ void LimitCopies::run(Instant now) {
       continue;
     }
     COVERED("a shard copies limits that nobody told it of");
+    if (copy.limits.size() + copy.dropped.size() == kCopiedMax) {
+      next_ = now.slow + kCompareSoon;
+    }
     Ticket ticket = 0;
     node_.outbox.propose(shard, ticket, std::move(copy));
   }
 }
 
+// Both tables are in the order of the names: one walk compares them.
 Configure LimitCopies::missing(ShardId shard, const TokenStore& store) const {
   Configure copy;
+  auto known = store.limits().begin();
+  const auto end = store.limits().end();
+  const auto pass_deleted = [&] {
+    const ShardId home = ShardMap::home_of(known->first, node_.config.shards);
+    if (home != shard && sessions_.of(home).config_known() >= known->second.version &&
+        copy.dropped.size() < kCopiedMax) {
+      copy.dropped.push_back(known->first);
+    }
+    ++known;
+  };
   for (const auto& [name, decided] : limits_.configs()) {
-    const ConfigRecord* const known = store.limit(name);
-    const bool older =
-        known == nullptr || (known->version < decided.version && known->spec != decided.spec);
-    if (older && !store.is_home(name)) {
+    while (known != end && known->first < name) {
+      pass_deleted();
+    }
+    bool older = true;
+    if (known != end && known->first == name) {
+      older = known->second.version < decided.version && known->second.spec != decided.spec;
+      ++known;
+    }
+    if (older && copy.limits.size() < kCopiedMax && !store.is_home(name)) {
       copy.limits.push_back(decided.spec);
       copy.versions.push_back(decided.version);
     }
   }
-  for (const auto& [name, known] : store.limits()) {
-    const ShardId home = ShardMap::home_of(name, node_.config.shards);
-    if (home != shard && !limits_.configs().contains(name) &&
-        sessions_.of(home).config_known() >= known.version) {
-      copy.dropped.push_back(name);
-    }
+  while (known != end) {
+    pass_deleted();
   }
   if (!copy.dropped.empty()) {
     // These first: together there may be more limits than a shard takes.

@@ -16,6 +16,8 @@ namespace brigade::node {
 
 class LimitCopies {
  public:
+  static constexpr std::size_t kCopiedMax = 256;  // in one entry
+
   // All must outlive this.
   LimitCopies(const NodeContext& node, const Sessions& sessions, const LocalLimits& limits)
       : node_(node), sessions_(sessions), limits_(limits) {}
@@ -31,7 +33,7 @@ class LimitCopies {
     std::vector<Version> decided;  // by shard, as this node serves them
     friend bool operator==(const Compared&, const Compared&) = default;
   };
-  // What the shard lacks of what others have decided.
+  // What the shard lacks of what others have decided; kCopiedMax limits at most.
   [[nodiscard]] Configure missing(ShardId shard, const TokenStore& store) const;
 
   NodeContext node_;

@@ -97,16 +97,17 @@ Outcome TokenStore::apply_one(std::uint64_t index, const OpenSession& command) {
 }
 
 void TokenStore::end_session(Account account, const std::vector<ReturnedTokens>& returned) {
+  std::map<const Ledger*, Tokens> back;
+  for (const ReturnedTokens& item : returned) {
+    if (const Ledger* known = ledger(item.ledger);
+        known != nullptr && known->shares().contains(account)) {
+      Tokens& tokens = back[known];
+      tokens = std::max(tokens, left_of(known->shares().at(account), item));
+    }
+  }
   std::vector<LedgerId> changed;
   for (auto& [id, ledger] : ledgers_) {
-    const auto share = ledger.shares().find(account);
-    Tokens tokens;
-    for (const ReturnedTokens& item : returned) {
-      if (item.ledger == id && share != ledger.shares().end()) {
-        tokens = std::max(tokens, left_of(share->second, item));
-      }
-    }
-    if (ledger.release(account, tokens, meta_.stamp)) {
+    if (ledger.release(account, back[&ledger], meta_.stamp)) {
       touch(LedgerRecord{.id = id, .ledger = ledger});
       changed.push_back(id);
     }
@@ -256,7 +257,8 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   }
   Outcome outcome{.version = meta_.config_version};
   change_keys(index, command, outcome);
-  sweep_buckets(buckets_.limits());
+  sweep_buckets(meta_.version >= kManyLimitsVersion ? command.limits.size() + gone.size()
+                                                    : buckets_.limits());
   return outcome;
 }
 

@@ -2,7 +2,9 @@
 // JSON.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -83,13 +85,17 @@ struct StatusView {
   std::vector<MemberView> members;
   std::vector<ShardView> shards;
   std::vector<LimitView> limits;
+  // Set if `limits` may not be all of the cluster: how many limits the request matched.
+  std::optional<std::size_t> limits_total;
   std::vector<ChangeEvent> changes;  // of limits and overrides, oldest first
 };
 
 // ---- commands ----
 struct PutLimits {
   std::vector<bucket::LimitSpec> limits;
-  bool prune = false;  // also delete every limit that is not listed
+  bool prune = false;       // also delete every limit that is not listed
+  std::string spared = {};  // with `prune`, limits whose names begin so stay; empty: none do
+  std::vector<std::string> dropped = {};  // also delete these, if they exist and are not listed
 };
 struct DeleteLimit {
   std::string name;
@@ -141,18 +147,37 @@ struct ListRefused {
   std::string limit;
 };
 struct GetStatus {
-  bool keys = false;  // also the terms that keys are declared with
-  std::string limit;  // of this one alone they are needed; empty: of all
+  bool keys = false;            // also the terms that keys are declared with
+  std::string limit;            // only this limit; empty: all that match
+  bool buckets = true;          // false: limits as they are declared, without pools and buckets
+  std::size_t most = SIZE_MAX;  // of more limits than this, the busiest
+  std::function<bool(const std::string& limit)> matches = {};  // none: all do
 };
 
 using AdminRequest =
     std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride, ListOverrides,
                  Transfer, Drain, Leave, Remove, ResetBucket, ListRefused, RecoverShard>;
 
+// A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
+struct ChangedLimit {
+  std::optional<bucket::LimitSpec> before;
+  std::optional<bucket::LimitSpec> after;
+  bool confirmed = true;  // false: its shard did not answer, and may commit the change or not
+};
+// What a request did to limits.
+struct ChangedLimits {
+  static constexpr std::size_t kListedMax = 20;
+  std::vector<ChangedLimit> listed;
+  // Beyond those.
+  std::size_t more = 0;
+  std::size_t more_unconfirmed = 0;
+};
+
 struct Refusal {
   enum class Kind : std::uint8_t { kBadRequest, kNotFound, kConflict, kUnavailable };
   Kind kind = Kind::kBadRequest;
-  std::string message;  // what is wrong and what to do
+  std::string message;         // what is wrong and what to do
+  ChangedLimits changed = {};  // before a shard failed in the middle of the request
 
   static Refusal bad_request(std::string why) { return {Kind::kBadRequest, std::move(why)}; }
   static Refusal not_found(std::string why) { return {Kind::kNotFound, std::move(why)}; }
@@ -164,6 +189,7 @@ struct Refusal {
 struct Done {
   std::uint64_t version = 0;
   std::vector<std::string> laggards;
+  ChangedLimits changed = {};
 };
 struct Transferred {
   base::Tokens amount;

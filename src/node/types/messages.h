@@ -279,6 +279,11 @@ struct SurveyRequest {
   bool keys = false;         // also which keys have terms of their own
   LedgerId only = {};        // of these: one limit's, or one key
   std::string refused = {};  // also which keys of this limit are refused most
+  // Buckets and pools of some limits are enough: of those that are named, and the buckets of so
+  // many of the busiest. From kManyLimitsVersion on.
+  bool partial = false;
+  std::vector<std::string> limits = {};
+  std::uint32_t busiest = 0;
 };
 struct BucketReport {
   LedgerId ledger;
