@@ -9,6 +9,7 @@ configure_file(dashboard/assets.cc.in dashboard_assets.cc @ONLY)
 
 brigade_room(api
   SOURCES
+    admin_exchange.cc
     check_options.cc
     check_reader.cc
     cluster_history.cc

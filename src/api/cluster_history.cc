@@ -148,7 +148,7 @@ void ClusterHistory::keep(ClusterEvent event) {
 // clock was set back.
 bool ClusterHistory::wants_status(std::int64_t wall_ms) const {
   const bool knows_leaders = std::find(leaders_.begin(), leaders_.end(), "") == leaders_.end();
-  const std::int64_t last_ms = spans_[current_].until_ms;
+  const std::int64_t last_ms = saw_all_ms_;
   // Every member answers each one that asks: in a large cluster that is to stay about one a second.
   const auto members = static_cast<std::int64_t>(members_.size());
   const std::int64_t every = knows_leaders ? std::max(kPointMs, members * 1000)
@@ -159,14 +159,26 @@ bool ClusterHistory::wants_status(std::int64_t wall_ms) const {
 void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   saw_leaders(status, wall_ms);
   const Span span = spans_[current_];
-  if (wall_ms >= span.until_ms && wall_ms < span.until_ms + kCountsEveryMs) {
+  const bool all = !status.limits_total;
+  const std::int64_t last_ms = all ? saw_all_ms_ : span.until_ms;
+  if ((!all && status.limits.empty()) ||
+      (wall_ms >= last_ms && wall_ms < last_ms + kCountsEveryMs)) {
     return;
   }
   if (span.until_ms == 0 || wall_ms < span.until_ms || span.until_ms - span.from_ms >= kPointMs) {
     begin_point(wall_ms);
   }
   spans_[current_].until_ms = wall_ms;
-  const bool settled = span.until_ms != 0 && wall_ms - started_ms_ > kSettlesInMs;
+  const bool settled = saw_all_ms_ != 0 && wall_ms - started_ms_ > kSettlesInMs;
+  if (!all) {
+    for (const node::LimitView& limit : status.limits) {
+      if (!limit.buckets.empty()) {
+        count(limit, settled);
+      }
+    }
+    return;
+  }
+  saw_all_ms_ = wall_ms;
   for (auto& [name, series] : limits_) {
     series.declared = false;
   }

@@ -39,7 +39,7 @@ class ClusterHistory {
   static constexpr std::int64_t kPointMs = 60'000;
   static constexpr std::size_t kPoints = 60;  // whole ones, and one that is under way
   static constexpr std::size_t kEventsKept = 100;
-  static constexpr std::size_t kLimitsMost = 5000;
+  static constexpr std::size_t kLimitsMost = 10'000;
 
   struct SeenMember {
     std::string name;
@@ -55,9 +55,9 @@ class ClusterHistory {
   // Members as this node sees them: once a second.
   void saw(const node::MemberInfo& self, const std::map<node::NodeId, node::MemberInfo>& peers,
            std::int64_t wall_ms);
-  // Whatever somebody asked for.
+  // Whatever somebody asked for; it may have only some of the limits.
   void saw(const node::StatusView& status, std::int64_t wall_ms);
-  // No status came for as long as a point lasts: one must be asked for.
+  // No status of all limits came for as long as a point lasts: one must be asked for.
   [[nodiscard]] bool wants_status(std::int64_t wall_ms) const;
 
   [[nodiscard]] const std::map<node::NodeId, SeenMember>& members() const { return members_; }
@@ -88,6 +88,7 @@ class ClusterHistory {
   void keep(ClusterEvent event);
 
   std::int64_t started_ms_ = 0;  // 0: nothing was seen yet
+  std::int64_t saw_all_ms_ = 0;  // the last status of all limits
   std::string self_;             // this node
   std::map<node::NodeId, SeenMember> members_;
   std::vector<std::string> leaders_;  // of shards; empty: not known yet

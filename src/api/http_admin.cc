@@ -1,6 +1,8 @@
 #include "api/http_admin.h"
 
 #include <algorithm>
+#include <cctype>
+#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,6 +23,7 @@ using node::StatusView;
 using Call = std::variant<AdminCall, HttpResponse>;
 
 constexpr std::size_t kReasonMax = 1024;
+constexpr std::size_t kTopMax = 10'000;
 constexpr std::int64_t kShardsMax = 1024;
 constexpr std::int64_t kYearMs = 366LL * 86'400'000;
 
@@ -72,10 +75,9 @@ AdminCall told_call(node::AdminRequest request, ordered_json holds) {
               [holds = std::move(holds)](const node::Done&) { return json_response(holds); })};
 }
 
-// `keys`: with the terms that keys are declared with.
-AdminCall status_call(std::function<HttpResponse(const StatusView&)> render, bool keys = false) {
-  return {.request = node::GetStatus{.keys = keys},
-          .render = rendered<StatusView>(std::move(render))};
+AdminCall status_call(node::GetStatus request,
+                      std::function<HttpResponse(const StatusView&)> render) {
+  return {.request = std::move(request), .render = rendered<StatusView>(std::move(render))};
 }
 
 bool wants_yaml(const HttpRequest& request) {
@@ -97,30 +99,27 @@ std::optional<bool> query_flag(std::string_view query, std::string_view name) {
 
 AdminCall get_limits(const HttpRequest& request) {
   return status_call(
-      [yaml = wants_yaml(request)](const StatusView& status) {
+      {.keys = true, .buckets = false}, [yaml = wants_yaml(request)](const StatusView& status) {
         std::vector<bucket::LimitSpec> specs;
         specs.reserve(status.limits.size());
         for (const node::LimitView& limit : status.limits) {
           specs.push_back(limit.spec);
         }
         return yaml ? yaml_response(specs) : HttpResponse{.body = limits_json(specs)};
-      },
-      true);
+      });
 }
 
-AdminCall get_limit(const HttpRequest& request, std::string name) {
-  AdminCall call = status_call(
-      [yaml = wants_yaml(request), name](const StatusView& status) {
-        for (const node::LimitView& limit : status.limits) {
-          if (limit.spec.name == name) {
-            return yaml ? yaml_response({&limit.spec, 1}) : json_response(limit_json(limit.spec));
-          }
-        }
-        return unknown_limit(name);
-      },
-      true);
-  std::get<node::GetStatus>(call.request).limit = std::move(name);
-  return call;
+AdminCall get_limit(const HttpRequest& request, const std::string& name) {
+  return status_call({.keys = true, .limit = name, .buckets = false},
+                     [yaml = wants_yaml(request), name](const StatusView& status) {
+                       for (const node::LimitView& limit : status.limits) {
+                         if (limit.spec.name == name) {
+                           return yaml ? yaml_response({&limit.spec, 1})
+                                       : json_response(limit_json(limit.spec));
+                         }
+                       }
+                       return unknown_limit(name);
+                     });
 }
 
 Call put_limits(const HttpRequest& request) {
@@ -157,8 +156,8 @@ Call put_limit(const HttpRequest& request, const std::string& name) {
   return done_call(node::PutLimits{.limits = std::move(*limits)});
 }
 
-Call get_buckets(std::string name) {
-  return status_call([name = std::move(name)](const StatusView& status) {
+Call get_buckets(const std::string& name) {
+  return status_call({.limit = name}, [name](const StatusView& status) {
     const auto buckets = buckets_json(status, name);
     return buckets ? json_response(*buckets) : unknown_limit(name);
   });
@@ -413,22 +412,30 @@ Call drain(const HttpRequest& request) {
   return told_call(drain, {{"draining", !drain.undo}});
 }
 
-AdminCall show_status(ordered_json (*render)(const StatusView&), std::int64_t wall_ms) {
-  return status_call([render, wall_ms](const StatusView& status) {
-    if (status.as_of_ms != 0) {
-      return json_response(render(status));
-    }
-    StatusView dated = status;
-    dated.as_of_ms = wall_ms;
-    return json_response(render(dated));
-  });
+Call get_status(const HttpRequest& request, std::int64_t wall_ms) {
+  auto selection = read_selection(request.query);
+  if (!selection) {
+    return bad_request(selection.error().message);
+  }
+  return status_call(
+      {.most = selection->most, .matches = selection->matches},
+      [wall_ms](const StatusView& status) {
+        return HttpResponse{
+            .body = status_text(status, status.as_of_ms != 0 ? status.as_of_ms : wall_ms)};
+      });
+}
+
+// A part of the status that has no limits.
+AdminCall show_status(ordered_json (*render)(const StatusView&)) {
+  return status_call({.most = 0},
+                     [render](const StatusView& status) { return json_response(render(status)); });
 }
 
 // Routes whose path ends in one name.
 Call named_call(Route route, const HttpRequest& request, std::string name) {
   switch (route) {
     case Route::kLimit:
-      return get_limit(request, std::move(name));
+      return get_limit(request, name);
     case Route::kPutLimit:
       return put_limit(request, name);
     case Route::kDeleteLimit:
@@ -436,7 +443,7 @@ Call named_call(Route route, const HttpRequest& request, std::string name) {
     case Route::kRefused:
       return get_refused(name);
     default:
-      return get_buckets(std::move(name));
+      return get_buckets(name);
   }
 }
 
@@ -452,6 +459,25 @@ Call paired_call(Route route, const HttpRequest& request, Pair pair, std::int64_
 }
 
 }  // namespace
+
+base::Result<LimitSelection> read_selection(std::string_view query) {
+  LimitSelection selection;
+  if (const auto top = query_value(query, "top")) {
+    const char* const end = top->data() + top->size();
+    const auto [stop, error] = std::from_chars(top->data(), end, selection.most);
+    if (error != std::errc() || stop != end || selection.most > kTopMax) {
+      return base::Error{"top: expected a whole number from 0 to " + std::to_string(kTopMax)};
+    }
+  }
+  if (auto search = query_value(query, "search"); search && !search->empty()) {
+    selection.matches = [wanted = *std::move(search)](const std::string& name) {
+      return !std::ranges::search(name, wanted, [](unsigned char a, unsigned char b) {
+                return std::tolower(a) == std::tolower(b);
+              }).empty();
+    };
+  }
+  return selection;
+}
 
 bool is_admin(Route route) {
   switch (route) {
@@ -500,13 +526,13 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kRecover:
       return recover(request);
     case Route::kStatus:
-      return show_status(&status_json, wall_ms);
+      return get_status(request, wall_ms);
     case Route::kMembers:
-      return show_status(&members_json, wall_ms);
+      return show_status(&members_json);
     case Route::kShards:
-      return show_status(&shards_json, wall_ms);
+      return show_status(&shards_json);
     case Route::kEvents:
-      return show_status(&events_json, wall_ms);
+      return show_status(&events_json);
     default: {
       auto name = percent_decoded(routed.rest);
       return name && !name->empty() ? named_call(routed.route, request, std::move(*name))

@@ -1,12 +1,16 @@
 // The control plane's routes: requests to node::AdminRequest, replies to answers.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <string>
+#include <string_view>
 #include <variant>
 
 #include "api/http_message.h"
 #include "api/http_routes.h"
+#include "base/result.h"
 #include "node/types/admin.h"
 
 namespace brigade::api {
@@ -16,6 +20,14 @@ struct AdminCall {
   node::AdminRequest request;
   std::function<HttpResponse(const node::AdminReply&)> render;
 };
+
+// Which limits an answer is to have: `?top=N`, the busiest, of those with `?search=TEXT` in their
+// names, in any case.
+struct LimitSelection {
+  std::size_t most = SIZE_MAX;
+  std::function<bool(const std::string& limit)> matches;  // none: all do
+};
+base::Result<LimitSelection> read_selection(std::string_view query);
 
 // Whether admin_call answers this route.
 bool is_admin(Route route);

@@ -56,7 +56,7 @@ struct HttpRequestReader::Parser {
     // Offers of another protocol are not taken up: what follows is HTTP all the same.
     parser->upgrade = 0;
     const bool stated = (parser->flags & F_CONTENTLENGTH) != 0;
-    if (stated && parser->content_length > self.limits_.body) {
+    if (stated && parser->content_length > self.body_max()) {
       self.refuse(self.too_large());
       return -1;  // 1 would mean that there is no body
     }
@@ -79,7 +79,7 @@ struct HttpRequestReader::Parser {
   static int on_body(http_parser* parser, const char* bytes, std::size_t size) {
     HttpRequestReader& self = reader(parser);
     self.expectation_ = false;
-    if (self.body_.size() + size > self.limits_.body) {
+    if (self.body_.size() + size > self.body_max()) {
       self.refuse(self.too_large());
       return 1;
     }
@@ -178,9 +178,15 @@ void HttpRequestReader::refuse(HttpResponse refusal) {
   }
 }
 
+std::size_t HttpRequestReader::body_max() const {
+  const bool limits_file = parser_->state.method == HTTP_PUT &&
+                           std::string_view(target_).substr(0, target_.find('?')) == "/v1/limits";
+  return limits_file ? limits_.limits_file : limits_.body;
+}
+
 HttpResponse HttpRequestReader::too_large() const {
   return error_response(413, "too_large",
-                        "expected a body of at most " + std::to_string(limits_.body) + " bytes");
+                        "expected a body of at most " + std::to_string(body_max()) + " bytes");
 }
 
 bool HttpRequestReader::count_head(std::size_t bytes) {

@@ -18,7 +18,8 @@ namespace brigade::api {
 
 struct HttpReadLimits {
   std::size_t body = std::size_t{1} << 20U;
-  std::size_t head = std::size_t{16} << 10U;  // request line and headers together
+  std::size_t head = std::size_t{16} << 10U;        // request line and headers together
+  std::size_t limits_file = std::size_t{8} << 20U;  // the body of PUT /v1/limits
 };
 
 class HttpRequestReader {
@@ -79,6 +80,7 @@ class HttpRequestReader {
   Fed parse(std::string_view bytes);
   bool begin_value();
   [[nodiscard]] bool in_trailer() const;
+  [[nodiscard]] std::size_t body_max() const;
   bool count_head(std::size_t bytes);
   void refuse(HttpResponse refusal);
   [[nodiscard]] HttpResponse too_large() const;

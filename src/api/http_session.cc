@@ -6,12 +6,12 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/admin_exchange.h"
 #include "api/dashboard.h"
 #include "api/http_access.h"
 #include "api/http_acquire.h"
 #include "api/http_admin.h"
 #include "api/http_browser_rules.h"
-#include "api/http_key_review.h"
 #include "api/http_routes.h"
 #include "api/json_history.h"
 #include "api/json_views.h"
@@ -75,7 +75,7 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
       return;
     case Route::kHistory:
     case Route::kLimitHistory:
-      answer(history(routed));
+      answer(history(routed, request));
       return;
     case Route::kMetrics:
       answer(metrics());
@@ -116,36 +116,9 @@ std::optional<HttpResponse> HttpSession::identify(const HttpRequest& request,
 // ---- control ----
 
 void HttpSession::manage(const Routed& routed, const HttpRequest& request, Answer answer) {
-  HttpRequest known = request;
-  known.user = caller_.restricted() ? std::string_view(caller_.user().name) : std::string_view();
-  auto call = admin_call(routed, known, wall_clock_());
-  if (auto* response = std::get_if<HttpResponse>(&call)) {
-    answer(std::move(*response));
-    return;
-  }
-  auto& admin = std::get<AdminCall>(call);
-  const std::string who(known.user.empty() ? request.client : known.user);
-  if (const auto refusal =
-          caller_.restricted() ? change_refusal(caller_.user(), admin.request) : std::nullopt) {
-    answer(*refuse(Denial::kNotAllowed, *refusal));
-    return;
-  }
-  if (auto error = review_keys(admin, open_levels_)) {
-    answer(std::move(*error));
-    return;
-  }
-  if (!caller_.restricted()) {
-    service_.admin(admin.request, who,
-                   [render = std::move(admin.render), answer = std::move(answer)](
-                       const node::AdminReply& reply) { answer(render(reply)); });
-    return;
-  }
-  service_.admin(admin.request, who,
-                 [user = caller_.user(), render = std::move(admin.render),
-                  answer = std::move(answer)](const node::AdminReply& reply) {
-                   const bool sees_all = user.limits.empty() && user.keys.empty();
-                   answer(render(sees_all ? reply : seen_by(user, reply)));
-                 });
+  exchange_admin(service_, routed, request,
+                 caller_.restricted() ? std::optional(caller_.user()) : std::nullopt, open_levels_,
+                 wall_clock_(), std::move(answer));
 }
 
 // ---- decisions ----
@@ -347,7 +320,7 @@ void HttpSession::settled(std::uint64_t token, const node::SettleReply& reply) {
 
 // ---- what this node saw ----
 
-HttpResponse HttpSession::history(const Routed& routed) {
+HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& request) {
   static const ClusterHistory kNothing;
   const ClusterHistory* const known = service_.history();
   const ClusterHistory& history = known == nullptr ? kNothing : *known;
@@ -355,8 +328,14 @@ HttpResponse HttpSession::history(const Routed& routed) {
     return caller_.restricted() ? access::limit_refusal(caller_.user(), limit) : std::nullopt;
   };
   if (routed.route == Route::kHistory) {
-    return {.body = dump(history_json(
-                history, [&](const std::string& limit) { return !refusal(limit).has_value(); }))};
+    const auto selection = read_selection(request.query);
+    if (!selection) {
+      return bad_request(selection.error().message);
+    }
+    const auto shown = [&](const std::string& limit) {
+      return !refusal(limit) && (!selection->matches || selection->matches(limit));
+    };
+    return {.body = dump(history_json(history, shown, selection->most))};
   }
   const auto limit = percent_decoded(routed.rest);
   if (!limit) {

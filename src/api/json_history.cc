@@ -1,6 +1,9 @@
 #include "api/json_history.h"
 
+#include <algorithm>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -26,7 +29,8 @@ ordered_json event_json(const ClusterEvent& event) {
 }  // namespace
 
 ordered_json history_json(const ClusterHistory& history,
-                          const std::function<bool(const std::string&)>& visible) {
+                          const std::function<bool(const std::string&)>& visible,
+                          std::size_t most) {
   ordered_json out;
   out["members"] = ordered_json::array();
   for (const auto& [id, member] : history.members()) {
@@ -40,14 +44,27 @@ ordered_json history_json(const ClusterHistory& history,
   for (const ClusterEvent& event : history.events()) {
     out["events"].push_back(event_json(event));
   }
-  out["limits"] = ordered_json::array();
+  std::vector<std::pair<std::string, LimitTotals>> limits;
   for (const auto& [name, totals] : history.last_hour()) {
     if (visible(name)) {
-      out["limits"].push_back({{"name", name},
-                               {"admitted", totals.admitted.as_double()},
-                               {"refused", totals.refused.as_double()},
-                               {"would_refuse", totals.would_refuse.as_double()}});
+      limits.emplace_back(name, totals);
     }
+  }
+  if (most != SIZE_MAX) {
+    out["limits_total"] = limits.size();
+    const auto end = limits.begin() + static_cast<std::ptrdiff_t>(std::min(most, limits.size()));
+    std::partial_sort(limits.begin(), end, limits.end(), [](const auto& a, const auto& b) {
+      return std::tie(b.second.refused, b.second.would_refuse, b.second.admitted, a.first) <
+             std::tie(a.second.refused, a.second.would_refuse, a.second.admitted, b.first);
+    });
+    limits.erase(end, limits.end());
+  }
+  out["limits"] = ordered_json::array();
+  for (const auto& [name, totals] : limits) {
+    out["limits"].push_back({{"name", name},
+                             {"admitted", totals.admitted.as_double()},
+                             {"refused", totals.refused.as_double()},
+                             {"would_refuse", totals.would_refuse.as_double()}});
   }
   return out;
 }

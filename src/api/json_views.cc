@@ -149,9 +149,10 @@ ordered_json events_json(const node::StatusView& status) {
   return out;
 }
 
-ordered_json status_json(const node::StatusView& status) {
+// The limits are written one by one: a tree of thousands would take ten times their text.
+std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
   ordered_json out;
-  out["as_of_ms"] = status.as_of_ms;
+  out["as_of_ms"] = as_of_ms;
   out["node"] = {{"name", status.node.name},
                  {"id", base::text(status.node.id)},
                  {"version", status.version},
@@ -164,12 +165,17 @@ ordered_json status_json(const node::StatusView& status) {
       status.cluster_version == 0 ? ordered_json() : ordered_json(status.cluster_version);
   out["cluster"]["members"] = std::move(members_json(status)["members"]);
   out["shards"] = std::move(shards_json(status)["shards"]);
-  out["limits"] = ordered_json::array();
-  for (const node::LimitView& limit : status.limits) {
-    out["limits"].push_back(limit_view_json(limit));
+  if (status.limits_total) {
+    out["limits_total"] = *status.limits_total;
   }
-  out["events"] = std::move(events_json(status)["events"]);
-  return out;
+  std::string text = dump(out);
+  text.back() = ',';
+  text += "\"limits\":[";
+  for (const node::LimitView& limit : status.limits) {
+    text += &limit == status.limits.data() ? "" : ",";
+    text += dump(limit_view_json(limit));
+  }
+  return text + "],\"events\":" + dump(events_json(status)["events"]) + "}";
 }
 
 std::optional<ordered_json> buckets_json(const node::StatusView& status, std::string_view limit) {

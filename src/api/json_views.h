@@ -1,6 +1,7 @@
 // What operators are shown, as JSON (docs/clients.md, HTTP).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -14,7 +15,7 @@
 namespace brigade::api {
 
 // GET /v1/status and `brigade status --json`.
-nlohmann::ordered_json status_json(const node::StatusView& status);
+std::string status_text(const node::StatusView& status, std::int64_t as_of_ms);
 // {"members":[...]} and {"shards":[...]}, as inside the status.
 nlohmann::ordered_json members_json(const node::StatusView& status);
 nlohmann::ordered_json shards_json(const node::StatusView& status);
