@@ -195,7 +195,7 @@ std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) con
   for (const SampledFamily& family : sampled) {
     out.family(family.name, family.counter ? "counter" : "gauge", family.help);
     const std::size_t shown = std::min(family.samples.size(), kSamplesMax);
-    dropped += family.samples.size() - shown;
+    dropped += family.samples.size() - shown + family.left_out;
     for (std::size_t i = 0; i < shown; ++i) {
       std::vector<Label> labels;
       for (const auto& [name, value] : family.samples[i].labels) {

@@ -33,6 +33,7 @@ struct SampledFamily {
     double value = 0;
   };
   std::vector<Sample> samples;
+  std::size_t left_out = 0;  // samples beyond kSamplesMax that were not even made
 };
 
 class DecisionMetrics {

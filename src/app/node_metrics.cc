@@ -11,17 +11,31 @@ api::SampledFamily gauge(const char* name, const char* help,
   return {.name = name, .help = help, .counter = false, .samples = std::move(samples)};
 }
 
-api::SampledFamily tokens(node::Node& node, base::Instant now) {
+using BucketReports = std::vector<node::BucketReport>;
+
+// Most samples of thousands of limits would be dropped from the page, so they are only counted.
+void add_of_limit(api::SampledFamily& family, const std::string& limit, double value,
+                  const char* label = nullptr, const char* text = nullptr) {
+  if (family.samples.size() >= api::DecisionMetrics::kSamplesMax) {
+    ++family.left_out;
+    return;
+  }
+  family.samples.push_back({.labels = {{"limit", limit}}, .value = value});
+  if (label != nullptr) {
+    family.samples.back().labels.emplace_back(label, text);
+  }
+}
+
+api::SampledFamily tokens(const BucketReports& buckets) {
   api::SampledFamily family{.name = "brigade_tokens",
                             .help =
                                 "Tokens of this node's bucket: its size and level now; lent and "
                                 "borrowed since the node's start.",
                             .counter = false,
                             .samples = {}};
-  for (const node::BucketReport& bucket : node.buckets(now)) {
+  for (const node::BucketReport& bucket : buckets) {
     const auto add = [&](const char* kind, base::Tokens amount) {
-      family.samples.push_back({.labels = {{"limit", bucket.ledger.limit}, {"kind", kind}},
-                                .value = amount.as_double()});
+      add_of_limit(family, bucket.ledger.limit, amount.as_double(), "kind", kind);
     };
     add("size", bucket.size);
     add("level", bucket.level);
@@ -38,23 +52,22 @@ void add_limits(const node::Node& node, std::vector<api::SampledFamily>& familie
   api::SampledFamily shadow =
       gauge("brigade_limit_shadow", "1 for limits in shadow, which refuse nothing.", {});
   for (const auto& [name, config] : node.limits()) {
-    const auto add = [&limit = name](api::SampledFamily& family, double value) {
-      family.samples.push_back({.labels = {{"limit", limit}}, .value = value});
-    };
-    add(rate, config.spec.rate.as_double());
-    add(burst, config.spec.burst.as_double());
-    add(shadow, config.spec.shadow ? 1 : 0);
+    add_of_limit(rate, name, config.spec.rate.as_double());
+    add_of_limit(burst, name, config.spec.burst.as_double());
+    add_of_limit(shadow, name, config.spec.shadow ? 1 : 0);
   }
-  families.insert(families.end(), {std::move(rate), std::move(burst), std::move(shadow)});
+  families.push_back(std::move(rate));
+  families.push_back(std::move(burst));
+  families.push_back(std::move(shadow));
 }
 
 // Above zero: others live on what this node could spare.
-api::SampledFamily lend_balance(node::Node& node, base::Instant now) {
+api::SampledFamily lend_balance(const BucketReports& buckets) {
   api::SampledFamily family =
       gauge("brigade_lend_balance", "Tokens lent less tokens borrowed since the node's start.", {});
-  for (const node::BucketReport& bucket : node.buckets(now)) {
-    family.samples.push_back({.labels = {{"limit", bucket.ledger.limit}},
-                              .value = (bucket.totals.lent - bucket.totals.borrowed).as_double()});
+  for (const node::BucketReport& bucket : buckets) {
+    add_of_limit(family, bucket.ledger.limit,
+                 (bucket.totals.lent - bucket.totals.borrowed).as_double());
   }
   return family;
 }
@@ -90,8 +103,7 @@ api::SampledFamily borrows(const node::Node& node) {
       continue;
     }
     const auto add = [&](const char* result, std::uint64_t count) {
-      family.samples.push_back(
-          {.labels = {{"limit", name}, {"result", result}}, .value = static_cast<double>(count)});
+      add_of_limit(family, limit->ledger().limit, static_cast<double>(count), "result", result);
     };
     const node::BorrowCounts& counts = limit->borrower().counts();
     add("granted", counts.granted);
@@ -119,10 +131,8 @@ api::SampledFamily fairness(const node::Node& node, base::Instant now) {
       {});
   for (const auto& [shard, replica] : node.replicas()) {
     for (const node::PoolReport& pool : replica->pools(now)) {
-      family.samples.push_back({.labels = {{"limit", pool.ledger.limit}, {"figure", "jain"}},
-                                .value = pool.jain / 1000.0});
-      family.samples.push_back({.labels = {{"limit", pool.ledger.limit}, {"figure", "max_min_gap"}},
-                                .value = pool.max_min_gap / 1000.0});
+      add_of_limit(family, pool.ledger.limit, pool.jain / 1000.0, "figure", "jain");
+      add_of_limit(family, pool.ledger.limit, pool.max_min_gap / 1000.0, "figure", "max_min_gap");
     }
   }
   return family;
@@ -147,13 +157,12 @@ api::SampledFamily decided(const node::Node& node) {
           .samples = {{.labels = {}, .value = static_cast<double>(node.decided())}}};
 }
 
-api::SampledFamily offered(node::Node& node, base::Instant now) {
+api::SampledFamily offered(const BucketReports& buckets) {
   api::SampledFamily family =
       gauge("brigade_load_offered",
             "Tokens per second that clients ask this node for: admitted, refused and waiting.", {});
-  for (const node::BucketReport& bucket : node.buckets(now)) {
-    family.samples.push_back(
-        {.labels = {{"limit", bucket.ledger.limit}}, .value = bucket.offered.as_double()});
+  for (const node::BucketReport& bucket : buckets) {
+    add_of_limit(family, bucket.ledger.limit, bucket.offered.as_double());
   }
   return family;
 }
@@ -189,10 +198,11 @@ void add_load(const node::LoadReport& load, std::vector<api::SampledFamily>& fam
 std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   std::vector<api::SampledFamily> families;
   add_limits(node, families);
-  families.push_back(tokens(node, now));
-  families.push_back(offered(node, now));
+  const BucketReports buckets = node.buckets(now);
+  families.push_back(tokens(buckets));
+  families.push_back(offered(buckets));
   families.push_back(borrows(node));
-  families.push_back(lend_balance(node, now));
+  families.push_back(lend_balance(buckets));
   families.push_back(lend_peers(node));
   families.push_back(hot_keys(node));
   families.push_back(fairness(node, now));

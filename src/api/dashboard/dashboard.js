@@ -1,5 +1,6 @@
 // The cluster as this node sees it: asks for /v1/status once a second, now and then for /v1/history,
-// and draws both. Rates are differences of totals, which count from each node's start.
+// and draws both. Of the limits it asks only for the busiest, and for those that are searched for.
+// Rates are differences of totals, which count from each node's start.
 'use strict';
 
 const EVERY_MS = 1000;
@@ -9,11 +10,14 @@ const EVENTS = 20;
 const KEYS = 10;  // of a limit
 const OF_ONE_REQUEST = 3;  // events
 const LINES_MOST = 200;  // of limits; the search finds the others
+const LINES_SPARE = 20;  // limits asked for beyond those in use
+const HOURS_MOST = 500;  // limits in the history
 const HOUR_MS = 3600e3;
 
 const answers = [];  // the last ones, oldest first
 let history = {members: [], events: [], limits: []};
 const lines = new Map();  // of limits, by name
+let inUse = 0;  // limits that were asked for in the last hour
 let unfolded = false;  // once, what refuses when the page is opened
 
 // ---- texts ----
@@ -92,13 +96,14 @@ function rates(limit, before, seconds) {
 
 // Every limit with its rates now and its tokens of the last hour; those that refuse most come first.
 function measured(status) {
-  const before = answers[0] || status;
-  const seconds = (status.as_of_ms - before.as_of_ms) / 1000;
-  const then = new Map(before.limits.map((limit) => [limit.name, limit]));
+  const oldest = new Map();  // a limit may have been among the busiest for some answers only
+  for (const answer of [...answers].reverse()) {
+    for (const limit of answer.limits) oldest.set(limit.name, [limit, (status.as_of_ms - answer.as_of_ms) / 1000]);
+  }
   const hours = new Map(history.limits.map((limit) => [limit.name, limit]));
   const nothing = {admitted: 0, refused: 0, would_refuse: 0};
   const limits = status.limits.map((limit) => {
-    const buckets = rates(limit, then.get(limit.name), seconds);
+    const buckets = rates(limit, ...oldest.get(limit.name));
     const sum = (field) => buckets.reduce((total, bucket) => total + bucket[field], 0);
     const now = {admitted: sum('admitted'), refused: sum('refused'), would_refuse: sum('would_refuse')};
     return {...limit, buckets, now, hour: hours.get(limit.name) || nothing};
@@ -241,27 +246,36 @@ function place(parent, children) {
   while (parent.childNodes.length > children.length) parent.lastChild.remove();
 }
 
-function some(limits) {
-  const left = limits.length - LINES_MOST;
+function some(limits, total) {
+  const left = total - Math.min(limits.length, LINES_MOST);
   const rest = left > 0 ? [element('p', 'faint', `${left} more: the search finds them.`)] : [];
   return [...limits.slice(0, LINES_MOST).map(drawLimit), ...rest];
 }
 
-function drawLimits(limits) {
-  const wanted = by('search').value.trim().toLowerCase();
+function searched() {
+  return by('search').value.trim().toLowerCase();
+}
+
+function drawLimits(status, limits) {
+  const wanted = searched();
   const found = limits.filter((limit) => wanted ? limit.name.toLowerCase().includes(wanted) : !isIdle(limit));
   const idle = wanted ? [] : limits.filter(isIdle);
+  const active = limits.filter((limit) => !isIdle(limit)).length;
+  inUse = limits.length >= status.limits_total ? active : Math.min(status.limits_total, Math.max(active, history.limits_total || 0));
+  const known = limits.length >= status.limits_total || status.searched === wanted;
+  const matching = !wanted ? inUse : status.searched === wanted ? status.found_total : found.length;
   if (!unfolded && found.some((limit) => limit.now.refused > 0)) {
     unfolded = true;
     lineOf(found[0].name).box.open = true;
   }
-  const none = wanted ? 'No limit has this in its name.' : limits.length ? 'No limit was asked for in the last hour.' :
+  const none = wanted ? (known ? 'No limit has this in its name.' : 'Searching.') : limits.length ? 'No limit was asked for in the last hour.' :
       'No limit is declared. brigade limit apply FILE declares some.';
-  place(by('limits'), found.length ? some(found) : [element('p', 'faint', none)]);
+  place(by('limits'), found.length ? some(found, matching) : [element('p', 'faint', none)]);
   const fold = by('idle');
-  fold.hidden = !idle.length;
-  fold.firstChild.textContent = count(idle.length, 'limit', 'limits') + ' nobody asked for in the last hour';
-  place(fold.lastChild, fold.open ? some(idle) : []);
+  const idleTotal = wanted ? 0 : status.limits_total - inUse;
+  fold.hidden = !idleTotal;
+  fold.firstChild.textContent = count(idleTotal, 'limit', 'limits') + ' nobody asked for in the last hour';
+  place(fold.lastChild, fold.open ? some(idle, idleTotal) : []);
 }
 
 // ---- events ----
@@ -360,7 +374,7 @@ function draw() {
   document.title = `Brigade ${status.cluster.name}`;
   by('cluster').textContent = `${status.cluster.name}, seen from ${status.node.name}`;
   drawHealth(status, limits);
-  drawLimits(limits);
+  drawLimits(status, limits);
   drawEvents(status);
   by('members').replaceChildren(...tableRows(
       [['member', ''], ['state', 'word'], ['region / zone', 'word wide'], ['votes', 'wide'], ['CPU', ''], ['memory', ''],
@@ -387,11 +401,27 @@ function others(status) {
   return alive.flatMap((member) => [' ', memberCells(member)[0]]);
 }
 
+// Adds the limits that are searched for, and their last hour, where the answer lacks some limits.
+async function addFound(status) {
+  const wanted = searched();
+  if (!wanted || status.limits.length >= status.limits_total) return;
+  const query = `top=${LINES_MOST}&search=${encodeURIComponent(wanted)}`;
+  const replies = await Promise.all([ask(`v1/status?${query}`), ask(`v1/history?${query}`)]);
+  if (!replies.every((reply) => reply.ok)) return;
+  const [found, hours] = await Promise.all(replies.map((reply) => reply.json()));
+  const merged = (...lists) => [...new Map(lists.flat().map((limit) => [limit.name, limit])).values()];
+  status.limits = merged(found.limits, status.limits);
+  history.limits = merged(history.limits, hours.limits);
+  status.searched = wanted;
+  status.found_total = found.limits_total;
+}
+
 let looks = 0;
 
 async function look() {
   try {
-    const reply = await ask('v1/status');
+    const most = by('idle').open ? LINES_MOST : Math.min(LINES_MOST, inUse + LINES_SPARE);
+    const reply = await ask(`v1/status?top=${most}`);
     if (reply.status === 401 || reply.status === 403) {
       const {code, message} = (await reply.json()).error;
       if (code === 'unauthorized' || code === 'forbidden') return askForToken(message);
@@ -399,10 +429,11 @@ async function look() {
     if (!reply.ok) throw new Error(`it answers ${reply.status}`);
     const status = await reply.json();
     if (looks++ % HISTORY_EVERY === 0) {
-      const told = await ask('v1/history');
+      const told = await ask(`v1/history?top=${HOURS_MOST}`);
       if (told.ok) history = await told.json();
       if (looks === 1) await showUser();
     }
+    await addFound(status);
     answers.push(status);
     if (answers.length > RATED_OVER) answers.shift();
     draw();

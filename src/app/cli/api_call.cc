@@ -35,6 +35,9 @@ Outcome failed(const std::string& message) {
 
 Outcome outcome_of(const ApiCall& call, const HttpReply& reply, bool as_json) {
   const bool answered = reply.status == 200 || (reply.status == 429 && call.may_be_refused);
+  if (answered && call.show_raw) {
+    return call.show_raw(reply.body);
+  }
   if (answered && call.raw) {
     const std::string own = as_json ? call.as_json : "";
     return {.exit_code = kOk, .out = as_lines(own.empty() ? reply.body : own), .err = {}};
@@ -45,7 +48,7 @@ Outcome outcome_of(const ApiCall& call, const HttpReply& reply, bool as_json) {
       return failed("the node's answer is not what this version of brigade expects");
     }
     Outcome outcome = call.show(body);
-    if (as_json && !call.own_json) {
+    if (as_json) {
       outcome.out = as_lines(reply.body);
     }
     return outcome;

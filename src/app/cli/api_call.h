@@ -32,10 +32,10 @@ struct ApiCall {
   bool may_be_negative = true;
   // Whether 503 does so, too ("not ready").
   bool unavailable_is_negative = false;
-  // Whether `show` makes the JSON itself, when that is wanted.
-  bool own_json = false;
   // Whether the body of a 200 is printed as it is.
   bool raw = false;
+  // What such a body means, if it is not to be printed.
+  std::function<Outcome(const std::string&)> show_raw = {};
   // What --json prints in place of such a body; empty: the body is JSON, or there is no --json.
   const char* as_json = "";
   // Whether a refusal of the node is told.

@@ -75,6 +75,9 @@ LimitChanges limit_changes(std::span<const LimitSpec> before, std::span<const Li
   LimitChanges changes;
   for (const LimitSpec& limit : applied) {
     const LimitSpec* const was = named(old, limit.name);
+    if (was != nullptr && *was == limit) {
+      continue;
+    }
     auto fields = api::changed_fields(was, &limit);
     // The node tells classes in another order than the file.
     if (was == nullptr || !fields.empty()) {

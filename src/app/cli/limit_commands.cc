@@ -5,6 +5,7 @@
 #include <sstream>
 #include <utility>
 
+#include "api/key_warnings.h"
 #include "api/limits_file.h"
 #include "app/cli/answer_text.h"
 #include "app/cli/commands.h"
@@ -46,14 +47,15 @@ std::string counted(std::size_t limits) {
   return std::to_string(limits) + (limits == 1 ? " limit" : " limits");
 }
 
+// As a limits file: that leaves out the defaults, and is read several times as fast as the JSON.
 ApiCall look_at_limits() {
-  return {.ask = {.target = "/v1/limits", .body = {}}, .show = {}};
+  return {.ask = {.target = "/v1/limits?format=yaml", .body = {}}, .show = {}};
 }
 
 // Against what the node answered.
-base::Result<LimitChanges> changes_from(const json& answer,
+base::Result<LimitChanges> changes_from(const std::string& answer,
                                         std::span<const bucket::LimitSpec> limits, bool prune) {
-  const auto before = api::read_limits(answer.dump(), "the node's answer");
+  const auto before = api::read_limits(answer, "the node's answer");
   if (!before) {
     return before.error();
   }
@@ -63,15 +65,14 @@ base::Result<LimitChanges> changes_from(const json& answer,
 // Ends as diff does: 1 when there is a difference.
 int show_diff(const NodeFlags& flags, std::span<const bucket::LimitSpec> limits, bool prune) {
   ApiCall look = look_at_limits();
-  look.own_json = true;
-  look.show = [&](const json& answer) {
+  look.show_raw = [&](const std::string& answer) {
     const auto changes = changes_from(answer, limits, prune);
     if (!changes) {
       return failed(changes.error().message);
     }
     return Outcome{.exit_code = changes->empty() ? kOk : kNegative,
                    .out = flags.as_json ? diff_json(*changes).dump() + '\n' : diff_text(*changes),
-                   .err = {}};
+                   .err = warnings_text(api::key_warnings(limits, nullptr))};
   };
   return run(flags, look);
 }
@@ -90,14 +91,14 @@ int apply(const NodeFlags& flags, const Apply& wanted) {
     const json valid = {{"valid", true}, {"limits", limits.value().size()}};
     return tell({.exit_code = kOk,
                  .out = flags.as_json ? valid.dump() + '\n' : count + ", all valid\n",
-                 .err = {}});
+                 .err = warnings_text(api::key_warnings(limits.value(), nullptr))});
   }
   if (wanted.diff) {
     return show_diff(flags, limits.value(), wanted.prune);
   }
   std::string changes;
   ApiCall look = look_at_limits();
-  look.show = [&](const json& answer) {
+  look.show_raw = [&](const std::string& answer) {
     if (const auto found = changes_from(answer, limits.value(), wanted.prune)) {
       changes = changes_text(*found);
     }

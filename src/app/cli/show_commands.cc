@@ -42,6 +42,18 @@ void add_show(CLI::App& app, int& exit_code, const Show& shown) {
   });
 }
 
+void add_status(CLI::App& app, int& exit_code) {
+  CLI::App* command =
+      app.add_subcommand("status", "one screen: members, shards, the 10 busiest limits");
+  const auto all = std::make_shared<bool>(false);
+  command->add_flag("--all", *all, "every limit, with its buckets per node; --json has all, too");
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, all, &exit_code] {
+    const char* target = *all || flags->as_json ? "/v1/status" : "/v1/status?top=10";
+    exit_code = run(*flags, show(target, &status_text));
+  });
+}
+
 void add_show_of_limit(CLI::App& app, int& exit_code, const Show& shown) {
   CLI::App* command = app.add_subcommand(shown.name, shown.description);
   const auto name = std::make_shared<std::string>();
@@ -56,8 +68,7 @@ void add_show_of_limit(CLI::App& app, int& exit_code, const Show& shown) {
 }  // namespace
 
 void add_show_commands(CLI::App& app, int& exit_code) {
-  add_show(app, exit_code,
-           {"status", "one screen: members, shards, limits, buckets per node", &status_text});
+  add_status(app, exit_code);
   add_show(app, exit_code,
            {"members", "the cluster's members, their addresses and load", &shown_members});
   add_show(app, exit_code, {"shards", "the Raft shards: leader, term, voters", &shown_shards});

@@ -268,6 +268,11 @@ std::string status_text(const json& status) {
   out += '\n' + members_text(list_at(at(status, "cluster"), "members"));
   out += '\n' + shards_text(list_at(status, "shards"));
   out += '\n' + limits_text(limits);
+  const auto total = static_cast<std::size_t>(number_at(status, "limits_total"));
+  if (total > limits.size()) {
+    return out + "the " + std::to_string(limits.size()) + " busiest of " + std::to_string(total) +
+           " limits; `brigade status --all` shows all, `brigade buckets LIMIT` one\n";
+  }
   Table buckets = buckets_table(true, has_shadow(limits));
   for (const json& limit : limits) {
     add_buckets(buckets, limit, true);

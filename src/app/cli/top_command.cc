@@ -26,18 +26,21 @@ constexpr base::Duration kAnswers = base::seconds(3);
 // Asks one node; another one as soon as that does not answer.
 class ClusterReader {
  public:
-  ClusterReader(NodeAccess access, base::Duration answering)
+  // `all_limits`: else only the busiest are read.
+  ClusterReader(NodeAccess access, base::Duration answering, bool all_limits)
       : access_(std::move(access)),
+        status_target_(all_limits ? "/v1/status" : "/v1/status?top=100"),
+        history_target_(all_limits ? "/v1/history" : "/v1/history?top=500"),
         patience_{.connecting = kConnects, .answering = std::min(answering, kAnswers)} {}
 
   // What is wrong if no node answered.
   base::Status read() {
-    auto status = ask("/v1/status");
+    auto status = ask(status_target_);
     for (std::size_t tried = 0; !status && !others_.empty() && tried < kNodesToTry; ++tried) {
       others_.push_back(std::exchange(access_.address, others_.front()));
       others_.pop_front();
       readings_ = 0;  // it has another history
-      status = ask("/v1/status");
+      status = ask(status_target_);
     }
     if (!status) {
       return status.error();
@@ -48,7 +51,7 @@ class ClusterReader {
       statuses_.pop_front();
     }
     if (readings_++ % kHistoryEvery == 0) {
-      if (auto history = ask("/v1/history")) {
+      if (auto history = ask(history_target_)) {
         history_ = std::move(history).value();
       }
     }
@@ -94,6 +97,8 @@ class ClusterReader {
   }
 
   NodeAccess access_;
+  const char* status_target_;
+  const char* history_target_;
   HttpPatience patience_;
   std::deque<net::HostPort> others_;  // nodes, the next one first
   std::deque<json> statuses_;         // oldest first
@@ -199,7 +204,7 @@ void add_top_command(CLI::App& app, int& exit_code) {
       return;
     }
     ClusterReader reader(std::move(access).value(),
-                         base::milliseconds(milliseconds_of(flags->timeout)));
+                         base::milliseconds(milliseconds_of(flags->timeout)), flags->as_json);
     if (const auto status = reader.read(); !status) {
       exit_code = tell(failed(status.error().message));
     } else if (*once || flags->as_json || !Terminal::is_there()) {

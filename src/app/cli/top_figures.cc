@@ -153,6 +153,15 @@ json top_figures(const json& before, const json& now, const json& history) {
                   {"limits", json::array()},
                   {"idle_limits", idle},
                   {"events", events_of(now, history)}};
+  if (const auto total = static_cast<long long>(number_at(now, "limits_total"));
+      total > std::ssize(list_at(now, "limits"))) {
+    // The node listed only its busiest limits. Its history counts those of the last hour.
+    const auto shown = static_cast<long long>(limits.size());
+    const auto asked =
+        std::clamp(static_cast<long long>(number_at(history, "limits_total")), shown, total);
+    figures["idle_limits"] = total - asked;
+    figures["unlisted_limits"] = asked - shown;
+  }
   for (auto& [order, limit] : limits) {
     figures["limits"].push_back(std::move(limit));
   }

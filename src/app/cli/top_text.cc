@@ -309,6 +309,9 @@ std::vector<TopLine> top_lines(const json& figures, const TopScreen& screen) {
   const auto idle = static_cast<long long>(number_at(figures, "idle_limits"));
   const std::size_t below = limits.size() - std::min(limits.size(), skipped + limits_most);
   std::string rest = below == 0 ? "" : std::to_string(below) + " more below; ";
+  if (const auto unlisted = static_cast<long long>(number_at(figures, "unlisted_limits"))) {
+    rest += std::to_string(unlisted) + " less busy not listed; ";
+  }
   rest += amount_of(idle, "limit", "limits") + " that nobody asked for in the last hour";
   lines.push_back({.text = clipped(rest, screen.columns)});
   lines.push_back({});
