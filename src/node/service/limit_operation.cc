@@ -17,6 +17,8 @@ constexpr Duration kKeysPatience = base::seconds(2);
 constexpr Duration kFirstRepeat = base::milliseconds(300);
 constexpr Duration kLongestRepeat = base::milliseconds(1200);
 constexpr Duration kRedirectPause = base::milliseconds(30);
+// Nodes that disagree about a leader make news of one with each redirect.
+constexpr Duration kNewLeaderPause = base::milliseconds(5);
 constexpr Duration kServedEvery = base::milliseconds(10);  // gossip wakes nobody
 // Limits that a node applies for one batch, in all of its replicas together.
 constexpr std::size_t kAppliedPerBatch = 2048;
@@ -65,6 +67,8 @@ void LimitOperation::on(NodeId from, const ProposeReply& reply, Instant now) {
   const Outcome& outcome = reply.outcome;
   if (reply.elsewhere || reply.unknown) {
     node_.outbox.leaders().redirected(shard, from, reply.leader);
+    entry->second.ticket = 0;  // answers to its repetitions must not redirect again
+    entry->second.refused.clear();
     due_ = std::min(due_, now.slow + kRedirectPause);
     return;
   }
@@ -104,7 +108,7 @@ void LimitOperation::serves(NodeId member, const ConfigHint& hint) {
 }
 
 void LimitOperation::new_leader(Instant now) {
-  due_ = std::min(due_, now.slow);
+  due_ = std::min(due_, now.slow + kNewLeaderPause);
 }
 
 void LimitOperation::decided(ShardId shard, Version version) {
