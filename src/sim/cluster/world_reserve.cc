@@ -306,7 +306,16 @@ void World::note_reservation(const ReservationOwner& reservation_owner,
 void World::note_together() {
   for (auto& [ticket, one] : together_) {
     const Machine& machine = *machines_[one.machine];
-    if (!one.kept.empty() || !machine.node || machine.life != one.life) {
+    if (!machine.node || machine.life != one.life) {
+      continue;
+    }
+    // A refusal gives them back at once, and is answered when it has looked at the other parts.
+    if (!one.kept.empty() && machine.node->keeping(ticket).empty()) {
+      for (const node::ReservationId& id : std::exchange(one.kept, {})) {
+        end_kept_here(machine, id.sequence, Tokens{});
+      }
+    }
+    if (!one.kept.empty()) {
       continue;
     }
     one.kept = machine.node->keeping(ticket);
