@@ -188,6 +188,13 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
   for (std::size_t i = 0; i < command.changes.size(); ++i) {
     const auto& [id, account] = subject_of(command.changes[i]);
     const Ledger* ledger = store_.ledger(id);
+    const bool done = i < outcome.changes.size() && outcome.changes[i] == Applied::kDone;
+    if (const auto* ack = std::get_if<AckShrink>(&command.changes[i]);
+        ack != nullptr && done && (ledger == nullptr || !ledger->shares().contains(account))) {
+      // The share of a deleted limit is gone, and the next one counts its grants from zero. The
+      // node must do so too, or it takes the first grant for one that it had (protocol 4.1).
+      told[account].push_back({.ledger = id, .epoch = Epoch(ack->epoch.value() + 1)});
+    }
     if (ledger == nullptr) {
       forget(id);
       continue;
@@ -197,7 +204,7 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
     }
     Limit& limit = limits_[id];
     limit.proposed.erase(account);
-    if (i >= outcome.changes.size() || outcome.changes[i] != Applied::kDone) {
+    if (!done) {
       look_soon(id, limit, now);
       continue;
     }

@@ -1,5 +1,6 @@
 // The wait that a refusal tells is long enough, and not much longer (protocol 6.6).
 #include <cstdint>
+#include <variant>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -58,6 +59,22 @@ TEST_CASE("a client of CL.THROTTLE that waits as long as it was told is admitted
     for (int i = 0; i < 3; ++i) {
       wait_as_told(alone, throttle());
       CHECK(throttle().admitted());
+    }
+  }
+}
+
+TEST_CASE("a limit that is deleted and declared again at once tells nobody to wait") {
+  for (const std::int64_t gap_ms : {0, 20, 200, 600}) {
+    for (const Kind& kind : kinds()) {
+      CAPTURE(kind.spec.name);
+      CAPTURE(gap_ms);
+      Alone alone;
+      alone.declare({kind.spec});
+      REQUIRE(std::holds_alternative<Done>(alone.admin(DeleteLimit{.name = kind.spec.name})));
+      alone.run(gap_ms);
+      alone.declare({kind.spec});
+      const std::int64_t nearly_all = kind.spec.burst.floor() - 1;
+      CHECK(alone.acquire(of_key(kind.spec.name.c_str(), kind.key, nearly_all)).admitted());
     }
   }
 }
