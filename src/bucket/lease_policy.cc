@@ -95,6 +95,18 @@ std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, con
   return chosen;
 }
 
+std::vector<LenderChoice> collect_from(std::span<const Candidate> candidates, Tokens want) {
+  std::vector<Candidate> order(candidates.begin(), candidates.end());
+  std::sort(order.begin(), order.end(), [](const Candidate& a, const Candidate& b) {
+    return std::pair(-a.expected, a.id) < std::pair(-b.expected, b.id);
+  });
+  std::vector<LenderChoice> chosen;
+  for (std::size_t i = 0; i < std::min(order.size(), kLendersMost); ++i) {
+    chosen.push_back({.id = order[i].id, .want = want, .part = true});
+  }
+  return chosen;
+}
+
 Tokens lendable(const LendInput& lender, const LendRequest& request) {
   const Rate beyond = std::max(Rate{}, lender.demand - lender.rate);
   const Tokens kept =

@@ -72,6 +72,10 @@ struct Wanted {
 };
 std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, const Wanted& wanted);
 
+// The kLendersMost richest peers, each for all of `want` or any part of it, however little they are
+// expected to have. What they lend too much goes back.
+std::vector<LenderChoice> collect_from(std::span<const Candidate> candidates, base::Tokens want);
+
 // A lender's bucket when it is asked.
 struct LendInput {
   base::Tokens level;

@@ -166,6 +166,8 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
   }
   out.verdict = share_.valid(now) ? Verdict::kRefused : Verdict::kNoRights;
   fill(out, request.cost, index, now);
+  borrower_.request_is_short(now.slow);
+  borrower_.told_to_wait(out.retry_after, now.slow);
   return Status::kShort;
 }
 
@@ -294,6 +296,7 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
                                                   : Verdict::kNoRights;
     share_.totals().refused += one.cost;
     fill(answer.decision, one.cost, one.priority, now);
+    borrower_.told_to_wait(answer.decision.retry_after, now.slow);
     if (config_.spec.shadow && cast_shadow(answer.decision)) {
       shadowed_ += one.cost;
     }

@@ -21,6 +21,10 @@ constexpr base::Duration kDoubtful = base::milliseconds(20);
 constexpr base::Duration kLongestLease = 10 * bucket::kLeaseLasts;
 // A node that did not ask for so long begins anew.
 constexpr base::Duration kLongAgo = base::milliseconds(250);
+// A client that waits as it was told comes at most so much later, and a tenth of its wait.
+constexpr base::Duration kRetryLate = base::milliseconds(5);
+// Collecting from all peers in vain costs a node one round in this time.
+constexpr base::Duration kCollectEvery = base::seconds(1);
 
 bool is_little(Tokens got, Tokens want) {
   return got <= Tokens{} || got < want.scaled(1, 4);
@@ -37,6 +41,23 @@ void TokenBorrower::heard(NodeId peer, const bucket::BucketState& state, base::D
   if (!fresh && now - age >= known->second.at) {
     known->second = {.state = state, .at = now - age};
   }
+}
+
+void TokenBorrower::told_to_wait(base::Duration wait, TimePoint now) {
+  const bool soon = wait < kLongAgo * 1000;
+  retry_from_ = soon ? now + wait - wait / 100 : base::kNever;
+  retry_until_ = soon ? now + wait + wait / 10 + kRetryLate : TimePoint{};
+}
+
+void TokenBorrower::request_is_short(TimePoint now) {
+  if (now >= retry_from_ && now <= retry_until_ && now >= collects_again_ && awaited_ == 0) {
+    COVERED("a client comes back when it was told to: all peers are asked");
+    collects_next_ = true;
+    next_round_ = now;
+    dry_ = false;
+    tries_ = 0;
+  }
+  retry_from_ = base::kNever;
 }
 
 bool TokenBorrower::hopeful(Tokens lacks, Rate demand, TimePoint now) const {
@@ -68,7 +89,9 @@ std::vector<bucket::Candidate> TokenBorrower::candidates(const PeerTable& peers,
 }
 
 void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
-  const bool moved = needs.own.demand > demand_.scaled(2, 1) || now > next_round_ + kLongAgo;
+  collects_ = std::exchange(collects_next_, false) && needs.first > Tokens{};
+  const bool moved =
+      collects_ || needs.own.demand > demand_.scaled(2, 1) || now > next_round_ + kLongAgo;
   load_moved_ = moved ? now : load_moved_;
   // What is answered so late is over when it comes.
   while (!open_.empty() && open_.begin()->second.sent.slow + kLongestLease < now) {
@@ -131,7 +154,9 @@ void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerT
   std::vector<bucket::LenderChoice> chosen;
   if (!index) {
     const auto list = candidates(peers, now.slow);
-    chosen = bucket::whom_to_ask(list, {.want = want, .first = needs.first, .unit = needs.unit});
+    chosen = collects_ ? bucket::collect_from(list, want)
+                       : bucket::whom_to_ask(
+                             list, {.want = want, .first = needs.first, .unit = needs.unit});
   }
   Tokens sum;
   bool leader = false;
@@ -222,6 +247,9 @@ void TokenBorrower::on(const TokensFound& found, Instant now) {
 }
 
 void TokenBorrower::end_round(TimePoint now) {
+  if (collects_ && got_ < first_.scaled(1, 2)) {
+    collects_again_ = now + kCollectEvery;
+  }
   const Tokens lacked = first_ > Tokens{} ? first_ - std::min(first_, got_) : unit_;
   if ((first_ > Tokens{} && got_ >= first_) || !is_little(got_, want_)) {
     tries_ = 0;

@@ -66,6 +66,11 @@ class TokenBorrower {
   void on(const TokensFound& found, Instant now);
   // What a peer said of its bucket, this long ago.
   void heard(NodeId peer, const bucket::BucketState& state, base::Duration age, TimePoint now);
+  // A client was told to wait so long.
+  void told_to_wait(base::Duration wait, TimePoint now);
+  // A request lacks tokens. If it comes when the last wait ends, the limit should have just enough
+  // for it, in small parts at many peers: the next round asks them whatever is known of them.
+  void request_is_short(TimePoint now);
   void forget(NodeId peer) { known_.erase(peer); }
 
   // A round is under way.
@@ -130,6 +135,12 @@ class TokenBorrower {
   base::Duration pause_{0};
   TimePoint next_round_ = TimePoint::min();
   TimePoint load_moved_ = TimePoint::min();
+  // When the client that was refused last is expected back.
+  TimePoint retry_from_ = base::kNever;
+  TimePoint retry_until_{};
+  TimePoint collects_again_ = TimePoint::min();  // after it was in vain: others take the tokens
+  bool collects_next_ = false;
+  bool collects_ = false;  // the round under way, or the last one
   BorrowCounts counts_;
 };
 

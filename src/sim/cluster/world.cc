@@ -232,6 +232,8 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
     if (parked == parked_.end()) {
       continue;
     }
+    last_decision_ = answer.decision;
+    ++totals_.answers;
     totals_.no_rights += answer.decision.verdict == node::Verdict::kNoRights ? 1 : 0;
     if (parked->second.charge) {
       if (answer.decision.overdraft && !answer.decision.decided_by) {
@@ -415,6 +417,8 @@ void World::arrive(Demand& demand) {
                                                .priority = demand.priority,
                                                .charge = demand.charge},
                                               ticket, now);
+  last_decision_ = decision.value_or(last_decision_);
+  totals_.answers += decision ? 1 : 0;
   totals_.no_rights += decision && decision->verdict == node::Verdict::kNoRights ? 1 : 0;
   if (!decision) {
     parked_[ticket] = {

@@ -79,6 +79,7 @@ struct Totals {
   std::uint64_t settled = 0;  // reservations
   Tokens refunded;            // by that
   std::uint64_t requests = 0;
+  std::uint64_t answers = 0;  // to requests of one limit that reserved nothing
   std::uint64_t admissions = 0;
   std::uint64_t messages = 0;  // between nodes, without Raft's and gossip
   Tokens offered;
@@ -133,6 +134,8 @@ class World {
     std::vector<Demand> with = {};  // asked for together with these, all or nothing
   };
   void load(const Demand& demand);
+  // The latest answer to a request of one limit that reserved nothing.
+  [[nodiscard]] const node::Decision& last_decision() const { return last_decision_; }
   // A proxy that admits by itself what this machine assigns to it, or another one later
   // (world_quota.cc).
   struct ProxyLoad {
@@ -533,6 +536,7 @@ class World {
   node::Ticket next_ticket_ = 1;
   node::Ticket look_ticket_ = 0;
   std::optional<Tokens> looked_;
+  node::Decision last_decision_;
   std::string broken_;
   Totals totals_;
   node::Actions actions_;
