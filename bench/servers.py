@@ -14,7 +14,7 @@ import urllib.request
 from measure import CannotRun
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-BUILD = pathlib.Path(os.environ.get("BRIGADE_BUILD", ROOT / "build" / "release"))
+BUILD = pathlib.Path(os.environ.get("BRIGADE_BUILD", ROOT / "build" / "dist"))
 HOST = "127.0.0.1"
 READY_WITHIN = 30.0
 
@@ -24,7 +24,7 @@ def program(name):
     for path in (BUILD / name, BUILD / "bench" / name):
         if path.exists():
             return str(path)
-    raise CannotRun(f"{name} is not built: cmake --build --preset release")
+    raise CannotRun(f"{name} is not built in {BUILD}: bench/setup")
 
 
 def tool(name, package):

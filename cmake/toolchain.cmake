@@ -36,11 +36,12 @@ add_compile_options(-ffp-contract=off -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-mstringop-strategy=libcall)
 endif()
-# -O2 compiles twice as long: only the acquire path has it (HOT in room.cmake). Line numbers take a fifth more: only
-# what is released has them, in a file of their own.
-set(CMAKE_CXX_FLAGS_RELEASE "-O1")
+# What is released has -O2 throughout, and line numbers in a file of their own. That takes twice as long to compile,
+# so the build of the demo and the tests has -O2 only on the acquire path (HOT in room.cmake).
 if(BRIGADE_STATIC)
-  string(APPEND CMAKE_CXX_FLAGS_RELEASE " -g1")
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+else()
+  set(CMAKE_CXX_FLAGS_RELEASE "-O1")
 endif()
 set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1")
 
