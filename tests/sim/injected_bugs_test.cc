@@ -207,7 +207,7 @@ bool holds_when_keys_change_at_a_handover(node::Bug bug, Duration phase) {
 
 TEST_CASE("a handover waits for a change that is on its way") {
   bool caught = false;
-  for (int phase = 0; !caught && phase < 10; ++phase) {
+  for (int phase = 0; !caught && phase < 60; ++phase) {
     const Duration later = phase * base::milliseconds(13);
     CAPTURE(phase);
     CHECK(holds_when_keys_change_at_a_handover(node::Bug::kNone, later));

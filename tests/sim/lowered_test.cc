@@ -51,9 +51,16 @@ TEST_CASE("a burst that is lowered keeps its tokens, wherever they are, and no m
 }
 
 TEST_CASE("a lower limit that takes nothing back is noticed") {
-  const auto [after, before] = lowered(4, node::Bug::kNeverLowered);
-  REQUIRE(before > kLower);
-  CHECK(after > kLower);
+  int tried = 0;
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    const auto [after, before] = lowered(seed, node::Bug::kNeverLowered);
+    if (before > kLower) {  // else the clients of this seed have left nothing to take back
+      CAPTURE(seed);
+      CHECK(after > kLower);
+      ++tried;
+    }
+  }
+  CHECK(tried > 0);
 }
 
 }  // namespace brigade::sim::lowered_test
