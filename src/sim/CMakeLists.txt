@@ -31,6 +31,7 @@ brigade_room(sim_cluster
     cluster/world_reserve.cc
     cluster/world_bursts.cc
     cluster/world_slow.cc
+    cluster/world_throttle.cc
     cluster/world_windows.cc
     policies/policies.cc
   DEPS brigade_node brigade_wire)

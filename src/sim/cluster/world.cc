@@ -410,13 +410,14 @@ void World::arrive(Demand& demand) {
   }
   const Instant now = clock(machine);
   const node::Ticket ticket = next_ticket_++;
-  const auto decision = machine.node->acquire({.limit = demand.limit,
-                                               .key = demand.key,
-                                               .cost = cost,
-                                               .wait = demand.wait,
-                                               .priority = demand.priority,
-                                               .charge = demand.charge},
-                                              ticket, now);
+  const auto decision = acquire(machine,
+                                {.limit = demand.limit,
+                                 .key = demand.key,
+                                 .cost = cost,
+                                 .wait = demand.wait,
+                                 .priority = demand.priority,
+                                 .charge = demand.charge},
+                                ticket);
   last_decision_ = decision.value_or(last_decision_);
   totals_.answers += decision ? 1 : 0;
   totals_.no_rights += decision && decision->verdict == node::Verdict::kNoRights ? 1 : 0;
@@ -551,11 +552,13 @@ void World::declare(bucket::LimitSpec spec) {
 void World::declare_all() {
   Machine& machine = *machines_[rng_.below(machines_.size())];
   if (machine.node && now_ >= machine.paused_until) {
-    if (machine.node->limits().size() >= declared_limits_) {
+    if (machine.node->limits().size() + throttles_.size() >= declared_limits_) {
       return;
     }
     const auto end = specs_.begin() + static_cast<std::ptrdiff_t>(declared_limits_);
-    machine.node->admin(node::PutLimits{.limits = {specs_.begin(), end}, .prune = false},
+    std::vector<bucket::LimitSpec> limits(specs_.begin(), end);
+    std::erase_if(limits, [&](const auto& spec) { return throttles_.contains(spec.name); });
+    machine.node->admin(node::PutLimits{.limits = std::move(limits), .prune = false},
                         (node::Ticket{1} << 40U) + next_ticket_++, clock(machine));
     settle(machine);
   }

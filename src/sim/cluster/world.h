@@ -115,6 +115,8 @@ class World {
 
   // Declares a limit once some leader serves. Requires: before run().
   void declare(bucket::LimitSpec spec);
+  // The same for CL.THROTTLE with these numbers. Returns the limit's name, for a Demand.
+  std::string add_throttle(const node::ThrottleRequest& terms);
   // Requests of `cost` arrive at this machine at this rate (Poisson) from `from` to `until`.
   struct Demand {
     std::size_t machine = 0;
@@ -275,6 +277,8 @@ class World {
   void declare_all();
   void know(const Demand& demand);
   void arrive(Demand& demand);  // one of demands_
+  std::optional<node::Decision> acquire(Machine& machine, const node::AcquireRequest& request,
+                                        node::Ticket ticket);
   Tokens cost_of(const Demand& demand);
   // Whose bucket: a limit's, or a key's of it.
   struct Bucket {
@@ -461,6 +465,7 @@ class World {
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<bucket::LimitSpec> specs_;  // declared ones first, then those of single keys
   std::size_t declared_limits_ = 0;
+  std::map<std::string, node::ThrottleRequest, std::less<>> throttles_;  // among these, by name
   std::map<Bucket, std::size_t> own_specs_;  // of keys that had terms of their own, in specs_
   std::vector<node::LedgerId> own_ids_;      // of the same, from the first one on
   std::set<node::KeyHash> resets_;           // by request
