@@ -82,9 +82,6 @@ type Request struct {
 	Reserve  bool // the unused part can be given back with Settle
 	ID       string
 	Charge   bool // the tokens were used already, and are taken below zero, too
-
-	// CostFloat, if set, replaces Cost. It may be 0 or a fraction, and is rounded up to a millionth: Float(0.25).
-	CostFloat *float64
 }
 
 // Client may be used by many goroutines at once.
@@ -115,7 +112,17 @@ func NewClient(nodes string, options Options) (*Client, error) {
 
 // Acquire takes tokens of the limit. The error is a *RequestError, or the context's.
 func (c *Client) Acquire(ctx context.Context, limit string, request Request) (Decision, error) {
-	words := append([]string{"BRIGADE.ACQUIRE", limit}, request.options()...)
+	return c.acquire(ctx, limit, request, request.options())
+}
+
+// AcquireFloat is Acquire for a cost of 0 or with a fraction, which is rounded up to a millionth. It ignores request.Cost.
+func (c *Client) AcquireFloat(ctx context.Context, limit string, cost float64, request Request) (Decision, error) {
+	request.Cost = 0
+	return c.acquire(ctx, limit, request, append(request.options(), "COST", costWord(cost)))
+}
+
+func (c *Client) acquire(ctx context.Context, limit string, request Request, options []string) (Decision, error) {
+	words := append([]string{"BRIGADE.ACQUIRE", limit}, options...)
 	if request.ID != "" {
 		words = append(words, "ID", keyWord(request.ID))
 	}
@@ -298,9 +305,7 @@ func (r Request) options() []string {
 	if r.Key != "" {
 		words = append(words, "KEY", keyWord(r.Key))
 	}
-	if r.CostFloat != nil {
-		words = append(words, "COST", costWord(*r.CostFloat))
-	} else if r.Cost != 0 {
+	if r.Cost != 0 {
 		words = append(words, "COST", strconv.Itoa(r.Cost))
 	}
 	if r.Priority != "" {

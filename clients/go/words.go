@@ -16,9 +16,6 @@ const (
 	microMax   = 1 << 60
 )
 
-// Float is for Request.CostFloat.
-func Float(cost float64) *float64 { return &cost }
-
 // keyWord ends a key that is too long for a node in its SHA-256.
 func keyWord(key string) string {
 	if len(key) <= keyMax {

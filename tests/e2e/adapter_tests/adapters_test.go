@@ -47,17 +47,17 @@ func TestSpendsWhatTheOtherLanguagesSpend(t *testing.T) {
 	must(0, json.Unmarshal([]byte(os.Getenv("TEST_COSTS")), &costs))
 	for i, cost := range costs {
 		for _, way := range []string{"acquire", "charge"} {
-			request := brigade.Request{Key: fmt.Sprintf("go/%s/%d", way, i), CostFloat: brigade.Float(cost), Charge: way == "charge"}
-			expect(t, request.Key, must(client.Acquire(ctx, "costs", request)).Admitted, "true")
+			request := brigade.Request{Key: fmt.Sprintf("go/%s/%d", way, i), Charge: way == "charge"}
+			expect(t, request.Key, must(client.AcquireFloat(ctx, "costs", cost, request)).Admitted, "true")
 		}
-		request := brigade.Request{Key: fmt.Sprintf("go/settle/%d", i), CostFloat: brigade.Float(5.5 + 1e-8), Reserve: true}
-		expect(t, request.Key, must(client.SettleFloat(ctx, must(client.Acquire(ctx, "costs", request)), cost)).Settled, "true")
+		request := brigade.Request{Key: fmt.Sprintf("go/settle/%d", i), Reserve: true}
+		expect(t, request.Key, must(client.SettleFloat(ctx, must(client.AcquireFloat(ctx, "costs", 5.5+1e-8, request)), cost)).Settled, "true")
 	}
 }
 
 func TestInvalidCostsAreErrors(t *testing.T) {
 	for _, cost := range []float64{-1, -0.5, -1e-9, math.NaN(), math.Inf(1), 1e13} {
-		_, err := newClient("").Acquire(ctx, "two", brigade.Request{Key: "go invalid", CostFloat: &cost})
+		_, err := newClient("").AcquireFloat(ctx, "two", cost, brigade.Request{Key: "go invalid"})
 		expect(t, cost, strings.HasPrefix(fmt.Sprint(err), "COST"), "true")
 	}
 }
