@@ -143,7 +143,7 @@ TEST_CASE("a large file is logged in batches, and only what it changes") {
   CHECK(created.listed.size() + created.more == kCount);
   CHECK(cluster.has(kCount));
   CHECK(cluster.most_in_turn <= kShards * LimitOperation::batch_size(kShards));
-  CHECK(cluster.logged_limits < 2 * kShards * kCount);
+  CHECK(cluster.logged_limits < std::size_t{2} * kShards * kCount);
 
   // Every spread limit has its share soon, though one renewal reports only some.
   cluster.step(500);
