@@ -128,7 +128,11 @@ void Replica::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
     owned_->want(now);
     if (!strict && owned_->in_authority(now)) {
       if (owned_->changing(request.ledger.limit, request.ledger.key)) {
-        return;  // it is asked again; kept, it would be charged when nobody waits for it any more
+        if (held_for_change_.size() < kHeldMax) {
+          const std::pair who(from, request.ticket);
+          held_for_change_.insert_or_assign(who, std::move(held));
+        }
+        return;
       }
       if (const auto reply = owned_->decide(request, now)) {
         ++decided_;
@@ -453,6 +457,7 @@ void Replica::settle(Instant now, Actions& out) {
   for (int pass = 0; pass < 8; ++pass) {
     flush_core(now, out);
     finish_read(now);
+    answer_after_change(now);
     if (session_server_ && rotation_ == Rotation::kNone) {
       session_server_->tick(now.slow, work_);
       for (Command& command : std::exchange(work_.proposals, {})) {

@@ -216,6 +216,7 @@ class Replica {
   void begin_read(Instant now);
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   void answer_held(Instant now);
+  void answer_after_change(Instant now);
   // Nothing was taken for them: they may ask again.
   void refuse_held();
   [[nodiscard]] base::TimePoint term_end(Instant now) const;
@@ -269,7 +270,8 @@ class Replica {
   std::deque<std::pair<std::optional<Requester>, Configure>> changes_;
   base::TimePoint next_change_ = base::kNever;
   StrictBatches strict_;
-  HeldRequests held_;  // for leadership, for authority, or for a chunk to be logged
+  HeldRequests held_;             // for leadership, for authority, or for a chunk to be logged
+  HeldRequests held_for_change_;  // of their limit; nothing is logged for these meanwhile
 
   Rotation rotation_ = Rotation::kNone;
   raft::ReplicaId successor_;

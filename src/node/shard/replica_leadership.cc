@@ -16,6 +16,9 @@ constexpr base::Duration kSessionRoundEvery = base::milliseconds(20);
 // A rotation that must wait is tried again this often.
 constexpr base::Duration kLeaveAgain = base::milliseconds(200);
 constexpr base::Duration kDiskStalls = base::milliseconds(500);
+// A request that has waited longer for a change is dropped, and its node asks again. Kept, it could
+// be charged when nobody waits for it any more.
+constexpr base::Duration kHeldForChange = base::milliseconds(100);
 // Whether leases of keys have ended is looked at this often.
 constexpr base::Duration kLeasesAgain = base::milliseconds(10);
 // Where all voters of a shard stop at once, its leader takes back what the others hold for so long.
@@ -93,6 +96,7 @@ void Replica::stop_leading() {
   StrictBatches::Batch strict = strict_.clear();
   refuse({.takes = std::move(strict.takes), .settles = std::move(strict.settles)}, false);
   refuse_held();
+  held_for_change_.clear();
   round_.reset();
   successor_ = raft::ReplicaId();
 }
@@ -133,6 +137,17 @@ void Replica::finish_read(Instant now) {
 void Replica::answer_held(Instant now) {
   for (auto& [who, held] : std::exchange(held_, {})) {
     if (now.slow - held.since < kHeldFor) {
+      decide_or_hold(who.first, std::move(held), now);
+    }
+  }
+}
+
+void Replica::answer_after_change(Instant now) {
+  if (held_for_change_.empty() || owned_->change_under_way()) {
+    return;
+  }
+  for (auto& [who, held] : std::exchange(held_for_change_, {})) {
+    if (now.slow - held.since < kHeldForChange) {
       decide_or_hold(who.first, std::move(held), now);
     }
   }

@@ -79,6 +79,25 @@ TEST_CASE("a limit that is deleted and declared again at once tells nobody to wa
   }
 }
 
+TEST_CASE("a request that meets a change of its limit is decided as soon as that is logged") {
+  for (const Kind& kind : kinds()) {
+    CAPTURE(kind.spec.name);
+    Alone alone;
+    alone.declare({kind.spec});
+    const AcquireRequest request = of_key(kind.spec.name.c_str(), kind.key, 1);
+    REQUIRE(alone.acquire(request).admitted());
+    alone.slow_disk(base::milliseconds(10));
+    bucket::LimitSpec larger = kind.spec;
+    larger.burst += Tokens::whole(1);
+    const Configure change{.stamp = {}, .limits = {larger}};
+    alone.node().received(NodeId(7), ProposeRequest{.ticket = 1, .command = change}, alone.now());
+    alone.run(2);
+    const TimePoint asked = alone.now().slow;
+    CHECK(alone.acquire(request).admitted());
+    CHECK(alone.now().slow - asked < base::milliseconds(60));
+  }
+}
+
 TEST_CASE("a wait that no time can hold stays without an end") {
   CHECK(wait_to_tell(Duration::max(), {}) == Duration::max());
   CHECK(wait_to_tell(Duration::max() - Duration(1), {}) > Duration::zero());
