@@ -7,7 +7,7 @@
 
 #include "bucket/limit_spec.h"
 #include "host/clock.h"
-#include "node/service/node.h"
+#include "node/node.h"
 #include "wire/store_codec.h"
 
 namespace brigade::bench {

@@ -2,7 +2,7 @@
 // may be wrong about everything; the node must not end.
 #include "base/endian.h"
 #include "fuzz/bytes.h"
-#include "node/service/node.h"
+#include "node/node.h"
 #include "wire/peer_codec.h"
 #include "wire/store_codec.h"
 

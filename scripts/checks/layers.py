@@ -29,7 +29,9 @@ NODE_ROOMS = {
     "owner": {"types", "store"},
     "allocator": {"types", "store"},
     "shard": {"types", "store", "owner", "allocator"},
-    "service": {"types", "store", "lease", "owner", "allocator", "shard"},
+    "cluster": {"types", "store", "owner", "allocator", "shard"},
+    "decide": {"types", "store", "lease", "owner", "allocator", "shard", "cluster"},
+    "admin": {"types", "store", "lease", "owner", "allocator", "shard", "cluster", "decide"},
 }
 LIBRARIES = {
     "xxhash.h": {"base"},
@@ -57,7 +59,9 @@ def allowed(here, target):
     """Whether a file of one folder may include one of another; both below src/."""
     if target[0] != here[0]:
         return target[0] not in ROOMS or target[0] in ROOMS[here[0]]
-    return here[0] != "node" or target[1] == here[1] or target[1] in NODE_ROOMS[here[1]]
+    if here[0] != "node" or len(here) == 2:  # node.h and node.cc compose all rooms of src/node
+        return True
+    return target[1] == here[1] or target[1] in NODE_ROOMS[here[1]]
 
 
 def violations(root=ROOT):

@@ -21,7 +21,7 @@
 #include "api/decision_metrics.h"
 #include "api/decision_service.h"
 #include "host/clock.h"
-#include "node/service/node.h"
+#include "node/node.h"
 
 namespace brigade::app {
 

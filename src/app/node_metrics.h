@@ -5,7 +5,7 @@
 
 #include "api/decision_metrics.h"
 #include "base/time.h"
-#include "node/service/node.h"
+#include "node/node.h"
 
 namespace brigade::app {
 

@@ -29,7 +29,7 @@
 #include "host/clock.h"
 #include "host/load.h"
 #include "net/deadline_timer.h"
-#include "node/service/node.h"
+#include "node/node.h"
 #include "storage/commit_batch.h"
 #include "wire/store_codec.h"
 

@@ -4,7 +4,7 @@
 #include <limits>
 #include <utility>
 
-#include "node/service/multi_acquires.h"
+#include "node/decide/multi_acquires.h"
 
 namespace brigade::envoy {
 namespace {

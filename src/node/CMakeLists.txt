@@ -1,5 +1,16 @@
 brigade_room(node
   SOURCES
+    admin/admin_operations.cc
+    admin/admin_outcomes.cc
+    admin/cluster_status.cc
+    admin/key_commands.cc
+    admin/lifecycle.cc
+    admin/limit_copies.cc
+    admin/limit_operation.cc
+    admin/limit_plan.cc
+    admin/limit_views.cc
+    admin/override_checks.cc
+    admin/shard_recovery.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
     allocator/load_forecasts.cc
@@ -7,6 +18,15 @@ brigade_room(node
     allocator/session_server.cc
     allocator/share_allocator.cc
     allocator/share_division.cc
+    cluster/members.cc
+    cluster/outbox.cc
+    cluster/overload_detector.cc
+    cluster/replica_host.cc
+    decide/multi_acquires.cc
+    decide/quota_limits.cc
+    decide/refused_keys.cc
+    decide/reservation_client.cc
+    decide/sessions.cc
     lease/peer_table.cc
     lease/quota_share.cc
     lease/session_client.cc
@@ -15,26 +35,6 @@ brigade_room(node
     owner/calendar_windows.cc
     owner/key_lender.cc
     owner/owned_buckets_changes.cc
-    service/admin_operations.cc
-    service/admin_outcomes.cc
-    service/cluster_status.cc
-    service/key_commands.cc
-    service/lifecycle.cc
-    service/limit_copies.cc
-    service/limit_operation.cc
-    service/limit_plan.cc
-    service/limit_views.cc
-    service/members.cc
-    service/multi_acquires.cc
-    service/outbox.cc
-    service/overload_detector.cc
-    service/override_checks.cc
-    service/quota_limits.cc
-    service/refused_keys.cc
-    service/replica_host.cc
-    service/reservation_client.cc
-    service/sessions.cc
-    service/shard_recovery.cc
     shard/recovered_shard.cc
     shard/replica_checks.cc
     shard/replica_conf_changes.cc
@@ -52,16 +52,16 @@ brigade_room(node
     types/ledger.cc
     types/reservations.cc
   HOT
+    decide/decision_client.cc
+    decide/local_limits.cc
+    decide/owner_decision.cc
+    decide/throttle_limits.cc
     lease/key_borrower.cc
     lease/share_bucket.cc
     lease/shared_limit.cc
+    node.cc
     owner/owned_buckets.cc
     owner/prepaid_buckets.cc
-    service/decision_client.cc
-    service/local_limits.cc
-    service/node.cc
-    service/owner_decision.cc
-    service/throttle_limits.cc
     shard/replica.cc
     shard/replica_leadership.cc
     store/logged_buckets.cc

@@ -1,10 +1,29 @@
 brigade_test(node
   SOURCES
+    admin/limit_copies_test.cc
+    admin/many_limits_test.cc
+    admin/override_checks_test.cc
+    admin/override_test.cc
+    admin/own_terms_test.cc
+    admin/status_test.cc
     allocator/fairness_meter_test.cc
+    allocator/lender_index_test.cc
     allocator/load_forecasts_test.cc
     allocator/session_expiry_test.cc
     allocator/share_division_test.cc
-    allocator/lender_index_test.cc
+    cluster/leader_search_test.cc
+    cluster/overload_detector_test.cc
+    cluster/peers_test.cc
+    decide/charge_test.cc
+    decide/demands_test.cc
+    decide/forwarded_settle_test.cc
+    decide/peek_test.cc
+    decide/session_end_test.cc
+    decide/several_limits_test.cc
+    decide/strict_give_back_test.cc
+    decide/unanswered_test.cc
+    decide/waits_test.cc
+    decide/windows_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc
     lease/session_client_test.cc
@@ -17,32 +36,13 @@ brigade_test(node
     owner/limit_changes_test.cc
     owner/owned_buckets_reserve_test.cc
     owner/prepaid_buckets_test.cc
-    service/charge_test.cc
-    service/demands_test.cc
-    service/forwarded_settle_test.cc
-    service/overload_detector_test.cc
-    service/leader_search_test.cc
-    service/limit_copies_test.cc
-    service/many_limits_test.cc
-    service/override_checks_test.cc
-    service/override_test.cc
-    service/own_terms_test.cc
-    service/peers_test.cc
-    service/peek_test.cc
-    service/session_end_test.cc
-    service/several_limits_test.cc
-    service/single_node_test.cc
-    service/status_test.cc
-    service/strict_give_back_test.cc
-    service/unanswered_test.cc
-    service/waits_test.cc
-    service/windows_test.cc
     shard/held_requests_test.cc
-    shard/voter_placement_test.cc
     shard/snapshot_test.cc
     shard/state_check_test.cc
     shard/strict_batches_test.cc
     shard/upgrade_test.cc
+    shard/voter_placement_test.cc
+    single_node_test.cc
     store/deleted_limits_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc

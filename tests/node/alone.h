@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include "node/service/node.h"
+#include "node/node.h"
 #include "wire/store_codec.h"
 
 namespace brigade::node {

@@ -15,7 +15,7 @@
 #include "app/cluster/peers.h"
 #include "gossip/core.h"
 #include "host/clock.h"
-#include "node/service/node.h"
+#include "node/node.h"
 
 namespace brigade::app {
 

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "node/service/node.h"
+#include "node/node.h"
 #include "node/types/ledger.h"
 #include "node/types/records.h"
 #include "sim/cluster/virtual_queue.h"

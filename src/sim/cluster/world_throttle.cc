@@ -1,5 +1,5 @@
 // Limits of CL.THROTTLE: the checker knows them like declared ones, and the nodes do not.
-#include "node/service/throttle_limits.h"
+#include "node/decide/throttle_limits.h"
 #include "sim/cluster/machine.h"
 #include "sim/cluster/world.h"
 

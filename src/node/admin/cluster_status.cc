@@ -1,0 +1,135 @@
+#include "node/admin/cluster_status.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace brigade::node {
+namespace {
+
+// Of each shard what its leader says, or any replica when no leader answered.
+std::map<ShardId, const ReplicaReport*> configurations(const Surveys& surveys) {
+  std::map<ShardId, const ReplicaReport*> known;
+  for (const auto& [id, survey] : surveys) {
+    for (const ReplicaReport& replica : survey.replicas) {
+      const ReplicaReport*& best = known[replica.shard];
+      if (best == nullptr ||
+          std::pair(replica.leads, replica.term) > std::pair(best->leads, best->term)) {
+        best = &replica;
+      }
+    }
+  }
+  return known;
+}
+
+std::vector<ShardView> shard_views(const Surveys& surveys, const Members& members) {
+  std::vector<ShardView> shards(members.self().shards);
+  for (std::uint32_t i = 0; i < shards.size(); ++i) {
+    shards[i].id = i;
+  }
+  const auto names = [&](const std::vector<NodeId>& nodes) {
+    std::vector<std::string> all;
+    all.reserve(nodes.size());
+    for (const NodeId node : nodes) {
+      all.push_back(members.voter_name(node));
+    }
+    return all;
+  };
+  for (const auto& [shard, replica] : configurations(surveys)) {
+    if (shard.value() < shards.size()) {
+      ShardView& view = shards[shard.value()];
+      view.voters = names(replica->voters);
+      view.outgoing = names(replica->outgoing);
+      view.learners = names(replica->learners);
+    }
+  }
+  for (const auto& [id, survey] : surveys) {
+    for (const ReplicaReport& replica : survey.replicas) {
+      if (replica.shard.value() >= shards.size()) {
+        continue;
+      }
+      ShardView& view = shards[replica.shard.value()];
+      if (!replica.problem.empty()) {
+        view.problems.emplace_back(members.name_of(id), replica.problem);
+      }
+      if (id == members.self().id) {
+        view.commit = replica.commit;
+        view.applied = replica.applied;
+      }
+      if (replica.leads && replica.term >= view.term) {
+        view.leader = members.name_of(id);
+        view.leader_since_s = std::chrono::duration<double>(replica.leader_for).count();
+      }
+      view.term = std::max(view.term, replica.term);
+    }
+  }
+  return shards;
+}
+
+// Of the shard that is behind, as its leader says.
+ClusterVersion version_of(const Surveys& surveys) {
+  ClusterVersion lowest = 0;
+  for (const auto& [id, survey] : surveys) {
+    for (const ReplicaReport& replica : survey.replicas) {
+      if (replica.leads && (lowest == 0 || replica.version < lowest)) {
+        lowest = replica.version;
+      }
+    }
+  }
+  return lowest;
+}
+
+std::vector<MemberView> member_views(const Surveys& surveys, const Members& members,
+                                     const MemberView& own) {
+  std::vector<MemberView> views{own};
+  for (const auto& [id, peer] : members.peers()) {
+    MemberView& member = views.emplace_back(MemberView{.info = peer});
+    if (const NodeDigest* digest = members.digest(id)) {
+      member.load = digest->load;
+      member.draining = peer.live && digest->draining;
+    }
+  }
+  const auto shards = configurations(surveys);
+  for (MemberView& member : views) {
+    member.votes = static_cast<std::uint32_t>(
+        std::count_if(shards.begin(), shards.end(), [&member](const auto& shard) {
+          const std::vector<NodeId>& voters = shard.second->voters;
+          return std::find(voters.begin(), voters.end(), member.info.id) != voters.end();
+        }));
+  }
+  std::sort(views.begin(), views.end(), [](const MemberView& a, const MemberView& b) {
+    return std::tie(a.info.name, a.info.id) < std::tie(b.info.name, b.info.id);
+  });
+  return views;
+}
+
+}  // namespace
+
+SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request) {
+  if (member.version < kManyLimitsVersion) {
+    request.partial = false;
+    request.limits.clear();
+    request.busiest = 0;
+  }
+  return request;
+}
+
+StatusView status_of(const Surveys& surveys, const Members& members, const OwnStatus& own) {
+  const NodeConfig& self = members.self();
+  StatusView view{.node = {.id = self.id,
+                           .name = self.name,
+                           .state = "alive",
+                           .addresses = self.addresses,
+                           .home = self.home,
+                           .live = true,
+                           .version = self.version},
+                  .uptime_s = own.uptime_s};
+  view.members = member_views(surveys, members,
+                              {.info = view.node, .load = own.load, .draining = own.draining});
+  view.shards = shard_views(surveys, members);
+  view.cluster_version = version_of(surveys);
+  return view;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,28 @@
+// The state of the whole cluster, put together from what each member says of itself.
+#pragma once
+
+#include <map>
+
+#include "node/cluster/members.h"
+#include "node/types/admin.h"
+
+namespace brigade::node {
+
+// By member; those that did not answer in time are missing.
+using Surveys = std::map<NodeId, SurveyReply>;
+
+// The request as this member can read it: an older program is asked for all limits.
+[[nodiscard]] SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request);
+
+// Of the node that was asked: what it alone knows.
+struct OwnStatus {
+  double uptime_s = 0;
+  const LoadReport& load;
+  bool draining = false;
+};
+
+// Without the limits: LimitViews adds those.
+[[nodiscard]] StatusView status_of(const Surveys& surveys, const Members& members,
+                                   const OwnStatus& own);
+
+}  // namespace brigade::node

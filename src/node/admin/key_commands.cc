@@ -1,0 +1,98 @@
+#include "node/admin/key_commands.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "node/store/request_ids.h"
+
+namespace brigade::node {
+
+void KeyCommands::declare(Configure& command, ShardId shard) const {
+  for (bucket::LimitSpec& limit : command.limits) {
+    const KeySpace space(limit.name, seed_);
+    for (bucket::NamedKeyTerms& one : limit.keys) {
+      const KeyHash key = space.hash(one.key);
+      if (space.home(key, shards_) == shard) {
+        command.keys.push_back({.act = KeyChange::Act::kDeclare,
+                                .id = {.limit = limit.name, .key = key},
+                                .key = std::move(one.key),
+                                .rule = {.terms = one.terms}});
+      }
+    }
+    limit.keys.clear();
+    if (limit.per_key) {
+      command.keys_of.push_back(limit.name);
+    }
+  }
+}
+
+KeyCommands::ForShard KeyCommands::one(KeyChange change, const std::string& limit) const {
+  const KeySpace space(limit, seed_);
+  change.id = {.limit = limit, .key = space.hash(change.key)};
+  ForShard made{.shard = space.home(change.id.key, shards_), .command = {}};
+  made.command.keys.push_back(std::move(change));
+  return made;
+}
+
+KeyCommands::ForShard KeyCommands::set(const Override& wanted) const {
+  return one({.act = KeyChange::Act::kOverride, .key = wanted.key, .rule = wanted.rule},
+             wanted.limit);
+}
+
+KeyCommands::ForShard KeyCommands::reset(const ResetBucket& wanted, const KeyHash& request) const {
+  return one({.act = KeyChange::Act::kReset, .key = wanted.key, .request = nodes_id(request)},
+             wanted.limit);
+}
+
+LedgerId KeyCommands::only(const ListOverrides& wanted) const {
+  return {.limit = wanted.limit,
+          .key = wanted.key.empty() ? KeyHash{} : KeySpace(wanted.limit, seed_).hash(wanted.key)};
+}
+
+std::vector<KeyRecord> wanted_keys(const std::vector<KeyRecord>& all, const LedgerId& only) {
+  std::vector<KeyRecord> some;
+  std::copy_if(all.begin(), all.end(), std::back_inserter(some), [&](const KeyRecord& one) {
+    return (only.limit.empty() || one.id.limit == only.limit) &&
+           (only.key == KeyHash{} || one.id.key == only.key);
+  });
+  return some;
+}
+
+std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec) {
+  if (spec == nullptr) {
+    return Refusal::not_found("no limit is named " + limit);
+  }
+  if (!spec->per_key) {
+    return Refusal::bad_request(limit +
+                                " has one bucket for all: only limits with `per: key` have keys");
+  }
+  return std::nullopt;
+}
+
+std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitSpec* spec) {
+  if (spec == nullptr || !reset.key.empty()) {
+    return mistake_in_key(reset.limit, spec);
+  }
+  if (spec->per_key) {
+    return Refusal::bad_request(reset.limit +
+                                " has a bucket for each key: expected one of them (--key)");
+  }
+  if (spec->is_spread()) {
+    return Refusal::bad_request(
+        reset.limit +
+        " is spread: its tokens are in the nodes' shares, which nobody can fill "
+        "at once; only limits that their shard's leader decides can be reset");
+  }
+  return std::nullopt;
+}
+
+void add_overrides(const std::vector<KeyRecord>& keys, std::vector<Override>& out) {
+  for (const KeyRecord& one : keys) {
+    if (one.by_hand.terms) {
+      out.push_back({.limit = one.id.limit, .node = {}, .rule = one.by_hand, .key = one.key});
+    }
+  }
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,169 @@
+#include "node/admin/lifecycle.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace brigade::node {
+
+// ---- drain ----
+
+void Lifecycle::drain(bool for_good) {
+  for_good_ = for_good_ || for_good;
+  if (!std::exchange(draining_, true)) {
+    limits_.set_draining(true);
+  }
+}
+
+// A leader that moves on takes no command any more: what it owes to its own shard goes first.
+void Lifecycle::run(Instant now) {
+  if (!draining_) {
+    if (leaving_) {
+      for (auto& [shard, replica] : node_.replicas) {
+        replica->begin_step_down(false, now);
+      }
+    }
+    return;
+  }
+  for (std::uint32_t i = 0; i < node_.config.shards; ++i) {
+    // What is out on leases is still spent elsewhere: the share goes back when they are over (L14).
+    if (!limits_.lends(ShardId(i)) || node_.config.rules.bug == Bug::kReturnedAroundLeases) {
+      sessions_.of(ShardId(i)).end_and_return(now);
+    }
+  }
+  for (auto& [shard, replica] : node_.replicas) {
+    if (sessions_.of(shard).clear() || node_.config.rules.bug == Bug::kReturnedOnce) {
+      replica->begin_step_down(for_good_ && !leaving_, now);
+    }
+  }
+}
+
+// The old sessions are over; this node opens new ones as if it had just started.
+std::optional<Refusal> Lifecycle::end_drain(Instant now) {
+  if (for_good_) {
+    return Refusal::conflict("this node is about to stop or to leave: start it again instead");
+  }
+  if (!std::exchange(draining_, false)) {
+    return std::nullopt;
+  }
+  limits_.set_draining(false);
+  for (std::uint32_t i = 0; i < node_.config.shards; ++i) {
+    sessions_.of(ShardId(i)).resume(now);
+  }
+  for (auto& [shard, replica] : node_.replicas) {
+    replica->cancel_step_down(now);
+  }
+  return std::nullopt;
+}
+
+bool Lifecycle::drained() const {
+  const auto& sessions = sessions_.all();
+  return draining_ && decisions_.holds_nothing() &&
+         std::all_of(sessions.begin(), sessions.end(),
+                     [](const SessionClient& one) { return one.clear(); }) &&
+         std::all_of(node_.replicas.begin(), node_.replicas.end(),
+                     [](const auto& one) { return one.second->stepped_down(); });
+}
+
+// ---- leave ----
+
+std::optional<Refusal> Lifecycle::leave(Instant now) {
+  const auto& peers = node_.members.peers();
+  const bool has_successor = std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
+    return host_.eligibility(one.second, now) == Eligibility::kEligible;
+  });
+  if (!has_successor) {
+    return Refusal::conflict(
+        "no other live member can take over what this node stores: leaving would lose the limits "
+        "and their tokens; to stop this node and keep its data, send it SIGTERM");
+  }
+  leaving_ = true;
+  drain(true);
+  return std::nullopt;
+}
+
+void Lifecycle::stop_vacating(Instant now) {
+  leaving_ = false;
+  for (auto& [shard, replica] : node_.replicas) {
+    replica->cancel_step_down(now);
+  }
+}
+
+// A member that has only just joined has sent no digest yet.
+bool Lifecycle::may_be_relieved() const {
+  const auto& peers = node_.members.peers();
+  return std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
+    const NodeDigest* const digest = node_.members.digest(one.first);
+    return one.second.live && (digest == nullptr || !(digest->draining || digest->leaving));
+  });
+}
+
+bool Lifecycle::emptied() const {
+  return leaving_ && drained() && node_.replicas.empty();
+}
+
+bool Lifecycle::left() const {
+  return emptied() && deregistered_.size() == node_.config.shards;
+}
+
+// A copy of this node's directory, or the directory itself, must not come back as this node: ids of
+// its replicas are used up, and others count on it to be gone.
+void Lifecycle::deregister() {
+  for (std::uint32_t i = 0; emptied() && i < node_.config.shards; ++i) {
+    const ShardId shard(i);
+    if (!deregistered_.contains(shard)) {
+      node_.outbox.propose(shard, deregistering_[shard], RemoveNode{.node = node_.config.id});
+    }
+  }
+}
+
+void Lifecycle::on(NodeId from, const ProposeReply& reply) {
+  const auto found = std::find_if(deregistering_.begin(), deregistering_.end(),
+                                  [&](const auto& one) { return one.second == reply.ticket; });
+  if (found == deregistering_.end()) {
+    return;
+  }
+  const ShardId shard = found->first;
+  deregistering_.erase(found);
+  if (reply.unknown || reply.elsewhere) {
+    node_.outbox.leaders().redirected(shard, from, reply.leader);
+  } else {
+    deregistered_.insert(shard);  // or it has no room for such records: nothing is left to do
+  }
+}
+
+void Lifecycle::run_placement(Instant now) {
+  if (host_.run(phase(), now)) {
+    deregister();
+    host_.place(phase(), now);
+  }
+}
+
+Refusal Lifecycle::not_drained_yet() const {
+  std::string shards;
+  for (const auto& [shard, replica] : node_.replicas) {
+    if (replica->serves()) {
+      shards += (shards.empty() ? "" : ", ") + std::to_string(shard.value());
+    }
+  }
+  return Refusal::unavailable("this node admits nothing, but is not drained yet: " +
+                              (shards.empty()
+                                   ? "some shard has no leader that takes its rights back"
+                                   : "it still leads the shards " + shards) +
+                              "; it goes on trying (see `brigade shards`)");
+}
+
+Refusal Lifecycle::not_left_yet() const {
+  std::string shards;
+  for (const auto& [shard, replica] : node_.replicas) {
+    shards += (shards.empty() ? "" : ", ") + std::to_string(shard.value());
+  }
+  return Refusal::unavailable(
+      shards.empty() ? "this node's farewell is not on record yet: a shard has no leader "
+                       "that commits; it goes on trying and leaves then"
+                     : "this node still has replicas of the shards " + shards +
+                           ": they move as soon as these have a leader and another member has "
+                           "caught up; it goes on trying and leaves then (see `brigade shards`)");
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,79 @@
+// How a node ends its part in the cluster: it drains, for a while or before its process stops, or
+// leaves for good (protocol 3.6, 3.8, 3.11).
+//
+// A drain waits step by step: for the leases that this node gave, then gives its shares back, then
+// hands leaderships over.
+//
+// Threads: single-threaded (owner: node).
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+
+#include "node/cluster/replica_host.h"
+#include "node/decide/decision_client.h"
+
+namespace brigade::node {
+
+class Lifecycle {
+ public:
+  // All must outlive this.
+  Lifecycle(const NodeContext& node, ReplicaHost& host, Sessions& sessions, LocalLimits& limits,
+            const DecisionClient& decisions)
+      : node_(node), host_(host), sessions_(sessions), limits_(limits), decisions_(decisions) {}
+
+  // Until the end of the process if `for_good`.
+  void drain(bool for_good);
+  // A refusal where it is for good.
+  std::optional<Refusal> end_drain(Instant now);
+  // A refusal where nobody could take over what this node stores.
+  std::optional<Refusal> leave(Instant now);
+  // Begins to leave without a drain: the replicas move to other members while this node goes on
+  // deciding. drain() completes it once there are none here.
+  void vacate() { leaving_ = true; }
+  // Gives that up: the replicas that are still here stay.
+  void stop_vacating(Instant now);
+  // Some live member may take replicas, as far as it has said.
+  [[nodiscard]] bool may_be_relieved() const;
+  void removed() { removed_ = true; }
+
+  // An answer to the last words of this node to a shard; others are ignored.
+  void on(NodeId from, const ProposeReply& reply);
+  void run(Instant now);
+  void run_placement(Instant now);
+
+  [[nodiscard]] ReplicaHost& host() const { return host_; }
+  [[nodiscard]] bool draining() const { return draining_; }
+  [[nodiscard]] bool leaving() const { return leaving_; }
+  [[nodiscard]] ReplicaHost::Phase phase() const {
+    return {.draining = draining_, .leaving = leaving_};
+  }
+  // Nothing of this node's is left to give back or to hand over.
+  [[nodiscard]] bool drained() const;
+  // All that this node held is elsewhere now, and every shard has it on record that this node is to
+  // get nothing again.
+  [[nodiscard]] bool left() const;
+  [[nodiscard]] Refusal not_left_yet() const;
+  [[nodiscard]] Refusal not_drained_yet() const;
+  // The cluster removed this node for good: it must stop.
+  [[nodiscard]] bool is_removed() const { return removed_ || host_.node_removed(); }
+
+ private:
+  [[nodiscard]] bool emptied() const;
+  void deregister();
+
+  NodeContext node_;
+  ReplicaHost& host_;
+  Sessions& sessions_;
+  LocalLimits& limits_;
+  const DecisionClient& decisions_;
+  bool draining_ = false;
+  bool for_good_ = false;
+  bool leaving_ = false;                     // and replicas go elsewhere
+  std::map<ShardId, Ticket> deregistering_;  // last words to shards, under way
+  std::set<ShardId> deregistered_;           // shards that have them on record
+  bool removed_ = false;
+};
+
+}  // namespace brigade::node

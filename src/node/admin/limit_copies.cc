@@ -1,0 +1,88 @@
+#include "node/admin/limit_copies.h"
+
+#include <utility>
+
+#include "base/coverage.h"
+
+namespace brigade::node {
+namespace {
+
+// Longer than it takes the node that was asked for a change to do it.
+constexpr Duration kCompareEvery = base::seconds(1);
+// After an entry that had no room for all that is missing.
+constexpr Duration kCompareSoon = base::milliseconds(100);
+
+}  // namespace
+
+void LimitCopies::run(Instant now) {
+  if (now.slow < next_ || node_.config.shards == 1 ||
+      node_.config.rules.bug == Bug::kCopiesForgotten) {
+    return;
+  }
+  next_ = now.slow + kCompareEvery;
+  Compared current;
+  for (const SessionClient& session : sessions_.all()) {
+    current.decided.push_back(session.config_known());
+  }
+  for (const auto& [shard, replica] : node_.replicas) {
+    if (!replica->serves()) {
+      continue;
+    }
+    current.term = replica->core().term();
+    current.limits = replica->store().limits().size();
+    if (const auto same = same_.find(shard); same != same_.end() && same->second == current) {
+      continue;
+    }
+    Configure copy = missing(shard, replica->store());
+    if (copy.limits.empty() && copy.dropped.empty()) {
+      same_[shard] = current;
+      continue;
+    }
+    COVERED("a shard copies limits that nobody told it of");
+    if (copy.limits.size() + copy.dropped.size() == kCopiedMax) {
+      next_ = now.slow + kCompareSoon;
+    }
+    Ticket ticket = 0;
+    node_.outbox.propose(shard, ticket, std::move(copy));
+  }
+}
+
+// Both tables are in the order of the names: one walk compares them.
+Configure LimitCopies::missing(ShardId shard, const TokenStore& store) const {
+  Configure copy;
+  auto known = store.limits().begin();
+  const auto end = store.limits().end();
+  const auto pass_deleted = [&] {
+    const ShardId home = ShardMap::home_of(known->first, node_.config.shards);
+    if (home != shard && sessions_.of(home).config_known() >= known->second.version &&
+        copy.dropped.size() < kCopiedMax) {
+      copy.dropped.push_back(known->first);
+    }
+    ++known;
+  };
+  for (const auto& [name, decided] : limits_.configs()) {
+    while (known != end && known->first < name) {
+      pass_deleted();
+    }
+    bool older = true;
+    if (known != end && known->first == name) {
+      older = known->second.version < decided.version && known->second.spec != decided.spec;
+      ++known;
+    }
+    if (older && copy.limits.size() < kCopiedMax && !store.is_home(name)) {
+      copy.limits.push_back(decided.spec);
+      copy.versions.push_back(decided.version);
+    }
+  }
+  while (known != end) {
+    pass_deleted();
+  }
+  if (!copy.dropped.empty()) {
+    // These first: together there may be more limits than a shard takes.
+    copy.limits.clear();
+    copy.versions.clear();
+  }
+  return copy;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,46 @@
+// Every shard knows all limits, since each may own keys of them. The shard of a limit's name
+// decides about it; here the leaders of the others see to it that they have the same, also when the
+// node that was asked for a change has died over it (protocol 4.8).
+//
+// Threads: single-threaded (owner: node).
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "node/decide/local_limits.h"
+
+namespace brigade::node {
+
+class LimitCopies {
+ public:
+  static constexpr std::size_t kCopiedMax = 256;  // in one entry
+
+  // All must outlive this.
+  LimitCopies(const NodeContext& node, const Sessions& sessions, const LocalLimits& limits)
+      : node_(node), sessions_(sessions), limits_(limits) {}
+
+  // Once a second: what a shard that this node leads lacks is proposed to it.
+  void run(Instant now);
+
+ private:
+  // What a copy was last compared with.
+  struct Compared {
+    raft::Term term;
+    std::size_t limits = 0;
+    std::vector<Version> decided;  // by shard, as this node serves them
+    friend bool operator==(const Compared&, const Compared&) = default;
+  };
+  // What the shard lacks of what others have decided; kCopiedMax limits at most.
+  [[nodiscard]] Configure missing(ShardId shard, const TokenStore& store) const;
+
+  NodeContext node_;
+  const Sessions& sessions_;
+  const LocalLimits& limits_;
+  TimePoint next_{};
+  std::map<ShardId, Compared> same_;  // shards that lacked nothing then
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,375 @@
+#include "node/admin/limit_operation.h"
+
+#include <algorithm>
+
+#include "base/coverage.h"
+#include "node/admin/cluster_status.h"
+#include "node/admin/key_commands.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr Duration kEntryPatience = base::seconds(10);
+constexpr Duration kServedPatience = base::seconds(5);
+constexpr Duration kKeysPatience = base::seconds(2);
+// An unanswered entry is proposed again after a pause that doubles: a leader that is only slow
+// applies each repetition.
+constexpr Duration kFirstRepeat = base::milliseconds(300);
+constexpr Duration kLongestRepeat = base::milliseconds(1200);
+constexpr Duration kRedirectPause = base::milliseconds(30);
+// Nodes that disagree about a leader make news of one with each redirect.
+constexpr Duration kNewLeaderPause = base::milliseconds(5);
+constexpr Duration kServedEvery = base::milliseconds(10);  // gossip wakes nobody
+// Limits that a node applies for one batch, in all of its replicas together.
+constexpr std::size_t kAppliedPerBatch = 2048;
+
+}  // namespace
+
+Refusal no_leader_commits(ShardId shard) {
+  return Refusal::unavailable("shard " + std::to_string(shard.value()) +
+                              " has no leader that commits; look at `brigade shards`");
+}
+
+std::size_t LimitOperation::batch_size(std::uint32_t shards) {
+  return std::clamp<std::size_t>(kAppliedPerBatch / shards, 32, 512);
+}
+
+LimitOperation::LimitOperation(const NodeContext& node, const Sessions& sessions,
+                               const ConfigsByName& served, PutLimits request, Instant now)
+    : node_(node),
+      sessions_(sessions),
+      plan_(node, served, std::move(request), batch_size(node.config.shards)) {
+  begin(Step::kProbe, kEntryPatience, now);
+  if (!plan_.is_one_entry()) {
+    for (const ShardId shard : plan_.homes()) {
+      entries_.try_emplace(shard);
+    }
+  }
+}
+
+void LimitOperation::begin(Step step, Duration patience, Instant now) {
+  step_ = step;
+  due_ = now.slow;
+  deadline_ = now.slow + patience;
+  pause_ = kFirstRepeat;
+}
+
+// ---- inputs ----
+
+void LimitOperation::on(NodeId from, const ProposeReply& reply, Instant now) {
+  const auto entry = std::find_if(entries_.begin(), entries_.end(), [&](const auto& one) {
+    return one.second.ticket == reply.ticket && reply.ticket != 0;
+  });
+  if (entry == entries_.end()) {
+    return;
+  }
+  const ShardId shard = entry->first;
+  const Outcome& outcome = reply.outcome;
+  if (reply.elsewhere || reply.unknown) {
+    node_.outbox.leaders().redirected(shard, from, reply.leader);
+    entry->second.ticket = 0;  // answers to its repetitions must not redirect again
+    entry->second.refused.clear();
+    due_ = std::min(due_, now.slow + kRedirectPause);
+    return;
+  }
+  if (outcome.applied == Applied::kRefused) {
+    const std::string why = outcome.reason.empty() ? "refused by the token store" : outcome.reason;
+    if (!outcome.version) {
+      // The plan found room, so the shard still has copies of deleted limits. Its leader drops
+      // them within a second.
+      COVERED("a shard refuses limits for which the cluster has room");
+      entry->second.refused = why;
+      return;
+    }
+    refusal_ = Refusal::conflict(why);  // it took the limits, but not all of their keys
+  }
+  entries_.erase(entry);
+  if (step_ != Step::kCopy) {
+    decided(shard, outcome.version);
+  }
+  if (entries_.empty()) {
+    due_ = now.slow;
+  }
+}
+
+void LimitOperation::on(const SurveyReply& survey) {
+  if (step_ == Step::kSurvey && survey.ticket == survey_) {
+    plan_.heard(survey);
+    due_ = plan_.knows_keys() ? TimePoint{} : due_;
+  }
+}
+
+void LimitOperation::serves(NodeId member, const ConfigHint& hint) {
+  Version& served = served_[{member, hint.shard}];
+  served = std::max(served, hint.version);
+  if (step_ == Step::kCatchUp || step_ == Step::kServe) {
+    due_ = TimePoint{};
+  }
+}
+
+void LimitOperation::new_leader(Instant now) {
+  due_ = std::min(due_, now.slow + kNewLeaderPause);
+}
+
+void LimitOperation::decided(ShardId shard, Version version) {
+  versions_[shard] = std::max(versions_[shard], version);
+  for (std::size_t i = first_; i < end_; ++i) {
+    if (PlannedLimit& limit = plan_.limits()[i]; limit.home == shard) {
+      limit.state = PlannedLimit::State::kDecided;
+      limit.version = version;
+    }
+  }
+}
+
+// Each member renews at once, and says when it serves the version.
+void LimitOperation::hint_members(ShardId shard) {
+  const ConfigHint hint{.shard = shard, .version = versions_.at(shard)};
+  node_.outbox.send(node_.config.id, hint);
+  for (const auto& [id, peer] : node_.members.peers()) {
+    if (peer.live) {
+      node_.outbox.send(id, hint);
+    }
+  }
+}
+
+// ---- before the first change ----
+
+bool LimitOperation::catch_up(Instant now) {
+  for (const auto& [shard, version] : versions_) {
+    if (sessions_.of(shard).config_known() >= version) {
+      continue;
+    }
+    if (now.slow >= deadline_) {
+      refusal_ = no_leader_commits(shard);
+    }
+    due_ = now.slow + kServedEvery;
+    return false;
+  }
+  begin(plan_.key_survey() ? Step::kSurvey : Step::kCompare, kKeysPatience, now);
+  return true;
+}
+
+// A shard without a leader does not keep the others from changing.
+bool LimitOperation::await_keys(Instant now) {
+  auto survey = plan_.key_survey();
+  if (!survey || plan_.knows_keys() || now.slow >= deadline_) {
+    begin(Step::kCompare, kEntryPatience, now);
+    return true;
+  }
+  survey_ = survey_ == 0 ? node_.outbox.new_ticket() : survey_;
+  survey->ticket = survey_;
+  node_.outbox.send(node_.config.id, *survey);
+  for (const auto& [id, peer] : node_.members.peers()) {
+    if (peer.live) {
+      node_.outbox.send(id, survey_for(peer, *survey));
+    }
+  }
+  due_ = now.slow + kFirstRepeat;
+  return false;
+}
+
+bool LimitOperation::compare(const LimitOperations& all, Instant now) {
+  if (!plan_.compare()) {
+    return false;
+  }
+  std::vector<const LimitPlan*> others;
+  for (const auto& [ticket, other] : all) {
+    if (other.step_ > Step::kCompare) {
+      others.push_back(&other.plan_);
+    }
+  }
+  refusal_ = plan_.refusal() ? plan_.refusal() : plan_.check_count(others);
+  if (!refusal_) {
+    begin_batch(now);
+  }
+  return !refusal_;
+}
+
+// ---- batches ----
+
+// Keys that end come before the new ones, which may need their places.
+void LimitOperation::add(const PlannedLimit& limit, ShardId shard, Configure& command) const {
+  if (!limit.change.after) {
+    command.dropped.push_back(limit.name());
+    return;
+  }
+  command.limits.push_back(*limit.change.after);
+  if (shard != limit.home) {
+    command.versions.push_back(limit.version);
+  }
+  const std::uint64_t placement = ShardMap::placement(limit.name());
+  for (const KeyChange& ended : limit.ended_keys) {
+    if (ShardMap::home_of(placement, ended.id.key, node_.config.shards) == shard) {
+      command.keys.push_back(ended);
+    }
+  }
+}
+
+void LimitOperation::finish_entries() {
+  const KeyCommands keys(node_.config.key_seed, node_.config.shards);
+  for (auto& [shard, entry] : entries_) {
+    keys.declare(entry.command, shard);
+  }
+}
+
+// Deletions have batches of their own: every shard must have dropped them before it has room.
+void LimitOperation::begin_batch(Instant now) {
+  std::vector<PlannedLimit>& limits = plan_.limits();
+  first_ = end_;
+  if (first_ == limits.size()) {
+    begin(Step::kServe, kServedPatience, now);
+    for (const auto& [shard, version] : versions_) {
+      hint_members(shard);
+    }
+    return;
+  }
+  begin(Step::kDecide, kEntryPatience, now);
+  const bool declares = limits[first_].change.after.has_value();
+  const std::size_t most = plan_.is_one_entry() ? SIZE_MAX : batch_size(node_.config.shards);
+  for (std::size_t size = 0;
+       end_ < limits.size() && size < most && limits[end_].change.after.has_value() == declares;
+       ++end_) {
+    PlannedLimit& limit = limits[end_];
+    limit.state = PlannedLimit::State::kProposed;
+    add(limit, limit.home, entries_[limit.home].command);
+    const std::size_t keys = declares ? limit.change.after->keys.size() : 0;
+    size += 1 + (keys + limit.ended_keys.size()) / node_.config.shards;
+  }
+  finish_entries();
+}
+
+void LimitOperation::begin_copies(Instant now) {
+  begin(Step::kCopy, kEntryPatience, now);
+  for (std::uint32_t i = 0; i < node_.config.shards; ++i) {
+    const ShardId shard(i);
+    for (std::size_t at = first_; at < end_ && !behind_.contains(shard); ++at) {
+      const PlannedLimit& limit = plan_.limits()[at];
+      if (limit.home != shard && limit.state == PlannedLimit::State::kDecided) {
+        add(limit, shard, entries_[shard].command);
+      }
+    }
+  }
+  finish_entries();
+}
+
+void LimitOperation::give_up_entries() {
+  for (const auto& [shard, entry] : std::exchange(entries_, {})) {
+    if (step_ == Step::kCopy) {
+      behind_.insert(shard);
+      continue;
+    }
+    refusal_ = entry.refused.empty() ? no_leader_commits(shard) : Refusal::conflict(entry.refused);
+    for (std::size_t i = first_; i < end_ && !entry.refused.empty(); ++i) {
+      if (PlannedLimit& limit = plan_.limits()[i]; limit.home == shard) {
+        limit.state = PlannedLimit::State::kPlanned;
+      }
+    }
+  }
+}
+
+bool LimitOperation::await_entries(Instant now) {
+  if (now.slow >= deadline_) {
+    give_up_entries();
+  }
+  if (!entries_.empty()) {
+    for (auto& [shard, entry] : entries_) {
+      node_.outbox.propose(shard, entry.ticket, entry.command);
+    }
+    due_ = now.slow + pause_;
+    pause_ = std::min(2 * pause_, kLongestRepeat);
+    return false;
+  }
+  if (refusal_) {
+    return false;
+  }
+  if (step_ == Step::kProbe) {
+    begin(Step::kCatchUp, kServedPatience, now);
+    for (const auto& [shard, version] : versions_) {
+      if (sessions_.of(shard).config_known() < version) {
+        node_.outbox.send(node_.config.id, ConfigHint{.shard = shard, .version = version});
+      }
+    }
+  } else if (step_ == Step::kDecide) {
+    begin_copies(now);
+  } else {
+    if (end_ < plan_.limits().size()) {
+      hint_members(plan_.limits()[first_].home);  // members take the limits batch by batch, too
+    }
+    begin_batch(now);
+  }
+  return true;
+}
+
+// ---- the answer ----
+
+std::vector<std::string> LimitOperation::laggards() const {
+  // By what it said for this operation, or says to all by gossip.
+  const auto behind = [&](NodeId member, const std::vector<Version>& serves) {
+    return std::any_of(versions_.begin(), versions_.end(), [&](const auto& one) {
+      const auto said = served_.find({member, one.first});
+      const bool gossiped =
+          one.first.value() < serves.size() && serves[one.first.value()] >= one.second;
+      return !gossiped && (said == served_.end() || said->second < one.second);
+    });
+  };
+  std::vector<std::string> names;
+  std::vector<Version> own;
+  for (const SessionClient& session : sessions_.all()) {
+    own.push_back(session.config_known());
+  }
+  if (behind(node_.config.id, own)) {
+    names.push_back(node_.config.name);
+  }
+  for (const auto& [id, peer] : node_.members.peers()) {
+    const NodeDigest* const digest = node_.members.digest(id);
+    if (peer.live && behind(id, digest == nullptr ? std::vector<Version>() : digest->configs)) {
+      names.push_back(peer.name);
+    }
+  }
+  return names;
+}
+
+std::optional<AdminReply> LimitOperation::outcome(Instant now) {
+  if (refusal_ && entries_.empty()) {
+    const ChangedLimits& changed = refusal_->changed = plan_.changed();
+    const std::size_t listed = static_cast<std::size_t>(
+        std::count_if(changed.listed.begin(), changed.listed.end(),
+                      [](const ChangedLimit& one) { return one.confirmed; }));
+    if (listed + changed.more > 0) {
+      refusal_->message += "; " + std::to_string(listed + changed.more) +
+                           " of the limits are changed: send the request again for the rest";
+    }
+    return *std::move(refusal_);
+  }
+  if (step_ != Step::kServe) {
+    return std::nullopt;
+  }
+  Done done{.laggards = laggards()};
+  if (!done.laggards.empty() && now.slow < deadline_) {
+    due_ = now.slow + kServedEvery;
+    return std::nullopt;
+  }
+  for (const auto& [shard, version] : versions_) {
+    done.version = std::max(done.version, version.value());
+  }
+  for (const ShardId shard : behind_) {
+    done.laggards.push_back("shard " + std::to_string(shard.value()));
+  }
+  done.changed = plan_.changed();
+  return done;
+}
+
+std::optional<AdminReply> LimitOperation::run(const LimitOperations& all, Instant now) {
+  if (now.slow < next_deadline()) {
+    return std::nullopt;
+  }
+  for (bool goes_on = true; goes_on && step_ != Step::kServe;) {
+    goes_on = step_ == Step::kCatchUp   ? catch_up(now)
+              : step_ == Step::kSurvey  ? await_keys(now)
+              : step_ == Step::kCompare ? compare(all, now)
+                                        : await_entries(now);
+  }
+  return outcome(now);
+}
+
+}  // namespace brigade::node

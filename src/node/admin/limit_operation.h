@@ -1,0 +1,97 @@
+// One request that declares or deletes limits, from its checks to the answer (protocol 4.8).
+//
+// 1. Every shard that decides about its limits commits an empty entry. That shows that they all
+// can,
+//    and tells the versions that this node must serve to know the limits as they are.
+// 2. LimitPlan finds what changes, or why the request is refused. Nothing has changed until here.
+// 3. The changes go out in batches: first to the shards of their names, then to all others. One
+//    batch is under way at a time, so no turn of any node grows with the size of the request.
+// 4. The answer waits until the live members serve the result.
+//
+// Threads: single-threaded (owner: AdminOperations).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/admin/limit_plan.h"
+#include "node/decide/sessions.h"
+
+namespace brigade::node {
+
+class LimitOperation;
+using LimitOperations = std::map<Ticket, LimitOperation>;
+
+[[nodiscard]] Refusal no_leader_commits(ShardId shard);
+
+class LimitOperation {
+ public:
+  // Limits in one batch. Each shard applies all of them, and a node may have a replica of each.
+  [[nodiscard]] static std::size_t batch_size(std::uint32_t shards);
+
+  // `sessions` and `served` must outlive this.
+  LimitOperation(const NodeContext& node, const Sessions& sessions, const ConfigsByName& served,
+                 PutLimits request, Instant now);
+
+  // Answers to others' tickets are ignored.
+  void on(NodeId from, const ProposeReply& reply, Instant now);
+  void on(const SurveyReply& survey);
+  // A member serves a version of a shard's limits.
+  void serves(NodeId member, const ConfigHint& hint);
+  // Somebody leads a shard: what it has not committed is proposed again.
+  void new_leader(Instant now);
+  // Nullopt: it is not over. `all`: the operations of this node, whose new limits count as well.
+  std::optional<AdminReply> run(const LimitOperations& all, Instant now);
+  [[nodiscard]] TimePoint next_deadline() const { return std::min(due_, deadline_); }
+
+ private:
+  enum class Step : std::uint8_t { kProbe, kCatchUp, kSurvey, kCompare, kDecide, kCopy, kServe };
+  struct Entry {
+    Configure command;
+    Ticket ticket = 0;
+    std::string refused = {};  // why its shard did not take it the last time
+  };
+
+  // Each: true if the step is over and the next one may be looked at.
+  bool await_entries(Instant now);
+  bool catch_up(Instant now);
+  bool await_keys(Instant now);
+  bool compare(const LimitOperations& all, Instant now);
+
+  void begin(Step step, Duration patience, Instant now);
+  void begin_batch(Instant now);
+  void begin_copies(Instant now);
+  void add(const PlannedLimit& limit, ShardId shard, Configure& command) const;
+  void finish_entries();
+  void decided(ShardId shard, Version version);
+  void give_up_entries();
+  void hint_members(ShardId shard);
+  // Members that do not serve the result yet, and shards that lack their copies.
+  [[nodiscard]] std::vector<std::string> laggards() const;
+  std::optional<AdminReply> outcome(Instant now);
+
+  NodeContext node_;
+  const Sessions& sessions_;
+  LimitPlan plan_;
+  Step step_ = Step::kProbe;
+  TimePoint due_;
+  TimePoint deadline_;                // of the step
+  Duration pause_{0};                 // before entries are proposed again
+  std::map<ShardId, Entry> entries_;  // that are not committed yet
+  std::size_t first_ = 0;             // the batch, in the plan's limits
+  std::size_t end_ = 0;
+  Ticket survey_ = 0;
+  std::map<ShardId, Version> versions_;  // of the shards that decide
+  std::map<std::pair<NodeId, ShardId>, Version> served_;
+  std::set<ShardId> behind_;  // did not take a copy: their leaders catch up by themselves
+  std::optional<Refusal> refusal_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,91 @@
+// What a request changes of the limits that a node serves, and whether the cluster can take that.
+// Every reason to refuse a request is found here, before any shard is asked to change anything.
+//
+// Threads: single-threaded (owner: LimitOperation). Limits: kComparedMax limits in one step.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+#include "node/cluster/outbox.h"
+#include "node/types/admin.h"
+
+namespace brigade::node {
+
+// One limit to declare or to delete.
+struct PlannedLimit {
+  ChangedLimit change;
+  bool differs = true;  // false: it is declared as it is, in case some shard lacks it
+  ShardId home;
+  std::vector<KeyChange> ended_keys;  // that were declared and are no more
+  enum class State : std::uint8_t { kPlanned, kProposed, kDecided };
+  State state = State::kPlanned;
+  Version version;  // of its shard, once it is decided
+
+  [[nodiscard]] const std::string& name() const {
+    return change.after ? change.after->name : change.before->name;
+  }
+};
+
+class LimitPlan {
+ public:
+  static constexpr std::size_t kComparedMax = 1000;
+
+  // `served` must outlive this. `batch`: how many limits one log entry may carry.
+  LimitPlan(const NodeContext& node, const ConfigsByName& served, PutLimits request,
+            std::size_t batch);
+
+  // The shards that decide about the request's limits.
+  [[nodiscard]] const std::set<ShardId>& homes() const { return homes_; }
+  // One entry of one shard decides all of it. Such a request is proposed whole, also what seems
+  // unchanged, so it does not depend on this node's limits being up to date.
+  [[nodiscard]] bool is_one_entry() const { return one_entry_; }
+
+  // Only the leaders of the shards know the keys with terms of their own. Nullopt: these do not
+  // matter to the request.
+  [[nodiscard]] std::optional<SurveyRequest> key_survey() const;
+  void heard(const SurveyReply& survey);
+  [[nodiscard]] bool knows_keys() const { return told_.size() == node_.config.shards; }
+
+  // Compares the next limits with those that are served. True: the plan is complete, or refused.
+  bool compare();
+  [[nodiscard]] const std::optional<Refusal>& refusal() const { return refusal_; }
+  // Whether the result has too many limits, with those that these plans are about to add.
+  [[nodiscard]] std::optional<Refusal> check_count(
+      const std::vector<const LimitPlan*>& others) const;
+
+  // Once it is complete: the deletions come first, and each kind is in the order of its shards.
+  [[nodiscard]] std::vector<PlannedLimit>& limits() { return planned_; }
+  // What has happened of the plan so far.
+  [[nodiscard]] ChangedLimits changed() const;
+
+ private:
+  using Keys = std::map<std::string, KeyRecord>;  // by key
+
+  void compare(bucket::LimitSpec limit);
+  void compare_keys(PlannedLimit& planned);
+  void check_key_count(const bucket::LimitSpec& limit, const Keys& known);
+  void check_version(const bucket::LimitSpec& limit);
+  [[nodiscard]] bool lacks_copy(const ConfigRecord& served) const;
+  void add_deletions();
+
+  NodeContext node_;
+  const ConfigsByName& served_;
+  PutLimits request_;
+  std::set<ShardId> homes_;
+  bool one_entry_ = false;
+  std::map<std::string, Keys> keys_;  // by limit
+  std::set<ShardId> told_;            // whose leaders have told their keys
+  std::size_t compared_ = 0;
+  std::unordered_set<std::string> listed_;
+  std::vector<PlannedLimit> planned_;
+  std::optional<Refusal> refusal_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,159 @@
+#include "node/admin/shard_recovery.h"
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+
+#include "base/coverage.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr const char* kGoesOn =
+    ". If one of their disks is intact, start that node, or connect it again, instead. Else this "
+    "node can go on alone: changes of limits that only they had are lost, what they have is void "
+    "for ever, and buckets begin empty. Confirm that with --yes";
+constexpr const char* kBeginsAnew =
+    ". If a disk with one is intact, start that node instead. Else this node can begin it anew "
+    "with the limits that it knows: overrides and keys with terms of their own are lost, and "
+    "buckets begin empty. Confirm that with --yes";
+
+}  // namespace
+
+NodeId ShardRecovery::chosen(ShardId shard, const Surveys& surveys) {
+  NodeId best = surveys.begin()->first;
+  std::tuple<bool, raft::Term, raft::Index> most;
+  for (const auto& [id, survey] : surveys) {
+    for (const ReplicaReport& copy : survey.replicas) {
+      const std::tuple knows(!copy.voters.empty(), copy.log_end.term, copy.log_end.index);
+      if (copy.shard == shard && knows > most) {
+        most = knows;
+        best = id;
+      }
+    }
+  }
+  return best;
+}
+
+std::string ShardRecovery::address_of(NodeId node) const {
+  const auto found = node_.members.peers().find(node);
+  return found == node_.members.peers().end() ? std::string() : found->second.addresses.http;
+}
+
+std::string ShardRecovery::lost_voters(const Replica& copy, const std::set<NodeId>& there) const {
+  std::string names;
+  for (const raft::ReplicaId voter : copy.core().membership().voters.ids()) {
+    if (!there.contains(node_of(voter))) {
+      names += (names.empty() ? "" : ", ") + node_.members.voter_name(node_of(voter));
+    }
+  }
+  return names;
+}
+
+std::optional<Refusal> ShardRecovery::begin(const RecoverShard& recover, const Surveys& surveys,
+                                            const std::set<NodeId>& silent, Instant now) {
+  const ShardId shard = recover.shard;
+  const std::string name = "shard " + std::to_string(shard.value());
+  if (shard.value() >= node_.config.shards) {
+    return Refusal::not_found("there is no " + name);
+  }
+  if (!silent.empty()) {
+    return Refusal::unavailable(node_.members.name_of(*silent.begin()) +
+                                " is alive and does not say what it has of " + name +
+                                ": try again");
+  }
+  std::set<NodeId> there;
+  for (const auto& [id, survey] : surveys) {
+    for (const ReplicaReport& copy : survey.replicas) {
+      if (copy.shard == shard && copy.leads) {
+        return Refusal::conflict(name + " is led by " + node_.members.name_of(id) +
+                                 ": there is nothing to recover");
+      }
+      if (copy.shard == shard) {
+        there.insert(id);
+      }
+    }
+  }
+  if (const NodeId best = chosen(shard, surveys); best != node_.config.id) {
+    return Refusal::conflict("ask " + node_.members.name_of(best) + " (--node " + address_of(best) +
+                             "): it knows most of " + name);
+  }
+  const auto mine = node_.replicas.find(shard);
+  const Replica* const copy = mine == node_.replicas.end() ? nullptr : mine->second.get();
+  if (copy != nullptr) {
+    raft::Votes votes;
+    for (const raft::ReplicaId voter : copy->core().membership().voters.ids()) {
+      votes[voter] = there.contains(node_of(voter));
+    }
+    if (copy->core().membership().voters.result(votes) == raft::VoteResult::kWon) {
+      return Refusal::conflict(
+          "most voters of " + name +
+          " are there: they elect a leader by themselves; see `brigade shards`");
+    }
+    if (copy->halted()) {
+      return Refusal::conflict(name + ": " + copy->problem());
+    }
+  }
+  if (!recover.confirmed) {
+    return Refusal::conflict(copy != nullptr ? name + " does not hear from " +
+                                                   lost_voters(*copy, there) + kGoesOn
+                                             : "no member has a copy of " + name + kBeginsAnew);
+  }
+  COVERED("an operator has a shard go on without most of its voters");
+  const Rules& rules = node_.config.rules;
+  const bool at_once = rules.bug == Bug::kRecoveredAtOnce;
+  due_[shard] =
+      now.slow + (at_once ? base::Duration(0) : rules.drift.outlast(rules.tau + assigned_for()));
+  return std::nullopt;
+}
+
+// Proxies may have assignments of the lost voters, if some node has the port for them.
+base::Duration ShardRecovery::assigned_for() const {
+  const auto& peers = node_.members.peers();
+  const auto assigns = [](const Addresses& at) { return !at.envoy.empty() && at.envoy != "off"; };
+  const bool some = assigns(node_.config.addresses) ||
+                    std::any_of(peers.begin(), peers.end(),
+                                [&](const auto& one) { return assigns(one.second.addresses); });
+  return some ? node_.config.rules.assignment + node_.config.rules.assignment_way
+              : base::Duration{0};
+}
+
+bool ShardRecovery::done(ShardId shard) const {
+  const auto found = node_.replicas.find(shard);
+  return !due_.contains(shard) && found != node_.replicas.end() && found->second->serves();
+}
+
+// A copy that never stands for election goes on to name the leader that it had.
+bool ShardRecovery::is_led(ShardId shard) const {
+  const auto found = node_.replicas.find(shard);
+  const NodeId leader = found == node_.replicas.end() ? NodeId() : found->second->leader();
+  const auto peer = node_.members.peers().find(leader);
+  return leader && (found->second->votes_with(node_.config.id) ||
+                    (peer != node_.members.peers().end() && peer->second.live));
+}
+
+// Until now nodes may have spent what the lost voters granted.
+void ShardRecovery::run(Instant now) {
+  for (auto it = due_.begin(); it != due_.end();) {
+    const auto [shard, due] = *it;
+    if (now.slow < due) {
+      ++it;
+      continue;
+    }
+    it = due_.erase(it);
+    if (!is_led(shard)) {
+      host_.recover(
+          shard, {.limits = limits_.configs(), .version = sessions_.of(shard).config_known()}, now);
+    }
+  }
+}
+
+TimePoint ShardRecovery::next_deadline() const {
+  TimePoint next = base::kNever;
+  for (const auto& [shard, due] : due_) {
+    next = std::min(next, due);
+  }
+  return next;
+}
+
+}  // namespace brigade::node

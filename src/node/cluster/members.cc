@@ -1,0 +1,79 @@
+#include "node/cluster/members.h"
+
+#include <charconv>
+
+#include "base/hex.h"
+
+namespace brigade::node {
+
+void Members::seen(const MemberInfo& peer) {
+  peers_[peer.id] = peer;
+  if (!peer.live) {
+    digests_.erase(peer.id);
+  }
+}
+
+void Members::forgotten(NodeId peer) {
+  peers_.erase(peer);
+  digests_.erase(peer);
+}
+
+const NodeDigest* Members::digest(NodeId peer) const {
+  const auto found = digests_.find(peer);
+  return found == digests_.end() ? nullptr : &found->second;
+}
+
+NodeId Members::named(const std::string& name) const {
+  if (name == config_.name) {
+    return config_.id;
+  }
+  NodeId found;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.name == name && (peer.live || !found)) {
+      found = id;
+    }
+  }
+  return found;
+}
+
+NodeId Members::gone(const std::string& name) const {
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.live && (peer.name == name || base::text(id) == name)) {
+      return id;
+    }
+  }
+  std::uint64_t number = 0;
+  const char* const end = name.data() + name.size();
+  const auto parsed = std::from_chars(name.data(), end, number, 16);
+  if (name.size() == 12 && parsed.ec == std::errc() && parsed.ptr == end) {
+    const NodeId id(number);
+    const bool live = id == config_.id || (peers_.contains(id) && peers_.at(id).live);
+    return live ? NodeId() : id;
+  }
+  return NodeId();
+}
+
+bool Members::succeeded(const MemberInfo& peer) const {
+  const NodeId holder = peer.name.empty() ? peer.id : named(peer.name);
+  const auto found = peers_.find(holder);
+  return holder != peer.id &&
+         (holder == config_.id || (found != peers_.end() && found->second.live));
+}
+
+std::string Members::name_of(NodeId id) const {
+  if (id == config_.id) {
+    return config_.name;
+  }
+  const auto found = peers_.find(id);
+  return found == peers_.end() ? base::text(id) : found->second.name;
+}
+
+std::string Members::voter_name(NodeId id) const {
+  const auto peer = peers_.find(id);
+  if (peer == peers_.end() || peer->second.live || named(peer->second.name) == id) {
+    return name_of(id);
+  }
+  return peer->second.name + " (" + peer->second.state + " " + base::text(id) + ")";
+}
+
+}  // namespace brigade::node

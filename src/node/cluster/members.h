@@ -1,0 +1,44 @@
+// Whom a node knows, by what gossip says of them and what they say of themselves.
+//
+// Threads: single-threaded (owner: node).
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "node/cluster/node_config.h"
+
+namespace brigade::node {
+
+class Members {
+ public:
+  // `config` must outlive this.
+  explicit Members(const NodeConfig& config) : config_(config) {}
+
+  void seen(const MemberInfo& peer);
+  void forgotten(NodeId peer);
+  void heard(NodeId peer, const NodeDigest& digest) { digests_[peer] = digest; }
+
+  [[nodiscard]] const NodeConfig& self() const { return config_; }
+  // Without this node.
+  [[nodiscard]] const std::map<NodeId, MemberInfo>& peers() const { return peers_; }
+  // Null: it has said nothing since it was seen last.
+  [[nodiscard]] const NodeDigest* digest(NodeId peer) const;
+
+  // Zero: nobody has this name. Of several the one that lives.
+  [[nodiscard]] NodeId named(const std::string& name) const;
+  // Somebody who does not live, by name or by id as `brigade shards` shows it. Zero: there is none.
+  [[nodiscard]] NodeId gone(const std::string& name) const;
+  // Somebody alive has the name of this peer, which is not: the same machine without its data.
+  [[nodiscard]] bool succeeded(const MemberInfo& peer) const;
+  [[nodiscard]] std::string name_of(NodeId id) const;  // its id when nobody knows a name
+  // The same; state and id beside the name of somebody gone whose name another member has now.
+  [[nodiscard]] std::string voter_name(NodeId id) const;
+
+ private:
+  const NodeConfig& config_;
+  std::map<NodeId, MemberInfo> peers_;
+  std::map<NodeId, NodeDigest> digests_;
+};
+
+}  // namespace brigade::node

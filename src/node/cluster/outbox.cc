@@ -1,0 +1,54 @@
+#include "node/cluster/outbox.h"
+
+#include <iterator>
+
+namespace brigade::node {
+
+Outbox::Outbox(const Members& members, const Replicas& replicas, base::Prng& rng)
+    : members_(members), replicas_(replicas), rng_(rng), leaders_(members.self().shards) {
+  // An answer to an earlier process of this node must not meet a question of ours.
+  next_ticket_ += members.self().boot.low >> 4U;
+}
+
+void Outbox::send(NodeId to, PeerMessage message, base::TimePoint expires) {
+  sends_.push_back({.to = to, .message = std::move(message), .expires = expires});
+}
+
+void Outbox::propose(ShardId shard, Ticket& ticket, Command command) {
+  if (ticket == 0) {
+    ticket = new_ticket();
+  }
+  send_to_leader(shard,
+                 ProposeRequest{.shard = shard, .ticket = ticket, .command = std::move(command)});
+}
+
+NodeId Outbox::leader_or_any(ShardId shard) const {
+  const NodeId self = members_.self().id;
+  NodeId leader = leaders_.leader(shard);
+  if (const auto here = replicas_.find(shard); !leader && here != replicas_.end()) {
+    leader = here->second->serves() ? self : here->second->leader();
+  }
+  if (!leader) {
+    std::vector<NodeId> live;
+    std::vector<NodeId> gone;  // as gossip has it, which may be late when a network is back
+    for (const auto& [id, peer] : members_.peers()) {
+      (peer.live ? live : gone).push_back(id);
+    }
+    const std::vector<NodeId>& some = live.empty() ? gone : live;
+    leader = some.empty() ? self : some[rng_.below(some.size())];
+  }
+  return leader;
+}
+
+void Outbox::flush(Actions& out) {
+  const auto move_all = [](auto& from, auto& to) {
+    std::move(from.begin(), from.end(), std::back_inserter(to));
+    from.clear();
+  };
+  move_all(raft_, out.raft);
+  move_all(answers_, out.answers);
+  move_all(settled_, out.settled);
+  move_all(admin_, out.admin);
+}
+
+}  // namespace brigade::node

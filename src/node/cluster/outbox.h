@@ -1,0 +1,80 @@
+// What leaves a node in a turn, and whom it asks for what a shard's leader decides.
+//
+// Threads: single-threaded (owner: node).
+#pragma once
+
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/prng.h"
+#include "node/cluster/leader_cache.h"
+#include "node/cluster/members.h"
+#include "node/types/actions.h"
+
+namespace brigade::node {
+
+// This node's replicas, by shard.
+using Replicas = std::map<ShardId, std::unique_ptr<Replica>>;
+
+class Outbox {
+ public:
+  // All must outlive this.
+  Outbox(const Members& members, const Replicas& replicas, base::Prng& rng);
+
+  // Names something that is awaited; clients' tickets are smaller.
+  Ticket new_ticket() { return next_ticket_++; }
+  // To anybody, this node included.
+  void send(NodeId to, PeerMessage message, base::TimePoint expires = base::kNever);
+  // Decisions leave in batches.
+  void send(NodeId to, DecisionRequest request) { send_in_batch(sends_, to, std::move(request)); }
+  void send(NodeId to, DecisionReply reply) { send_in_batch(sends_, to, reply); }
+  // If nobody is known to lead the shard, to somebody who may know.
+  template <class Message>
+  void send_to_leader(ShardId shard, Message message) {
+    send(leader_or_any(shard), std::move(message));
+  }
+  // Draws the ticket if it is 0. Who asks again keeps it, so that the answer to any of them will
+  // do: a log may take longer than the pause in between.
+  void propose(ShardId shard, Ticket& ticket, Command command);
+  void send(RaftSend message) { raft_.push_back(std::move(message)); }
+
+  void answer(Answer answer) { answers_.push_back(std::move(answer)); }
+  void answer(SettleAnswer answer) { settled_.push_back(answer); }
+  void answer(AdminAnswer answer) { admin_.push_back(std::move(answer)); }
+
+  [[nodiscard]] LeaderCache& leaders() { return leaders_; }
+  [[nodiscard]] const LeaderCache& leaders() const { return leaders_; }
+
+  // Messages since the last call.
+  std::vector<Send> take_sends() { return std::exchange(sends_, {}); }
+  // Everything else goes to `out`.
+  void flush(Actions& out);
+
+ private:
+  [[nodiscard]] NodeId leader_or_any(ShardId shard) const;
+
+  const Members& members_;
+  const Replicas& replicas_;
+  base::Prng& rng_;
+  LeaderCache leaders_;
+  Ticket next_ticket_ = Ticket{1} << 62U;
+  std::vector<Send> sends_;
+  std::vector<RaftSend> raft_;
+  std::vector<Answer> answers_;
+  std::vector<SettleAnswer> settled_;
+  std::vector<AdminAnswer> admin_;
+};
+
+// What the parts of a node have in common. All of it outlives them.
+struct NodeContext {
+  const NodeConfig& config;
+  const Members& members;
+  const Replicas& replicas;
+  Outbox& outbox;
+  base::Prng& rng;
+  base::TimePoint started;  // slow line
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,96 @@
+// Which replicas a node has: they begin when a shard's leader speaks to them, end when the
+// committed configuration leaves them out, and leave a tombstone (protocol 3.11). And where those
+// that lead want others (protocol 8.4).
+//
+// Threads: single-threaded (owner: node).
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "node/cluster/outbox.h"
+
+namespace brigade::node {
+
+class ReplicaHost {
+ public:
+  // All must outlive this. `replicas` is changed by this only.
+  ReplicaHost(const NodeContext& node, Replicas& replicas, const Codec& codec)
+      : node_(node), replicas_(replicas), codec_(codec) {}
+
+  [[nodiscard]] ReplicaConfig config_of(ShardId shard, raft::ReplicaId self) const;
+  // One that storage kept, or that this node founds.
+  void add(const ReplicaConfig& config, const ReplicaState& state, Instant now);
+  // What this node knows of a shard without having a copy of it.
+  struct Known {
+    const ConfigsByName& limits;
+    Version version;  // of the newest change that its leader told
+  };
+  // Most voters of this shard are lost for good: it goes on from what is here, or anew with what is
+  // known. Requires: their sessions have ended, and nobody else does the same.
+  void recover(ShardId shard, const Known& known, Instant now);
+  // Storage kept the tombstone of one that was removed.
+  void had(ShardId shard, raft::ReplicaId id) { slots_[shard] = {.id = id, .removed = true}; }
+
+  void received(ShardId shard, const raft::Message& message, Instant now);
+  void persisted(GroupWrite write, Instant now);
+  void on(NodeId from, const ReplicaGone& gone);
+  // A part of a snapshot, or how much of one has arrived.
+  template <class Message>
+  void on(NodeId from, const Message& message, Instant now) {
+    Replica* const replica = find(message.shard);
+    if (replica != nullptr && node_of(message.from) == from) {
+      replica->on(message, now);
+    }
+  }
+  // Somebody who knows says that this node was removed for good.
+  [[nodiscard]] bool node_removed() const { return node_removed_; }
+
+  // This node drains, or leaves for good.
+  struct Phase {
+    bool draining = false;
+    bool leaving = false;
+  };
+  // Ends replicas that were left out. True: place() is due.
+  bool run(const Phase& phase, Instant now);
+  void place(const Phase& phase, Instant now);
+  // Before any other write of this turn.
+  void flush(Actions& out);
+  [[nodiscard]] TimePoint next_deadline(const Phase& phase, Instant now) const;
+
+  // Requests decided here as a shard's leader, for this node and for others, since it began.
+  [[nodiscard]] std::uint64_t decided() const;
+
+  // What placement may do with this node.
+  [[nodiscard]] Eligibility eligibility(const MemberInfo& peer, Instant now) const;
+
+ private:
+  void end(ShardId shard);
+  void retire(ShardId shard);
+  Replica* addressee(ShardId shard, const raft::Message& message, Instant now);
+  [[nodiscard]] Replica* find(ShardId shard) const;
+  // Tells the sender if its replica was left out.
+  [[nodiscard]] bool is_from_removed(const Replica* mine, const raft::Message& message);
+  void probe_removal(const Replica& replica);
+  std::vector<PlacementCandidate> candidates(const Phase& phase, Instant now);
+  // For a while now nobody came, went, or began or ended to drain.
+  bool is_calm(const std::vector<PlacementCandidate>& candidates, TimePoint now);
+  [[nodiscard]] std::size_t leading() const;  // replicas here that lead
+
+  NodeContext node_;
+  Replicas& replicas_;
+  const Codec& codec_;
+  std::map<ShardId, ReplicaSlot> slots_;  // of replicas here, and of removed ones
+  std::vector<GroupWrite> slot_writes_;
+  std::uint64_t decided_ = 0;                 // by replicas that are here no more
+  std::map<NodeId, TimePoint> missed_since_;  // with replicas, but not live; slow line
+  TimePoint next_placement_{};
+  TimePoint next_balance_{};
+  TimePoint next_removal_probe_{};
+  std::map<NodeId, std::pair<Eligibility, bool>>
+      eligibilities_;  // when it was looked last; and: drains
+  TimePoint changed_at_{};
+  bool node_removed_ = false;
+};
+
+}  // namespace brigade::node

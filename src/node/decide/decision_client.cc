@@ -1,0 +1,573 @@
+#include "node/decide/decision_client.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/coverage.h"
+
+namespace brigade::node {
+namespace {
+
+// An unanswered request is repeated after this long, perhaps to another leader.
+constexpr Duration kAskAgain = base::milliseconds(200);
+// A leader that moved is asked for at this pace.
+constexpr Duration kLookAgain = base::milliseconds(20);
+constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
+
+Source source_of(const bucket::LimitSpec& spec) {
+  return spec.mode == bucket::Mode::kStrict ? Source::kStrict : Source::kHome;
+}
+
+// No time helps. A key may have terms of its own, which only its leader knows.
+bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
+  return !spec.per_key && (spec.blocked() ||
+                           (!request.charge && request.cost > spec.largest_cost(request.priority)));
+}
+
+// A request that nobody answered may have been charged, or may be still: its leader can have logged
+// it or can have been cut off with it.
+bool may_be_charged(const PendingDecision& pending) {
+  return pending.unanswered > 0 && !pending.request.peek && pending.request.cost > Tokens{};
+}
+
+// Strict limits know each acquire by its id. What a client may repeat is not called off: it would
+// be told that it is admitted. Nor is a charge: it was used.
+bool refundable(const PendingDecision& pending) {
+  const bool strict = pending.terms.source == Source::kStrict;
+  return !pending.request.charge && (pending.request.reserve || (strict && !pending.clients_id));
+}
+
+}  // namespace
+
+SettlementRequest PendingDecision::settlement() const {
+  return {.shard = request.shard,
+          .ledger = request.ledger,
+          .id = request.id,
+          .holder = clients_id ? request.ticket : 0,
+          .cost = request.reserve ? Tokens{} : request.cost};
+}
+
+DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
+                               ReservationClient& reservations)
+    : node_(node),
+      limits_(limits),
+      keys_(keys),
+      reservations_(reservations),
+      implicit_(node.config.key_seed),
+      throttled_(node.started) {
+  reservations_.on_overdraft(
+      [this](const ReservationClient::Overdraft& used, Instant now) { charge(used, now); });
+}
+
+// ---- requests ----
+
+std::optional<Decision> DecisionClient::never(const bucket::LimitSpec& spec,
+                                              const AcquireRequest& request) {
+  if (!never_fits(spec, request)) {
+    return std::nullopt;
+  }
+  return Decision{.verdict = Verdict::kNever,
+                  .source = source_of(spec),
+                  .burst = spec.burst,
+                  .rate = spec.rate};
+}
+
+bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant now, Decision& out) {
+  return decide_as_owner(question, now, out) || decide_elsewhere(question, ticket, now, out);
+}
+
+[[gnu::noinline]] bool DecisionClient::decide_elsewhere(const Question& question, Ticket ticket,
+                                                        Instant now, Decision& out) {
+  if (decide_from_leases(question, now, out)) {
+    return true;
+  }
+  PendingDecision pending = pending_for(question, now);
+  pending.client = ticket;
+  if (begin(std::move(pending), now)) {
+    return false;
+  }
+  out.verdict = Verdict::kTooManyWaiting;
+  return true;
+}
+
+bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
+                             Instant now, Decision& out) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (!never_fits(spec, request)) [[likely]] {
+    if (!request.peek) {
+      served.demand->offer(request.cost, now.slow);
+    }
+    if (!resolve({.spec = spec, .keys = served.keys, .request = request}, ticket, now, out)) {
+      return false;
+    }
+  } else if (spec.shadow || spec.blocked()) {
+    out = *never(spec, request);
+  } else {
+    // The refusal is certain: what is left is a courtesy.
+    const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
+    const bool decided = resolve(
+        {.spec = spec, .keys = served.keys, .request = look, .never = true, .patience = kAskAgain},
+        ticket, now, out);
+    if (decided && out.verdict != Verdict::kNever) {
+      out = *never(spec, request);
+    }
+    return decided;
+  }
+  if (spec.shadow && cast_shadow(out) && request.reserve && !request.peek) {
+    out.reservation =
+        reservations_.give_out({.bucket = {}, .request = {}, .reserved = request.cost}, now);
+  }
+  if (!request.peek) {
+    served.count(out, request.cost);
+    note_refused(served, out, request.key, now);
+  }
+  return true;
+}
+
+bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Instant now,
+                              Decision& out) {
+  const ThrottleLimit& implicit = implicit_.of(request);
+  const bucket::LimitSpec& spec = *implicit.spec;
+  const Tokens cost = Tokens::whole(request.quantity);
+  if (!request.peek) {
+    throttled_.offer(cost, now.slow);
+  }
+  const bool never = !request.charge && cost > spec.burst;  // what is left is told all the same
+  const AcquireRequest asked{.limit = spec.name,
+                             .key = request.key,
+                             .cost = never ? Tokens{} : cost,
+                             .peek = never || request.peek || request.quantity == 0,
+                             .charge = request.charge};
+  return resolve({.spec = spec,
+                  .keys = implicit.keys,
+                  .request = asked,
+                  .implicit = &implicit,
+                  .never = never},
+                 ticket, now, out);
+}
+
+std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
+                                                     const AcquireRequest& request, Ticket multi,
+                                                     Instant now) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (auto refusal = never(spec, request)) {
+    return refusal;
+  }
+  PendingDecision pending =
+      pending_for({.spec = spec, .keys = served.keys, .request = request}, now);
+  pending.multi = multi;
+  return begin(std::move(pending), now)
+             ? std::nullopt
+             : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
+}
+
+std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
+                                                     const AcquireRequest& request, Ticket multi,
+                                                     std::size_t part, Instant now) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (auto refusal = never(spec, request)) {
+    return refusal;
+  }
+  const AcquireRequest look{.limit = request.limit,
+                            .key = request.key,
+                            .cost = request.cost,
+                            .priority = request.priority,
+                            .peek = true};
+  const Question question{
+      .spec = spec, .keys = served.keys, .request = look, .patience = kAskAgain};
+  if (Decision decision; decide_as_owner(question, now, decision)) {
+    return decision;
+  }
+  PendingDecision pending = pending_for(question, now);
+  pending.multi = multi;
+  pending.looks_at = part;
+  return begin(std::move(pending), now)
+             ? std::nullopt
+             : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
+}
+
+void DecisionClient::abandon(Ticket ticket, Instant now) {
+  const auto found = pending_of_.find(ticket);
+  if (found == pending_of_.end()) {
+    return;
+  }
+  const PendingDecision& pending = pending_.at(found->second);
+  if (pending.request.charge) {
+    return;  // it was used, whoever waits for the answer
+  }
+  if (refundable(pending) && may_be_charged(pending)) {
+    COVERED("a client went away while its acquire was decided");
+    reservations_.call_off(pending.settlement(), false, now);
+  }
+  end_wait(pending);
+  due_.erase(found->second);
+  pending_.erase(found->second);
+  pending_of_.erase(found);
+}
+
+DecisionTerms DecisionClient::terms_of(const Question& question) {
+  const bucket::LimitSpec& spec = question.spec;
+  const AcquireRequest& request = question.request;
+  return {.source = source_of(spec),
+          .shadow = spec.shadow,
+          .never = question.never,
+          .burst = spec.burst,
+          .rate = spec.rate,
+          .cost = request.cost,
+          .reserved = request.priority.empty() ? 0 : spec.reserved(request.priority),
+          .charge = request.charge,
+          .window = spec.window};
+}
+
+// ---- decided here ----
+
+bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out) {
+  const auto& [spec, keys, request, implicit, never, patience] = question;
+  if (spec.mode == bucket::Mode::kStrict) {
+    return false;
+  }
+  const KeyHash key = keys.hash(request.key);
+  const auto replica = node_.replicas.find(keys.home(key, node_.config.shards));
+  if (replica == node_.replicas.end() || !replica->second->serves() ||
+      !replica->second->owned()->in_authority(now)) {
+    return false;
+  }
+  const bool reserve = request.reserve && !request.peek;
+  const KeyHash id = reserve ? KeyHash{node_.rng.next(), node_.rng.next()} : KeyHash{};
+  const auto reply = replica->second->decide({.limit = keys.named(spec.name),
+                                              .key = key,
+                                              .cost = request.cost,
+                                              .priority = request.priority,
+                                              .peek = request.peek,
+                                              .implicit = implicit != nullptr ? &spec : nullptr,
+                                              .reserve = reserve,
+                                              .id = id,
+                                              .charge = request.charge},
+                                             now);
+  const bool wait = reply && reply->verdict == Verdict::kRefused &&
+                    request.wait > Duration::zero() &&
+                    reply->retry_after <= std::min(request.wait, spec.queue.max_wait);
+  if (!reply || wait) {
+    return false;  // worth waiting for
+  }
+  fill_decision(out, terms_of(question), *reply, wall_clock_, node_.config.rules.drift, now);
+  out.valid_until = replica->second->owned()->until();
+  if (reserve && out.admitted()) {
+    const SettlementRequest settlement{
+        .shard = replica->first, .ledger = {.limit = spec.name, .key = key}, .id = id};
+    out.reservation = reservations_.give_out(
+        {.bucket = {}, .request = settlement, .reserved = request.cost}, now);
+  }
+  return true;
+}
+
+bool DecisionClient::decide_from_leases(const Question& question, Instant now, Decision& out) {
+  const auto& [spec, keys, request, implicit, never, patience] = question;
+  // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
+  // may come back to a bucket must have been taken from it.
+  if (spec.mode != bucket::Mode::kShared || spec.has_windows() || request.cost <= Tokens{} ||
+      request.peek || request.reserve || request.charge || request.cost > spec.burst ||
+      spec.reserved(request.priority) != 0) {
+    return false;
+  }
+  const KeyHash key = keys.hash(request.key);
+  const auto decided = keys_.decide({.spec = spec,
+                                     .key = key,
+                                     .shard = keys.home(key, node_.config.shards),
+                                     .cost = request.cost,
+                                     .may_be_refused = request.wait == Duration::zero(),
+                                     .implicit = implicit != nullptr},
+                                    now);
+  if (!decided) {
+    return false;
+  }
+  const bool blocked = decided->retry_after == Duration::max();
+  out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
+  out.source = decided->taken ? Source::kBorrowed : Source::kHome;
+  out.remaining = decided->remaining;
+  out.retry_after = blocked || decided->taken
+                        ? Duration::zero()
+                        : wait_to_tell(decided->retry_after, node_.config.rules.drift);
+  const bool own = decided->own.size > Tokens{};  // of the key
+  out.burst = own ? decided->own.size : spec.burst;
+  out.rate = own ? decided->own.rate : spec.rate;
+  out.valid_until = decided->valid_until;
+  return true;
+}
+
+void DecisionClient::run_keys(Instant now) {
+  std::vector<KeyBorrower::Request> requests;
+  std::vector<Send> returns;
+  keys_.turn(now, requests, returns);
+  for (KeyBorrower::Request& one : requests) {
+    node_.outbox.send_to_leader(one.shard, std::move(one.request));
+  }
+  for (Send& one : returns) {
+    node_.outbox.send(one.to, std::move(one.message));
+  }
+}
+
+// ---- asked of leaders ----
+
+PendingDecision DecisionClient::pending_for(const Question& question, Instant now) {
+  const auto& [spec, keys, request, implicit, never, patience] = question;
+  const KeyHash key = keys.hash(request.key);
+  PendingDecision pending{.request = {.ledger = {.limit = spec.name, .key = key},
+                                      .cost = request.cost,
+                                      .priority = std::string(request.priority),
+                                      .peek = request.peek,
+                                      .implicit = implicit != nullptr ? implicit->spec : nullptr,
+                                      .reserve = request.reserve && !request.peek,
+                                      .charge = request.charge},
+                          .deadline = now.slow + patience,
+                          .retry_at = now.slow,
+                          .look_again = now.slow,
+                          .wait_until = now.slow,
+                          .key = std::string(implicit == nullptr ? request.key : ""),
+                          .terms = terms_of(question)};
+  pending.request.shard = keys.home(key, node_.config.shards);
+  if (request.wait > Duration::zero()) {
+    pending.wait_until = now.slow + std::min(request.wait, spec.queue.max_wait);
+    pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);
+  }
+  pending.clients_id = !request.id.empty();
+  if (pending.clients_id) {
+    // The same id has one effect on each bucket: a shard keeps the ids of many.
+    const std::uint64_t seed = kRequestSeed ^ node_.config.key_seed ^ key.high ^ key.low;
+    pending.request.id = clients_id(base::hash_key(request.id, seed));
+  } else if (pending.request.reserve || pending.terms.source == Source::kStrict ||
+             node_.config.rules.bug != Bug::kSameRequestId) {
+    // Its leader may know already that the limit is strict, where one id has one effect.
+    pending.request.id = nodes_id({node_.rng.next(), node_.rng.next()});
+  }
+  return pending;
+}
+
+bool DecisionClient::begin(PendingDecision pending, Instant now) {
+  // What may have to be called off needs room to remember that.
+  const bool full = refundable(pending) && reservations_.full();
+  if (pending_.size() >= kPendingMax || full) {
+    return false;
+  }
+  const Ticket ticket = node_.outbox.new_ticket();
+  pending.request.ticket = ticket;
+  pending.asked = now.fast;
+  pending_of_[pending.client != 0 ? pending.client : pending.multi] = ticket;
+  ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
+  return true;
+}
+
+void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant now) {
+  COVERED("more was used than reserved, and is charged");
+  const ServedLimit& served = *limits_.find(used.request.ledger.limit);
+  PendingDecision pending = pending_for({.spec = served.config.spec,
+                                         .keys = served.keys,
+                                         .request = {.cost = used.reply.overdraft, .charge = true}},
+                                        now);
+  pending.request.shard = used.request.shard;
+  pending.request.ledger = used.request.ledger;
+  pending.client = node_.outbox.new_ticket();
+  pending.settles = used;
+  if (!begin(std::move(pending), now)) {
+    reservations_.charged(used, used.reply, now);
+  }
+}
+
+void DecisionClient::ask(PendingDecision& pending, Instant now) {
+  pending.look_again = now.slow + kLookAgain;
+  ++pending.unanswered;
+  ask_at(pending, now.slow + kAskAgain);
+  node_.outbox.send_to_leader(pending.request.shard, pending.request);
+}
+
+void DecisionClient::ask_at(PendingDecision& pending, TimePoint at) {
+  pending.retry_at = at;
+  due_.set(pending.request.ticket, std::min(at, pending.deadline));
+}
+
+void DecisionClient::new_leader(ShardId shard, Instant now) {
+  for (auto& [ticket, pending] : pending_) {
+    if (pending.request.shard == shard && pending.wait_until < now.slow) {
+      ask_at(pending, std::min(pending.retry_at, std::max(now.slow, pending.look_again)));
+    }
+  }
+}
+
+void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
+  const auto found = pending_.find(reply.ticket);
+  if (found == pending_.end()) {
+    return;
+  }
+  PendingDecision& pending = found->second;
+  if (!reply.unknown && pending.unanswered > 0) {
+    --pending.unanswered;
+  }
+  if (reply.elsewhere || reply.unknown) {
+    // Its leader may only want to be asked again: the limit is decided otherwise now.
+    const bool pointed = reply.leader != from && node_.outbox.leaders().redirected(
+                                                     pending.request.shard, from, reply.leader);
+    // One hint is followed at once; hints that lead nowhere must not chase each other.
+    const bool at_once = pointed && !pending.pointed;
+    pending.pointed = at_once;
+    ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
+    return;
+  }
+  Decision decision;
+  fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
+  if (pending.terms.source == Source::kHome &&
+      (reply.verdict == Verdict::kAdmitted || reply.verdict == Verdict::kRefused)) {
+    keys_.heard(pending.request.ledger.key,
+                {.level = reply.remaining,
+                 .asked = pending.asked,
+                 .took = now.fast - pending.asked,
+                 .own = reply.own,
+                 .cost = pending.request.cost,
+                 // What a class never gets, others may.
+                 .never = decision.verdict == Verdict::kNever && !pending.terms.never &&
+                          pending.terms.reserved == 0});
+  }
+  const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
+                       reply.retry_after <= pending.wait_until - now.slow;
+  if (in_time && may_wait(pending)) {
+    COVERED("a decision elsewhere waits for tokens still to be minted");
+    ask_at(pending, now.slow + std::max(reply.retry_after, base::milliseconds(1)));
+    return;
+  }
+  if (in_time) {
+    decision.verdict = Verdict::kTooManyWaiting;
+  }
+  decision.decided_by = from == node_.config.id ? NodeId() : from;
+  if (!decision.admitted()) {
+    settle_doubt(pending, decision, now);
+  }
+  finish(reply.ticket, std::move(decision), !(reply.again && pending.clients_id), now);
+}
+
+bool DecisionClient::may_wait(PendingDecision& pending) {
+  const ServedLimit* const served = limits_.find(pending.request.ledger.limit);
+  if (pending.waits || served == nullptr) {
+    return true;
+  }
+  const bucket::LimitSpec& spec = served->config.spec;
+  const std::uint32_t most = spec.per_key ? kKeysWaitingMax : std::max(1U, spec.queue.max_waiting);
+  std::uint32_t& waiting = waiting_[pending.request.ledger.limit];
+  pending.waits = waiting < most;
+  waiting += pending.waits ? 1 : 0;
+  return pending.waits;
+}
+
+void DecisionClient::end_wait(const PendingDecision& pending) {
+  if (!pending.waits) {
+    return;
+  }
+  const auto waiting = waiting_.find(pending.request.ledger.limit);
+  if (--waiting->second == 0) {
+    waiting_.erase(waiting);
+  }
+}
+
+// Not admitted, and yet some copy of the request may be charged: that is called off where it can
+// be, else the client must know.
+void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& decision, Instant now) {
+  if (!may_be_charged(pending)) {
+    return;
+  }
+  if (refundable(pending)) {
+    COVERED("a request that came to nothing may still be charged: it is called off");
+    reservations_.call_off(pending.settlement(), false, now);
+  } else if (decision.verdict == Verdict::kNoRights) {
+    COVERED("nobody knows whether a request was charged");
+    decision.verdict = Verdict::kUncertain;
+  }
+}
+
+void DecisionClient::note_refused(const ServedLimit& served, const Decision& decision,
+                                  std::string_view key, Instant now) {
+  const bool refused = decision.verdict == Verdict::kRefused ||
+                       decision.verdict == Verdict::kNever || decision.source == Source::kShadow;
+  if (refused && !decision.overdraft && !key.empty()) {
+    limits_.refused_keys().note(served.config.spec.name, served.keys.hash(key), key, now.slow);
+  }
+}
+
+void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant now) {
+  auto node = pending_.extract(ticket);
+  due_.erase(ticket);
+  const PendingDecision& pending = node.mapped();
+  end_wait(pending);
+  if (pending.terms.shadow) {
+    cast_shadow(decision);
+  }
+  ServedLimit* const served = limits_.find(pending.request.ledger.limit);
+  if (served != nullptr && !pending.request.peek) {
+    served->count(decision, pending.request.cost);
+    note_refused(*served, decision, pending.key, now);
+  }
+  pending_of_.erase(pending.client != 0 ? pending.client : pending.multi);
+  if (pending.multi != 0) {
+    part_done_(pending, std::move(decision), ours, now);
+    return;
+  }
+  if (pending.settles) {
+    SettleReply reply = pending.settles->reply;
+    reply.overdraft = decision.overdraft.value_or(reply.overdraft);
+    reservations_.charged(*pending.settles, reply, now);
+    return;
+  }
+  if (pending.request.reserve && decision.admitted()) {
+    ReservationClient::IssuedReservation given{
+        .bucket = {}, .request = {}, .reserved = pending.request.cost};
+    if (decision.source != Source::kShadow) {
+      given.request = pending.settlement();
+      given.request->holder = 0;
+    }
+    decision.reservation = reservations_.give_out(std::move(given), now);
+  }
+  node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
+}
+
+void DecisionClient::end_waits(Instant now) {
+  std::vector<Ticket> over;
+  for (auto& [ticket, pending] : pending_) {
+    if (pending.waits && pending.unanswered == 0) {
+      over.push_back(ticket);
+    } else if (pending.waits) {
+      ask_at(pending, now.slow);
+    }
+    pending.wait_until = std::min(pending.wait_until, now.slow);  // the next refusal is the last
+  }
+  for (const Ticket ticket : over) {
+    const DecisionTerms& terms = pending_.at(ticket).terms;
+    finish(ticket,
+           {.verdict = Verdict::kDraining,
+            .source = terms.source,
+            .burst = terms.burst,
+            .rate = terms.rate},
+           true, now);
+  }
+}
+
+void DecisionClient::run(Instant now) {
+  const bool drains = limits_.draining();
+  if (drains && !std::exchange(draining_, drains)) {
+    end_waits(now);
+  }
+  draining_ = drains;
+  while (const auto ticket = due_.pop(now.slow)) {
+    PendingDecision& pending = pending_.at(*ticket);
+    if (now.slow < pending.deadline) {
+      ask(pending, now);
+      continue;
+    }
+    COVERED("no leader decided in time");
+    Decision decision{.verdict = pending.terms.never ? Verdict::kNever : Verdict::kNoRights,
+                      .source = pending.terms.source,
+                      .burst = pending.terms.burst,
+                      .rate = pending.terms.rate};
+    settle_doubt(pending, decision, now);
+    finish(*ticket, std::move(decision), true, now);
+  }
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,148 @@
+// Decides about limits that have an owner: here if this node is the owner, from leases of their
+// keys if it has some, else by asking the leader of the bucket's shard (protocol 6.1).
+//
+// Threads: single-threaded (owner: node). Limits: kPendingMax decisions asked of leaders at once,
+// refused beyond.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "node/decide/owner_decision.h"
+#include "node/decide/reservation_client.h"
+#include "node/decide/throttle_limits.h"
+#include "node/types/wall_clock.h"
+
+namespace brigade::node {
+
+// A decision that a shard's leader, perhaps this node, takes for us.
+struct PendingDecision {
+  DecisionRequest request;
+  Ticket client = 0;  // whom it is for; or `multi`, an acquire of several limits
+  Ticket multi = 0;
+  TimePoint deadline;
+  TimePoint asked;  // first, on the fast line
+  TimePoint retry_at;
+  TimePoint look_again;          // not before, whatever is heard of leaders
+  TimePoint wait_until;          // how long a refusal may be tried again
+  bool clients_id = false;       // the id was given by the client, and may be used again
+  std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
+  bool pointed = false;          // asked where the last answer pointed to
+  bool waits = false;            // counted among those that wait for its limit
+  std::string key;               // as the client wrote it
+  DecisionTerms terms;
+  std::optional<std::size_t> looks_at;                  // the part of `multi` that it only looks at
+  std::optional<ReservationClient::Overdraft> settles;  // charges it: nobody else waits
+
+  // What settles it, or calls it off.
+  [[nodiscard]] SettlementRequest settlement() const;
+};
+
+class DecisionClient {
+ public:
+  static constexpr std::size_t kPendingMax = 65'536;
+  // Of these may wait for tokens of one limit's keys: the others are decided meanwhile.
+  static constexpr std::uint32_t kKeysWaitingMax = kPendingMax / 4;
+
+  // All must outlive this.
+  DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
+                 ReservationClient& reservations);
+
+  // ---- requests ----
+
+  // These decide into `out`, which is new. False: the answer comes later, and `out` is unchanged.
+  bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
+               Decision& out);
+  bool throttle(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
+  // For an acquire of several limits: a part that can be called off. Nullopt: it ends at on_part().
+  std::optional<Decision> acquire_part(ServedLimit& served, const AcquireRequest& request,
+                                       Ticket multi, Instant now);
+  // For one that is refused already: what this part would be told. It takes nothing, and an owner
+  // that does not answer soon is not waited for. Nullopt: it ends at on_part().
+  std::optional<Decision> look_at_part(const ServedLimit& served, const AcquireRequest& request,
+                                       Ticket multi, std::size_t part, Instant now);
+  // `ours`: it was charged for this acquire, not for another one with the same id.
+  using PartDone = std::function<void(const PendingDecision&, Decision, bool ours, Instant)>;
+  void on_part(PartDone done) { part_done_ = std::move(done); }
+  void abandon(Ticket ticket, Instant now);
+  // The refusal of a cost that this limit can never admit; nullopt: it can.
+  [[nodiscard]] static std::optional<Decision> never(const bucket::LimitSpec& spec,
+                                                     const AcquireRequest& request);
+
+  // ---- messages and turns ----
+
+  void on(NodeId from, const DecisionReply& reply, Instant now);
+  // Somebody leads this shard: who was asked in vain is asked again.
+  void new_leader(ShardId shard, Instant now);
+  void run(Instant now);
+  void run_keys(Instant now);
+  [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
+  // What a wall clock shows: when windows end.
+  void wall_clock(const WallClock& clock) { wall_clock_ = clock; }
+  // Leases of keys are given back, and all is settled.
+  [[nodiscard]] bool holds_nothing() const { return reservations_.idle() && keys_.count() == 0; }
+  // For checkers: whether a client waits for the reply with this ticket.
+  [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
+  // CL.THROTTLE, whatever its limits.
+  [[nodiscard]] Rate throttled(Instant now) const { return throttled_.rate(now.slow); }
+
+ private:
+  // How long a decision elsewhere may take before the client hears that there is no way.
+  static constexpr Duration kPendingPatience = base::seconds(1);
+  // A request and the limit that it is for.
+  struct Question {
+    const bucket::LimitSpec& spec;
+    const KeySpace& keys;
+    const AcquireRequest& request;
+    const ThrottleLimit* implicit = nullptr;  // no declared limit but CL.THROTTLE's
+    bool never = false;  // the cost is above the burst: only what is left is asked for
+    Duration patience = kPendingPatience;
+  };
+
+  [[nodiscard]] static DecisionTerms terms_of(const Question& question);
+  // What was used above a reservation.
+  void charge(const ReservationClient::Overdraft& used, Instant now);
+  // Decides here. False: the leader was asked.
+  bool resolve(const Question& question, Ticket ticket, Instant now, Decision& out);
+  // The same where this node is not the owner, or the owner cannot decide at once.
+  bool decide_elsewhere(const Question& question, Ticket ticket, Instant now, Decision& out);
+  // At once. False: the leader must be asked.
+  bool decide_as_owner(const Question& question, Instant now, Decision& out);
+  bool decide_from_leases(const Question& question, Instant now, Decision& out);
+  [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
+  // Asks the leader. False: too many wait already.
+  bool begin(PendingDecision pending, Instant now);
+  void ask(PendingDecision& pending, Instant now);
+  void ask_at(PendingDecision& pending, TimePoint at);
+  void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now);
+  void finish(Ticket ticket, Decision decision, bool ours, Instant now);
+  // Who waits is refused: this node drains.
+  void end_waits(Instant now);
+  // Counts it; false: as many of its limit wait as may.
+  bool may_wait(PendingDecision& pending);
+  void end_wait(const PendingDecision& pending);
+  // `key`: as the client wrote it; empty: the limit has none.
+  void note_refused(const ServedLimit& served, const Decision& decision, std::string_view key,
+                    Instant now);
+
+  NodeContext node_;
+  LocalLimits& limits_;
+  KeyBorrower& keys_;
+  ReservationClient& reservations_;
+  PartDone part_done_;
+  ThrottleLimits implicit_;
+  bucket::DemandMeter throttled_;
+  std::map<Ticket, PendingDecision> pending_;  // by our ticket
+  base::Schedule<Ticket> due_;
+  std::map<Ticket, Ticket> pending_of_;  // by the client's, also of several limits
+  // Pending decisions that wait for tokens still to be minted, by limit.
+  std::map<std::string, std::uint32_t> waiting_;
+  bool draining_ = false;
+  WallClock wall_clock_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,432 @@
+#include "node/decide/local_limits.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/coverage.h"
+
+namespace brigade::node {
+
+Rate ServedLimit::offered(Instant now) const {
+  if (has_owner) {
+    return demand ? demand->rate(now.slow) : Rate{};
+  }
+  return shared ? shared->offered(now) : Rate{};
+}
+
+LocalLimits::LocalLimits(const NodeContext& node, Sessions& sessions)
+    : node_(node), sessions_(sessions), peers_(node.config.home) {}
+
+// ---- requests ----
+
+ServedLimit* LocalLimits::find(std::string_view limit) {
+  const auto found = served_.find(limit);
+  return found == served_.end() ? nullptr : &found->second;
+}
+
+std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
+                                            const AcquireRequest& request) const {
+  if (served == nullptr) {
+    // Before its shard's leader has spoken once, this node does not know which limits there are.
+    const bool told = sessions_.of(home_of(request.limit)).answered_at() != TimePoint::min();
+    return told ? Verdict::kUnknownLimit : Verdict::kNoRights;
+  }
+  const bucket::LimitSpec& spec = served->config.spec;
+  if (served->dropped) {
+    return Verdict::kUnknownLimit;
+  }
+  if (draining_) {
+    return Verdict::kDraining;
+  }
+  if (spec.per_key == request.key.empty()) {
+    return spec.per_key ? Verdict::kKeyMissing : Verdict::kKeyUnwanted;
+  }
+  if (!request.priority.empty() && spec.class_of(request.priority) == 0) {
+    return Verdict::kUnknownPriority;
+  }
+  if (!request.id.empty() && spec.mode != bucket::Mode::kStrict) {
+    return Verdict::kIdUnwanted;  // who sends an id relies on it
+  }
+  if (request.charge && !spec.charges) {
+    return Verdict::kChargeUnwanted;
+  }
+  if (request.cost < Tokens{}) {
+    return Verdict::kBadRequest;
+  }
+  return std::nullopt;
+}
+
+bool LocalLimits::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
+                          Instant now, Decision& out) {
+  SharedLimit& limit = *served.shared;
+  if (limit.acquire(request, now, out) == SharedLimit::Status::kShort &&
+      limit.park(request, ticket, peers_, now, out)) {
+    parked_[ticket] = {.ledger = limit.ledger(), .cost = request.cost, .reserve = request.reserve};
+    return false;
+  }
+  return true;
+}
+
+std::optional<LocalLimits::QueuedRequest> LocalLimits::unpark(Ticket ticket) {
+  auto found = parked_.extract(ticket);
+  return found ? std::optional(std::move(found.mapped())) : std::nullopt;
+}
+
+void LocalLimits::abandon(Ticket ticket) {
+  if (const auto parked = unpark(ticket)) {
+    bucket(parked->ledger)->cancel(ticket);
+  }
+}
+
+SharedLimit* LocalLimits::bucket(const LedgerId& id) const {
+  const auto found = served_.find(id.limit);
+  return found == served_.end() || id.key != KeyHash{} ? nullptr : found->second.shared.get();
+}
+
+// ---- messages ----
+
+bool LocalLimits::on(NodeId from, const RenewReply& answer, Instant now) {
+  if (!sessions_.has(answer.shard)) {
+    return false;
+  }
+  SessionClient& session = sessions_.of(answer.shard);
+  const SessionEvents news = session.on(answer, now);
+  if (!news.answered) {
+    return false;
+  }
+  sessions_.tell_served(answer.shard);
+  node_.outbox.leaders().heard(answer.shard, from, node_.outbox.leaders().term(answer.shard));
+  if (news.limits && answer.all_limits) {
+    stop_serving_others(answer.shard, answer.limits);
+  }
+  end_closed(answer.closed, now);
+  for (std::size_t i = 0; news.limits && i < answer.limits.size(); ++i) {
+    serve(answer.limits[i], now);
+  }
+  follow_leader(from, answer, now);
+  if (auto notice = session.adopt(answer, now)) {
+    node_.outbox.send(from, std::move(*notice));
+  }
+  return true;
+}
+
+// A new leader, and a new session, know nothing of this node's buckets. If one renewal has no room
+// for all reports that are due, the next one follows at once.
+void LocalLimits::follow_leader(NodeId leader, const RenewReply& answer, Instant now) {
+  const std::pair listener(leader, answer.account);
+  const bool is_new = std::exchange(reported_to_[answer.shard], listener) != listener;
+  const std::set<std::string_view> no_lend(answer.no_lend.begin(), answer.no_lend.end());
+  std::size_t count = 0;
+  bool due = false;
+  for (Bucket& one : buckets_) {
+    if (one.shard == answer.shard) {
+      one.limit->forbid_lending(!no_lend.empty() && no_lend.contains(one.limit->ledger().limit));
+      one.report_due = one.report_due || is_new;
+      due = due || one.report_due;
+      ++count;
+    }
+  }
+  if (answer.live && due && count > kDemandsMax) {
+    sessions_.of(answer.shard).hurry(now);
+  }
+}
+
+void LocalLimits::on(NodeId from, const RightsNotice& notice, Instant now) {
+  if (sessions_.has(notice.shard)) {
+    if (auto shrunk = sessions_.of(notice.shard).on(notice, now)) {
+      node_.outbox.send(from, std::move(*shrunk));
+    }
+  }
+}
+
+void LocalLimits::on(NodeId from, const LeaseReply& reply, Instant now) {
+  if (SharedLimit* limit = bucket(reply.ledger)) {
+    limit->on(from, reply, peers_, now);
+  }
+}
+
+void LocalLimits::on(NodeId from, const LeaseReturn& back, Instant now) {
+  if (SharedLimit* limit = bucket(back.ledger)) {
+    limit->on(from, back, now);
+  }
+}
+
+void LocalLimits::on(const TokensFound& found, Instant now) {
+  if (SharedLimit* limit = bucket(found.ledger)) {
+    limit->on(found, now);
+  }
+}
+
+LeaseReply LocalLimits::lend(NodeId from, const LeaseRequest& request, Instant now) {
+  SharedLimit* const limit = bucket(request.ledger);
+  return limit != nullptr && !find(request.ledger.limit)->dropped
+             ? limit->lend(from, request, peers_, now)
+             : LeaseReply{.ledger = request.ledger, .number = request.number};
+}
+
+void LocalLimits::heard(NodeId peer, const NodeDigest& digest, Instant now) {
+  for (const FreeReport& free : digest.free) {
+    if (const auto limit = by_hash_.find(free.limit); limit != by_hash_.end()) {
+      limit->second->heard(peer, free.own, now);
+    }
+  }
+  peers_.pressed(peer, digest.load.pressed);
+}
+
+void LocalLimits::left(NodeId peer) {
+  peers_.left(peer);
+  for (const Bucket& one : buckets_) {
+    one.limit->left(peer);  // it has no tokens to lend any more
+  }
+}
+
+// ---- limits that come and go ----
+
+void LocalLimits::serve(const ConfigRecord& config, Instant now) {
+  const std::string& name = config.spec.name;
+  ServedLimit& served = served_.edit()[name];
+  if (!served.dropped && served.config.version == config.version &&
+      served.config.spec == config.spec) {
+    return;  // after a deletion all limits of the shard are told again
+  }
+  configs_[name] = config;
+  served.config = config;
+  served.keys = KeySpace(name, node_.config.key_seed);
+  served.dropped = false;
+  served.has_owner = !config.spec.is_spread();
+  if (served.has_owner && !served.demand) {
+    served.demand.emplace(now.slow);
+  }
+  if (served.shared) {
+    // Also when it is not spread any more: its rights then go back by way of the sizing.
+    served.shared->configure(config, now, changes_);
+    buckets_[served.position].report_due = true;
+  } else if (!served.has_owner) {
+    add_bucket(served, now);  // also while it drains: it may take part again
+  }
+}
+
+// These are all limits of the shard: others were deleted. Their buckets stay attached: their rights
+// shrink to nothing by the ordinary way, until their leaders say that the ledgers are closed.
+void LocalLimits::stop_serving_others(ShardId shard, const std::vector<ConfigRecord>& limits) {
+  std::set<std::string_view> there;
+  for (const ConfigRecord& config : limits) {
+    there.insert(config.spec.name);
+  }
+  for (auto it = configs_.begin(); it != configs_.end();) {
+    const std::string& name = it->first;
+    if (home_of(name) != shard || there.contains(name)) {
+      ++it;
+      continue;
+    }
+    find(name)->dropped = true;
+    forget_if_dropped(name);
+    it = configs_.erase(it);
+  }
+}
+
+void LocalLimits::forget_if_dropped(const std::string& limit) {
+  const auto found = served_.find(limit);
+  if (found != served_.end() && found->second.dropped && !found->second.shared) {
+    COVERED("nothing is left of a deleted limit");
+    served_.erase(found);
+  }
+}
+
+void LocalLimits::add_bucket(ServedLimit& served, Instant now) {
+  served.shared = std::make_unique<SharedLimit>(served.config, node_.config.id, node_.config.rules,
+                                                base::Prng(node_.rng.next()), now);
+  SharedLimit& limit = *served.shared;
+  const ShardId shard = home_of(limit.ledger().limit);
+  limit.stop_leasing(draining_);
+  sessions_.of(shard).attach(limit.ledger(), limit.share(), now);
+  by_hash_[PeerTable::hash_of(limit.ledger())] = &limit;
+  served.position = buckets_.size();
+  buckets_.push_back({.limit = &limit, .shard = shard});
+  awake_.reserve(buckets_.capacity());  // a request that wakes a bucket must not allocate
+  limit.report_to(awake_, served.position);
+}
+
+// The last bucket takes its position.
+void LocalLimits::remove_bucket(ServedLimit& served, Instant now) {
+  const std::unique_ptr<SharedLimit> limit = std::move(served.shared);
+  const std::size_t freed = served.position;
+  const std::size_t last = buckets_.size() - 1;
+  sessions_.of(buckets_[freed].shard).detach(limit->ledger(), now);
+  by_hash_.erase(PeerTable::hash_of(limit->ledger()));
+  std::erase_if(awake_, [&](std::size_t one) { return one == freed || one == last; });
+  buckets_[freed] = buckets_[last];
+  buckets_.pop_back();
+  if (freed != last) {
+    SharedLimit& moved = *buckets_[freed].limit;
+    find(moved.ledger().limit)->position = freed;
+    moved.report_to(awake_, freed);
+  }
+}
+
+bool LocalLimits::is_over(const LedgerId& id) {
+  const SharedLimit* const limit = bucket(id);
+  // What holds rights or has somebody waiting is not over.
+  if (limit == nullptr || limit->busy() || limit->share().bucket().size() > Tokens{} ||
+      std::any_of(parked_.begin(), parked_.end(),
+                  [&](const auto& one) { return one.second.ledger == id; })) {
+    return false;
+  }
+  const ServedLimit& served = *find(id.limit);
+  return served.dropped || served.has_owner;  // else it was declared again since
+}
+
+void LocalLimits::end_closed(const std::vector<LedgerId>& closed, Instant now) {
+  for (const LedgerId& id : closed) {
+    if (is_over(id)) {
+      remove_bucket(*find(id.limit), now);
+      forget_if_dropped(id.limit);
+    }
+  }
+}
+
+// ---- turns ----
+
+void LocalLimits::run(Instant now, Actions& out) {
+  std::sort(awake_.begin(), awake_.end());
+  for (const std::size_t number : awake_) {
+    const Bucket& one = buckets_[number];
+    one.limit->turn(peers_, node_.outbox.leaders().leader(one.shard), now, out);
+  }
+  for (Send& send : out.sends) {
+    if (auto* load = std::get_if<LoadNotice>(&send.message)) {
+      load->report.pressed = pressed_;
+    }
+  }
+}
+
+void LocalLimits::end_turn(Instant now, Actions& out) {
+  std::erase_if(awake_, [&](std::size_t one) { return !buckets_[one].limit->stays_awake(now); });
+  std::move(changes_.answers.begin(), changes_.answers.end(), std::back_inserter(out.answers));
+  changes_.clear();
+}
+
+TimePoint LocalLimits::next_deadline() const {
+  TimePoint next = base::kNever;
+  for (const std::size_t number : awake_) {
+    next = std::min(next, buckets_[number].limit->next_deadline());
+  }
+  return next;
+}
+
+void LocalLimits::set_draining(bool draining) {
+  draining_ = draining;
+  for (const Bucket& one : buckets_) {
+    one.limit->stop_leasing(draining);
+  }
+}
+
+bool LocalLimits::lends(ShardId shard) const {
+  return std::any_of(awake_.begin(), awake_.end(), [&](std::size_t number) {
+    const Bucket& one = buckets_[number];
+    return one.shard == shard && !one.limit->share().given().empty();
+  });
+}
+
+// ---- state ----
+
+// Where there are more than kDemandsMax, half of them are chosen by their load: first those whose
+// demand changed, by how much is asked for, then those that have any. The others are those that are
+// due, then those that were not reported for longest, so that each has its turn.
+std::vector<DemandReport> LocalLimits::demands(ShardId shard, Instant now) {
+  struct Candidate {
+    Rate moved;
+    bool idle = false;
+    std::tuple<bool, TimePoint, std::size_t> turn;  // the lowest is next; ends with its position
+  };
+  std::vector<Candidate> candidates;
+  for (std::size_t i = 0; i < buckets_.size(); ++i) {
+    if (const Bucket& one = buckets_[i]; one.shard == shard) {
+      const Rate offered = one.limit->offered(now);
+      candidates.push_back(
+          {.moved = one.limit->load_moved(now) ? offered + Rate::nano_per_second(1) : Rate{},
+           .idle = offered == Rate{},
+           .turn = {!one.report_due, one.limit->reported_at(), i}});
+    }
+  }
+  if (candidates.size() > kDemandsMax) {
+    const auto first_half = candidates.begin() + kDemandsMax / 2;
+    std::nth_element(candidates.begin(), first_half, candidates.end(),
+                     [](const Candidate& a, const Candidate& b) {
+                       return std::tie(b.moved, a.idle, a.turn) < std::tie(a.moved, b.idle, b.turn);
+                     });
+    std::nth_element(first_half, candidates.begin() + kDemandsMax, candidates.end(),
+                     [](const Candidate& a, const Candidate& b) { return a.turn < b.turn; });
+    candidates.erase(candidates.begin() + kDemandsMax, candidates.end());
+  }
+  std::vector<DemandReport> reports;
+  reports.reserve(candidates.size());
+  for (const Candidate& chosen : candidates) {
+    Bucket& one = buckets_[std::get<std::size_t>(chosen.turn)];
+    one.report_due = false;
+    reports.push_back(one.limit->report(now));
+    reports.back().pressed = pressed_;
+  }
+  return reports;
+}
+
+std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, Instant now) {
+  const ServedLimit* const served = find(limit);
+  if (served == nullptr) {
+    return std::nullopt;
+  }
+  if (served->shared) {
+    return served->shared->bucket_report(now);
+  }
+  return BucketReport{.ledger = {.limit = std::string(limit), .key = {}},
+                      .totals = {.admitted = served->admitted, .refused = served->refused},
+                      .offered = served->offered(now),
+                      .shadowed = served->shadowed};
+}
+
+std::vector<BucketReport> LocalLimits::buckets(Instant now) {
+  std::vector<BucketReport> reports;
+  reports.reserve(configs_.size());
+  for (const bool spread : {true, false}) {
+    for (const auto& [name, config] : configs_) {
+      if (config.spec.is_spread() == spread) {
+        reports.push_back(*bucket_report(name, now));
+      }
+    }
+  }
+  return reports;
+}
+
+std::vector<FreeReport> LocalLimits::free(Instant now) {
+  std::vector<FreeReport> free;
+  free.reserve(buckets_.size());
+  for (const Bucket& one : buckets_) {
+    free.push_back(one.limit->free_report(now));
+  }
+  // There is room for a few: the leaders of the limits' shards know of all.
+  const auto most = static_cast<std::ptrdiff_t>(std::min(free.size(), NodeDigest::kMaxFreeReports));
+  std::partial_sort(
+      free.begin(), free.begin() + most, free.end(), [](const FreeReport& a, const FreeReport& b) {
+        return a.own.level != b.own.level ? a.own.level > b.own.level : a.limit < b.limit;
+      });
+  return {free.begin(), free.begin() + most};
+}
+
+Rate LocalLimits::offered(Instant now) const {
+  Rate sum;
+  for (const auto& [name, served] : served_) {
+    sum = capped_sum(sum, served.offered(now));
+  }
+  return sum;
+}
+
+void LocalLimits::check_invariants() const {
+  for (const Bucket& one : buckets_) {
+    one.limit->check_invariants();
+  }
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,377 @@
+#include "node/decide/multi_acquires.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coverage.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr std::size_t kTexts = 4;  // limit, key, priority, id of each request
+
+// The limit said no, as opposed to nobody deciding.
+bool is_refusal(const Decision& decision) {
+  return decision.refused() || decision.verdict == Verdict::kNever;
+}
+
+Duration wait_of(const Decision& decision) {
+  return decision.verdict == Verdict::kNever ? Duration::max() : decision.retry_after;
+}
+
+// A look that nobody answered tells nothing.
+void keep_look(Decision& part, Decision look) {
+  if (look.admitted() || is_refusal(look)) {
+    part = std::move(look);
+  }
+}
+
+}  // namespace
+
+MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
+                             ReservationClient& reservations, Outbox& outbox)
+    : limits_(limits), decisions_(decisions), reservations_(reservations), outbox_(outbox) {
+  decisions_.on_part([this](const PendingDecision& pending, Decision decision, bool ours,
+                            Instant now) { on_part(pending, std::move(decision), ours, now); });
+}
+
+std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> requests,
+                                             Acquire& multi, Instant now) {
+  if (requests.empty() || requests.size() > kLimitsMax) {
+    return Decision{.verdict = Verdict::kBadRequest};
+  }
+  multi.texts.reserve(requests.size() * kTexts);
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    const ServedLimit* const served = limits_.find(requests[i].limit);
+    if (const auto refusal = limits_.refusal(served, requests[i])) {
+      return Decision{.verdict = *refusal, .refused_by = static_cast<std::uint32_t>(i)};
+    }
+    AcquireRequest copy = requests[i];
+    copy.limit = multi.texts.emplace_back(copy.limit);
+    copy.key = multi.texts.emplace_back(copy.key);
+    copy.priority = multi.texts.emplace_back(copy.priority);
+    copy.id = multi.texts.emplace_back(copy.id);
+    const bool here = !served->has_owner;
+    multi.ledgers.push_back({.limit = std::string(copy.limit), .key = {}});
+    (here ? multi.local : multi.remote).push_back(i);
+    copy.wait = std::min(copy.wait, served->config.spec.queue.max_wait);
+    multi.requests.push_back(copy);
+  }
+  std::sort(multi.remote.begin(), multi.remote.end(), [&](std::size_t a, std::size_t b) {
+    return std::pair(multi.requests[a].limit, a) < std::pair(multi.requests[b].limit, b);
+  });
+  multi.decisions.resize(requests.size());
+  multi.accounts.resize(requests.size());
+  multi.begun = now.slow;
+  return std::nullopt;
+}
+
+std::optional<std::size_t> MultiAcquires::find_hopeless(Acquire& multi) {
+  for (const std::size_t i : multi.remote) {
+    const AcquireRequest& request = multi.requests[i];
+    const bucket::LimitSpec& spec = limits_.find(request.limit)->config.spec;
+    if (auto refusal = spec.shadow ? std::nullopt : DecisionClient::never(spec, request)) {
+      multi.decisions[i] = *std::move(refusal);
+      return i;
+    }
+  }
+  return std::nullopt;
+}
+
+bool MultiAcquires::take_locals(Acquire& multi, Instant now, std::size_t& short_at) {
+  for (std::size_t at = 0; at < multi.local.size(); ++at) {
+    const std::size_t i = multi.local[at];
+    SharedLimit* const limit = limits_.bucket(multi.ledgers[i]);
+    Decision decision{.verdict = Verdict::kNoRights};
+    const bool again = at < multi.offered;
+    const auto status = limit == nullptr ? SharedLimit::Status::kDecided
+                                         : limit->acquire(multi.requests[i], now, decision, again);
+    multi.offered = std::max(multi.offered, at + 1);
+    multi.decisions[i] = decision;
+    if (status == SharedLimit::Status::kShort || !decision.admitted()) {
+      short_at = i;
+      give_back(multi, now);
+      return false;
+    }
+    multi.accounts[i] = limit->share().account();
+  }
+  return true;
+}
+
+void MultiAcquires::settle_here(Acquire& multi, std::size_t at, Tokens actual) {
+  reservations_.settle_here(std::exchange(multi.decisions[at].reservation, ReservationId{}),
+                            actual);
+}
+
+void MultiAcquires::give_back(Acquire& multi, Instant now) {
+  for (const std::size_t i : multi.local) {
+    if (multi.decisions[i].reservation.sequence != 0) {
+      settle_here(multi, i, Tokens{});
+    } else if (SharedLimit* limit =
+                   multi.accounts[i] ? limits_.bucket(multi.ledgers[i]) : nullptr) {
+      limit->undo(multi.decisions[i], multi.accounts[i], multi.requests[i].cost);
+    }
+    multi.accounts[i] = Account{};
+  }
+  for (const auto& [i, part] : multi.parts) {
+    if (part.ours) {
+      COVERED("an acquire of several limits gives back what it took elsewhere");
+      reservations_.call_off(part.settle, true, now);
+    }
+  }
+  multi.parts.clear();
+}
+
+Decision MultiAcquires::admit(Acquire& multi, Instant now) {
+  for (const std::size_t i : multi.local) {
+    if (!multi.requests[i].reserve) {
+      settle_here(multi, i, multi.requests[i].cost);
+    }
+  }
+  for (auto& [i, part] : multi.parts) {
+    const Tokens cost = multi.requests[i].cost;
+    if (multi.requests[i].reserve) {
+      part.settle.holder = 0;
+      multi.decisions[i].reservation = reservations_.give_out(
+          {.bucket = {}, .request = std::move(part.settle), .reserved = cost}, now);
+    } else if (part.ours) {
+      reservations_.close(std::move(part.settle), cost);
+    }
+  }
+  for (const std::size_t i : multi.remote) {
+    if (multi.requests[i].reserve && multi.decisions[i].source == Source::kShadow) {
+      multi.decisions[i].reservation = reservations_.give_out(
+          {.bucket = {}, .request = {}, .reserved = multi.requests[i].cost}, now);
+    }
+  }
+  return sum_up(multi);
+}
+
+Decision MultiAcquires::sum_up(const Acquire& multi) {
+  Decision sum = multi.decisions.front();
+  for (const Decision& one : multi.decisions) {
+    sum.remaining = std::min(sum.remaining, one.remaining);
+    sum.valid_until = std::min(sum.valid_until, one.valid_until);
+    if (one.source != Source::kLocal) {
+      sum.source = one.source;
+    }
+  }
+  sum.verdict = Verdict::kAdmitted;
+  sum.each = multi.decisions;
+  return sum;
+}
+
+std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std::size_t at,
+                                              Instant now) {
+  multi.refused_by = at;
+  for (std::size_t i = 0; i < multi.decisions.size() && is_refusal(multi.decisions[at]); ++i) {
+    Decision& part = multi.decisions[i];
+    if (part.admitted()) {
+      const bool taken = part.source != Source::kShadow && !multi.requests[i].peek;
+      part.remaining =
+          std::min(part.burst, part.remaining + (taken ? multi.requests[i].cost : Tokens{}));
+    } else if (i != at) {
+      auto look = look_at(ticket, multi, i, now);
+      multi.looks += look ? 0 : 1;
+      keep_look(part, std::move(look).value_or(Decision{}));
+    }
+  }
+  return multi.looks == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
+}
+
+std::optional<Decision> MultiAcquires::look_at(Ticket ticket, const Acquire& multi, std::size_t at,
+                                               Instant now) {
+  AcquireRequest request = multi.requests[at];
+  const ServedLimit* const served = limits_.find(request.limit);
+  Decision look;
+  if (limits_.refusal(served, request) || served->config.spec.shadow) {
+    return look;
+  }
+  if (served->has_owner) {
+    return decisions_.look_at_part(*served, request, ticket, at, now);
+  }
+  request.peek = true;
+  (void)served->shared->acquire(request, now, look);
+  return look;
+}
+
+Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
+  std::size_t at = *multi.refused_by;
+  for (std::size_t i = 0; i < multi.decisions.size() && is_refusal(multi.decisions[at]); ++i) {
+    const Decision& part = multi.decisions[i];
+    at = is_refusal(part) && wait_of(part) > wait_of(multi.decisions[at]) ? i : at;
+  }
+  Decision refusal = multi.decisions[at];
+  refusal.refused_by = static_cast<std::uint32_t>(at);
+  refusal.each = multi.decisions;
+  for (Decision& one : refusal.each) {
+    if (one.admitted()) {
+      one.verdict = Verdict::kRefused;  // it had enough, but nothing was kept
+    }
+  }
+  return refusal;
+}
+
+std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, Instant now) {
+  std::size_t short_at = 0;
+  if (!take_locals(multi, now, short_at)) {
+    const AcquireRequest& request = multi.requests[short_at];
+    if (auto refusal = limits_.refusal(limits_.find(request.limit), request)) {
+      COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
+      multi.decisions[short_at] = {.verdict = *refusal};
+      return refuse(ticket, multi, short_at, now);
+    }
+    const Decision& decision = multi.decisions[short_at];
+    SharedLimit* const limit = limits_.bucket(multi.ledgers[short_at]);
+    if (limit == nullptr || decision.verdict == Verdict::kNever) {
+      return refuse(ticket, multi, short_at, now);
+    }
+    // As long as it would wait alone.
+    const TimePoint until = multi.begun + std::max(request.wait, kBorrowTimeout);
+    const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
+                         limit->minted_after(request) <= multi.begun + request.wait - now.slow;
+    if (now.slow >= until || !hopeful) {
+      limit->share().totals().refused += request.cost;
+      return refuse(ticket, multi, short_at, now);
+    }
+    limit->wish(request, until);
+    return std::nullopt;
+  }
+  // While the others are asked for, minting goes on: what is kept for a give-back must not come on
+  // top of it.
+  for (const std::size_t i : multi.local) {
+    if (multi.requests[i].reserve || !multi.remote.empty()) {
+      multi.decisions[i].reservation =
+          reservations_.reserve(multi.ledgers[i], multi.decisions[i], multi.requests[i].cost, now);
+    }
+  }
+  multi.next = 0;
+  multi.asking = true;
+  multi.taken = now.fast;
+  return ask_next(ticket, multi, now);
+}
+
+std::vector<ReservationId> MultiAcquires::keeping(Ticket ticket) const {
+  std::vector<ReservationId> kept;
+  const auto found = acquires_.find(ticket);
+  if (found != acquires_.end() && found->second.asking && !found->second.refused_by) {
+    for (const Decision& one : found->second.decisions) {
+      kept.push_back(one.reservation);
+    }
+  }
+  return kept;
+}
+
+std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, Instant now) {
+  for (; multi.next < multi.remote.size(); ++multi.next) {
+    const std::size_t at = multi.remote[multi.next];
+    AcquireRequest request = multi.requests[at];
+    request.reserve = true;  // so that it can be given back
+    ServedLimit* const served = limits_.find(request.limit);
+    if (served == nullptr) {
+      COVERED("one of several limits is deleted while the others are asked");
+      multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
+      give_back(multi, now);
+      return refuse(ticket, multi, at, now);
+    }
+    auto refusal = decisions_.acquire_part(*served, request, ticket, now);
+    if (!refusal) {
+      return std::nullopt;
+    }
+    multi.decisions[at] = *std::move(refusal);
+    if (!served->config.spec.shadow || !cast_shadow(multi.decisions[at])) {
+      give_back(multi, now);
+      return refuse(ticket, multi, at, now);
+    }
+    served->count(multi.decisions[at], request.cost);
+  }
+  return admit(multi, now);
+}
+
+std::optional<Decision> MultiAcquires::acquire(std::span<const AcquireRequest> requests,
+                                               Ticket ticket, Instant now) {
+  Acquire multi;
+  if (auto refusal = begin(requests, multi, now)) {
+    return refusal;
+  }
+  const auto hopeless = find_hopeless(multi);
+  auto decided = hopeless ? refuse(ticket, multi, *hopeless, now) : advance(ticket, multi, now);
+  if (!decided) {
+    acquires_.emplace(ticket, std::move(multi));
+  }
+  return decided;
+}
+
+void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, bool ours,
+                            Instant now) {
+  const auto found = acquires_.find(pending.multi);
+  if (found == acquires_.end()) {
+    return;
+  }
+  Acquire& multi = found->second;
+  std::optional<Decision> decided;
+  if (pending.looks_at) {
+    keep_look(multi.decisions[*pending.looks_at], std::move(decision));
+    if (--multi.looks == 0) {
+      decided = sum_up_refusal(multi);
+    }
+  } else if (const std::size_t at = multi.remote[multi.next]; decision.admitted()) {
+    if (decision.source != Source::kShadow) {
+      multi.parts[at] = {.settle = pending.settlement(), .ours = ours};
+    }
+    multi.decisions[at] = std::move(decision);
+    ++multi.next;
+    decided = ask_next(found->first, multi, now);
+  } else {
+    COVERED("an acquire of several limits gives back what it took here");
+    multi.decisions[at] = std::move(decision);
+    give_back(multi, now);
+    decided = refuse(found->first, multi, at, now);
+  }
+  if (decided) {
+    outbox_.answer(Answer{.ticket = found->first, .decision = std::move(*decided)});
+    acquires_.erase(found);
+  }
+}
+
+void MultiAcquires::abandon(Ticket ticket, Instant now) {
+  if (const auto found = acquires_.find(ticket); found != acquires_.end()) {
+    give_back(found->second, now);
+    acquires_.erase(found);
+  }
+}
+
+void MultiAcquires::prove(Acquire& multi, Instant now) {
+  for (const std::size_t i : multi.local) {
+    Decision& one = multi.decisions[i];
+    if (now.fast > multi.taken && now.fast < one.valid_until) {
+      one.valid_until = base::kNever;
+    }
+  }
+}
+
+void MultiAcquires::run(Instant now) {
+  for (auto it = acquires_.begin(); it != acquires_.end();) {
+    if (it->second.asking || it->second.refused_by) {
+      prove(it->second, now);
+      ++it;
+      continue;
+    }
+    auto decided = advance(it->first, it->second, now);
+    if (decided) {
+      outbox_.answer(Answer{.ticket = it->first, .decision = std::move(*decided)});
+      it = acquires_.erase(it);
+    } else {
+      ++it;
+    }
+  }
+}
+
+TimePoint MultiAcquires::next_deadline(Instant now) const {
+  const bool taking = std::any_of(acquires_.begin(), acquires_.end(), [](const auto& one) {
+    return !one.second.asking && !one.second.refused_by;
+  });
+  return taking ? now.slow + base::milliseconds(2) : base::kNever;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,58 @@
+#include "node/decide/owner_decision.h"
+
+namespace brigade::node {
+namespace {
+
+// A new key finds no room: keys are dropped all the time, and nobody knows when the next one is.
+constexpr Duration kRoomForKeys = base::seconds(1);
+
+// Duration::max(): no wait helps.
+Duration wait_after(const Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
+                    base::Drift drift) {
+  if (terms.window == bucket::Window::kNone) {
+    // A strict bucket counts in shard time. Other owners have allowed for their own clock already.
+    const bool as_declared =
+        terms.source == Source::kStrict || reply.retry_after == Duration::max();
+    return wait_to_tell(as_declared ? reply.retry_after : drift.derate(reply.retry_after), drift);
+  }
+  // An owner that runs an older program does not say when its window ends.
+  const Tokens needed =
+      (terms.charge ? Tokens{} : terms.cost) + out.burst.scaled(terms.reserved, bucket::kOne);
+  const bool fits = out.rate > base::Rate{} && needed <= out.burst;
+  return reply.retry_after == Duration::max() && fits ? out.window_left : reply.retry_after;
+}
+
+}  // namespace
+
+void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
+                   const WallClock& clock, base::Drift drift, base::Instant now) {
+  out.verdict = reply.verdict;
+  out.source = terms.source;
+  out.remaining = reply.remaining;
+  const bool own = reply.own.size > Tokens{};  // of the key
+  out.burst = own ? reply.own.size : terms.burst;
+  out.rate = own ? reply.own.rate : terms.rate;
+  if (terms.window != bucket::Window::kNone) {
+    const std::int64_t wall_ms = clock.ms_at(now);
+    out.window_left =
+        base::milliseconds(bucket::window_at(terms.window, wall_ms).ends_ms - wall_ms);
+  }
+  if (reply.verdict == Verdict::kAdmitted && !terms.never && !terms.charge) [[likely]] {
+    return;
+  }
+  const bool refused = reply.verdict == Verdict::kRefused;
+  const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
+  if (terms.never || wait == Duration::max()) {
+    out.verdict = Verdict::kNever;
+    return;
+  }
+  if (terms.charge && (refused || reply.verdict == Verdict::kAdmitted)) {
+    out.overdraft = reply.overdraft;
+  }
+  out.retry_after = reply.verdict == Verdict::kTooManyKeys ? kRoomForKeys : wait;
+  if (terms.window != bucket::Window::kNone && wait > Duration::zero()) {
+    out.window_left = wait;  // the owner's calendar counts, not this node's
+  }
+}
+
+}  // namespace brigade::node

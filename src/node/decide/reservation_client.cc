@@ -1,0 +1,317 @@
+#include "node/decide/reservation_client.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/coverage.h"
+#include "base/endian.h"
+
+namespace brigade::node {
+namespace {
+
+// How long a client waits for a leader to be found; longer than an election takes.
+constexpr Duration kClientPatience = base::seconds(3);
+// The same for the node that gave a reservation out. It gives a leader up first: after a client was
+// told that nobody answered, nothing is settled any more.
+constexpr Duration kForwardPatience = kClientPatience + base::milliseconds(200);
+// One that gossip takes for dead may live.
+constexpr Duration kDeadPatience = base::milliseconds(500);
+// An unanswered request is repeated after this long.
+constexpr Duration kSettleAgain = base::milliseconds(200);
+// While no leader is found, pauses double up to a longest one: of what nobody waits for there may
+// be much, for minutes.
+constexpr Duration kFirstPause = base::milliseconds(20);
+constexpr Duration kClientPause = base::milliseconds(160);
+constexpr Duration kLongestPause = base::milliseconds(2560);
+
+}  // namespace
+
+ReservationClient::ReservationClient(const NodeContext& node, LocalLimits& limits,
+                                     KeyBorrower& keys)
+    : node_(node), limits_(limits), keys_(keys), told_to_others_(2 * kClientPatience) {}
+
+// ---- reservations of clients ----
+
+// The generator's own numbers would tell the next ones to whoever has seen a few.
+std::uint64_t ReservationClient::new_secret() {
+  std::string rolled;
+  base::append_le(rolled, node_.rng.next());
+  base::append_le(rolled, node_.rng.next());
+  return base::hash_key(rolled, node_.rng.next()).high;
+}
+
+ReservationId ReservationClient::give_out(IssuedReservation given, Instant now) {
+  const ReservationId id{.node = node_.config.id.value(),
+                         .boot = node_.config.boot.low,
+                         .sequence = next_sequence_++,
+                         .secret = new_secret(),
+                         .salt = new_secret()};
+  reserved_.emplace(
+      id.sequence,
+      Reserved{.given = std::move(given), .id = id, .since = now.slow, .settling = {}});
+  if (reserved_.size() > kReservations) {
+    spend_oldest();
+  }
+  return id;
+}
+
+ReservationId ReservationClient::reserve(const LedgerId& bucket, const Decision& decision,
+                                         Tokens cost, Instant now) {
+  SharedLimit* const limit = limits_.bucket(bucket);
+  if (decision.source == Source::kShadow || limit == nullptr) {
+    return give_out({.bucket = {}, .request = {}, .reserved = cost}, now);
+  }
+  limit->share().reserve(next_sequence_, cost);
+  return give_out({.bucket = bucket, .request = {}, .reserved = cost}, now);
+}
+
+void ReservationClient::spend_oldest() {
+  const Reserved& oldest = reserved_.begin()->second;
+  settle_here(oldest.id, oldest.given.reserved);
+}
+
+void ReservationClient::settle_here(const ReservationId& id, Tokens actual) {
+  const auto found = reserved_.find(id.sequence);
+  if (found != reserved_.end()) {
+    if (SharedLimit* limit = limits_.bucket(found->second.given.bucket)) {
+      (void)limit->share().settle(id.sequence, actual);
+    }
+    reserved_.erase(found);
+  }
+}
+
+std::optional<SettleReply> ReservationClient::settle(const ReservationId& id, Tokens actual,
+                                                     Ticket ticket, Instant now) {
+  if (actual < Tokens{}) {
+    return SettleReply{.verdict = SettleVerdict::kBadRequest};
+  }
+  const NodeId self = node_.config.id;
+  return id.node == self.value() ? settle_own(id, actual, {.node = self, .ticket = ticket}, now)
+                                 : forward(id, actual, ticket, now);
+}
+
+std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id, Tokens actual,
+                                                         const Requester& client, Instant now) {
+  if (id.node != node_.config.id.value() || id.boot != node_.config.boot.low) {
+    return SettleReply{.verdict = SettleVerdict::kUnknown};
+  }
+  const auto found = reserved_.find(id.sequence);
+  if (found != reserved_.end() && made_for(id.user, found->second.id).secret != id.secret) {
+    return SettleReply{.verdict = SettleVerdict::kUnknown};
+  }
+  if (found != reserved_.end() && found->second.settling == client) {
+    return std::nullopt;  // asked again
+  }
+  if (found != reserved_.end() && found->second.settling.ticket != 0) {
+    return SettleReply{.verdict =
+                           SettleVerdict::kNoWay};  // under way for another: how will it end?
+  }
+  if (found == reserved_.end()) {
+    const bool was_ours = id.sequence < next_sequence_;
+    return SettleReply{.verdict = was_ours ? SettleVerdict::kConflict : SettleVerdict::kUnknown};
+  }
+  const IssuedReservation& given = found->second.given;
+  if (given.request) {
+    if (full()) {
+      return SettleReply{.verdict = SettleVerdict::kNoWay};
+    }
+    SettlementRequest request = *given.request;
+    request.actual = actual;
+    found->second.settling = client;
+    begin({.request = std::move(request),
+           .forwarded = {},
+           .client = client,
+           .number = id.sequence,
+           .reserved = given.reserved,
+           .deadline = now.slow + kClientPatience},
+          now);
+    return std::nullopt;
+  }
+  SettleReply reply{.verdict = SettleVerdict::kSettled,
+                    .overdraft = std::max(Tokens{}, actual - given.reserved)};
+  if (SharedLimit* limit = limits_.bucket(given.bucket)) {
+    // A limit that was deleted and declared again knows nothing of it: it stays spent.
+    reply = limit->share().settle(id.sequence, actual).value_or(reply);
+  }
+  reserved_.erase(found);
+  return reply;
+}
+
+// ---- what other nodes gave out ----
+
+std::optional<SettleReply> ReservationClient::forward(const ReservationId& id, Tokens actual,
+                                                      Ticket ticket, Instant now) {
+  const auto peer = node_.members.peers().find(NodeId(id.node));
+  if (peer == node_.members.peers().end()) {
+    return SettleReply{.verdict = SettleVerdict::kUnknown};
+  }
+  if (forwarded_ >= kForwardedMax) {
+    return SettleReply{.verdict = SettleVerdict::kNoWay};
+  }
+  ++forwarded_;
+  SettlementRequest request;
+  request.actual = actual;
+  begin({.request = std::move(request),
+         .forwarded = id,
+         .client = {.node = node_.config.id, .ticket = ticket},
+         .deadline = now.slow + (peer->second.live ? kForwardPatience : kDeadPatience)},
+        now);
+  return std::nullopt;
+}
+
+void ReservationClient::on(NodeId from, const ForwardedSettleRequest& request, Instant now) {
+  if (const ForwardedSettleReply* told = told_to_others_.find(request.ticket)) {
+    COVERED("a settlement that another node forwarded is asked for again");
+    node_.outbox.send(from, *told);
+    return;
+  }
+  if (request.ticket == 0) {
+    return;  // no node asks so
+  }
+  const Requester client{.node = from, .ticket = request.ticket};
+  if (const auto reply = settle_own(request.reservation, request.actual, client, now)) {
+    answer(client, *reply, now);
+  }
+}
+
+void ReservationClient::on(NodeId from, const ForwardedSettleReply& reply) {
+  const auto found = settlements_.find(reply.ticket);
+  if (found == settlements_.end() || found->second.forwarded.node != from.value()) {
+    return;
+  }
+  node_.outbox.answer(SettleAnswer{.ticket = found->second.client.ticket, .reply = reply.reply});
+  settlements_.erase(found);
+  --forwarded_;
+  due_.erase(reply.ticket);
+}
+
+void ReservationClient::answer(const Requester& client, const SettleReply& reply, Instant now) {
+  if (client.node == node_.config.id) {
+    node_.outbox.answer(SettleAnswer{.ticket = client.ticket, .reply = reply});
+    return;
+  }
+  const ForwardedSettleReply told{.ticket = client.ticket, .reply = reply};
+  told_to_others_.add(told, now.slow);
+  node_.outbox.send(client.node, told);
+}
+
+// ---- at shards' leaders ----
+
+void ReservationClient::begin(Settlement settlement, Instant now) {
+  const Ticket ticket = node_.outbox.new_ticket();
+  settlement.request.ticket = ticket;
+  settlement.pause = kFirstPause;
+  ask(settlements_.emplace(ticket, std::move(settlement)).first->second, now);
+}
+
+void ReservationClient::ask(Settlement& settlement, Instant now) {
+  const Duration longest = settlement.client.ticket != 0 ? kClientPause : kLongestPause;
+  const Duration again = std::max(kSettleAgain, settlement.pause);
+  due_.set(settlement.request.ticket, std::min(settlement.deadline, now.slow + again));
+  settlement.pause = std::min(2 * settlement.pause, longest);
+  if (const ReservationId& id = settlement.forwarded; id.node != 0) {
+    node_.outbox.send(NodeId(id.node), ForwardedSettleRequest{.ticket = settlement.request.ticket,
+                                                              .reservation = id,
+                                                              .actual = settlement.request.actual});
+    return;
+  }
+  node_.outbox.send_to_leader(settlement.request.shard, settlement.request);
+}
+
+void ReservationClient::call_off(SettlementRequest request, bool counted, Instant now) {
+  request.actual = Tokens{};
+  // A leader that comes back later than this knows nothing of it any more.
+  begin({.request = std::move(request),
+         .forwarded = {},
+         .client = {},
+         .counted = counted,
+         .deadline = now.slow + Reservations::kWindow},
+        now);
+}
+
+void ReservationClient::close(SettlementRequest request, Tokens cost) {
+  request.actual = cost;
+  request.holder = 0;
+  const ShardId shard = request.shard;
+  node_.outbox.send_to_leader(shard, std::move(request));
+}
+
+void ReservationClient::on(NodeId from, const SettlementReply& reply, Instant now) {
+  const auto found = settlements_.find(reply.ticket);
+  if (found == settlements_.end() || found->second.forwarded.node != 0) {
+    return;
+  }
+  const SettlementRequest& request = found->second.request;
+  if (reply.elsewhere || reply.unknown) {
+    if (reply.leader != from) {  // else it leads, and is not ready yet
+      node_.outbox.leaders().redirected(request.shard, from, reply.leader);
+    }
+    due_.set(reply.ticket, std::min(found->second.deadline, now.slow + found->second.pause));
+    return;
+  }
+  keys_.doubt(request.ledger.key);
+  ServedLimit* const served = limits_.find(request.ledger.limit);
+  if (served != nullptr && found->second.counted) {
+    served->admitted -= reply.settled.refunded;
+  }
+  const Settlement done = std::move(found->second);
+  settlements_.erase(found);
+  due_.erase(reply.ticket);
+  finish(done, reply.settled, now);
+}
+
+void ReservationClient::finish(const Settlement& settlement, const Settled& settled, Instant now) {
+  if (settlement.client.ticket == 0) {
+    return;
+  }
+  const Tokens over = settlement.request.actual - settlement.reserved;
+  SettleReply reply{.verdict = SettleVerdict::kConflict};
+  if (!settled.conflict) {
+    reply = {.verdict = SettleVerdict::kSettled,
+             .refunded = settled.refunded,
+             .overdraft = std::max(Tokens{}, over)};
+  }
+  const ServedLimit* const served = limits_.find(settlement.request.ledger.limit);
+  if (reply.overdraft > Tokens{} && served != nullptr && served->config.spec.charges) {
+    // Until that is answered it is being settled: its client may ask again meanwhile.
+    charge_({.request = settlement.request,
+             .client = settlement.client,
+             .number = settlement.number,
+             .reply = reply},
+            now);
+    return;
+  }
+  reserved_.erase(settlement.number);  // if it is not too old by now
+  answer(settlement.client, reply, now);
+}
+
+void ReservationClient::charged(const Overdraft& used, const SettleReply& reply, Instant now) {
+  reserved_.erase(used.number);
+  answer(used.client, reply, now);
+}
+
+void ReservationClient::run(Instant now) {
+  while (!reserved_.empty() && reserved_.begin()->second.since + Reservations::kWindow < now.slow) {
+    spend_oldest();
+  }
+  while (const auto ticket = due_.pop(now.slow)) {
+    const auto found = settlements_.find(*ticket);
+    Settlement& one = found->second;
+    if (now.slow < one.deadline) {
+      ask(one, now);
+      continue;
+    }
+    COVERED("nobody answered a settlement in time");
+    if (const auto reserved = reserved_.find(one.number); reserved != reserved_.end()) {
+      reserved->second.settling = {};  // it may be tried again
+    }
+    if (one.client.ticket != 0) {
+      answer(one.client, {.verdict = SettleVerdict::kNoWay}, now);
+    }
+    forwarded_ -= one.forwarded.node != 0 ? 1 : 0;
+    settlements_.erase(found);
+  }
+}
+
+}  // namespace brigade::node

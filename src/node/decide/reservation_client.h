@@ -1,0 +1,119 @@
+// Reservations that this node gave out, and what is settled or called off elsewhere: at shards'
+// leaders, and at the nodes that gave out what a client settles here (protocol 6.11).
+//
+// Threads: single-threaded (owner: node). Limits: kReservations given out, the oldest becomes
+// spent; kSettlementsMax settlements under way at leaders and kForwardedMax at nodes, refused
+// beyond.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "base/schedule.h"
+#include "node/decide/local_limits.h"
+#include "node/lease/key_borrower.h"
+#include "node/types/recent_answers.h"
+
+namespace brigade::node {
+
+class ReservationClient {
+ public:
+  static constexpr std::size_t kReservations = ShareBucket::kReservations;
+  static constexpr std::size_t kSettlementsMax = 65'536;
+  static constexpr std::size_t kForwardedMax = 16'384;
+
+  // All must outlive this.
+  ReservationClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys);
+
+  // ---- reservations of clients ----
+
+  // What an admission has of a client that may settle it, once.
+  struct IssuedReservation {
+    LedgerId bucket;                           // in a bucket of this node; no limit: it is not
+    std::optional<SettlementRequest> request;  // at a shard's leader; or nothing was taken (shadow)
+    Tokens reserved;
+  };
+  ReservationId give_out(IssuedReservation given, Instant now);
+  // Of what was taken from a spread limit here.
+  ReservationId reserve(const LedgerId& bucket, const Decision& decision, Tokens cost, Instant now);
+  // Settles at once, or lets a shard's leader or another node and answers `ticket` later.
+  std::optional<SettleReply> settle(const ReservationId& id, Tokens actual, Ticket ticket,
+                                    Instant now);
+  // A client of that node settles what this one gave out.
+  void on(NodeId from, const ForwardedSettleRequest& request, Instant now);
+  void on(NodeId from, const ForwardedSettleReply& reply);
+  // More was used than reserved, of a limit that charges it: `reply` is for `client` when it has.
+  struct Overdraft {
+    SettlementRequest request;
+    Requester client;
+    std::uint64_t number = 0;  // of the reservation
+    SettleReply reply;
+  };
+  using Charge = std::function<void(const Overdraft&, Instant)>;
+  void on_overdraft(Charge charge) { charge_ = std::move(charge); }
+  void charged(const Overdraft& used, const SettleReply& reply, Instant now);
+  // Ends one that no client was told of.
+  void settle_here(const ReservationId& id, Tokens actual);
+
+  // ---- at shards' leaders ----
+
+  // What may have been charged for an acquire that came to nothing goes back, as soon as a leader
+  // answers. `counted`: as admitted, by its limit.
+  void call_off(SettlementRequest request, bool counted, Instant now);
+  // It was used as it was charged: nobody will settle it, and nothing depends on the answer.
+  void close(SettlementRequest request, Tokens cost);
+  void on(NodeId from, const SettlementReply& reply, Instant now);
+  [[nodiscard]] bool full() const { return settlements_.size() - forwarded_ >= kSettlementsMax; }
+  [[nodiscard]] bool idle() const { return settlements_.size() == forwarded_; }
+
+  void run(Instant now);
+  [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
+
+ private:
+  struct Reserved {
+    IssuedReservation given;
+    ReservationId id;
+    TimePoint since;     // slow line
+    Requester settling;  // for whom it is being settled; ticket 0: it is not
+  };
+  // What a shard's leader, or another node, must hear of; repeated until it is answered.
+  struct Settlement {
+    SettlementRequest request;
+    ReservationId forwarded;   // node not 0: it is asked, not a leader
+    Requester client;          // who waits for it; ticket 0: nobody
+    std::uint64_t number = 0;  // of the reservation; 0: of an acquire that came to nothing
+    Tokens reserved;           // of the reservation
+    bool counted = true;       // its limit counted the cost as admitted
+    TimePoint deadline;
+    Duration pause{0};  // until it is asked again
+  };
+
+  std::uint64_t new_secret();
+  // It is as old as one may be, or there are too many.
+  void spend_oldest();
+  std::optional<SettleReply> settle_own(const ReservationId& id, Tokens actual,
+                                        const Requester& client, Instant now);
+  std::optional<SettleReply> forward(const ReservationId& id, Tokens actual, Ticket ticket,
+                                     Instant now);
+  void begin(Settlement settlement, Instant now);
+  void ask(Settlement& settlement, Instant now);
+  void finish(const Settlement& settlement, const Settled& settled, Instant now);
+  void answer(const Requester& client, const SettleReply& reply, Instant now);
+
+  NodeContext node_;
+  LocalLimits& limits_;
+  KeyBorrower& keys_;
+  std::map<std::uint64_t, Reserved> reserved_;  // by the sequence of their ids
+  std::uint64_t next_sequence_ = 1;
+  std::map<Ticket, Settlement> settlements_;  // by our ticket
+  std::size_t forwarded_ = 0;                 // of them: clients' nonsense must not refuse acquires
+  base::Schedule<Ticket> due_;
+  RecentAnswers<ForwardedSettleReply> told_to_others_;
+  Charge charge_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,408 @@
+#include "node/node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/overloaded.h"
+
+namespace brigade::node {
+namespace {
+
+// Messages of one settle that this node sends to itself and that cause further ones.
+constexpr int kPasses = 16;
+constexpr Duration kRoomEvery = base::milliseconds(50);
+constexpr Duration kRoomEveryMost = base::seconds(1);
+constexpr std::int64_t kNewKeysPerMs = 4000;  // no node gets more
+
+// A lease of a key has its leader as the giver; others move between the nodes' shares of a limit.
+bool is_of_key(const LedgerId& id) {
+  return id.key != KeyHash{};
+}
+
+}  // namespace
+
+Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
+    : config_(std::move(config)),
+      rng_(rng),
+      members_(config_),
+      outbox_(members_, replicas_, rng_),
+      context_{config_, members_, replicas_, outbox_, rng_, now.slow},
+      sessions_(context_),
+      limits_(context_, sessions_),
+      quotas_(context_, limits_),
+      key_borrower_(config_.boot.low >> 4U, config_.rules.bug),
+      reservations_(context_, limits_, key_borrower_),
+      decisions_(context_, limits_, key_borrower_, reservations_),
+      multi_acquires_(limits_, decisions_, reservations_, outbox_),
+      replica_host_(context_, replicas_, codec),
+      lifecycle_(context_, replica_host_, sessions_, limits_, decisions_),
+      admin_(context_, sessions_, limits_, lifecycle_, load_),
+      limit_copies_(context_, sessions_, limits_) {}
+
+// ---- the data path ----
+
+// The decision is written once, in the place where the caller gets it: a copy of it takes as long
+// as the bucket's arithmetic. All that it calls is inlined, except what is marked noinline: the
+// ways of requests that must wait.
+[[gnu::flatten]] std::optional<Decision> Node::acquire(const AcquireRequest& request, Ticket ticket,
+                                                       Instant now) {
+  std::optional<Decision> decision(std::in_place);
+  ServedLimit* const served = limits_.find(request.limit);
+  if (const auto refusal = limits_.refusal(served, request)) {
+    decision->verdict = *refusal;
+  } else if (!(served->has_owner ? decisions_.acquire(*served, request, ticket, now, *decision)
+                                 : limits_.acquire(*served, request, ticket, now, *decision))) {
+    decision.reset();
+  } else if (request.reserve && !served->has_owner && decision->admitted() && !request.peek) {
+    decision->reservation =
+        reservations_.reserve(served->shared->ledger(), *decision, request.cost, now);
+  }
+  return decision;
+}
+
+[[gnu::flatten]] std::optional<Decision> Node::throttle(const ThrottleRequest& request,
+                                                        Ticket ticket, Instant now) {
+  std::optional<Decision> decision(std::in_place);
+  if (draining()) {
+    decision->verdict = Verdict::kDraining;
+  } else if (!decisions_.throttle(request, ticket, now, *decision)) {
+    decision.reset();
+  }
+  return decision;
+}
+
+void Node::abandon(Ticket ticket, Instant now) {
+  limits_.abandon(ticket);
+  decisions_.abandon(ticket, now);
+  multi_acquires_.abandon(ticket, now);
+}
+
+// ---- peers ----
+
+void Node::seen(const MemberInfo& peer, Instant now) {
+  if (peer.id == config_.id) {
+    return;
+  }
+  members_.seen(peer);
+  if (peer.live) {
+    limits_.peers().joined(peer.id, peer.home);
+    sessions_.met_peer(now);
+  } else {
+    limits_.left(peer.id);
+    outbox_.leaders().left(peer.id);
+  }
+}
+
+void Node::forgotten(NodeId peer) {
+  members_.forgotten(peer);
+  limits_.left(peer);
+  outbox_.leaders().left(peer);
+}
+
+void Node::heard(NodeId peer, const NodeDigest& digest, Instant now) {
+  members_.heard(peer, digest);
+  for (const LeadReport& lead : digest.leads) {
+    note_leader(lead.shard, peer, lead.term, now);
+  }
+  limits_.heard(peer, digest, now);
+}
+
+void Node::loaded(const LoadReport& load, Instant now) {
+  load_ = load;
+  overload_.observe(load);
+  load_.pressed = overload_.pressed();
+  limits_.set_pressed(load_.pressed);
+  load_.offered_per_s = capped_sum(decisions_.throttled(now), limits_.offered(now)).as_double();
+}
+
+void Node::wall_clock(std::int64_t wall_ms, Instant now) {
+  wall_clock_ = {.read_ms = wall_ms, .read_at = now.slow};
+  decisions_.wall_clock(wall_clock_);
+  for (auto& [shard, replica] : replicas_) {
+    replica->follow_calendar(wall_clock_, now);
+    replica->expire_overrides(wall_ms);
+  }
+}
+
+bool Node::note_leader(ShardId shard, NodeId leader, std::uint64_t term, Instant now) {
+  if (!outbox_.leaders().heard(shard, leader, term)) {
+    return false;
+  }
+  sessions_.of(shard).follow_hint(now);
+  decisions_.new_leader(shard, now);
+  admin_.new_leader(now);
+  return true;
+}
+
+void Node::on(NodeId from, const LeaderHint& hint, Instant now) {
+  outbox_.leaders().doubt(hint.shard, from);
+  if (!note_leader(hint.shard, hint.leader, hint.term, now) && sessions_.has(hint.shard)) {
+    sessions_.of(hint.shard).look_further(now);
+  }
+}
+
+// ---- messages ----
+
+template <class Message>
+void Node::to_leader(NodeId from, ShardId shard, const Message& message, Instant now) {
+  const auto found = replicas_.find(shard);
+  constexpr bool kDecides = std::is_same_v<Message, DecisionRequest>;
+  // A decision may wait for the outcome of an election.
+  if (found != replicas_.end() &&
+      (found->second->serves() || (kDecides && found->second->may_serve_soon()))) {
+    return found->second->on(from, message, now);
+  }
+  const LeaderHint hint = other_leader(shard);
+  const auto elsewhere = [&](auto reply) {
+    reply.elsewhere = true;
+    reply.leader = hint.leader;
+    outbox_.send(from, std::move(reply));
+  };
+  if constexpr (kDecides) {
+    elsewhere(DecisionReply{.ticket = message.ticket});
+  } else if constexpr (std::is_same_v<Message, SettlementRequest>) {
+    elsewhere(SettlementReply{.ticket = message.ticket});
+  } else if constexpr (std::is_same_v<Message, ProposeRequest>) {
+    elsewhere(ProposeReply{.ticket = message.ticket});
+  } else if (from != config_.id) {
+    outbox_.send(from, hint);
+  }
+}
+
+LeaderHint Node::other_leader(ShardId shard) const {
+  LeaderHint hint{.shard = shard};
+  if (const auto found = replicas_.find(shard); found != replicas_.end()) {
+    hint.leader = found->second->leader();
+    hint.term = found->second->core().term().value();
+  }
+  if (!hint.leader || hint.leader == config_.id) {
+    hint.leader = outbox_.leaders().leader(shard);
+    hint.term = hint.leader ? outbox_.leaders().term(shard) : 0;
+  }
+  if (hint.leader == config_.id) {
+    hint.leader = NodeId();
+  }
+  return hint;
+}
+
+void Node::received(NodeId from, const PeerMessage& message, Instant now) {
+  const auto home_of = [&](const LedgerId& id) {
+    return ShardMap::home_of(ShardMap::placement(id.limit), id.key, config_.shards);
+  };
+  const base::Overloaded handle{
+      // Whatever is not named below names its shard, and is for that shard's leader.
+      [&](const auto& m) { to_leader(from, m.shard, m, now); },
+      [&](const DecisionRequests& m) {
+        for (const DecisionRequest& one : m.all) {
+          to_leader(from, one.shard, one, now);
+        }
+      },
+      [&](const DecisionReplies& m) {
+        for (const DecisionReply& one : m.all) {
+          decisions_.on(from, one, now);
+        }
+      },
+      [&](const SettlementReply& m) { reservations_.on(from, m, now); },
+      [&](const ForwardedSettleRequest& m) { reservations_.on(from, m, now); },
+      [&](const ForwardedSettleReply& m) { reservations_.on(from, m); },
+      [&](const OpenSessionReply& m) {
+        sessions_.on(m, now);
+        quotas_.on(m, now);
+      },
+      [&](const RenewReply& m) { on(from, m, now); },
+      [&](const ConfigHint& m) { m.served ? admin_.serves(from, m) : sessions_.on(from, m, now); },
+      [&](const LeaderHint& m) { on(from, m, now); },
+      [&](const RightsNotice& m) {
+        limits_.on(from, m, now);
+        quotas_.on(from, m, now);
+      },
+      [&](const LoadNotice& m) { to_leader(from, home_of(m.report.ledger), m, now); },
+      [&](const LeaseRequest& m) {
+        is_of_key(m.ledger) ? to_leader(from, home_of(m.ledger), m, now) : on(from, m, now);
+      },
+      [&](const LeaseReply& m) {
+        is_of_key(m.ledger) ? key_borrower_.on(from, m, now) : limits_.on(from, m, now);
+      },
+      [&](const LeaseReturn& m) {
+        is_of_key(m.ledger) ? to_leader(from, home_of(m.ledger), m, now) : limits_.on(from, m, now);
+      },
+      [&](const TokensFound& m) { limits_.on(m, now); },
+      [&](const ProposeReply& m) {
+        sessions_.on(from, m, now);
+        lifecycle_.on(from, m);
+        admin_.on(from, m, now);
+      },
+      [&](const SurveyRequest& m) { admin_.on(from, m, now); },
+      [&](const SurveyReply& m) { admin_.on(from, m); },
+      [&](const TransferRequest& m) { admin_.on(from, m, now); },
+      [&](const TransferReply& m) { admin_.on(m); },
+      [&](const ReplicaGone& m) { replica_host_.on(from, m); },
+      [&](const SnapshotPart& m) { replica_host_.on(from, m, now); },
+      [&](const SnapshotHave& m) { replica_host_.on(from, m, now); }};
+  std::visit(handle, message);
+}
+
+void Node::on(NodeId from, const RenewReply& reply, Instant now) {
+  if (!limits_.on(from, reply, now)) {
+    return quotas_.on(from, reply, now);
+  }
+  if (!reply.limits.empty()) {
+    key_borrower_.doubt_all();
+  }
+  if (reply.removed && !leaving()) {
+    lifecycle_.removed();
+  }
+}
+
+// The leader of the limit's shard also says who has tokens.
+void Node::on(NodeId from, const LeaseRequest& request, Instant now) {
+  LeaseReply reply = limits_.lend(from, request, now);
+  const auto replica = replicas_.find(ShardMap::home_of(request.ledger.limit, config_.shards));
+  if (replica != replicas_.end() && replica->second->serves()) {
+    replica->second->add_lender_hints(from, request, reply, now);
+  }
+  outbox_.send(from, std::move(reply));
+}
+
+// ---- turns ----
+
+// What one more key may be is looked at often enough for no burst of new keys to go far beyond.
+void Node::share_memory(Instant now) {
+  if (config_.keys_max == SIZE_MAX || now.slow < next_room_) {
+    return;
+  }
+  std::size_t used = 0;
+  for (const auto& [shard, replica] : replicas_) {
+    used += replica->owned() != nullptr ? replica->owned()->keys() : 0;
+  }
+  const std::size_t free = config_.keys_max - std::min(used, config_.keys_max);
+  for (const auto& [shard, replica] : replicas_) {
+    replica->make_room(free);
+  }
+  const auto filled_in = base::milliseconds(
+      static_cast<std::int64_t>(std::min<std::size_t>(free, INT32_MAX)) / kNewKeysPerMs);
+  next_room_ = now.slow + std::clamp<Duration>(filled_in, kRoomEvery, kRoomEveryMost);
+}
+
+void Node::run_replicas(Instant now, Actions& out) {
+  for (auto& [shard, replica] : replicas_) {
+    replica->follow_calendar(wall_clock_, now);
+    replica->settle(now, out);
+    if (replica->serves()) {
+      note_leader(shard, config_.id, replica->core().term().value(), now);
+    } else if (replica->leader() && replica->leader() != config_.id) {
+      note_leader(shard, replica->leader(), replica->core().term().value(), now);
+    }
+  }
+}
+
+void Node::settle(Instant now, Actions& out) {
+  lifecycle_.run(now);
+  sessions_.run(now, [&](ShardId shard) { return limits_.demands(shard, now); });
+  quotas_.run(now);
+  limits_.run(now, out);
+  decisions_.run(now);
+  decisions_.run_keys(now);
+  multi_acquires_.run(now);
+  reservations_.run(now);
+  admin_.run(now);
+  limit_copies_.run(now);
+  lifecycle_.run_placement(now);
+  share_memory(now);
+  replica_host_.flush(out);
+  std::vector<Send> outward;
+  for (int pass = 0; pass < kPasses; ++pass) {
+    run_replicas(now, out);
+    for (Send& send : std::exchange(out.sends, {})) {
+      outbox_.send(send.to, std::move(send.message), send.expires);
+    }
+    std::vector<Send> mine;
+    for (Send& send : outbox_.take_sends()) {
+      (send.to == config_.id ? mine : outward).push_back(std::move(send));
+    }
+    if (mine.empty()) {
+      break;
+    }
+    for (const Send& send : mine) {
+      if (now.fast < send.expires) {
+        received(config_.id, send.message, now);
+      }
+    }
+    limits_.run(now, out);
+  }
+  limits_.end_turn(now, out);
+  flush(std::move(outward), now, out);
+}
+
+void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
+  std::move(outward.begin(), outward.end(), std::back_inserter(out.sends));
+  for (Answer& answer : out.answers) {
+    const auto parked = limits_.unpark(answer.ticket);
+    if (parked && parked->reserve && answer.decision.admitted()) {
+      answer.decision.reservation =
+          reservations_.reserve(parked->ledger, answer.decision, parked->cost, now);
+    }
+  }
+  outbox_.flush(out);
+  for (const NodeId removed : admin_.take_removed()) {
+    out.removed.push_back(removed);
+  }
+}
+
+TimePoint Node::next_deadline(Instant now) const {
+  return std::min({replica_host_.next_deadline(lifecycle_.phase(), now),
+                   key_borrower_.next_deadline(), sessions_.next_deadline(),
+                   quotas_.next_deadline(), limits_.next_deadline(), decisions_.next_deadline(),
+                   reservations_.next_deadline(), multi_acquires_.next_deadline(now),
+                   admin_.next_deadline(now)});
+}
+
+// ---- state ----
+
+bool Node::ready(Instant now) const {
+  return !draining() && not_ready_because(now).empty();
+}
+
+std::string Node::not_ready_because(Instant now) const {
+  if (removed()) {
+    return "removed from the cluster for good";
+  }
+  const std::string missing = sessions_.not_ready_because(now);
+  return missing.empty() && draining() ? "draining" : missing;
+}
+
+ClusterVersion Node::version() const {
+  ClusterVersion version = kOldestVersion;
+  for (const auto& [shard, replica] : replicas_) {
+    version = std::max(version, replica->store().meta().version);
+  }
+  return version;
+}
+
+NodeDigest Node::digest(Instant now) {
+  NodeDigest digest{.load = load_, .draining = draining(), .leaving = leaving()};
+  for (const auto& [shard, replica] : replicas_) {
+    if (replica->serves()) {
+      digest.leads.push_back({.shard = shard, .term = replica->core().term().value()});
+    }
+  }
+  digest.replicas = static_cast<std::uint32_t>(replicas_.size());
+  digest.leading = static_cast<std::uint32_t>(digest.leads.size());
+  for (const SessionClient& session : sessions_.all()) {
+    digest.configs.push_back(session.config_known());
+  }
+  digest.free = limits_.free(now);
+  return digest;
+}
+
+void Node::check_invariants() const {
+  for (const auto& [shard, replica] : replicas_) {
+    replica->check_invariants();
+  }
+  sessions_.check_invariants();
+  limits_.check_invariants();
+  quotas_.check_invariants();
+  key_borrower_.check_invariants();
+}
+
+}  // namespace brigade::node

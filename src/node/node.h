@@ -1,0 +1,176 @@
+// One node's world: its buckets, its sessions, its replicas, and how a request finds the tokens it
+// needs. Pure: time is handed in, everything that must be done comes out in Actions.
+//
+// This class passes requests and messages on to its parts and runs their turns:
+//   LocalLimits        buckets of spread limits        Sessions       with the shards
+//   DecisionClient     limits with an owner            ReplicaHost    replicas of shards here
+//   MultiAcquires      several limits at once          Lifecycle      draining and leaving
+//   ReservationClient  what may be given back          AdminOperations
+//   QuotaLimits        parts that proxies use by themselves
+//
+// Threads: single-threaded. Order: inputs, then settle(); every turn of the driver ends with one.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "node/admin/admin_operations.h"
+#include "node/admin/limit_copies.h"
+#include "node/cluster/overload_detector.h"
+#include "node/decide/multi_acquires.h"
+#include "node/decide/quota_limits.h"
+
+namespace brigade::node {
+
+class Node {
+ public:
+  // `codec` must outlive the node.
+  Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now);
+  Node(const Node&) = delete;
+  Node& operator=(const Node&) = delete;
+  ~Node() = default;
+
+  // ---- the data path ----
+  // Decides, or parks the request and returns nullopt; its Answer{ticket} comes out of a settle().
+  std::optional<Decision> acquire(const AcquireRequest& request, Ticket ticket, Instant now);
+  std::optional<Decision> acquire_all(std::span<const AcquireRequest> requests, Ticket ticket,
+                                      Instant now) {
+    return multi_acquires_.acquire(requests, ticket, now);
+  }
+  std::optional<Decision> throttle(const ThrottleRequest& request, Ticket ticket, Instant now);
+  // Settles at once, or lets a shard's leader or the node that keeps the reservation, and answers
+  // SettleAnswer{ticket} out of a settle().
+  std::optional<SettleReply> settle_reservation(const ReservationId& id, Tokens actual,
+                                                Ticket ticket, Instant now) {
+    return reservations_.settle(id, actual, ticket, now);
+  }
+  // A proxy wants a part of a limit to use by itself, or tells how it goes.
+  AssignmentReply assign(const AssignmentRequest& request, Instant now) {
+    return quotas_.assign(request, now);
+  }
+  // It does so no more; what it has counts until its time is over.
+  void end_assignment(std::string_view limit, ProxyId proxy, Instant now) {
+    quotas_.leave(limit, proxy, now);
+  }
+  // Nobody waits for this ticket any more.
+  void abandon(Ticket ticket, Instant now);
+
+  // ---- inputs ----
+  // A replica that storage kept, or that this node founds.
+  void add_replica(const ReplicaConfig& config, const ReplicaState& state, Instant now) {
+    replica_host_.add(config, state, now);
+  }
+  [[nodiscard]] ReplicaConfig replica_config(ShardId shard, raft::ReplicaId self) const {
+    return replica_host_.config_of(shard, self);
+  }
+  // Storage kept the tombstone of a replica that was removed.
+  void had_replica(ShardId shard, raft::ReplicaId id) { replica_host_.had(shard, id); }
+  void received(NodeId from, const PeerMessage& message, Instant now);
+  void received(ShardId shard, const raft::Message& message, Instant now) {
+    replica_host_.received(shard, message, now);
+  }
+  // These writes are durable.
+  void persisted(GroupWrite write, Instant now) { replica_host_.persisted(std::move(write), now); }
+  void seen(const MemberInfo& peer, Instant now);
+  void forgotten(NodeId peer);
+  void heard(NodeId peer, const NodeDigest& digest, Instant now);
+  // A sample of the load monitoring agent; offered load and pressure are the node's own findings.
+  void loaded(const LoadReport& load, Instant now);
+  // What the wall clock shows: ends overrides and begins calendar windows, by way of the log. No
+  // limit with windows is decided here before the first call.
+  void wall_clock(std::int64_t wall_ms, Instant now);
+  void admin(const AdminRequest& request, Ticket ticket, Instant now) {
+    admin_.begin(request, ticket, now);
+  }
+  // Clients of this node changed limits or overrides: every member can tell of it from now on.
+  void changed(const std::vector<ChangeEvent>& changes) { admin_.changed(changes); }
+  // Clean stop: refuses new requests, hands rights back, moves leaderships. For good: only an
+  // operator's Drain can be undone.
+  void drain() { lifecycle_.drain(true); }
+  // Before a stop for good: moves the replicas to other members, and decides meanwhile.
+  void vacate() { lifecycle_.vacate(); }
+  void stop_vacating(Instant now) { lifecycle_.stop_vacating(now); }
+  [[nodiscard]] bool may_be_relieved() const { return lifecycle_.may_be_relieved(); }
+  [[nodiscard]] bool draining() const { return lifecycle_.draining(); }
+  [[nodiscard]] bool leaving() const { return lifecycle_.leaving(); }
+  [[nodiscard]] bool drained() const { return lifecycle_.drained(); }
+  [[nodiscard]] bool left() const { return lifecycle_.left(); }
+  [[nodiscard]] bool removed() const { return lifecycle_.is_removed(); }
+
+  void settle(Instant now, Actions& out);
+  [[nodiscard]] TimePoint next_deadline(Instant now) const;
+
+  // ---- state ----
+  // Every shard's leader has answered since the start, at least half of them still do, and this
+  // node is neither drained nor removed.
+  [[nodiscard]] bool ready(Instant now) const;
+  [[nodiscard]] std::string not_ready_because(Instant now) const;
+  [[nodiscard]] NodeDigest digest(Instant now);
+  // The cluster's, as far as this node's shards know; the oldest where it keeps none.
+  [[nodiscard]] ClusterVersion version() const;
+  [[nodiscard]] const NodeConfig& config() const { return config_; }
+  [[nodiscard]] const Replicas& replicas() const { return replicas_; }
+  // Requests decided here as a shard's leader, for this node and for others, since it began.
+  [[nodiscard]] std::uint64_t decided() const { return replica_host_.decided(); }
+  [[nodiscard]] const ConfigsByName& limits() const { return limits_.configs(); }
+  // The bucket of this ledger here, if there is one.
+  [[nodiscard]] const SharedLimit* bucket(const LedgerId& id) const { return limits_.bucket(id); }
+  // What proxies have of this limit from here; null: nothing.
+  [[nodiscard]] const QuotaShare* quota(std::string_view limit) const {
+    return quotas_.find(limit);
+  }
+  [[nodiscard]] const LoadReport& load() const { return load_; }
+  [[nodiscard]] const std::map<NodeId, MemberInfo>& peers() const { return members_.peers(); }
+  [[nodiscard]] std::vector<BucketReport> buckets(Instant now) { return limits_.buckets(now); }
+  [[nodiscard]] const KeyBorrower& key_borrower() const { return key_borrower_; }
+  [[nodiscard]] const PeerTable& peer_table() const { return limits_.peers(); }
+  // For checkers: whether a client here waits for the reply with this ticket.
+  [[nodiscard]] bool awaits(Ticket request) const { return decisions_.awaits(request); }
+  // For checkers: what an acquire of several limits keeps here while it asks for its other parts,
+  // by part; empty when it does not.
+  [[nodiscard]] std::vector<ReservationId> keeping(Ticket ticket) const {
+    return multi_acquires_.keeping(ticket);
+  }
+  void check_invariants() const;
+
+ private:
+  // For the leader of a shard: if it is not here, who may lead is told.
+  template <class Message>
+  void to_leader(NodeId from, ShardId shard, const Message& message, Instant now);
+  [[nodiscard]] LeaderHint other_leader(ShardId shard) const;
+  void on(NodeId from, const RenewReply& reply, Instant now);
+  void on(NodeId from, const LeaseRequest& request, Instant now);
+  void on(NodeId from, const LeaderHint& hint, Instant now);
+  // True when that is news.
+  bool note_leader(ShardId shard, NodeId leader, std::uint64_t term, Instant now);
+  void run_replicas(Instant now, Actions& out);
+  void share_memory(Instant now);
+  void flush(std::vector<Send> outward, Instant now, Actions& out);
+
+  NodeConfig config_;
+  base::Prng rng_;
+  Members members_;
+  Replicas replicas_;
+  Outbox outbox_;
+  NodeContext context_;
+  Sessions sessions_;
+  LocalLimits limits_;
+  QuotaLimits quotas_;
+  KeyBorrower key_borrower_;
+  ReservationClient reservations_;
+  DecisionClient decisions_;
+  MultiAcquires multi_acquires_;
+  ReplicaHost replica_host_;
+  Lifecycle lifecycle_;
+  WallClock wall_clock_;
+  LoadReport load_;
+  OverloadDetector overload_;
+  AdminOperations admin_;
+  LimitCopies limit_copies_;
+  TimePoint next_room_{};
+};
+
+}  // namespace brigade::node
