@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "allocations.h"
-#include "api/redis_session.h"
+#include "api/redis/redis_session.h"
 #include "app/gateway.h"
 #include "solo_node.h"
 

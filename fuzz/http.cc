@@ -1,8 +1,8 @@
 // HTTP: whatever a client sends, in whatever pieces, is the same requests; each has one answer.
 #include <algorithm>
 
-#include "api/http_request_reader.h"
-#include "api/http_session.h"
+#include "api/http/http_request_reader.h"
+#include "api/http/http_session.h"
 #include "fuzz/bytes.h"
 #include "tests/api/scripted_desk.h"
 

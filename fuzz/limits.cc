@@ -1,5 +1,5 @@
 // Limits files: a text is refused with a place and a reason, or every limit in it makes sense.
-#include "api/limits_file.h"
+#include "api/config/limits_file.h"
 #include "fuzz/bytes.h"
 
 using namespace brigade;

@@ -1,5 +1,5 @@
 // The Redis protocol: whatever a client sends, in whatever pieces, has the same answers.
-#include "api/redis_session.h"
+#include "api/redis/redis_session.h"
 #include "fuzz/bytes.h"
 #include "tests/api/scripted_desk.h"
 

@@ -1,5 +1,5 @@
 // Users files: a text is refused with a place and a reason, or every user in it can be found.
-#include "api/users_file.h"
+#include "api/config/users_file.h"
 #include "fuzz/bytes.h"
 
 using namespace brigade;

@@ -2,53 +2,53 @@
 foreach(file index.html dashboard.css dashboard.js)
   get_filename_component(kind ${file} LAST_EXT)
   string(REPLACE "." "dashboard_" asset ${kind})
-  file(READ dashboard/${file} ${asset})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS dashboard/${file})
+  file(READ http/dashboard/${file} ${asset})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/dashboard/${file})
 endforeach()
-configure_file(dashboard/assets.cc.in dashboard_assets.cc @ONLY)
+configure_file(http/dashboard/assets.cc.in dashboard_assets.cc @ONLY)
 
 brigade_room(api
   SOURCES
-    admin_exchange.cc
-    check_options.cc
-    check_reader.cc
-    cluster_history.cc
-    connection_limiter.cc
-    dashboard.cc
+    http/admin_exchange.cc
+    http/check_options.cc
+    http/check_reader.cc
+    http/dashboard.cc
+    metrics/cluster_history.cc
+    socket/connection_limiter.cc
     ${CMAKE_CURRENT_BINARY_DIR}/dashboard_assets.cc
-    http_access.cc
-    http_acquire.cc
-    http_admin.cc
-    http_browser_rules.cc
-    http_check.cc
-    http_key_review.cc
-    http_message.cc
-    http_request_reader.cc
-    http_routes.cc
-    http_server.cc
-    http_session.cc
-    json_fields.cc
-    json_history.cc
-    json_limits.cc
-    json_text.cc
-    json_views.cc
-    key_warnings.cc
+    config/limits_file.cc
+    config/users_file.cc
+    config/yaml_error.cc
+    config/yaml_fields.cc
+    http/http_access.cc
+    http/http_acquire.cc
+    http/http_admin.cc
+    http/http_browser_rules.cc
+    http/http_check.cc
+    http/http_key_review.cc
+    http/http_message.cc
+    http/http_request_reader.cc
+    http/http_routes.cc
+    http/http_server.cc
+    http/http_session.cc
+    http/json_fields.cc
+    http/json_history.cc
+    http/json_limits.cc
+    http/json_text.cc
+    http/json_views.cc
+    http/key_warnings.cc
+    http/visitor_keys.cc
     limit_changes.cc
-    limits_file.cc
-    listener.cc
-    metrics_text.cc
-    redis_connection_commands.cc
-    users_file.cc
-    visitor_keys.cc
-    yaml_error.cc
-    yaml_fields.cc
+    metrics/metrics_text.cc
+    redis/redis_connection_commands.cc
+    socket/listener.cc
   HOT
-    client_socket.cc
-    decision_metrics.cc
-    metrics_histogram.cc
-    redis_arguments.cc
-    redis_limit_commands.cc
-    redis_server.cc
-    redis_session.cc
+    metrics/decision_metrics.cc
+    metrics/metrics_histogram.cc
+    redis/redis_arguments.cc
+    redis/redis_limit_commands.cc
+    redis/redis_server.cc
+    redis/redis_session.cc
+    socket/client_socket.cc
   DEPS brigade_access brigade_secure brigade_node brigade_base brigade_asio nlohmann_json::nlohmann_json
   PRIVATE_DEPS brigade_http_parser brigade_yaml)

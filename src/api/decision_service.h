@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "access/access_control.h"
-#include "api/cluster_history.h"
+#include "api/metrics/cluster_history.h"
 #include "node/types/admin.h"
 #include "node/types/assignment.h"
 #include "node/types/decision.h"

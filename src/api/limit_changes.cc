@@ -8,8 +8,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "api/json_limits.h"
-#include "api/json_text.h"
+#include "api/http/json_limits.h"
+#include "api/http/json_text.h"
 
 namespace brigade::api {
 namespace {

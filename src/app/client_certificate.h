@@ -10,8 +10,8 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "api/client_tls.h"
-#include "api/decision_metrics.h"
+#include "api/metrics/decision_metrics.h"
+#include "api/socket/client_tls.h"
 #include "app/options.h"
 #include "app/watched_files.h"
 #include "base/result.h"

@@ -9,8 +9,8 @@
 #include <asio/io_context.hpp>
 
 #include "api/decision_service.h"
-#include "api/http_server.h"
-#include "api/redis_server.h"
+#include "api/http/http_server.h"
+#include "api/redis/redis_server.h"
 #include "app/envoy/envoy_port.h"
 #include "app/options.h"
 #include "base/result.h"

@@ -18,8 +18,8 @@
 
 #include <asio/thread_pool.hpp>
 
-#include "api/decision_metrics.h"
 #include "api/decision_service.h"
+#include "api/metrics/decision_metrics.h"
 #include "host/clock.h"
 #include "node/node.h"
 

@@ -5,7 +5,7 @@
 
 #include <spdlog/pattern_formatter.h>
 
-#include "api/json_text.h"
+#include "api/http/json_text.h"
 #include "base/printable.h"
 
 namespace brigade::app {

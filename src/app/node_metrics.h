@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "api/decision_metrics.h"
+#include "api/metrics/decision_metrics.h"
 #include "base/time.h"
 #include "node/node.h"
 

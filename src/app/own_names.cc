@@ -8,7 +8,7 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
-#include "api/http_browser_rules.h"
+#include "api/http/http_browser_rules.h"
 
 namespace brigade::app {
 

@@ -8,8 +8,8 @@
 
 #include <spdlog/spdlog.h>
 
-#include "api/key_warnings.h"
-#include "api/limits_file.h"
+#include "api/config/limits_file.h"
+#include "api/http/key_warnings.h"
 #include "app/exposure.h"
 #include "app/runtime.h"
 #include "base/hex.h"

@@ -16,7 +16,7 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "api/decision_metrics.h"
+#include "api/metrics/decision_metrics.h"
 #include "base/result.h"
 
 namespace brigade::app {

@@ -4,7 +4,7 @@
 
 #include <spdlog/spdlog.h>
 
-#include "api/users_file.h"
+#include "api/config/users_file.h"
 
 namespace brigade::app {
 

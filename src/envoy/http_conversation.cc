@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/memory_budget.h"
+#include "api/socket/memory_budget.h"
 #include "envoy/json_messages.h"
 
 namespace brigade::envoy {

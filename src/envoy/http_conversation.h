@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "api/http_request_reader.h"
+#include "api/http/http_request_reader.h"
 #include "envoy/conversation.h"
 #include "envoy/rate_limit_service.h"
 

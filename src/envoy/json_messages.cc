@@ -12,8 +12,8 @@
 #include <nlohmann/json.hpp>
 #include <protozero/pbf_writer.hpp>
 
-#include "api/json_fields.h"
-#include "api/json_text.h"
+#include "api/http/json_fields.h"
+#include "api/http/json_text.h"
 #include "envoy/utf8.h"
 
 namespace brigade::envoy {

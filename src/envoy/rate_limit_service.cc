@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "api/http_access.h"
+#include "api/http/http_access.h"
 #include "envoy/call_decider.h"
 #include "envoy/call_response.h"
 #include "envoy/dynamic_metadata.h"

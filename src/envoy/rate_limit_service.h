@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "access/access_control.h"
-#include "api/decision_metrics.h"
 #include "api/decision_service.h"
+#include "api/metrics/decision_metrics.h"
 #include "envoy/call_part.h"
 #include "envoy/grpc_session.h"
 #include "envoy/messages.h"

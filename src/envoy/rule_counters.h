@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "api/decision_metrics.h"
+#include "api/metrics/decision_metrics.h"
 #include "envoy/rules.h"
 
 namespace brigade::envoy {

@@ -11,7 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <yaml-cpp/yaml.h>
 
-#include "api/yaml_error.h"
+#include "api/config/yaml_error.h"
 #include "base/did_you_mean.h"
 #include "base/number.h"
 #include "envoy/utf8.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "api/json_text.h"
+#include "api/http/json_text.h"
 
 namespace brigade::envoy {
 

@@ -1,27 +1,27 @@
 brigade_test(api
   SOURCES
-    check_visitors_test.cc
-    cluster_history_test.cc
-    connection_limiter_test.cc
-    memory_budget_test.cc
-    http_acquire_test.cc
-    http_admin_test.cc
-    http_browser_rules_test.cc
-    http_check_test.cc
-    http_request_reader_test.cc
-    http_session_test.cc
-    http_users_test.cc
-    json_test.cc
-    key_warnings_test.cc
+    config/limits_file_test.cc
+    config/users_file_test.cc
+    http/check_visitors_test.cc
+    http/http_acquire_test.cc
+    http/http_admin_test.cc
+    http/http_browser_rules_test.cc
+    http/http_check_test.cc
+    http/http_request_reader_test.cc
+    http/http_session_test.cc
+    http/http_users_test.cc
+    http/json_test.cc
+    http/key_warnings_test.cc
     limit_changes_test.cc
-    limits_file_test.cc
-    decision_metrics_test.cc
-    redis_acquire_test.cc
-    redis_connection_test.cc
-    redis_http_test.cc
-    redis_settle_test.cc
-    redis_throttle_test.cc
-    redis_users_test.cc
+    metrics/cluster_history_test.cc
+    metrics/decision_metrics_test.cc
+    redis/redis_acquire_test.cc
+    redis/redis_connection_test.cc
+    redis/redis_http_test.cc
+    redis/redis_settle_test.cc
+    redis/redis_throttle_test.cc
+    redis/redis_users_test.cc
+    socket/connection_limiter_test.cc
+    socket/memory_budget_test.cc
     told_waits_test.cc
-    users_file_test.cc
   DEPS brigade_api)

@@ -6,9 +6,9 @@
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
-#include "api/http_acquire.h"
-#include "api/http_check.h"
-#include "tests/api/redis_asking.h"
+#include "api/http/http_acquire.h"
+#include "api/http/http_check.h"
+#include "tests/api/redis/redis_asking.h"
 
 namespace brigade::api::told_waits_test {
 

@@ -11,9 +11,9 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
-#include "api/client_socket.h"
-#include "api/http_server.h"
-#include "api/redis_server.h"
+#include "api/http/http_server.h"
+#include "api/redis/redis_server.h"
+#include "api/socket/client_socket.h"
 #include "secure/own_certificate.h"
 #include "secure/server_trust.h"
 #include "tests/api/scripted_desk.h"

@@ -1,5 +1,5 @@
 // The HTTP door over real loopback sockets.
-#include "api/http_server.h"
+#include "api/http/http_server.h"
 
 #include <array>
 #include <chrono>

@@ -1,5 +1,5 @@
 // The Redis protocol's door over real loopback sockets.
-#include "api/redis_server.h"
+#include "api/redis/redis_server.h"
 
 #include <array>
 #include <chrono>
@@ -10,7 +10,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/redis_session.h"
+#include "api/redis/redis_session.h"
 #include "tests/api/scripted_desk.h"
 #include "tests/e2e/io_loop.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "api/limits_file.h"
+#include "api/config/limits_file.h"
 #include "app/cli/answer_text.h"
 #include "app/cli/commands.h"
 #include "app/cli/flags.h"

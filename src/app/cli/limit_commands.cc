@@ -5,8 +5,8 @@
 #include <sstream>
 #include <utility>
 
-#include "api/key_warnings.h"
-#include "api/limits_file.h"
+#include "api/config/limits_file.h"
+#include "api/http/key_warnings.h"
 #include "app/cli/answer_text.h"
 #include "app/cli/commands.h"
 #include "app/cli/flags.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "api/users_file.h"
+#include "api/config/users_file.h"
 
 namespace brigade::cli {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "api/decision_metrics.h"
+#include "api/metrics/decision_metrics.h"
 #include "app/client_listeners.h"
 #include "app/cluster/membership.h"
 #include "app/cluster/peers.h"

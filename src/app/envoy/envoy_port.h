@@ -18,8 +18,8 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "api/decision_metrics.h"
 #include "api/decision_service.h"
+#include "api/metrics/decision_metrics.h"
 #include "app/envoy/envoy_server.h"
 #include "app/envoy/rules_loader.h"
 #include "app/envoy/xds_client.h"

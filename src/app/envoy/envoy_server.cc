@@ -12,7 +12,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include "api/client_socket.h"
+#include "api/socket/client_socket.h"
 #include "envoy/grpc_conversation.h"
 #include "envoy/http_conversation.h"
 

@@ -14,11 +14,11 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "api/client_tls.h"
-#include "api/connection_limiter.h"
 #include "api/decision_service.h"
-#include "api/listener.h"
-#include "api/memory_budget.h"
+#include "api/socket/client_tls.h"
+#include "api/socket/connection_limiter.h"
+#include "api/socket/listener.h"
+#include "api/socket/memory_budget.h"
 #include "envoy/rate_limit_service.h"
 
 namespace brigade::app {

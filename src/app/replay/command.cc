@@ -10,7 +10,7 @@
 
 #include <unistd.h>
 
-#include "api/limits_file.h"
+#include "api/config/limits_file.h"
 #include "app/cli/flags.h"
 #include "app/cli/http_client.h"
 #include "app/cli/own_token.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <charconv>
 
-#include "api/json_text.h"
+#include "api/http/json_text.h"
 
 namespace brigade::replay {
 namespace {

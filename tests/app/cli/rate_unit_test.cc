@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/limits_file.h"
+#include "api/config/limits_file.h"
 
 namespace brigade::cli::rate_unit_test {
 

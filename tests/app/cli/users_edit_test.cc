@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "api/users_file.h"
+#include "api/config/users_file.h"
 
 namespace brigade::cli::users_edit_test {
 

@@ -1,0 +1,133 @@
+#include "api/http/admin_exchange.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "api/http/http_access.h"
+#include "api/http/http_admin.h"
+#include "api/http/http_key_review.h"
+
+namespace brigade::api {
+namespace {
+
+// What is smaller takes a few milliseconds at most, and must not queue behind what is large.
+constexpr std::size_t kLargeBody = 4096;
+constexpr std::size_t kLargeStatus = 100;  // limits and their keys
+
+using ParsedCall = std::variant<AdminCall, HttpResponse>;
+
+struct Exchange {
+  DecisionService& service;
+  std::optional<access::User> user;
+  std::string who;
+  OpenLevels open_levels;
+  std::function<void(HttpResponse)> answer;
+};
+
+bool is_large(const node::AdminReply& reply) {
+  const auto* status = std::get_if<node::StatusView>(&reply);
+  std::size_t size = 0;
+  for (std::size_t i = 0; status != nullptr && i < status->limits.size() && size <= kLargeStatus;
+       ++i) {
+    size += 1 + status->limits[i].spec.keys.size();
+  }
+  return size > kLargeStatus;
+}
+
+// Has `make` run in the background, and gives its result to `use` on the loop.
+template <class Result, class Make, class Use>
+void make_in_background(const Exchange& exchange, Make make, Use use) {
+  const auto result = std::make_shared<Result>();
+  if (!exchange.service.in_background(
+          [result, make = std::move(make)] { *result = make(); },
+          [result, use = std::move(use)] { use(std::move(*result)); })) {
+    exchange.answer(
+        error_response(503, "unavailable", "too many large requests at once; try again"));
+  }
+}
+
+void answer_with(const Exchange& exchange,
+                 const std::function<HttpResponse(const node::AdminReply&)>& render,
+                 const node::AdminReply& reply) {
+  const auto shown = [user = exchange.user, render](const node::AdminReply& whole) {
+    const bool sees_all = !user || (user->limits.empty() && user->keys.empty());
+    return sees_all ? render(whole) : render(seen_by(*user, whole));
+  };
+  if (!is_large(reply)) {
+    exchange.answer(shown(reply));
+    return;
+  }
+  make_in_background<HttpResponse>(
+      exchange,
+      [shown, copy = std::make_shared<const node::AdminReply>(reply)] { return shown(*copy); },
+      exchange.answer);
+}
+
+// The busiest limits, and their number, are of those that the user may see.
+void narrow_to(const access::User& user, node::AdminRequest& request) {
+  auto* const status = std::get_if<node::GetStatus>(&request);
+  if (status == nullptr || user.limits.empty() || (status->most == SIZE_MAX && !status->matches)) {
+    return;
+  }
+  status->matches = [patterns = user.limits,
+                     asked = std::move(status->matches)](const std::string& limit) {
+    return access::matches(patterns, limit) && (!asked || asked(limit));
+  };
+}
+
+void carry_out(const Exchange& exchange, ParsedCall call) {
+  if (auto* response = std::get_if<HttpResponse>(&call)) {
+    exchange.answer(std::move(*response));
+    return;
+  }
+  auto& admin = std::get<AdminCall>(call);
+  if (exchange.user) {
+    if (const auto refusal = change_refusal(*exchange.user, admin.request)) {
+      exchange.service.denied(Protocol::kHttp, Denial::kNotAllowed);
+      exchange.answer(error_response(403, "forbidden", *refusal));
+      return;
+    }
+    narrow_to(*exchange.user, admin.request);
+  }
+  if (auto error = review_keys(admin, exchange.open_levels)) {
+    exchange.answer(std::move(*error));
+    return;
+  }
+  exchange.service.admin(
+      admin.request, exchange.who,
+      [exchange, render = std::move(admin.render)](const node::AdminReply& reply) {
+        answer_with(exchange, render, reply);
+      });
+}
+
+}  // namespace
+
+void exchange_admin(DecisionService& service, const Routed& routed, const HttpRequest& request,
+                    std::optional<access::User> user, const OpenLevels& open_levels,
+                    std::int64_t wall_ms, std::function<void(HttpResponse)> answer) {
+  const std::string name = user ? user->name : "";
+  const Exchange exchange{.service = service,
+                          .user = std::move(user),
+                          .who = name.empty() ? std::string(request.client) : name,
+                          .open_levels = open_levels,
+                          .answer = std::move(answer)};
+  const bool declares = routed.route == Route::kPutLimits || routed.route == Route::kPutLimit;
+  if (!declares || request.body.size() <= kLargeBody) {
+    HttpRequest known = request;
+    known.user = name;
+    carry_out(exchange, admin_call(routed, known, wall_ms));
+    return;
+  }
+  make_in_background<ParsedCall>(
+      exchange,
+      [route = routed.route, needs = routed.needs, rest = std::string(routed.rest),
+       query = std::string(request.query), body = std::string(request.body), wall_ms] {
+        return admin_call({.route = route, .needs = needs, .rest = rest},
+                          {.query = query, .body = body}, wall_ms);
+      },
+      [exchange](ParsedCall call) { carry_out(exchange, std::move(call)); });
+}
+
+}  // namespace brigade::api

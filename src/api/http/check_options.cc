@@ -1,0 +1,90 @@
+#include "api/http/check_options.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "api/http/http_message.h"
+#include "api/redis/redis_arguments.h"
+
+namespace brigade::api {
+namespace {
+
+bool decode_into(std::string_view text, std::string& out) {
+  if (text.find('%') == std::string_view::npos) {
+    out.assign(text);
+    return true;
+  }
+  auto decoded = percent_decoded(text);
+  if (decoded) {
+    out = std::move(*decoded);
+  }
+  return decoded.has_value();
+}
+
+bool read_check_option(std::string_view name, std::string_view value, CheckOptions& options) {
+  if (name == "by") {
+    const bool read = options.key.empty() && decode_into(value, options.by);
+    std::transform(options.by.begin(), options.by.end(), options.by.begin(), lower_case);
+    return read && !options.by.empty();
+  }
+  if (name == "key") {
+    return options.by.empty() && decode_into(value, options.key) && !options.key.empty();
+  }
+  if (name == "cost") {
+    return to_tokens(value, options.cost);
+  }
+  if (name == "refuse" && (value == "403" || value == "429")) {
+    options.statuses.refused = value == "403" ? 403 : 429;
+    return true;
+  }
+  if (name == "undecided" && (value == "200" || value == "503")) {
+    options.statuses.undecided = value == "503" ? 503 : 200;
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+std::string_view take_item(std::string_view& list, char separator) {
+  const std::size_t end = std::min(list.find(separator), list.size());
+  const std::string_view item = list.substr(0, end);
+  list.remove_prefix(std::min(end + 1, list.size()));
+  return item;
+}
+
+CheckAddress split_check(std::string_view rest, std::string_view query) {
+  const bool in_query = rest.find_first_of("/&") == std::string_view::npos;
+  std::string_view segment = take_item(rest, '/');
+  const std::string_view limits = take_item(segment, '&');
+  return {.limits = limits, .options = in_query ? query : segment, .in_query = in_query};
+}
+
+std::optional<std::string> CheckOptions::read(std::string_view text) {
+  by.clear();
+  key.clear();
+  cost = base::Tokens::whole(1);
+  statuses = {};
+  std::optional<std::string> wrong;
+  while (!text.empty()) {
+    const std::string_view option = take_item(text, '&');
+    std::string_view value = option;
+    const std::string_view name = take_item(value, '=');
+    if (!read_check_option(name, value, *this) && !wrong) {
+      wrong =
+          "expected by=HEADER[,HEADER...] or key=KEY, cost=TOKENS, refuse=403, undecided=503; "
+          "got '" +
+          std::string(option) + "'";
+    }
+  }
+  return wrong;
+}
+
+bool decode_limit_name(std::string_view text, std::string& name) {
+  const bool decoded = decode_into(text, name);
+  std::replace(name.begin(), name.end(), '~', '/');
+  return decoded;
+}
+
+}  // namespace brigade::api

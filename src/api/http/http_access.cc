@@ -1,0 +1,177 @@
+#include "api/http/http_access.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "api/http/json_views.h"
+#include "base/base64.h"
+
+namespace brigade::api {
+namespace {
+
+using access::User;
+using nlohmann::ordered_json;
+
+// What stands behind "Bearer " and the like.
+std::optional<std::string_view> behind_scheme(std::string_view header, std::string_view lower) {
+  const auto same_letter = [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; };
+  if (header.size() <= lower.size() || header[lower.size()] != ' ' ||
+      !std::equal(lower.begin(), lower.end(), header.begin(),
+                  [&](char b, char a) { return same_letter(a, b); })) {
+    return std::nullopt;
+  }
+  header.remove_prefix(lower.size());
+  header.remove_prefix(std::min(header.find_first_not_of(' '), header.size()));
+  return header;
+}
+
+// Whether a user may change something; what concerns no limit by name concerns them all.
+struct ChangeRefusal {
+  const User& user;
+  using Answer = std::optional<std::string>;
+
+  Answer operator()(const node::GetStatus&) const { return std::nullopt; }      // seen_by()
+  Answer operator()(const node::ListOverrides&) const { return std::nullopt; }  // likewise
+  Answer operator()(const node::ListRefused& one) const { return limit(one.limit); }
+  Answer operator()(const node::PutLimits& put) const {
+    if (const Answer refusal = access::all_keys_refusal(user)) {
+      return refusal;
+    }
+    if (put.prune) {
+      return access::all_limits_refusal(user);
+    }
+    for (const bucket::LimitSpec& limit : put.limits) {
+      if (auto refusal = access::limit_refusal(user, limit.name)) {
+        return refusal;
+      }
+    }
+    return std::nullopt;
+  }
+  Answer operator()(const node::DeleteLimit& one) const {
+    const Answer refusal = limit(one.name);
+    return refusal ? refusal : access::all_keys_refusal(user);
+  }
+  Answer operator()(const node::PutOverride& one) const {
+    return key(one.override_.limit, one.override_.key);
+  }
+  Answer operator()(const node::DeleteOverride& one) const { return key(one.limit, one.key); }
+  Answer operator()(const node::ResetBucket& one) const { return key(one.limit, one.key); }
+  Answer operator()(const node::Transfer& one) const { return limit(one.limit); }
+  Answer operator()(const node::Drain&) const { return access::all_limits_refusal(user); }
+  Answer operator()(const node::Leave&) const { return access::all_limits_refusal(user); }
+  Answer operator()(const node::Remove&) const { return access::all_limits_refusal(user); }
+  Answer operator()(const node::RecoverShard&) const { return access::all_limits_refusal(user); }
+
+  [[nodiscard]] Answer limit(const std::string& name) const {
+    return access::limit_refusal(user, name);
+  }
+  // Empty: it is about no key.
+  [[nodiscard]] Answer key(const std::string& name, const std::string& of) const {
+    const Answer refusal = limit(name);
+    return refusal ? refusal : access::key_refusal(user, of);
+  }
+};
+
+}  // namespace
+
+std::optional<std::string> token_in(std::string_view authorization) {
+  if (const auto token = behind_scheme(authorization, "bearer")) {
+    return std::string(*token);
+  }
+  const auto encoded = behind_scheme(authorization, "basic");
+  const auto pair = encoded ? base::from_base64(*encoded) : std::nullopt;
+  const std::size_t colon = pair ? pair->find(':') : std::string::npos;
+  return colon == std::string::npos ? std::nullopt : std::optional(pair->substr(colon + 1));
+}
+
+std::optional<Refused> identify(access::Caller& caller, std::string_view authorization,
+                                access::Permission needs) {
+  if (!caller.restricted()) {
+    return std::nullopt;
+  }
+  caller.logout();
+  if (!authorization.empty()) {
+    const auto token = token_in(authorization);
+    auto wrong = token ? caller.login(*token)
+                       : std::optional<std::string>("expected Authorization: Bearer TOKEN");
+    if (wrong && needs != access::Permission::kNone) {
+      return Refused{.reason = Denial::kWrongToken, .message = *std::move(wrong)};
+    }
+  }
+  auto refusal = access::refusal(caller.user(), needs);
+  if (!refusal) {
+    return std::nullopt;
+  }
+  if (caller.logged_in()) {
+    return Refused{.reason = Denial::kNotAllowed, .message = *std::move(refusal)};
+  }
+  return Refused{.reason = Denial::kNoToken,
+                 .message =
+                     "a token is needed: Authorization: Bearer TOKEN; `brigade user new` "
+                     "makes one"};
+}
+
+HttpResponse needs_token(const std::string& message) {
+  HttpResponse response = error_response(401, "unauthorized", message);
+  response.headers.emplace_back("WWW-Authenticate", "Bearer");
+  return response;
+}
+
+HttpResponse user_response(const access::Caller& caller) {
+  static const User kEverybody = [] {
+    User user;
+    user.may.add(access::Permission::kOperate);
+    return user;
+  }();
+  const User& user = caller.restricted() ? caller.user() : kEverybody;
+  const auto patterns = [](const std::vector<std::string>& some) {
+    return some.empty() ? ordered_json::array({"*"}) : ordered_json(some);
+  };
+  ordered_json json;
+  json["name"] = user.name.empty() ? ordered_json() : ordered_json(user.name);
+  json["may"] = access::names_of(user.may);
+  json["limits"] = patterns(user.limits);
+  json["keys"] = patterns(user.keys);
+  HttpResponse response;
+  response.body = dump(json);
+  return response;
+}
+
+std::optional<std::string> change_refusal(const User& user, const node::AdminRequest& request) {
+  return std::visit(ChangeRefusal{user}, request);
+}
+
+node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {
+  node::AdminReply seen = reply;
+  if (auto* status = std::get_if<node::StatusView>(&seen)) {
+    std::erase_if(status->limits, [&](const node::LimitView& limit) {
+      return !access::matches(user.limits, limit.spec.name);
+    });
+    for (node::LimitView& limit : status->limits) {
+      std::erase_if(limit.spec.keys, [&](const bucket::NamedKeyTerms& one) {
+        return !access::matches(user.keys, one.key);
+      });
+    }
+    std::erase_if(status->changes, [&](const node::ChangeEvent& one) {
+      // What is told of a whole limit names others' keys.
+      const bool of_all = one.key.empty() && !user.keys.empty();
+      return of_all || !access::matches(user.limits, one.limit) ||
+             access::key_refusal(user, one.key);
+    });
+  } else if (auto* overrides = std::get_if<std::vector<node::Override>>(&seen)) {
+    std::erase_if(*overrides, [&](const node::Override& one) {
+      return !access::matches(user.limits, one.limit) || access::key_refusal(user, one.key);
+    });
+  } else if (auto* refused = std::get_if<node::RefusedReport>(&seen)) {
+    std::erase_if(refused->keys, [&](const node::RefusedKey& one) {
+      return access::key_refusal(user, one.key).has_value();
+    });
+  }
+  return seen;
+}
+
+}  // namespace brigade::api

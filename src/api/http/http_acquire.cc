@@ -1,0 +1,336 @@
+#include "api/http/http_acquire.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <utility>
+
+#include "api/http/json_fields.h"
+#include "api/http/json_text.h"
+#include "api/redis/redis_arguments.h"
+#include "api/retry_times.h"
+
+namespace brigade::api {
+namespace {
+
+using base::Duration;
+using base::Error;
+using node::Decision;
+using node::Verdict;
+
+constexpr std::size_t kItemsMax = 32;
+constexpr std::size_t kKeyMax = std::size_t{64} << 10U;
+
+base::Result<AcquireItem> read_item(const nlohmann::json& object) {
+  AcquireItem item;
+  std::int64_t wait_ms = 0;
+  JsonFields fields(object, "acquire");
+  fields.name("limit", item.limit, kNameMax);
+  fields.text("key", item.key, kKeyMax);
+  fields.tokens("cost", item.cost);
+  fields.integer("wait_ms", wait_ms, 0, kWaitMaxMs);
+  fields.text("priority", item.priority, kNameMax);
+  fields.flag("reserve", item.reserve);
+  fields.text("id", item.id, kNameMax);
+  fields.flag("charge", item.charge);
+  if (item.charge && (item.reserve || wait_ms > 0)) {
+    fields.fail(std::string("charge: ") + kChargeAlone);
+  }
+  if (const auto status = fields.done(); !status) {
+    return status.error();
+  }
+  item.wait = base::milliseconds(wait_ms);
+  return item;
+}
+
+// What an answer says about coming back.
+struct Retry {
+  std::size_t limit = 0;  // whose verdict it is, by its place in the request
+  bool never = false;
+  Duration after{0};
+};
+
+// Of several limits that refuse, the longest wait counts, and "never" is the longest.
+Retry retry_of(const Decision& decision) {
+  Retry retry{.limit = decision.refused_by,
+              .never = decision.verdict == Verdict::kNever,
+              .after = decision.retry_after};
+  for (std::size_t i = 0; is_refusal(decision) && !retry.never && i < decision.each.size(); ++i) {
+    const Decision& one = decision.each[i];
+    if (one.verdict == Verdict::kNever || (one.refused() && one.retry_after > retry.after)) {
+      retry = {.limit = i, .never = one.verdict == Verdict::kNever, .after = one.retry_after};
+    }
+  }
+  return retry;
+}
+
+// RateLimit's `t`: seconds until `r` grows; 0 when the bucket is full.
+std::int64_t seconds_to_more(const Decision& decision) {
+  if (decision.remaining >= decision.burst) {
+    return 0;
+  }
+  if (decision.window_left > Duration::zero()) {
+    return wait_seconds(decision.window_left);
+  }
+  const std::int64_t left = std::max<std::int64_t>(0, decision.remaining.floor());
+  const base::Tokens next = std::min(decision.burst, base::Tokens::whole(left + 1));
+  const Duration time = decision.rate.time_for(next - decision.remaining);
+  // With nothing left a client waits this long, so it allows for the slowest clock.
+  return left > 0 ? seconds_up(time) : wait_seconds(node::wait_to_tell(time, base::Drift{}));
+}
+
+void append_decision(std::string& out, const Decision& decision, std::uint64_t user) {
+  out += decision.admitted() ? R"({"admitted":true,"remaining":)"
+                             : R"({"admitted":false,"remaining":)";
+  out += std::to_string(std::max<std::int64_t>(0, decision.remaining.floor()));
+  out += R"(,"retry_after_ms":)";
+  if (decision.admitted()) {
+    out += "-1";
+  } else {
+    const Retry retry = retry_of(decision);
+    out += std::to_string(retry.never ? -2 : wait_milliseconds(retry.after));
+  }
+  out += R"(,"source":")";
+  out += to_text(decision.source);
+  out += R"(","reservation":)";
+  if (decision.reservation.sequence != 0) {
+    append_json_string(out, node::to_text(node::made_for(user, decision.reservation)));
+  } else {
+    out += "null";
+  }
+  if (decision.overdraft) {
+    out += R"(,"overdraft":)";
+    append_json_tokens(out, *decision.overdraft);
+  }
+}
+
+// "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
+// `t` is at most `latest_s`.
+void append_headers(std::string& policy, std::string& state, const std::string& limit,
+                    const Decision& decision, std::int64_t latest_s) {
+  if (decision.burst <= base::Tokens{} || decision.rate <= base::Rate{}) {
+    return;
+  }
+  const std::string separator = policy.empty() ? "" : ", ";
+  const auto window = seconds_up(decision.rate.time_for(decision.burst));
+  policy += separator;
+  policy += '"' + limit + "\";q=" + std::to_string(decision.burst.floor());
+  policy += ";w=" + std::to_string(window);
+  const std::int64_t remaining = std::max<std::int64_t>(0, decision.remaining.floor());
+  state += separator;
+  state += '"' + limit + "\";r=" + std::to_string(remaining);
+  state += ";t=" + std::to_string(std::min(latest_s, seconds_to_more(decision)));
+}
+
+DecisionError wrong_request(std::string message) {
+  return {.status = 400, .code = "bad_request", .message = std::move(message)};
+}
+
+DecisionError verdict_error(Verdict verdict, const std::string& limit) {
+  switch (verdict) {
+    case Verdict::kUnknownLimit:
+      return {.status = 404, .code = "unknown_limit", .message = unknown_limit_text(limit)};
+    case Verdict::kBadRequest:
+      return wrong_request(limit + ": expected a cost of at least 0");
+    case Verdict::kKeyMissing:
+      return wrong_request(limit + ": expected a key: this limit has a bucket for each (per: key)");
+    case Verdict::kKeyUnwanted:
+      return wrong_request(limit +
+                           ": expected no key: this limit has one bucket for all (no per: key)");
+    case Verdict::kUnknownPriority:
+      return wrong_request(limit +
+                           ": the priority is none of this limit's classes; `brigade limit get " +
+                           limit + "` lists them under priorities");
+    case Verdict::kIdUnwanted:
+      return wrong_request(limit +
+                           ": expected no id: only a limit with `mode: strict` charges the same "
+                           "id once, this one would charge it every time");
+    case Verdict::kChargeUnwanted:
+      return wrong_request(limit +
+                           ": expected no charge: only a limit with `overdraft: charge` takes more "
+                           "than it has");
+    case Verdict::kTooManyWaiting:
+      return {.code = "too_many_waiting", .message = limit + ": too many requests wait"};
+    case Verdict::kDraining:
+      return {.code = "draining",
+              .message =
+                  "this node is drained and admits nothing: ask another one (`brigade drain "
+                  "--undo` has it take part again)"};
+    case Verdict::kUncertain:
+      return {.code = "uncertain",
+              .message = limit +
+                         ": may have been charged, no answer came in time: repeat it with the same "
+                         "id if it has one"};
+    default:
+      return {.code = "no_rights",
+              .message = limit +
+                         ": this node has no rights and no way to get any now: this is not "
+                         "charged, ask another node"};
+  }
+}
+
+// Whose verdict it is, by its place in the request.
+std::size_t decisive(std::span<const std::string> limits, const Decision& decision) {
+  return std::min<std::size_t>(retry_of(decision).limit, limits.size() - 1);
+}
+
+}  // namespace
+
+node::AcquireRequest AcquireItem::request() const {
+  return {.limit = limit,
+          .key = key,
+          .cost = cost,
+          .wait = wait,
+          .priority = priority,
+          .reserve = reserve,
+          .id = id,
+          .charge = charge};
+}
+
+base::Result<AcquireBody> read_acquire(std::string_view body) {
+  auto object = parse_json_object(body);
+  if (!object) {
+    return object.error();
+  }
+  AcquireBody acquire;
+  const auto all = object->find("all");
+  if (all == object->end()) {
+    auto item = read_item(*object);
+    if (!item) {
+      return item.error();
+    }
+    acquire.items.push_back(std::move(*item));
+    return acquire;
+  }
+  acquire.all = true;
+  if (object->size() != 1 || !all->is_array() || all->empty() || all->size() > kItemsMax) {
+    return Error{"all: expected a list of 1 to 32 acquires and nothing beside it"};
+  }
+  for (const nlohmann::json& one : *all) {
+    auto item = read_item(one);
+    if (!item) {
+      return Error{"all[" + std::to_string(acquire.items.size()) + "]: " + item.error().message};
+    }
+    if (item->charge) {
+      return Error{"charge: expected alone: it is taken whatever other limits say"};
+    }
+    acquire.items.push_back(std::move(*item));
+  }
+  return acquire;
+}
+
+void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
+                       const Decision& decision) {
+  std::string policy;
+  std::string state;
+  const Retry retry = retry_of(decision);
+  const bool waits = decision.refused() && !retry.never;
+  const std::int64_t wait_s =
+      waits ? wait_seconds(retry.after) : std::numeric_limits<std::int64_t>::max();
+  if (limits.size() == 1 && decision.each.empty()) {
+    append_headers(policy, state, limits.front(), decision, wait_s);
+  }
+  for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
+    append_headers(policy, state, limits[i], decision.each[i], wait_s);
+  }
+  if (!policy.empty()) {
+    response.headers.emplace_back("RateLimit-Policy", policy);
+    response.headers.emplace_back("RateLimit", state);
+  }
+  if (waits) {
+    response.headers.emplace_back("Retry-After", std::to_string(wait_s));
+  }
+}
+
+std::optional<DecisionError> decision_error(std::span<const std::string> limits,
+                                            const Decision& decision) {
+  return decision.admitted() || is_refusal(decision)
+             ? std::nullopt
+             : std::optional(verdict_error(decision.verdict, limits[decisive(limits, decision)]));
+}
+
+HttpResponse acquire_response(std::span<const std::string> limits, bool all,
+                              const Decision& decision, std::uint64_t user) {
+  if (const auto error = decision_error(limits, decision)) {
+    HttpResponse response = error_response(error->status, error->code, error->message);
+    if (response.status == 503 && decision.retry_after > Duration::zero()) {
+      response.headers.emplace_back("Retry-After",
+                                    std::to_string(wait_seconds(decision.retry_after)));
+    }
+    return response;
+  }
+  // What was charged must not be sent again, as clients do after a 429.
+  HttpResponse response{.status = decision.admitted() || decision.overdraft ? 200 : 429};
+  append_decision(response.body, decision, user);
+  if (all) {
+    response.body += R"(,"refused_by":)";
+    if (decision.admitted()) {
+      response.body += "null";
+    } else {
+      append_json_string(response.body, limits[decisive(limits, decision)]);
+    }
+    response.body += R"(,"results":[)";
+    for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
+      response.body += i == 0 ? "" : ",";
+      append_decision(response.body, decision.each[i], user);
+      response.body += R"(,"limit":)";
+      append_json_string(response.body, limits[i]);
+      response.body += '}';
+    }
+    response.body += ']';
+  }
+  response.body += '}';
+  add_limit_headers(response, limits, decision);
+  return response;
+}
+
+base::Result<SettleBody> read_settle(std::string_view body) {
+  auto object = parse_json_object(body);
+  if (!object) {
+    return object.error();
+  }
+  SettleBody settle;
+  std::string reservation;
+  JsonFields fields(*object, "settle");
+  fields.name("reservation", reservation, kNameMax);
+  fields.tokens("cost", settle.cost);
+  if (!fields.has("cost")) {
+    fields.fail("cost: expected the tokens that were really used");
+  }
+  if (const auto status = fields.done(); !status) {
+    return status.error();
+  }
+  if (!node::parse(reservation, settle.reservation)) {
+    return Error{"settle: reservation: expected the text that the acquire returned"};
+  }
+  return settle;
+}
+
+HttpResponse settle_response(const node::SettleReply& reply) {
+  switch (reply.verdict) {
+    case node::SettleVerdict::kSettled:
+      break;
+    case node::SettleVerdict::kConflict:
+      return error_response(409, "conflict",
+                            "this reservation is settled already, or older than ten minutes");
+    case node::SettleVerdict::kUnknown:
+      return error_response(
+          404, "unknown_reservation",
+          "no such reservation: the id is not whole, or the node that gave it out has restarted");
+    case node::SettleVerdict::kNoWay:
+      return error_response(
+          503, "no_leader",
+          "no leader, or not the node that gave it out, answered in time: it may be settled again");
+    case node::SettleVerdict::kBadRequest:
+      return bad_request("settle: expected a cost of at least 0");
+  }
+  HttpResponse response;
+  response.body = R"({"refunded":)";
+  append_json_tokens(response.body, reply.refunded);
+  response.body += R"(,"overdraft":)";
+  append_json_tokens(response.body, reply.overdraft);
+  response.body += '}';
+  return response;
+}
+
+}  // namespace brigade::api

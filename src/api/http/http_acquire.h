@@ -1,0 +1,70 @@
+// POST /v1/acquire and POST /v1/settle: bodies to requests, decisions to answers.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/http/http_message.h"
+#include "base/result.h"
+#include "node/types/decision.h"
+
+namespace brigade::api {
+
+// One acquire with its own copies of the texts.
+struct AcquireItem {
+  std::string limit;
+  std::string key;
+  std::string priority;
+  std::string id;
+  base::Tokens cost = base::Tokens::whole(1);
+  base::Duration wait{0};
+  bool reserve = false;
+  bool charge = false;
+
+  // A view of this item; valid as long as the item is neither moved nor changed.
+  [[nodiscard]] node::AcquireRequest request() const;
+};
+
+struct AcquireBody {
+  std::vector<AcquireItem> items;  // never empty
+  bool all = false;                // came as {"all":[...]}
+};
+
+// Errors say which field is wrong. At most 32 items with `all`, keys of at most 64 KiB.
+base::Result<AcquireBody> read_acquire(std::string_view body);
+
+// Whether it is refused, for now or for good.
+[[nodiscard]] inline bool is_refusal(const node::Decision& decision) {
+  return decision.refused() || decision.verdict == node::Verdict::kNever;
+}
+
+// Why there is no decision; nullopt when there is one, admitted or refused. Requires: `limits` are
+// those of the request.
+struct DecisionError {
+  int status = 503;
+  std::string_view code;
+  std::string message;
+};
+std::optional<DecisionError> decision_error(std::span<const std::string> limits,
+                                            const node::Decision& decision);
+// RateLimit, RateLimit-Policy and Retry-After.
+void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
+                       const node::Decision& decision);
+
+// The answer to an acquire of `limits` (names in request order). RateLimit and RateLimit-Policy are
+// those of draft-ietf-httpapi-ratelimit-headers-09; seconds are rounded up.
+// Reservations are those of this user (access::Caller::number).
+HttpResponse acquire_response(std::span<const std::string> limits, bool all,
+                              const node::Decision& decision, std::uint64_t user = 0);
+
+struct SettleBody {
+  node::ReservationId reservation;
+  base::Tokens cost;
+};
+base::Result<SettleBody> read_settle(std::string_view body);
+HttpResponse settle_response(const node::SettleReply& reply);
+
+}  // namespace brigade::api

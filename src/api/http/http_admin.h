@@ -1,0 +1,40 @@
+// The control plane's routes: requests to node::AdminRequest, replies to answers.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "api/http/http_message.h"
+#include "api/http/http_routes.h"
+#include "base/result.h"
+#include "node/types/admin.h"
+
+namespace brigade::api {
+
+// What to ask of the node, and how to tell what it replies.
+struct AdminCall {
+  node::AdminRequest request;
+  std::function<HttpResponse(const node::AdminReply&)> render;
+};
+
+// Which limits an answer is to have: `?top=N`, the busiest, of those with `?search=TEXT` in their
+// names, in any case.
+struct LimitSelection {
+  std::size_t most = SIZE_MAX;
+  std::function<bool(const std::string& limit)> matches;  // none: all do
+};
+base::Result<LimitSelection> read_selection(std::string_view query);
+
+// Whether admin_call answers this route.
+bool is_admin(Route route);
+
+// An answer at once when the request is malformed. `wall_ms` (milliseconds since 1970) dates
+// expiries and what is shown. Requires: is_admin(routed.route).
+std::variant<AdminCall, HttpResponse> admin_call(const Routed& routed, const HttpRequest& request,
+                                                 std::int64_t wall_ms);
+
+}  // namespace brigade::api

@@ -1,0 +1,220 @@
+#include "api/http/http_check.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "api/http/http_acquire.h"
+#include "api/http/visitor_keys.h"
+
+namespace brigade::api {
+namespace {
+
+// Buckets that one request can be charged for.
+constexpr std::size_t kLimitsMax = 32;
+
+// The last address is the one that the proxy itself has seen; those before it are hearsay.
+void read_visitor(const HttpRequest& request, std::string& key) {
+  std::string_view seen = last_header_value(request.headers, "x-forwarded-for");
+  seen.remove_prefix(seen.rfind(',') + 1);
+  seen.remove_prefix(std::min(seen.find_first_not_of(" \t"), seen.size()));
+  if (!address_key(seen, key) && !address_key(request.client, key)) {
+    key.assign(request.client);
+  }
+}
+
+void read_header_key(std::string_view name, std::string_view value, std::string& key) {
+  if (is_secret_header(name)) {
+    key = secret_key(value);
+  } else if (value.find(':') == std::string_view::npos || !address_key(value, key)) {
+    key.assign(value);
+  }
+}
+
+// Fills a list of parts, reusing the strings that it had.
+class PartsReader {
+ public:
+  PartsReader(const HttpRequest& request, const DecisionService& service,
+              std::vector<CheckPart>& parts)
+      : request_(request), service_(service), parts_(parts) {}
+
+  // False when a name is not percent-encoded.
+  bool read(std::string_view names, const CheckOptions& options) {
+    std::string_view by = options.by;
+    std::string_view header;
+    for (bool more = true; more;) {
+      more = names.find(',') != std::string_view::npos;
+      header = by.empty() ? header : take_item(by);  // the last one for all that follow
+      CheckPart& part = add();
+      part.cost = options.cost;
+      if (!decode_limit_name(take_item(names), part.limit)) {
+        return false;
+      }
+      if (!service_.is_per_key(part.limit)) {
+        part.key.clear();
+      } else if (options.key.empty()) {
+        read_keys(header);
+      } else {
+        part.key = options.key;
+      }
+    }
+    parts_.resize(count_);
+    return true;
+  }
+
+ private:
+  CheckPart& add() { return count_++ < parts_.size() ? parts_[count_ - 1] : parts_.emplace_back(); }
+
+  // Sets the key of the last part. Services differ in which value of a repeated header they take,
+  // so each further value gets a part of its own.
+  void read_keys(std::string_view header) {
+    const std::size_t first = count_ - 1;
+    const bool named = !header.empty() && header != "address" && header != "x-forwarded-for";
+    std::string_view headers = named ? request_.headers : std::string_view();
+    bool found = false;
+    while (const auto value = take_header(headers, header)) {
+      if (value->empty()) {
+        continue;
+      }
+      if (std::exchange(found, true)) {
+        add();
+        parts_[count_ - 1] = parts_[first];
+      }
+      std::string& key = parts_[count_ - 1].key;
+      read_header_key(header, *value, key);
+      for (std::size_t i = first; i + 1 < count_; ++i) {
+        if (parts_[i].key == key) {
+          --count_;
+          break;
+        }
+      }
+    }
+    if (!found) {
+      read_visitor(request_, parts_[first].key);
+    }
+  }
+
+  const HttpRequest& request_;
+  const DecisionService& service_;
+  std::vector<CheckPart>& parts_;
+  std::size_t count_ = 0;
+};
+
+// Caddy forwards its visitor's query unless its configuration has one; Traefik never does. Both
+// send the visitor's URL in this header, where the query may go on behind a '#'.
+bool may_be_visitors(std::string_view query, const HttpRequest& request) {
+  std::string_view uri = request.forwarded_query.empty()
+                             ? header_value(request.headers, "x-forwarded-uri")
+                             : request.forwarded_query;
+  uri.remove_prefix(std::min(uri.find('?'), uri.size()));
+  return !query.empty() && !uri.empty() && uri.substr(1).starts_with(query);
+}
+
+// Caddy asks under its visitor's Host and repeats it in X-Forwarded-Host. Proxies that never
+// forward the query ask under Brigade's name.
+enum class AskedAs : std::uint8_t { kBrigade, kVisitor, kUnknown };
+AskedAs asked_as(const HttpRequest& request) {
+  std::string_view headers = request.headers;
+  const auto forwarded = take_header(headers, "x-forwarded-host");
+  if (!forwarded) {
+    return AskedAs::kBrigade;
+  }
+  if (*forwarded == request.host) {
+    return AskedAs::kVisitor;
+  }
+  // Caddy rewrites a Host that is empty or has odd characters, and the reader cuts off a long one.
+  constexpr std::size_t kAuthorityMax = 261;  // a DNS name and a port
+  const bool plain = !forwarded->empty() && forwarded->size() <= kAuthorityMax &&
+                     is_authority(*forwarded) && forwarded->find('%') == std::string_view::npos;
+  return plain ? AskedAs::kBrigade : AskedAs::kUnknown;
+}
+
+// `check.charged` has the buckets of the reading without options, `others` those of the reading
+// with them. The request must pass under both, and a bucket that both name is charged once. A
+// query that is probably the visitor's must not spend the tokens of other visitors: their buckets
+// are only peeked at.
+void add_reading(std::vector<CheckPart> others, bool probably_visitors, CheckRequest& check) {
+  for (CheckPart& part : others) {
+    const auto same = std::find_if(
+        check.charged.begin(), check.charged.end(),
+        [&](const CheckPart& one) { return one.limit == part.limit && one.key == part.key; });
+    const bool known = same != check.charged.end();
+    if (known && same->cost >= part.cost) {
+      continue;
+    }
+    const bool of_others =
+        part.key.empty() || (!known && (!check.options.key.empty() || is_address_key(part.key)));
+    if ((probably_visitors && of_others) || (!known && check.charged.size() == kLimitsMax)) {
+      check.peeked.push_back(std::move(part));
+    } else if (known) {
+      same->cost = part.cost;
+    } else {
+      check.charged.push_back(std::move(part));
+    }
+  }
+}
+
+}  // namespace
+
+std::optional<std::string> read_check(std::string_view rest, const HttpRequest& request,
+                                      const DecisionService& service, CheckRequest& check) {
+  const CheckAddress address = split_check(rest, request.query);
+  bool ambiguous = address.in_query && may_be_visitors(request.query, request);
+  if (auto wrong = check.options.read(address.options)) {
+    if (!ambiguous) {
+      return wrong;
+    }
+    check.options = {};  // an ordinary query of the visitor
+    ambiguous = false;
+  }
+  const auto commas = std::count(address.limits.begin(), address.limits.end(), ',');
+  if (static_cast<std::size_t>(commas) >= kLimitsMax) {
+    return "expected at most 32 limits";
+  }
+  if (!PartsReader(request, service, check.charged).read(address.limits, check.options)) {
+    return "expected names of limits, percent-encoded";
+  }
+  check.peeked.clear();
+  check.refused = request.keys_dropped || check.charged.size() > kLimitsMax;
+  if (ambiguous && !check.refused) {
+    std::vector<CheckPart> with_options = std::exchange(check.charged, {});
+    PartsReader(request, service, check.charged).read(address.limits, {});
+    const AskedAs asked = asked_as(request);
+    check.refused = asked == AskedAs::kUnknown;
+    add_reading(std::move(with_options), asked == AskedAs::kVisitor, check);
+  }
+  check.limits.resize(check.charged.size());
+  for (std::size_t i = 0; i < check.charged.size(); ++i) {
+    check.limits[i] = check.charged[i].limit;
+  }
+  return std::nullopt;
+}
+
+HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
+                            int refused) {
+  HttpResponse response{.content_type = ""};
+  if (!decision.admitted()) {
+    response.status = refused;
+    response.content_type = "text/plain; charset=utf-8";
+    response.body = "too many requests\n";
+  }
+  const auto in_shadow = [](const node::Decision& one) {
+    return one.source == node::Source::kShadow;
+  };
+  if (decision.admitted() &&
+      (in_shadow(decision) || std::any_of(decision.each.begin(), decision.each.end(), in_shadow))) {
+    response.headers.emplace_back("Brigade-Decision", "shadow");
+  }
+  add_limit_headers(response, limits, decision);
+  return response;
+}
+
+HttpResponse undecided_response(int status, const std::string& why) {
+  return {.status = status,
+          .content_type = "text/plain; charset=utf-8",
+          .headers = {{"Brigade-Decision", "none"}},
+          .body = (status == 200 ? why : "no decision") + "\n"};
+}
+
+}  // namespace brigade::api

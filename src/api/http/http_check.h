@@ -1,0 +1,45 @@
+// ANY /v1/check/LIMIT: what a proxy asks before it lets a visitor through (docs/proxies.md).
+//
+// Most of such a request is the visitor's. Nothing in it may choose a bucket unless the proxy's
+// configuration says so, and nothing in it may prevent a decision.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/decision_service.h"
+#include "api/http/check_options.h"
+#include "api/http/http_message.h"
+
+namespace brigade::api {
+
+// One bucket that a check asks.
+struct CheckPart {
+  std::string limit;
+  std::string key;  // empty: the limit has one bucket for all
+  base::Tokens cost;
+};
+
+// One for all requests of a connection: it keeps its memory.
+struct CheckRequest {
+  std::vector<CheckPart> charged;   // all of them, or none
+  std::vector<std::string> limits;  // their names
+  std::vector<CheckPart> peeked;    // must have enough as well, but are not charged
+  bool refused = false;             // no bucket is asked: it is not known which ones count
+  CheckOptions options;
+};
+
+// `rest`: what follows "/v1/check/". Answers what is wrong with it; nullopt when nothing is.
+std::optional<std::string> read_check(std::string_view rest, const HttpRequest& request,
+                                      const DecisionService& service, CheckRequest& check);
+
+// Requires: `decision` is one, admitted or refused.
+HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
+                            int refused);
+// `why` is told only where the proxy keeps it from its visitor.
+HttpResponse undecided_response(int status, const std::string& why);
+
+}  // namespace brigade::api

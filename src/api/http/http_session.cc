@@ -1,0 +1,373 @@
+#include "api/http/http_session.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <nlohmann/json.hpp>
+
+#include "api/http/admin_exchange.h"
+#include "api/http/dashboard.h"
+#include "api/http/http_access.h"
+#include "api/http/http_acquire.h"
+#include "api/http/http_admin.h"
+#include "api/http/http_browser_rules.h"
+#include "api/http/http_routes.h"
+#include "api/http/json_history.h"
+#include "api/http/json_views.h"
+
+namespace brigade::api {
+
+HttpSession::HttpSession(DecisionService& service, WallClock wall_clock,
+                         std::span<const std::string> own_names, OpenLevels open_levels)
+    : service_(service),
+      wall_clock_(std::move(wall_clock)),
+      own_names_(own_names),
+      open_levels_(std::move(open_levels)),
+      caller_(service.access_control()) {}
+
+HttpSession::~HttpSession() {
+  end();
+}
+
+void HttpSession::end() {
+  if (!parked_.empty()) {
+    service_.abandon(*this);
+    parked_.clear();
+  }
+}
+
+void HttpSession::handle(const HttpRequest& request, Answer answer) {
+  const auto foreign = refuse_foreign_page(request, own_names_);
+  // Balancers check a node's health under the name of all nodes.
+  if (foreign && !checks_health(request)) {
+    service_.refused_client(Protocol::kHttp, request.client, foreign->message);
+    answer(error_response(403, foreign->code, foreign->message));
+    return;
+  }
+  auto found = find_route(request.method, request.path);
+  if (auto* response = std::get_if<HttpResponse>(&found)) {
+    answer(std::move(*response));
+    return;
+  }
+  const Routed& routed = std::get<Routed>(found);
+  if (routed.route == Route::kCheck) {
+    check(routed, request, std::move(answer));
+    return;
+  }
+  if (auto refused = identify(request, routed.needs)) {
+    answer(std::move(*refused));
+    return;
+  }
+  if (is_admin(routed.route)) {
+    manage(routed, request, std::move(answer));
+    return;
+  }
+  switch (routed.route) {
+    case Route::kAcquire:
+      acquire(request, std::move(answer));
+      return;
+    case Route::kSettle:
+      settle(request, std::move(answer));
+      return;
+    case Route::kKeys:
+      answer({.body = dump(keys_json(service_.key_holders()))});
+      return;
+    case Route::kHistory:
+    case Route::kLimitHistory:
+      answer(history(routed, request));
+      return;
+    case Route::kMetrics:
+      answer(metrics());
+      return;
+    case Route::kUser:
+      answer(user_response(caller_));
+      return;
+    case Route::kReadyz:
+      answer(readiness(foreign.has_value()));
+      return;
+    case Route::kDashboard:
+      answer(dashboard_response(request.path));
+      return;
+    default:
+      answer({.content_type = "text/plain; charset=utf-8", .body = "ok\n"});
+      return;
+  }
+}
+
+std::optional<HttpResponse> HttpSession::refuse(Denial reason, const std::string& message) {
+  service_.denied(Protocol::kHttp, reason);
+  return reason == Denial::kNotAllowed ? error_response(403, "forbidden", message)
+                                       : needs_token(message);
+}
+
+std::optional<HttpResponse> HttpSession::identify(const HttpRequest& request,
+                                                  access::Permission needs) {
+  const auto refused = api::identify(caller_, request.authorization, needs);
+  if (!refused) {
+    return std::nullopt;
+  }
+  if (refused->reason == Denial::kWrongToken) {
+    service_.refused_client(Protocol::kHttp, request.client, refused->message);
+  }
+  return refuse(refused->reason, refused->message);
+}
+
+// ---- control ----
+
+void HttpSession::manage(const Routed& routed, const HttpRequest& request, Answer answer) {
+  exchange_admin(service_, routed, request,
+                 caller_.restricted() ? std::optional(caller_.user()) : std::nullopt, open_levels_,
+                 wall_clock_(), std::move(answer));
+}
+
+// ---- decisions ----
+
+// Before the node is asked: whether a limit exists makes no difference to who may not use it.
+std::optional<HttpResponse> HttpSession::claim(AcquireItem& item) {
+  const access::User& user = caller_.user();
+  for (const auto& refusal :
+       {access::limit_refusal(user, item.limit), access::key_refusal(user, item.key)}) {
+    if (refusal) {
+      return refuse(Denial::kNotAllowed, *refusal);
+    }
+  }
+  if (!item.id.empty()) {
+    item.id = caller_.own_id(item.id);
+  }
+  return std::nullopt;
+}
+
+void HttpSession::acquire(const HttpRequest& request, Answer answer) {
+  auto body = read_acquire(request.body);
+  if (!body) {
+    answer(bad_request(body.error().message));
+    return;
+  }
+  Parked parked{.all = body->all, .user = caller_.number()};
+  std::vector<node::AcquireRequest> requests;
+  for (AcquireItem& item : body->items) {
+    if (auto refused = caller_.restricted() ? claim(item) : std::nullopt) {
+      answer(std::move(*refused));
+      return;
+    }
+    parked.limits.push_back(item.limit);
+    requests.push_back(item.request());
+  }
+  const std::uint64_t token = next_token_++;
+  const auto decision = body->all
+                            ? service_.acquire_all(Protocol::kHttp, requests, *this, token)
+                            : service_.acquire(Protocol::kHttp, requests.front(), *this, token);
+  if (decision) {
+    answer(acquire_response(parked.limits, parked.all, *decision, parked.user));
+    return;
+  }
+  parked.answer = std::move(answer);
+  parked_.emplace(token, std::move(parked));
+}
+
+void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
+  auto found = parked_.extract(token);
+  if (found.empty()) {
+    return;
+  }
+  Parked& parked = found.mapped();
+  if (parked.after_peek && !is_refusal(decision)) {
+    run_check(*parked.after_peek, parked.client, std::move(parked.answer));
+    return;
+  }
+  parked.answer(parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
+                             : acquire_response(parked.limits, parked.all, decision, parked.user));
+}
+
+// ---- proxies ----
+
+// Proxies hand errors to their visitors: without a decision these are let through, unless the proxy
+// wants it otherwise.
+void HttpSession::check(const Routed& routed, const HttpRequest& request, Answer answer) {
+  auto wrong = read_check(routed.rest, request, service_, check_);
+  if (!wrong && caller_.restricted()) {
+    wrong = refuse_proxy(request, routed.needs);
+  }
+  const CheckStatuses& statuses = check_.options.statuses;
+  if (wrong) {
+    service_.undecided(request.client, *wrong);
+    answer(undecided_response(statuses.undecided, *wrong));
+  } else if (check_.refused) {
+    answer(check_response({}, {.verdict = node::Verdict::kNever}, statuses.refused));
+  } else {
+    run_check(check_, request.client, std::move(answer));
+  }
+}
+
+// A peek that gets no decision is passed over: the visitor may have chosen its bucket.
+void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer answer) {
+  const CheckStatuses statuses = check.options.statuses;
+  while (!check.peeked.empty()) {
+    const CheckPart part = std::move(check.peeked.back());
+    check.peeked.pop_back();
+    const std::uint64_t token = next_token_++;
+    const auto decision = service_.acquire(
+        Protocol::kHttp, {.limit = part.limit, .key = part.key, .cost = part.cost, .peek = true},
+        *this, token);
+    if (!decision) {
+      parked_.emplace(token, Parked{.limits = {part.limit},
+                                    .check = statuses,
+                                    .after_peek = std::make_unique<CheckRequest>(check),
+                                    .client = std::string(client),
+                                    .answer = std::move(answer)});
+      return;
+    }
+    if (is_refusal(*decision)) {
+      answer(check_response({&part.limit, 1}, *decision, statuses.refused));
+      return;
+    }
+  }
+  const std::uint64_t token = next_token_++;
+  if (const auto decision = charge(check.charged, token)) {
+    answer(checked(check.limits, *decision, statuses, client));
+    return;
+  }
+  parked_.emplace(token, Parked{.limits = check.limits,
+                                .check = statuses,
+                                .client = std::string(client),
+                                .answer = std::move(answer)});
+}
+
+std::optional<node::Decision> HttpSession::charge(std::span<const CheckPart> parts,
+                                                  std::uint64_t token) {
+  const auto request_of = [](const CheckPart& part) -> node::AcquireRequest {
+    return {.limit = part.limit, .key = part.key, .cost = part.cost};
+  };
+  if (parts.size() == 1) {
+    return service_.acquire(Protocol::kHttp, request_of(parts.front()), *this, token);
+  }
+  std::vector<node::AcquireRequest> requests(parts.size());
+  std::transform(parts.begin(), parts.end(), requests.begin(), request_of);
+  return service_.acquire_all(Protocol::kHttp, requests, *this, token);
+}
+
+// Authorization is the visitor's, the proxy's token has a header of its own. It is not looked at
+// where nobody needs one: a visitor may have sent it.
+std::optional<std::string> HttpSession::refuse_proxy(const HttpRequest& request,
+                                                     access::Permission needs) {
+  caller_.logout();
+  if (caller_.user().may.allow(needs)) {
+    return std::nullopt;
+  }
+  // A proxy that adds its header instead of replacing the visitor's sends two.
+  const std::string_view first = header_value(request.headers, "brigade-token");
+  const std::string_view last = last_header_value(request.headers, "brigade-token");
+  if (first.empty() && last.empty()) {
+    service_.denied(Protocol::kHttp, Denial::kNoToken);
+    return "a token is needed, in the header Brigade-Token; `brigade user new` makes one";
+  }
+  if (const auto wrong = caller_.login(last); wrong && (first == last || caller_.login(first))) {
+    service_.denied(Protocol::kHttp, Denial::kWrongToken);
+    return "Brigade-Token: " + *wrong;
+  }
+  auto refusal = access::refusal(caller_.user(), needs);
+  for (std::size_t i = 0; i < check_.limits.size() && !refusal; ++i) {
+    refusal = access::limit_refusal(caller_.user(), check_.limits[i]);
+  }
+  for (const auto* parts : {&check_.charged, &check_.peeked}) {
+    for (std::size_t i = 0; i < parts->size() && !refusal; ++i) {
+      refusal = access::key_refusal(caller_.user(), (*parts)[i].key);
+      if (refusal) {  // the visitor may have chosen the key: it must not let him through
+        check_.options.statuses.undecided = check_.options.statuses.refused;
+      }
+    }
+  }
+  if (refusal) {
+    service_.denied(Protocol::kHttp, Denial::kNotAllowed);
+  }
+  return refusal;
+}
+
+HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
+                                  const node::Decision& decision, CheckStatuses statuses,
+                                  std::string_view client) {
+  if (const auto error = decision_error(limits, decision)) {
+    service_.undecided(client, error->message);
+    return undecided_response(statuses.undecided, error->message);
+  }
+  return check_response(limits, decision, statuses.refused);
+}
+
+// ---- settlements ----
+
+void HttpSession::settle(const HttpRequest& request, Answer answer) {
+  auto body = read_settle(request.body);
+  if (!body) {
+    answer(bad_request(body.error().message));
+    return;
+  }
+  body->reservation.user = caller_.number();
+  const std::uint64_t token = next_token_++;
+  if (const auto reply = service_.settle(body->reservation, body->cost, *this, token)) {
+    answer(settle_response(*reply));
+    return;
+  }
+  parked_.emplace(token, Parked{.limits = {}, .answer = std::move(answer)});
+}
+
+void HttpSession::settled(std::uint64_t token, const node::SettleReply& reply) {
+  auto found = parked_.extract(token);
+  if (!found.empty()) {
+    found.mapped().answer(settle_response(reply));
+  }
+}
+
+// ---- what this node saw ----
+
+HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& request) {
+  static const ClusterHistory kNothing;
+  const ClusterHistory* const known = service_.history();
+  const ClusterHistory& history = known == nullptr ? kNothing : *known;
+  const auto refusal = [&](const std::string& limit) {
+    return caller_.restricted() ? access::limit_refusal(caller_.user(), limit) : std::nullopt;
+  };
+  if (routed.route == Route::kHistory) {
+    const auto selection = read_selection(request.query);
+    if (!selection) {
+      return bad_request(selection.error().message);
+    }
+    const auto shown = [&](const std::string& limit) {
+      return !refusal(limit) && (!selection->matches || selection->matches(limit));
+    };
+    return {.body = dump(history_json(history, shown, selection->most))};
+  }
+  const auto limit = percent_decoded(routed.rest);
+  if (!limit) {
+    return bad_request("the path is not percent-encoded");
+  }
+  const auto refused = refusal(*limit);
+  return refused ? *refuse(Denial::kNotAllowed, *refused)
+                 : HttpResponse{.body = dump(limit_history_json(history, *limit))};
+}
+
+HttpResponse HttpSession::metrics() {
+  // They name all limits.
+  const auto refusal =
+      caller_.restricted() ? access::all_limits_refusal(caller_.user()) : std::nullopt;
+  return refusal ? *refuse(Denial::kNotAllowed, *refusal)
+                 : HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8",
+                                .body = service_.metrics()};
+}
+
+HttpResponse HttpSession::readiness(bool foreign) const {
+  if (service_.ready()) {
+    return {.content_type = "text/plain; charset=utf-8", .body = "ready\n"};
+  }
+  // The reason names other members.
+  std::string reason = "ask this node by its address for the reason";
+  if (!foreign) {
+    const bool hidden =
+        caller_.restricted() && !caller_.user().may.allow(access::Permission::kRead);
+    reason = hidden ? "ask with a token that has the permission read for the reason"
+                    : service_.not_ready_because();
+  }
+  return error_response(503, "not_ready", reason);
+}
+
+}  // namespace brigade::api

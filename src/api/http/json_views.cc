@@ -1,0 +1,253 @@
+#include "api/http/json_views.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "api/http/json_limits.h"
+#include "base/hex.h"
+
+namespace brigade::api {
+namespace {
+
+using nlohmann::ordered_json;
+
+ordered_json addresses_json(const node::Addresses& addresses) {
+  return {{"peer", addresses.peer},
+          {"redis", addresses.redis},
+          {"http", addresses.http},
+          {"envoy", addresses.envoy}};
+}
+
+ordered_json member_json(const node::MemberView& member) {
+  ordered_json out;
+  out["name"] = member.info.name;
+  out["state"] = member.info.state;
+  out["addresses"] = addresses_json(member.info.addresses);
+  out["region"] = member.info.home.region;
+  out["zone"] = member.info.home.zone;
+  out["load"] = {{"cpu", member.load.cpu},
+                 {"memory_bytes", member.load.memory_bytes},
+                 {"net_in_bps", member.load.net_in_bps},
+                 {"net_out_bps", member.load.net_out_bps},
+                 {"request_ms_p99", member.load.request_ms_p99},
+                 {"offered_per_s", member.load.offered_per_s},
+                 {"memory_limit_bytes", member.load.memory_limit_bytes},
+                 {"request_ms_p99_by_door",
+                  {{"redis", member.load.redis_ms_p99}, {"http", member.load.http_ms_p99}}},
+                 {"queue_ms", member.load.queue_ms},
+                 {"pressed", member.load.pressed}};
+  out["draining"] = member.draining;
+  out["id"] = base::text(member.info.id);
+  out["votes"] = member.votes;
+  out["version"] = member.info.program.empty() ? ordered_json() : ordered_json(member.info.program);
+  out["cluster_version"] = member.info.version;
+  return out;
+}
+
+ordered_json shard_json(const node::ShardView& shard) {
+  const auto index = [](const std::optional<std::uint64_t>& value) {
+    return value ? ordered_json(*value) : ordered_json();
+  };
+  ordered_json out;
+  out["id"] = shard.id;
+  out["leader"] = shard.leader.empty() ? ordered_json() : ordered_json(shard.leader);
+  out["term"] = shard.term;
+  out["leader_since_s"] = shard.leader_since_s;
+  out["voters"] = shard.voters;
+  out["learners"] = shard.learners;
+  out["outgoing"] = shard.outgoing;
+  out["commit"] = index(shard.commit);
+  out["applied"] = index(shard.applied);
+  out["problems"] = ordered_json::array();
+  for (const auto& [member, problem] : shard.problems) {
+    out["problems"].push_back({{"member", member}, {"problem", problem}});
+  }
+  return out;
+}
+
+ordered_json bucket_json(const std::string& node, const node::BucketReport& bucket) {
+  return {{"node", node},
+          {"rate_per_s", bucket.rate.as_double()},
+          {"size", bucket.size.as_double()},
+          {"level", bucket.level.as_double()},
+          {"lent_total", bucket.totals.lent.as_double()},
+          {"borrowed_total", bucket.totals.borrowed.as_double()},
+          {"admitted_total", bucket.totals.admitted.as_double()},
+          {"refused_total", (bucket.totals.refused - bucket.shadowed).as_double()},
+          {"would_refuse_total", bucket.shadowed.as_double()},
+          {"offered_per_s", bucket.offered.as_double()}};
+}
+
+ordered_json limit_view_json(const node::LimitView& limit) {
+  ordered_json out;
+  out["name"] = limit.spec.name;
+  out["mode"] = limit.spec.mode == bucket::Mode::kStrict ? "strict" : "shared";
+  out["per"] = limit.spec.per_key ? ordered_json("key") : ordered_json();
+  out["spread"] = limit.spec.is_spread();
+  out["shadow"] = limit.spec.shadow;
+  out["overdraft"] = limit.spec.charges ? "charge" : "free";
+  out["rate"] = rate_text(limit.spec);
+  out["window"] =
+      limit.spec.has_windows() ? ordered_json(window_text(limit.spec.window)) : ordered_json();
+  out["configured"] = {{"rate_per_s", limit.spec.rate.as_double()},
+                       {"burst", limit.spec.burst.as_double()}};
+  out["effective"] = {{"rate_per_s", limit.pool.effective_rate.as_double()},
+                      {"burst", limit.pool.effective_burst.as_double()}};
+  out["shard"] = limit.shard;
+  out["pool"] = {{"rate_per_s", limit.pool.rate.as_double()},
+                 {"size", limit.pool.size.as_double()},
+                 {"level", limit.pool.level.as_double()}};
+  out["fairness"] = {{"policy", fairness_text(limit.spec.fairness)},
+                     {"jain", limit.pool.jain / 1000.0},
+                     {"max_min_gap", limit.pool.max_min_gap / 1000.0},
+                     {"lend_balance", limit.lend_balance / 1000.0}};
+  out["buckets"] = ordered_json::array();
+  for (const node::BucketView& bucket : limit.buckets) {
+    out["buckets"].push_back(bucket_json(bucket.node, bucket.report));
+  }
+  return out;
+}
+
+}  // namespace
+
+ordered_json members_json(const node::StatusView& status) {
+  ordered_json out;
+  out["members"] = ordered_json::array();
+  for (const node::MemberView& member : status.members) {
+    out["members"].push_back(member_json(member));
+  }
+  return out;
+}
+
+ordered_json shards_json(const node::StatusView& status) {
+  ordered_json out;
+  out["shards"] = ordered_json::array();
+  for (const node::ShardView& shard : status.shards) {
+    out["shards"].push_back(shard_json(shard));
+  }
+  return out;
+}
+
+ordered_json events_json(const node::StatusView& status) {
+  const auto text = [](const std::string& one) {
+    return one.empty() ? ordered_json() : ordered_json(one);
+  };
+  ordered_json out;
+  out["events"] = ordered_json::array();
+  for (const node::ChangeEvent& event : status.changes) {
+    out["events"].push_back({{"at_ms", event.at_ms},
+                             {"node", event.node},
+                             {"who", event.who},
+                             {"limit", text(event.limit)},
+                             {"member", text(event.member)},
+                             {"from", text(event.from)},
+                             {"to", text(event.to)},
+                             {"key", text(event.key)}});
+  }
+  return out;
+}
+
+// The limits are written one by one: a tree of thousands would take ten times their text.
+std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
+  ordered_json out;
+  out["as_of_ms"] = as_of_ms;
+  out["node"] = {{"name", status.node.name},
+                 {"id", base::text(status.node.id)},
+                 {"version", status.version},
+                 {"region", status.node.home.region},
+                 {"zone", status.node.home.zone},
+                 {"uptime_s", status.uptime_s},
+                 {"addresses", addresses_json(status.node.addresses)}};
+  out["cluster"] = {{"id", base::text(status.cluster_id)}, {"name", status.cluster_name}};
+  out["cluster"]["version"] =
+      status.cluster_version == 0 ? ordered_json() : ordered_json(status.cluster_version);
+  out["cluster"]["members"] = std::move(members_json(status)["members"]);
+  out["shards"] = std::move(shards_json(status)["shards"]);
+  if (status.limits_total) {
+    out["limits_total"] = *status.limits_total;
+  }
+  std::string text = dump(out);
+  text.back() = ',';
+  text += "\"limits\":[";
+  for (const node::LimitView& limit : status.limits) {
+    text += &limit == status.limits.data() ? "" : ",";
+    text += dump(limit_view_json(limit));
+  }
+  return text + "],\"events\":" + dump(events_json(status)["events"]) + "}";
+}
+
+std::optional<ordered_json> buckets_json(const node::StatusView& status, std::string_view limit) {
+  for (const node::LimitView& view : status.limits) {
+    if (view.spec.name == limit) {
+      return limit_view_json(view);
+    }
+  }
+  return std::nullopt;
+}
+
+ordered_json override_json(const node::Override& override_) {
+  const auto amount = [](const std::optional<base::Tokens>& tokens) {
+    return tokens ? ordered_json(tokens->as_double()) : ordered_json();
+  };
+  const node::OverrideRule& rule = override_.rule;
+  ordered_json out;
+  out["limit"] = override_.limit;
+  if (rule.terms) {
+    out["key"] = override_.key;
+    out["rate"] = rate_text(rule.terms->rate);
+    out["burst"] = rule.terms->burst.as_double();
+    out["author"] = rule.author;
+    out["reason"] = rule.reason;
+    out["expires_ms"] = rule.expires_ms;
+    return out;
+  }
+  out["node"] = override_.node;
+  out["pin"] = amount(rule.pin);
+  out["min"] = amount(rule.min);
+  out["max"] = amount(rule.max);
+  out["freeze"] = rule.freeze;
+  out["no_lend"] = rule.no_lend;
+  out["author"] = rule.author;
+  out["reason"] = rule.reason;
+  out["expires_ms"] = rule.expires_ms;
+  return out;
+}
+
+ordered_json refused_json(const std::string& limit, const node::RefusedReport& report) {
+  ordered_json out;
+  out["limit"] = limit;
+  out["keys"] = ordered_json::array();
+  for (const node::RefusedKey& one : report.keys) {
+    out["keys"].push_back({{"key", one.key},
+                           {"refused", one.refused},
+                           {"at_least", one.refused - std::min(one.refused, one.over)}});
+  }
+  return out;
+}
+
+ordered_json done_json(const node::Done& done) {
+  return {{"version", done.version}, {"laggards", done.laggards}};
+}
+
+ordered_json keys_json(std::span<const KeyHolder> members) {
+  ordered_json out;
+  out["members"] = ordered_json::array();
+  for (const KeyHolder& member : members) {
+    ordered_json one;
+    one["name"] = member.name;
+    one["state"] = member.state;
+    one["keys"] = member.keys;
+    one["accepts_plain"] = member.accepts_plain;
+    one["connection"] = member.connection ? ordered_json(*member.connection) : ordered_json();
+    out["members"].push_back(std::move(one));
+  }
+  return out;
+}
+
+std::string dump(const ordered_json& value) {
+  return value.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
+}
+
+}  // namespace brigade::api

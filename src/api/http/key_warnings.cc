@@ -1,0 +1,295 @@
+#include "api/http/key_warnings.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include <asio/ip/address.hpp>
+
+#include "api/http/check_options.h"
+#include "api/http/http_message.h"
+#include "api/http/visitor_keys.h"
+
+namespace brigade::api {
+namespace {
+
+using Doubt = std::optional<std::string>;
+
+constexpr std::size_t kWarningsMax = 10;
+constexpr std::string_view kRuleLimits = "envoy/";
+constexpr const char* kNoRanges =
+    "keys are compared as text, not as ranges, lists or patterns; name each key, or block a range "
+    "in the proxy";
+
+// ---- addresses ----
+
+bool read_digits(std::string_view text, unsigned& number) {
+  const auto [parsed, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc{} && parsed == text.data() + text.size();
+}
+
+// "192.000.002.008" becomes "192.0.2.8"; other texts stay.
+std::string without_leading_zeros(std::string_view text) {
+  std::string plain;
+  for (std::string_view rest = text; !rest.empty();) {
+    unsigned number = 0;
+    if (!read_digits(take_item(rest, '.'), number)) {
+      return std::string(text);
+    }
+    plain += (plain.empty() ? "" : ".") + std::to_string(number);
+  }
+  return plain;
+}
+
+// An address as people write it: in any case, with brackets, a port or blanks around it.
+std::optional<asio::ip::address> written_address(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  const std::size_t colon = text.rfind(':');
+  unsigned port = 0;
+  if (colon != std::string_view::npos && colon > 0 && read_digits(text.substr(colon + 1), port) &&
+      (text.find(':') == colon || text[colon - 1] == ']')) {
+    text = text.substr(0, colon);
+  }
+  if (text.starts_with('[') && text.ends_with(']')) {
+    text = text.substr(1, text.size() - 2);
+  }
+  asio::error_code error;
+  auto address = asio::ip::make_address(without_leading_zeros(text), error);
+  if (!error && address.is_v6() && address.to_v6().is_v4_mapped()) {
+    address = asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
+  }
+  return error ? std::nullopt : std::optional(address);
+}
+
+// A key that begins with an address.
+struct Written {
+  asio::ip::address address;
+  unsigned bits = 0;  // how many of them the addresses that it stands for share; 0 for a list
+};
+std::optional<Written> written_addresses(std::string_view key) {
+  const std::size_t end = std::min(key.find_first_of("/-,"), key.size());
+  const auto address = written_address(key.substr(0, end));
+  if (!address) {
+    return std::nullopt;
+  }
+  Written written{.address = *address, .bits = address->is_v4() ? 32U : 128U};
+  if (end == key.size()) {
+    return written;
+  }
+  std::string_view rest = key.substr(end + 1);
+  if (key[end] == '/') {
+    return read_digits(rest, written.bits) ? std::optional(written) : std::nullopt;
+  }
+  written.bits = 0;
+  return written_address(take_item(rest)) ? std::optional(written) : std::nullopt;
+}
+
+// ---- keys of /v1/check ----
+
+Doubt doubt_of_check(std::string_view key) {
+  if (is_address_key(key)) {
+    return std::nullopt;
+  }
+  if (const auto written = written_addresses(key)) {
+    std::string used;
+    if (written->bits < (written->address.is_v4() ? 32U : 64U) ||
+        !address_key(written->address.to_string(), used)) {
+      return kNoRanges;
+    }
+    return "/v1/check counts this address under the key " + used +
+           "; use that key for visitors of a proxy";
+  }
+  std::string_view secret = key;
+  const std::string_view scheme = take_item(secret, ' ');
+  if (!secret.empty() && (same_letters(scheme, "bearer") || same_letters(scheme, "basic"))) {
+    return "/v1/check counts this Authorization under the key " + secret_key(key) +
+           "; use that key for visitors of a proxy";
+  }
+  if (key.starts_with(' ') || key.ends_with(' ')) {
+    return "/v1/check removes the blanks around a key";
+  }
+  return key.find('*') == std::string_view::npos ? Doubt() : Doubt(kNoRanges);
+}
+
+// ---- keys of Envoy's rules ----
+
+// "envoy/shop/tier/plan:pro/buyer" has the open levels tier and buyer. A name that ends with a hash
+// does not tell its levels.
+std::vector<std::string> levels_in_name(std::string_view name) {
+  constexpr std::size_t kHashDigits = 12;
+  const std::size_t dot = name.find_last_not_of("0123456789abcdef");
+  std::vector<std::string> levels;
+  if (name[dot] == '.' && name.size() - dot - 1 == kHashDigits) {
+    return levels;
+  }
+  name.remove_prefix(kRuleLimits.size());
+  take_item(name, '/');  // the domain
+  while (!name.empty()) {
+    if (const std::string_view level = take_item(name, '/');
+        level.find(':') == std::string_view::npos) {
+      levels.emplace_back(level);
+    }
+  }
+  return levels;
+}
+
+// The values of "4:free5:trudy"; none when the key has another form.
+std::vector<std::string_view> joined_values(std::string_view key) {
+  std::vector<std::string_view> values;
+  while (!key.empty()) {
+    const std::size_t colon = key.find(':');
+    unsigned size = 0;
+    if (colon == std::string_view::npos || !read_digits(key.substr(0, colon), size) ||
+        (key.front() == '0' && colon > 1) || size > key.size() - colon - 1) {
+      return {};
+    }
+    values.push_back(key.substr(colon + 1, size));
+    key.remove_prefix(colon + 1 + size);
+  }
+  return values;
+}
+
+Doubt wrong_form(std::string_view key, const std::vector<std::string>& levels) {
+  if (levels.size() < 2 || joined_values(key).size() == levels.size()) {
+    return std::nullopt;
+  }
+  std::string names;
+  std::string values;
+  std::string example;
+  for (const std::string& level : levels) {
+    const std::string value = &level == &levels.back() ? std::string(key) : "abc";
+    const char* const separator = names.empty() ? "" : ", ";
+    names.append(separator).append(level);
+    values.append(separator).append(level).append("=").append(value);
+    example.append(std::to_string(value.size())).append(":").append(value);
+  }
+  return "Envoy's rule has a bucket for each combination of " + names +
+         ", and its key has each value behind its length in bytes: " + example + " for " + values +
+         "; `brigade refused` lists such keys";
+}
+
+Doubt doubt_of_value(std::string_view value, std::string_view level) {
+  const auto written = written_addresses(value);
+  if (!written) {
+    return value.find('*') == std::string_view::npos ? Doubt() : Doubt(kNoRanges);
+  }
+  const std::string used = written->address.to_string();
+  if (level == "masked_remote_address") {
+    return value == used + "/" + std::to_string(written->bits)
+               ? Doubt()
+               : Doubt("Envoy sends a network for masked_remote_address, such as 192.0.2.0/24");
+  }
+  if (written->bits < (written->address.is_v4() ? 32U : 128U)) {
+    return kNoRanges;
+  }
+  return value == used ? Doubt() : Doubt("Envoy writes this address as " + used);
+}
+
+Doubt doubt_of_rule(std::string_view key, const std::vector<std::string>& levels) {
+  if (levels.size() < 2) {
+    return doubt_of_value(key, levels.empty() ? std::string_view() : levels.front());
+  }
+  Doubt doubt = wrong_form(key, levels);
+  const std::vector<std::string_view> values = joined_values(key);
+  for (std::size_t i = 0; i < levels.size() && !doubt; ++i) {
+    doubt = doubt_of_value(values[i], levels[i]);
+  }
+  return doubt;
+}
+
+// ---- requests ----
+
+class KeyWarnings {
+ public:
+  explicit KeyWarnings(const OpenLevels& levels) : levels_(levels) {}
+
+  void review(const std::string& limit, const std::string& key) {
+    if (key.empty()) {
+      return;
+    }
+    const Doubt doubt =
+        limit.starts_with(kRuleLimits) ? doubt_of_rule(key, levels_of(limit)) : doubt_of_check(key);
+    if (doubt && ++count_ <= kWarningsMax) {
+      warnings_.push_back(limit + ": the key " + key +
+                          " matches only clients that send exactly this text: " + *doubt);
+    }
+  }
+
+  std::vector<std::string> take() {
+    if (count_ > kWarningsMax) {
+      warnings_.push_back("and " + std::to_string(count_ - kWarningsMax) + " more such keys");
+    }
+    return std::move(warnings_);
+  }
+
+ private:
+  [[nodiscard]] std::vector<std::string> levels_of(const std::string& limit) const {
+    std::vector<std::string> known = levels_ ? levels_(limit) : std::vector<std::string>();
+    return known.empty() ? levels_in_name(limit) : known;
+  }
+
+  const OpenLevels& levels_;
+  std::vector<std::string> warnings_;
+  std::size_t count_ = 0;
+};
+
+// The limit and the key that a request sets or resets. Clearing needs no check: it fails when
+// nothing is set.
+std::optional<std::pair<std::string, std::string>> key_named_by(const node::AdminRequest& request) {
+  if (const auto* put = std::get_if<node::PutOverride>(&request)) {
+    return std::pair(put->override_.limit, put->override_.key);
+  }
+  if (const auto* reset = std::get_if<node::ResetBucket>(&request)) {
+    return std::pair(reset->limit, reset->key);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::string> key_error(const node::AdminRequest& request, const OpenLevels& levels) {
+  const auto named = key_named_by(request);
+  if (!named || named->second.empty() || !levels) {
+    return std::nullopt;
+  }
+  const auto& [limit, key] = *named;
+  const Doubt wrong = wrong_form(key, levels(limit));
+  return wrong ? Doubt(limit + ": the key " + key + " matches nobody: " + *wrong) : Doubt();
+}
+
+std::vector<std::string> key_warnings(const node::AdminRequest& request, const OpenLevels& levels) {
+  if (const auto* put = std::get_if<node::PutLimits>(&request)) {
+    return key_warnings(put->limits, levels);
+  }
+  KeyWarnings warnings(levels);
+  if (const auto named = key_named_by(request)) {
+    warnings.review(named->first, named->second);
+  }
+  return warnings.take();
+}
+
+std::vector<std::string> key_warnings(std::span<const bucket::LimitSpec> limits,
+                                      const OpenLevels& levels) {
+  KeyWarnings warnings(levels);
+  for (const bucket::LimitSpec& limit : limits) {
+    for (const bucket::NamedKeyTerms& one : limit.keys) {
+      warnings.review(limit.name, one.key);
+    }
+  }
+  return warnings.take();
+}
+
+std::vector<std::string> key_warnings(std::span<const node::Override> overrides,
+                                      const OpenLevels& levels) {
+  KeyWarnings warnings(levels);
+  for (const node::Override& one : overrides) {
+    warnings.review(one.limit, one.key);
+  }
+  return warnings.take();
+}
+
+}  // namespace brigade::api

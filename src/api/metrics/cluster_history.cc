@@ -1,0 +1,257 @@
+#include "api/metrics/cluster_history.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace brigade::api {
+namespace {
+
+// What a node meets in its first seconds was there before it.
+constexpr std::int64_t kSettlesInMs = 10'000;
+// Gossip takes less to suspect who is dead.
+constexpr double kKnownDeadInS = 3;
+// Whoever asks for the status all the time must not make this work as often.
+constexpr std::int64_t kCountsEveryMs = 900;
+
+// A node that started again counts from zero.
+node::Tokens grown(node::Tokens now, node::Tokens before) {
+  return now < before ? now : now - before;
+}
+
+void add_totals(LimitTotals& sum, const LimitTotals& more) {
+  sum.admitted += more.admitted;
+  sum.refused += more.refused;
+  sum.would_refuse += more.would_refuse;
+}
+
+LimitTotals counted_by(const node::BucketReport& bucket) {
+  return {.admitted = bucket.totals.admitted,
+          .refused = bucket.totals.refused - bucket.shadowed,
+          .would_refuse = bucket.shadowed};
+}
+
+bool has_tokens(const LimitTotals& totals) {
+  return totals.admitted + totals.refused + totals.would_refuse > node::Tokens();
+}
+
+}  // namespace
+
+// ---- members and leaders ----
+
+void ClusterHistory::saw(const node::MemberInfo& self,
+                         const std::map<node::NodeId, node::MemberInfo>& peers,
+                         std::int64_t wall_ms) {
+  if (started_ms_ == 0) {
+    started_ms_ = wall_ms;
+    self_ = self.name;
+    members_[self.id] = {.name = self.name, .state = self.state, .since_ms = wall_ms};
+    keep({.at_ms = wall_ms, .member = self.name, .shards = {}, .from = {}, .to = self.state});
+  }
+  for (const auto& [id, peer] : peers) {
+    saw(id, peer, wall_ms);
+  }
+  for (auto known = members_.begin(); known != members_.end();) {
+    if (known->first == self.id || peers.contains(known->first)) {
+      ++known;
+      continue;
+    }
+    keep({.at_ms = wall_ms,
+          .member = known->second.name,
+          .shards = {},
+          .from = known->second.state,
+          .to = {}});
+    known = members_.erase(known);
+  }
+}
+
+void ClusterHistory::saw(node::NodeId id, const node::MemberInfo& member, std::int64_t wall_ms) {
+  const bool settled = wall_ms - started_ms_ > kSettlesInMs;
+  const auto [known, fresh] = members_.try_emplace(id);
+  SeenMember& sighting = known->second;
+  if (!fresh && sighting.state == member.state) {
+    return;
+  }
+  if (!fresh || settled) {
+    keep({.at_ms = wall_ms,
+          .member = member.name,
+          .shards = {},
+          .from = sighting.state,
+          .to = member.state});
+    sighting.since_ms = wall_ms;
+  }
+  sighting.name = member.name;
+  sighting.state = member.state;
+}
+
+// Leaders change all the time. It is an event if the last one went away: by then members are known
+// to be alive or not.
+void ClusterHistory::saw_leaders(const node::StatusView& status, std::int64_t wall_ms) {
+  leaders_.resize(status.shards.size());
+  for (std::size_t i = 0; i < status.shards.size(); ++i) {
+    const node::ShardView& shard = status.shards[i];
+    // Without an answer of its leader a shard may have one all the same.
+    if (shard.leader.empty() || shard.leader == leaders_[i]) {
+      continue;
+    }
+    const std::string from = leaders_[i];
+    const bool stays = std::any_of(
+        status.members.begin(), status.members.end(), [&from](const node::MemberView& member) {
+          return member.info.name == from && member.info.state == "alive" && !member.draining;
+        });
+    if (!from.empty() && stays && shard.leader_since_s < kKnownDeadInS) {
+      continue;
+    }
+    leaders_[i] = shard.leader;
+    const std::int64_t at_ms = wall_ms - static_cast<std::int64_t>(shard.leader_since_s * 1000);
+    // It may have handed on this shard long before it went away.
+    if (!from.empty() && !stays && at_ms + kSettlesInMs > gone_since(from)) {
+      moved(shard, from, at_ms);
+    }
+  }
+}
+
+std::int64_t ClusterHistory::gone_since(const std::string& name) const {
+  const auto found = std::find_if(members_.begin(), members_.end(), [&name](const auto& member) {
+    return member.second.name == name && member.second.state != "alive";
+  });
+  return found == members_.end() ? 0 : found->second.since_ms.value_or(0);
+}
+
+// Shards that went from one leader to the same other one are one event.
+void ClusterHistory::moved(const node::ShardView& shard, const std::string& from,
+                           std::int64_t at_ms) {
+  const auto same = std::find_if(events_.rbegin(), events_.rend(), [&](const ClusterEvent& event) {
+    return !event.shards.empty() && event.from == from && event.to == shard.leader &&
+           event.at_ms + kSettlesInMs > at_ms;
+  });
+  if (same != events_.rend()) {
+    same->shards.push_back(shard.id);
+  } else {
+    keep({.at_ms = at_ms, .member = {}, .shards = {shard.id}, .from = from, .to = shard.leader});
+  }
+}
+
+// Of leaders it may be heard late.
+void ClusterHistory::keep(ClusterEvent event) {
+  const auto later = std::upper_bound(
+      events_.begin(), events_.end(), event.at_ms,
+      [](std::int64_t at_ms, const ClusterEvent& other) { return at_ms < other.at_ms; });
+  events_.insert(later, std::move(event));
+  if (events_.size() > kEventsKept) {
+    events_.pop_front();
+  }
+}
+
+// ---- limits ----
+
+// More often until all leaders are known, or the next ones would not be changes; and when the wall
+// clock was set back.
+bool ClusterHistory::wants_status(std::int64_t wall_ms) const {
+  const bool knows_leaders = std::find(leaders_.begin(), leaders_.end(), "") == leaders_.end();
+  const std::int64_t last_ms = saw_all_ms_;
+  // Every member answers each one that asks: in a large cluster that is to stay about one a second.
+  const auto members = static_cast<std::int64_t>(members_.size());
+  const std::int64_t every = knows_leaders ? std::max(kPointMs, members * 1000)
+                                           : std::max<std::int64_t>(kCountsEveryMs, members * 20);
+  return wall_ms < last_ms || wall_ms >= last_ms + every;
+}
+
+void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
+  saw_leaders(status, wall_ms);
+  const Span span = spans_[current_];
+  const bool all = !status.limits_total;
+  const std::int64_t last_ms = all ? saw_all_ms_ : span.until_ms;
+  if ((!all && status.limits.empty()) ||
+      (wall_ms >= last_ms && wall_ms < last_ms + kCountsEveryMs)) {
+    return;
+  }
+  if (span.until_ms == 0 || wall_ms < span.until_ms || span.until_ms - span.from_ms >= kPointMs) {
+    begin_point(wall_ms);
+  }
+  spans_[current_].until_ms = wall_ms;
+  const bool settled = saw_all_ms_ != 0 && wall_ms - started_ms_ > kSettlesInMs;
+  if (!all) {
+    for (const node::LimitView& limit : status.limits) {
+      if (!limit.buckets.empty()) {
+        count(limit, settled);
+      }
+    }
+    return;
+  }
+  saw_all_ms_ = wall_ms;
+  for (auto& [name, series] : limits_) {
+    series.declared = false;
+  }
+  for (const node::LimitView& limit : status.limits) {
+    count(limit, settled);
+  }
+  std::erase_if(limits_, [](const auto& limit) { return !limit.second.declared; });
+}
+
+// It begins where the last one ended.
+void ClusterHistory::begin_point(std::int64_t wall_ms) {
+  const std::int64_t ended_ms = spans_[current_].until_ms;
+  current_ = (current_ + 1) % spans_.size();
+  spans_[current_].from_ms = ended_ms == 0 || wall_ms < ended_ms ? wall_ms : ended_ms;
+  for (auto& [name, series] : limits_) {
+    if (!series.amounts.empty()) {
+      series.amounts[current_] = {};
+    }
+  }
+}
+
+// What another node counted before it was first seen is of no known time. This one has counted
+// since it started, and so has a limit that was not there at the last look.
+void ClusterHistory::count(const node::LimitView& limit, bool settled) {
+  const bool is_new = !limits_.contains(limit.spec.name);
+  if (is_new && limits_.size() >= kLimitsMost) {
+    return;
+  }
+  Series& series = limits_[limit.spec.name];
+  series.declared = true;
+  for (const node::BucketView& bucket : limit.buckets) {
+    const LimitTotals now = counted_by(bucket.report);
+    const bool all = (settled && is_new) || bucket.node == self_;
+    const auto known = series.counted.try_emplace(bucket.node, all ? LimitTotals() : now).first;
+    const LimitTotals before = std::exchange(known->second, now);
+    const LimitTotals more{.admitted = grown(now.admitted, before.admitted),
+                           .refused = grown(now.refused, before.refused),
+                           .would_refuse = grown(now.would_refuse, before.would_refuse)};
+    if (has_tokens(more)) {
+      series.amounts.resize(spans_.size());
+      add_totals(series.amounts[current_], more);
+    }
+  }
+}
+
+std::map<std::string, LimitTotals> ClusterHistory::last_hour() const {
+  std::map<std::string, LimitTotals> all;
+  for (const auto& [name, series] : limits_) {
+    LimitTotals sum;
+    for (const LimitTotals& amount : series.amounts) {
+      add_totals(sum, amount);
+    }
+    if (has_tokens(sum)) {
+      all.emplace(name, sum);
+    }
+  }
+  return all;
+}
+
+std::vector<ClusterHistory::Point> ClusterHistory::points(const std::string& limit) const {
+  std::vector<Point> points;
+  const auto found = limits_.find(limit);
+  const bool any = found != limits_.end() && !found->second.amounts.empty();
+  for (std::size_t i = 1; any && i <= spans_.size(); ++i) {
+    const std::size_t at = (current_ + i) % spans_.size();
+    const Span& span = spans_[at];
+    if (span.until_ms > span.from_ms) {
+      points.push_back({.from_ms = span.from_ms,
+                        .until_ms = span.until_ms,
+                        .amount = found->second.amounts[at]});
+    }
+  }
+  return points;
+}
+
+}  // namespace brigade::api

@@ -1,0 +1,213 @@
+#include "api/metrics/decision_metrics.h"
+
+#include <algorithm>
+
+namespace brigade::api {
+namespace {
+
+constexpr std::string_view kOther = "other";
+constexpr std::array<std::string_view, 10> kResultNames{
+    "admitted",      "refused",          "never",     "unknown_limit", "bad_request", "no_rights",
+    "too_many_keys", "too_many_waiting", "uncertain", "draining"};
+constexpr std::array<std::string_view, 3> kProtocolNames{"redis", "http", "envoy"};
+constexpr std::array<std::string_view, 3> kDenialNames{"no_token", "wrong_token", "not_allowed"};
+
+constexpr std::string_view kWouldRefuse = "would_refuse";
+
+// Bounds of brigade_decision_seconds, as powers of two of nanoseconds: 8 us, 131 us, 0.5, 1, 4, 8,
+// 67, 134 and 537 ms, 1.1 and 8.6 s.
+constexpr std::array<unsigned, 11> kBounds{13, 17, 19, 20, 22, 23, 26, 27, 29, 30, 33};
+
+double seconds(base::Duration d) {
+  return static_cast<double>(d.count()) / 1e9;
+}
+
+template <class Enum>
+std::size_t index(Enum value) {
+  return static_cast<std::size_t>(value);
+}
+
+// What is wrong with a request in detail is for whoever asked.
+std::size_t result_of(node::Verdict verdict) {
+  return index(verdict) < kResultNames.size() ? index(verdict) : index(node::Verdict::kBadRequest);
+}
+
+}  // namespace
+
+DecisionMetrics::DecisionMetrics(std::size_t limits_max) : limits_max_(limits_max) {}
+
+DecisionMetrics::Counters& DecisionMetrics::of(std::string_view limit) {
+  if (const auto found = counters_.find(limit); found != counters_.end()) {
+    return found->second;
+  }
+  // "" and "other" are beside the cap.
+  const std::size_t beside =
+      counters_.map().count(std::string_view()) + counters_.map().count(kOther);
+  const bool room = limit.empty() || counters_.size() < limits_max_ + beside;
+  return counters_.edit()[std::string(room ? limit : kOther)];
+}
+
+void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
+                              const node::Decision& decision, base::Duration took,
+                              node::Tokens cost) {
+  // A client may ask for any name: those must not become labels.
+  const bool known = decision.verdict != node::Verdict::kUnknownLimit;
+  Counters& counters = of(known ? limit : std::string_view());
+  ++counters.decisions.at(result_of(decision.verdict)).at(index(decision.source));
+  if (decision.admitted() || decision.refused() || decision.verdict == node::Verdict::kNever) {
+    const node::Tokens refused =
+        decision.overdraft.value_or(decision.admitted() ? node::Tokens() : cost);
+    counters.tokens.at(decision.source == node::Source::kShadow ? 2 : 0) +=
+        (cost - refused).as_double();
+    counters.tokens.at(1) += refused.as_double();
+  }
+  latency_.at(index(protocol)).record(took);
+  recent_.at(index(protocol)).record(took);
+}
+
+void DecisionMetrics::declared(const bucket::LimitSpec& spec) {
+  const node::Source source = spec.mode == bucket::Mode::kStrict ? node::Source::kStrict
+                              : spec.is_spread()                 ? node::Source::kLocal
+                                                                 : node::Source::kHome;
+  auto& expected = of(spec.name).expected;
+  auto& admitted = expected.at(index(node::Verdict::kAdmitted));
+  admitted.at(index(source)) = true;
+  if (spec.is_spread()) {
+    admitted.at(index(node::Source::kBorrowed)) = true;
+  }
+  if (spec.shadow) {
+    admitted.at(index(node::Source::kShadow)) = true;
+  } else {
+    expected.at(index(node::Verdict::kRefused)).at(index(source)) = true;
+  }
+}
+
+void DecisionMetrics::denied(Protocol protocol, Denial reason) {
+  ++denials_.at(index(protocol)).at(index(reason));
+}
+
+void DecisionMetrics::forget(const std::function<bool(std::string_view limit)>& gone) {
+  std::erase_if(counters_.edit(), [&](const auto& one) {
+    return !one.first.empty() && one.first != kOther && gone(one.first);
+  });
+}
+
+DecisionMetrics::RequestTime DecisionMetrics::take_p99() {
+  constexpr unsigned kP99 = 990;
+  Histogram all;
+  for (const Histogram& protocol : recent_) {
+    all.add(protocol);
+  }
+  const RequestTime time{.all = all.quantile(kP99),
+                         .redis = recent_.at(index(Protocol::kRedis)).quantile(kP99),
+                         .http = recent_.at(index(Protocol::kHttp)).quantile(kP99)};
+  for (Histogram& protocol : recent_) {
+    protocol.clear();
+  }
+  return time;
+}
+
+std::vector<std::string_view> DecisionMetrics::limits() const {
+  std::vector<std::string_view> names;
+  names.reserve(counters_.size());
+  for (const auto& [name, counters] : counters_) {
+    names.push_back(name);
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
+void DecisionMetrics::write_decisions(MetricsText& out) const {
+  out.family("brigade_decisions_total", "counter", "Decisions by limit, result and token source.");
+  for (const std::string_view limit : limits()) {
+    const Counters& counters = counters_.find(limit)->second;
+    for (std::size_t result = 0; result < kResults; ++result) {
+      for (std::size_t source = 0; source < kSources; ++source) {
+        const std::uint64_t count = counters.decisions.at(result).at(source);
+        if (count > 0 || counters.expected.at(result).at(source)) {
+          const bool shadowed = source == index(node::Source::kShadow);
+          out.sample({{"limit", limit},
+                      {"result", shadowed ? kWouldRefuse : kResultNames.at(result)},
+                      {"source", to_text(static_cast<node::Source>(source))}},
+                     static_cast<double>(count));
+        }
+      }
+    }
+  }
+}
+
+void DecisionMetrics::write_tokens(MetricsText& out) const {
+  out.family("brigade_tokens_total", "counter",
+             "Tokens that clients asked this node for, by what became of them; what settlements "
+             "give back is not taken off.");
+  constexpr std::array<std::string_view, kOutcomes> kOutcomeNames{"admitted", "refused",
+                                                                  kWouldRefuse};
+  for (const std::string_view limit : limits()) {
+    const Counters& counters = counters_.find(limit)->second;
+    for (std::size_t i = 0; i < kOutcomes && !limit.empty(); ++i) {
+      out.sample({{"limit", limit}, {"result", kOutcomeNames.at(i)}}, counters.tokens.at(i));
+    }
+  }
+}
+
+void DecisionMetrics::write_latency(MetricsText& out) const {
+  out.family("brigade_decision_seconds", "histogram",
+             "Time from a whole request to its answer, waiting included, by protocol.");
+  for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
+    const Histogram& histogram = latency_.at(protocol);
+    const std::string_view name = kProtocolNames.at(protocol);
+    if (protocol == index(Protocol::kEnvoy) && histogram.count() == 0) {
+      continue;  // few nodes have it
+    }
+    for (const unsigned bound : kBounds) {
+      const std::string le = number_text(static_cast<double>(std::uint64_t{1} << bound) / 1e9);
+      out.sample({{"door", name}, {"le", le}}, static_cast<double>(histogram.up_to(bound)),
+                 "_bucket");
+    }
+    const auto count = static_cast<double>(histogram.count());
+    out.sample({{"door", name}, {"le", "+Inf"}}, count, "_bucket");
+    out.sample({{"door", name}}, seconds(histogram.sum()), "_sum");
+    out.sample({{"door", name}}, count, "_count");
+  }
+}
+
+void DecisionMetrics::write_denials(MetricsText& out) const {
+  out.family("brigade_auth_failures_total", "counter",
+             "Requests that were not carried out for want of a token or of a permission.");
+  for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
+    for (std::size_t reason = 0; reason < kDenials; ++reason) {
+      out.sample({{"door", kProtocolNames.at(protocol)}, {"reason", kDenialNames.at(reason)}},
+                 static_cast<double>(denials_.at(protocol).at(reason)));
+    }
+  }
+}
+
+std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) const {
+  MetricsText out;
+  write_decisions(out);
+  write_tokens(out);
+  write_latency(out);
+  write_denials(out);
+  out.family("brigade_checks_undecided_total", "counter",
+             "Questions of proxies that got no decision: most let their visitors through then.");
+  out.sample({}, static_cast<double>(undecided_));
+  std::size_t dropped = 0;
+  for (const SampledFamily& family : sampled) {
+    out.family(family.name, family.counter ? "counter" : "gauge", family.help);
+    const std::size_t shown = std::min(family.samples.size(), kSamplesMax);
+    dropped += family.samples.size() - shown + family.left_out;
+    for (std::size_t i = 0; i < shown; ++i) {
+      std::vector<Label> labels;
+      for (const auto& [name, value] : family.samples[i].labels) {
+        labels.emplace_back(name, value);
+      }
+      out.sample(labels, family.samples[i].value);
+    }
+  }
+  out.family("brigade_metrics_dropped_samples", "gauge",
+             "Samples left out of this scrape because a family had too many.");
+  out.sample({}, static_cast<double>(dropped));
+  return out.text();
+}
+
+}  // namespace brigade::api

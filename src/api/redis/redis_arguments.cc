@@ -1,0 +1,147 @@
+#include "api/redis/redis_arguments.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstddef>
+
+#include "api/retry_times.h"
+
+namespace brigade::api {
+namespace {
+
+using base::Tokens;
+
+// Those from kTakes on mean something only when tokens are taken.
+enum class Option : std::uint8_t { kKey, kCost, kPriority, kWait, kReserve, kId, kCharge };
+constexpr std::array<std::string_view, 7> kOptions{"KEY",     "COST", "PRIORITY", "WAIT",
+                                                   "RESERVE", "ID",   "CHARGE"};
+constexpr Option kTakes = Option::kWait;
+
+std::optional<Option> option_named(std::string_view word) {
+  for (std::size_t i = 0; i < kOptions.size(); ++i) {
+    if (same(word, kOptions[i])) {
+      return static_cast<Option>(i);
+    }
+  }
+  return std::nullopt;
+}
+
+// What is wrong with an option's value; nullptr when nothing is.
+const char* read_value(Option option, std::string_view value, node::AcquireRequest& request) {
+  switch (option) {
+    case Option::kKey:
+      request.key = value;
+      return nullptr;
+    case Option::kPriority:
+      request.priority = value;
+      return nullptr;
+    case Option::kId:
+      request.id = value;
+      return nullptr;
+    case Option::kReserve:
+      request.reserve = true;
+      return nullptr;
+    case Option::kCharge:
+      request.charge = true;
+      return nullptr;
+    case Option::kCost:
+      return to_tokens(value, request.cost)
+                 ? nullptr
+                 : "COST: expected tokens from 0 to 1.1e12, with at most six decimals";
+    case Option::kWait:
+      break;
+  }
+  std::int64_t ms = 0;
+  if (!to_integer(value, ms) || ms < 0 || ms > kWaitMaxMs) {
+    return "WAIT: expected milliseconds from 0 to 3600000";
+  }
+  request.wait = base::milliseconds(ms);
+  return nullptr;
+}
+
+}  // namespace
+
+bool to_integer(std::string_view text, std::int64_t& out) {
+  // std::from_chars looks for an overflow at every digit, which takes three times as long.
+  constexpr std::size_t kDigitsThatFit = 18;
+  std::uint64_t value = 0;
+  bool plain = !text.empty() && text.size() <= kDigitsThatFit;
+  for (std::size_t i = 0; plain && i < text.size(); ++i) {
+    const auto digit = static_cast<unsigned>(text[i] - '0');
+    plain = digit <= 9;
+    value = value * 10 + digit;
+  }
+  if (plain) [[likely]] {
+    out = static_cast<std::int64_t>(value);
+    return true;
+  }
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
+  return error == std::errc{} && end == text.data() + text.size() && !text.empty();
+}
+
+bool to_tokens(std::string_view text, Tokens& out) {
+  const std::size_t dot = text.find('.');
+  std::int64_t whole = 0;
+  // "-0" is a whole number too, and its sign would be lost.
+  if (text.find('-') != std::string_view::npos || !to_integer(text.substr(0, dot), whole) ||
+      whole > Tokens::kMaxMicro / Tokens::kMicro - 1) {
+    return false;
+  }
+  std::int64_t micro = 0;
+  if (dot != std::string_view::npos) {
+    std::string_view decimals = text.substr(dot + 1);
+    if (decimals.empty() || decimals.size() > 6 || !to_integer(decimals, micro) || micro < 0) {
+      return false;
+    }
+    for (std::size_t i = decimals.size(); i < 6; ++i) {
+      micro *= 10;
+    }
+  }
+  out = Tokens::micro(whole * Tokens::kMicro + micro);
+  return true;
+}
+
+const char* acquire_form(bool peek) {
+  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c]"
+              : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [PRIORITY c] [RESERVE] [ID id] "
+                "[CHARGE]";
+}
+
+std::optional<std::string> read_options(std::span<const std::string_view> words,
+                                        node::AcquireRequest& request) {
+  constexpr std::size_t kShown = 64;
+  unsigned seen = 0;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const auto option = option_named(words[i]);
+    if (!option) {
+      return "unknown option '" + std::string(words[i].substr(0, kShown)) + "'; expected " +
+             acquire_form(request.peek);
+    }
+    const std::string name(kOptions[static_cast<std::size_t>(*option)]);
+    const unsigned bit = 1U << static_cast<unsigned>(*option);
+    if ((seen & bit) != 0) {
+      return name + " is given twice";
+    }
+    seen |= bit;
+    if (request.peek && *option >= kTakes) {
+      return name + " means nothing where nothing is taken; expected " + acquire_form(request.peek);
+    }
+    std::string_view value;
+    if (*option != Option::kReserve && *option != Option::kCharge) {
+      if (++i == words.size()) {
+        return name + ": expected a value behind it";
+      }
+      value = words[i];
+    }
+    if (const char* wrong = read_value(*option, value, request)) {
+      return wrong;
+    }
+  }
+  if (request.charge && (request.reserve || request.wait > base::Duration::zero())) {
+    return std::string("CHARGE: ") + kChargeAlone;
+  }
+  return std::nullopt;
+}
+
+}  // namespace brigade::api

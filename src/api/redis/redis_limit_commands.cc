@@ -1,0 +1,198 @@
+// CL.THROTTLE, BRIGADE.ACQUIRE, BRIGADE.PEEK and BRIGADE.SETTLE (docs/clients.md).
+#include <algorithm>
+#include <span>
+#include <string>
+
+#include "api/redis/redis_arguments.h"
+#include "api/redis/redis_session.h"
+#include "api/retry_times.h"
+#include "base/int128.h"
+
+namespace brigade::api {
+namespace {
+
+using node::Tokens;
+
+constexpr const char* kThrottleForm =
+    "CL.THROTTLE key max_burst>=0 count>0 period_seconds>0 [quantity>=0], whole numbers";
+
+const char* refusal_text(node::Verdict verdict) {
+  switch (verdict) {
+    case node::Verdict::kUnknownLimit:
+      return "ERR no such limit; declare it with `brigade limit apply`";
+    case node::Verdict::kBadRequest:
+      return "ERR expected a cost of at least 0";
+    case node::Verdict::kKeyMissing:
+      return "ERR expected KEY: this limit has a bucket for each (per: key)";
+    case node::Verdict::kKeyUnwanted:
+      return "ERR expected no KEY: this limit has one bucket for all (no per: key)";
+    case node::Verdict::kUnknownPriority:
+      return "ERR the PRIORITY is none of this limit's classes; `brigade limit get` lists them";
+    case node::Verdict::kIdUnwanted:
+      return "ERR expected no ID: only a limit with `mode: strict` charges the same id once, this "
+             "one would charge it every time";
+    case node::Verdict::kChargeUnwanted:
+      return "ERR expected no CHARGE: only a limit with `overdraft: charge` takes more than it has";
+    case node::Verdict::kDraining:
+      return "UNAVAILABLE this node is drained and admits nothing: ask another one (`brigade drain "
+             "--undo` has it take part again)";
+    case node::Verdict::kNoRights:
+      return "UNAVAILABLE no rights and no way to get any now: this is not charged, ask another "
+             "node";
+    case node::Verdict::kUncertain:
+      return "UNCERTAIN may have been charged, no answer came in time: repeat it with the same ID "
+             "if it has one";
+    case node::Verdict::kTooManyWaiting:
+      return "UNAVAILABLE too many requests wait for this limit: this is not charged, ask another "
+             "node";
+    default:
+      return nullptr;
+  }
+}
+
+base::Duration time_for(Tokens amount, std::int64_t count, std::int64_t period_s) {
+  constexpr std::int64_t kNanoPerMicro = 1000;  // of a second, as of tokens
+  const base::Wide ns = static_cast<base::Wide>(std::max<std::int64_t>(0, amount.micro())) *
+                        period_s * kNanoPerMicro / count;
+  return base::Duration(
+      static_cast<std::int64_t>(std::min<base::Wide>(ns, base::Duration::max().count())));
+}
+
+}  // namespace
+
+void RedisSession::throttle() {
+  node::ThrottleRequest request;
+  if (args_.size() != 5 && args_.size() != 6) {
+    add_error(std::string("ERR wrong number of arguments: expected ") + kThrottleForm);
+    return;
+  }
+  request.key = args_[1];
+  const bool fine = to_integer(args_[2], request.max_burst) &&
+                    to_integer(args_[3], request.count) && to_integer(args_[4], request.period_s) &&
+                    (args_.size() == 5 || to_integer(args_[5], request.quantity));
+  constexpr std::int64_t kMost = Tokens::kMaxMicro / Tokens::kMicro - 2;
+  constexpr std::int64_t kCentury = std::int64_t{100} * 366 * 86'400;
+  if (!fine || request.key.empty() || request.max_burst < 0 || request.max_burst > kMost ||
+      request.count <= 0 || request.count > kMost || request.period_s <= 0 ||
+      request.period_s > kCentury || request.quantity < 0 || request.quantity > kMost) {
+    add_error(std::string("ERR expected ") + kThrottleForm);
+    return;
+  }
+  if (caller_.restricted() && !may_use(access::kThrottleLimit, request.key)) {
+    return;
+  }
+  const std::uint64_t token = next_token_++;
+  const Refill refill{.count = request.count, .period_s = request.period_s};
+  if (const auto decision = service_.throttle(Protocol::kRedis, request, *this, token)) {
+    reply_throttle(*decision, refill);
+  } else {
+    await({.token = token, .shape = Shape::kThrottle, .refill = refill});
+  }
+}
+
+void RedisSession::acquire(bool peek) {
+  node::AcquireRequest request{.peek = peek};
+  if (args_.size() < 2) {
+    add_error(std::string("ERR expected ") + acquire_form(peek));
+    return;
+  }
+  request.limit = args_[1];
+  if (const auto wrong = read_options(std::span(args_).subspan(2), request)) {
+    add_error("ERR " + *wrong);
+    return;
+  }
+  if (caller_.restricted()) {
+    if (!may_use(request.limit, request.key)) {
+      return;
+    }
+    if (!request.id.empty()) {
+      own_id_ = caller_.own_id(request.id);
+      request.id = own_id_;
+    }
+  }
+  const std::uint64_t token = next_token_++;
+  if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
+    reply_acquire(*decision, caller_.number());
+  } else {
+    await({.token = token, .shape = Shape::kAcquire, .user = caller_.number()});
+  }
+}
+
+void RedisSession::settle() {
+  node::ReservationId id;
+  Tokens actual;
+  if (args_.size() != 3 || !node::parse(args_[1], id) || !to_tokens(args_[2], actual)) {
+    add_error(
+        "ERR expected BRIGADE.SETTLE reservation actual_cost, with the reservation's whole id");
+    return;
+  }
+  id.user = caller_.number();
+  const std::uint64_t token = next_token_++;
+  if (const auto settled = service_.settle(id, actual, *this, token)) {
+    reply_settle(*settled);
+  } else {
+    await({.token = token, .shape = Shape::kSettle});
+  }
+}
+
+void RedisSession::reply_settle(const node::SettleReply& settled) {
+  switch (settled.verdict) {
+    case node::SettleVerdict::kSettled:
+      add("*2\r\n");
+      add_number(settled.refunded.floor());
+      add_number(settled.overdraft.floor());
+      return;
+    case node::SettleVerdict::kConflict:
+      add_error("CONFLICT this reservation was settled before, or is older than ten minutes");
+      return;
+    case node::SettleVerdict::kNoWay:
+      add_error(
+          "TRYAGAIN no leader, or not the node that gave it out, answered: it may be settled "
+          "again");
+      return;
+    default:
+      add_error(
+          "ERR no such reservation: its id is not whole, or the node that gave it out has "
+          "restarted");
+  }
+}
+
+void RedisSession::reply_throttle(const node::Decision& decision, const Refill& refill) {
+  if (const char* refusal = refusal_text(decision.verdict)) {
+    add_error(refusal);
+    return;
+  }
+  // From the client's own numbers, which may be no whole nano-tokens a second.
+  const auto full = time_for(decision.burst - decision.remaining, refill.count, refill.period_s);
+  add_numbers({decision.admitted() ? 0 : 1, decision.burst.floor(),
+               std::max<std::int64_t>(0, decision.remaining.floor()),
+               decision.refused() ? wait_seconds(decision.retry_after) : -1, seconds_up(full)});
+}
+
+void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t user) {
+  if (const char* refusal = refusal_text(decision.verdict)) {
+    add_error(refusal);
+    return;
+  }
+  add(decision.overdraft ? "*6\r\n" : "*5\r\n");
+  add_number(decision.admitted() ? 1 : 0);
+  add_number(std::max<std::int64_t>(0, decision.remaining.floor()));
+  if (decision.admitted()) {
+    add_number(-1);
+  } else if (decision.verdict == node::Verdict::kNever) {
+    add_number(-2);
+  } else {
+    add_number(wait_milliseconds(decision.retry_after));
+  }
+  add_bulk(node::to_text(decision.source));
+  if (decision.reservation.sequence != 0) {
+    add_bulk(node::to_text(node::made_for(user, decision.reservation)));
+  } else {
+    add_null();
+  }
+  if (decision.overdraft) {
+    add_number(decision.overdraft->floor());
+  }
+}
+
+}  // namespace brigade::api

@@ -1,0 +1,340 @@
+#include "api/redis/redis_server.h"
+
+#include <array>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <asio/buffer.hpp>
+#include <asio/post.hpp>
+
+#include "api/redis/redis_session.h"
+#include "api/socket/client_socket.h"
+
+namespace brigade::api {
+namespace {
+
+using Socket = Listener::Socket;
+
+}  // namespace
+
+class RedisServer::Connection final : public ClientConnection,
+                                      public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(RedisServer& server, Socket socket)
+      : server_(server),
+        alive_(server.alive_),
+        socket_(std::move(socket), Protocol::kRedis, server.service_, server.limits_.tls),
+        session_(server.service_, server.info_, server.next_id_++),
+        part_(server.budget_) {}
+
+  void read() {
+    if (reading_ || session_.closing() || session_.backlog() > RedisSession::kFrameMax ||
+        session_.unsent() > server_.limits_.unread_output) {
+      return;
+    }
+    reading_ = true;
+    socket_.read(buffer_, [self = shared_from_this()](std::error_code error, std::size_t size) {
+      if (self->alive_.expired() || !self->socket_.is_open()) {
+        return;
+      }
+      if (error) {
+        self->close();
+        return;
+      }
+      self->read_ = size;
+      if (!self->socket_.is_sealed()) {
+        self->run();
+      }
+      self->server_.answer_soon(self);
+    });
+  }
+
+  // The commands that were read, if they did not run yet: in the clear they run at once, while the
+  // processor's cache holds them.
+  void run() {
+    if (!read_ || !socket_.is_open()) {
+      return;
+    }
+    const std::size_t size = *std::exchange(read_, std::nullopt);
+    reading_ = false;
+    fed_ += size;
+    session_.feed({buffer_.data(), size});
+    report();
+    if (part_.hold(held())) {
+      await_decision();
+    } else {
+      close();
+    }
+  }
+
+  // Parked decisions append to the output between reads: flush() looks at those who wait for one.
+  void await_decision() {
+    if (session_.waiting() && !awaiting_) {
+      awaiting_ = true;
+      server_.awaiting_.push_back(shared_from_this());
+    }
+  }
+
+  void flush() {
+    awaiting_ = false;
+    if (!socket_.is_open()) {
+      return;
+    }
+    // A decision lets the commands behind it run: their answers count like those to a read.
+    if (!part_.hold(held())) {
+      close();
+      return;
+    }
+    await_decision();
+    write();
+    read();
+  }
+
+  void seal() {
+    if (!writing_ && socket_.is_open()) {
+      socket_.seal(session_.output());
+    }
+  }
+
+  // At once as far as the kernel takes it. One write at a time waits for the rest; what gathers
+  // meanwhile goes out after it.
+  void write() {
+    if (writing_ || !socket_.is_open()) {
+      return;
+    }
+    std::string& output = session_.output();
+    if (!output.empty()) {
+      std::error_code error;
+      const std::size_t sent = socket_.write_some(output, error);
+      if (error && error != asio::error::would_block) {
+        close();
+        return;
+      }
+      if (sent < output.size()) {
+        write_later(sent);
+        return;
+      }
+      ++written_;
+      output.clear();
+      if (output.capacity() > 2 * RedisSession::kArgMax) {
+        std::string().swap(output);
+      }
+    }
+    if (session_.closing()) {
+      close();
+    }
+  }
+
+  // Lets a client go that kept its connection busy without any progress since the time before.
+  void look(std::chrono::steady_clock::time_point now) {
+    const bool stuck =
+        writing_ || socket_.is_shaking_hands() || (session_.backlog() > 0 && !session_.waiting());
+    if (progress() != progress_) {
+      progressed_at_ = now;
+    }
+    if (!stuck || progress() != progress_) {
+      progress_ = progress();
+      stuck_since_ = now;
+    } else if (now - stuck_since_ >= server_.limits_.patience) {
+      close();
+    }
+  }
+
+  void renew() {
+    if (!session_.renew()) {
+      close();
+    }
+  }
+
+  // The server goes; what the loop still holds of this connection must not touch the gateway.
+  void end() {
+    session_.end();
+    socket_.close();
+  }
+
+  // As exact as looks are frequent; too late rather than too early.
+  [[nodiscard]] std::optional<TimePoint> last_request(TimePoint now) const override {
+    if (progress() == 0) {
+      return std::nullopt;
+    }
+    const bool busy = writing_ || session_.waiting();
+    return busy || progress() != progress_ ? now : progressed_at_;
+  }
+
+  void close() override {
+    end();
+    server_.limiter_.remove(*this);
+    server_.connections_.erase(shared_from_this());
+  }
+
+ private:
+  // What the node's operator should know of.
+  void report() {
+    const char* why = nullptr;
+    if (session_.met_http()) {
+      why =
+          "it speaks HTTP here: a web page that somebody has open, or a client that means the "
+          "port of --http";
+    } else if (session_.take_failed_login()) {
+      why = "it shows a token that nobody has";
+    } else if (session_.take_met_unknown()) {
+      why =
+          "it sends commands that Brigade does not have: caches, and limiters that keep counters "
+          "in "
+          "Redis, do not work here, and some limit nothing then";
+    }
+    if (why != nullptr) {
+      server_.service_.refused_client(Protocol::kRedis, socket_.remote().address.to_string(), why);
+    }
+  }
+  // Grows with every command that is run and every write that is finished.
+  [[nodiscard]] std::size_t progress() const { return fed_ - session_.backlog() + written_; }
+  [[nodiscard]] std::size_t held() const { return session_.held() + sending_.capacity(); }
+
+  void write_later(std::size_t sent) {
+    writing_ = true;
+    sending_.clear();
+    std::swap(sending_, session_.output());
+    socket_.write(std::string_view(sending_).substr(sent),
+                  [self = shared_from_this()](std::error_code error, std::size_t) {
+                    self->writing_ = false;
+                    if (self->alive_.expired()) {
+                      return;
+                    }
+                    if (error) {
+                      self->close();
+                      return;
+                    }
+                    ++self->written_;
+                    if (self->sending_.capacity() > 2 * RedisSession::kArgMax) {
+                      std::string().swap(self->sending_);
+                    }
+                    self->write();
+                    self->read();
+                  });
+  }
+
+  RedisServer& server_;
+  std::weak_ptr<int> alive_;
+  ClientSocket socket_;
+  RedisSession session_;
+  MemoryBudget::Part part_;
+  std::array<char, kReadBytes> buffer_{};
+  std::string sending_;
+  std::optional<std::size_t> read_;  // bytes in buffer_ that run() takes
+  std::size_t fed_ = 0;              // bytes
+  std::size_t written_ = 0;          // writes that were finished
+  std::size_t progress_ = 0;         // when it was looked at last
+  TimePoint progressed_at_;          // at the latest, as seen then
+  TimePoint stuck_since_ = std::chrono::steady_clock::now();
+  bool reading_ = false;  // until the commands have run
+  bool writing_ = false;
+  bool awaiting_ = false;
+};
+
+RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
+                         DecisionService& service, RedisLimits limits)
+    : io_(io),
+      watch_(io),
+      service_(service),
+      limits_(limits),
+      budget_(std::make_shared<MemoryBudget>(limits.held)),
+      limiter_(limits.connections),
+      listener_(std::move(acceptor), [this](Socket socket) { accepted(std::move(socket)); }) {
+  // Clients look here for a primary that has loaded its data and is in no Redis Cluster.
+  info_ =
+      "# Server\r\nredis_version:7.0.0\r\nserver:brigade\r\nredis_mode:standalone\r\n\r\n"
+      "# Persistence\r\nloading:0\r\n\r\n"
+      "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n"
+      "# Cluster\r\ncluster_enabled:0\r\n";
+  watch();
+}
+
+RedisServer::~RedisServer() {
+  alive_.reset();
+  awaiting_.clear();
+  due_.clear();
+  for (const auto& connection : connections_) {
+    connection->end();
+  }
+}
+
+void RedisServer::accepted(Socket socket) {
+  const Remote remote = remote_of(socket);
+  const auto now = std::chrono::steady_clock::now();
+  const auto place = limiter_.make_room(remote.address, remote.on_this_machine, now);
+  if (place == ConnectionLimiter::Place::kNone) {
+    service_.refused_client(Protocol::kRedis, remote.address.to_string(), kAllBusy);
+    constexpr std::string_view kFull = "-ERR max number of clients reached\r\n";
+    std::error_code ignored;
+    socket.non_blocking(true, ignored);
+    socket.write_some(asio::buffer(kFull), ignored);
+    return;
+  }
+  auto connection = std::make_shared<Connection>(*this, std::move(socket));
+  connections_.insert(connection);
+  limiter_.add(*connection, remote.address, place, now);
+  connection->read();
+}
+
+void RedisServer::watch() {
+  watch_.expires_after(limits_.patience / 4);
+  watch_.async_wait([this, alive = std::weak_ptr<int>(alive_)](std::error_code stopped) {
+    if (stopped || alive.expired()) {
+      return;
+    }
+    const auto now = std::chrono::steady_clock::now();
+    const std::vector<std::shared_ptr<Connection>> all(connections_.begin(), connections_.end());
+    for (const auto& connection : all) {
+      connection->look(now);
+    }
+    watch();
+  });
+}
+
+void RedisServer::renew_callers() {
+  const std::vector<std::shared_ptr<Connection>> all(connections_.begin(), connections_.end());
+  for (const auto& connection : all) {
+    connection->renew();
+  }
+}
+
+void RedisServer::answer_soon(std::shared_ptr<Connection> connection) {
+  if (due_.empty()) {
+    asio::post(io_, [this, alive = std::weak_ptr<int>(alive_)] {
+      if (!alive.expired()) {
+        answer();
+      }
+    });
+  }
+  due_.push_back(std::move(connection));
+}
+
+// One step after the other for all connections: code that the processor has just run is still in
+// its cache then, and with TLS there is more than that holds.
+void RedisServer::answer() {
+  answering_.swap(due_);
+  for (const auto& connection : answering_) {
+    connection->run();
+  }
+  for (const auto& connection : answering_) {
+    connection->seal();
+  }
+  for (const auto& connection : answering_) {
+    connection->write();
+  }
+  for (const auto& connection : answering_) {
+    connection->read();
+  }
+  answering_.clear();
+}
+
+void RedisServer::flush() {
+  const auto awaited = std::exchange(awaiting_, {});
+  for (const auto& connection : awaited) {
+    connection->flush();
+  }
+}
+
+}  // namespace brigade::api

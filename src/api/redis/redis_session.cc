@@ -1,0 +1,303 @@
+#include "api/redis/redis_session.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "api/redis/redis_arguments.h"
+
+namespace brigade::api {
+namespace {
+
+// The longest line of put_line().
+constexpr std::size_t kLineMax = 24;
+
+// A line of a whole number; returns its end.
+inline char* put_line(char* at, char kind, std::int64_t value) {
+  *at++ = kind;
+  if (value >= 0 && value <= 9) {
+    *at++ = static_cast<char>('0' + value);
+  } else {
+    at = std::to_chars(at, at + kLineMax - 3, value).ptr;
+  }
+  *at++ = '\r';
+  *at++ = '\n';
+  return at;
+}
+
+// What is no length: not all of it is here, or it is none.
+constexpr std::int64_t kIncompleteLength = -1;
+constexpr std::int64_t kBrokenLength = -2;
+
+// A number of at most `most` up to CRLF; `at` moves behind that.
+inline std::int64_t read_length(const char*& at, const char* end, std::int64_t most) {
+  constexpr std::ptrdiff_t kDigitsMax = 16;
+  const char* const begin = at;
+  const char* next = begin;
+  std::int64_t value = 0;
+  for (; next != end && *next >= '0' && *next <= '9'; ++next) {
+    value = value * 10 + (*next - '0');
+    if (value > most || next - begin >= kDigitsMax) {
+      return kBrokenLength;
+    }
+  }
+  if (next == end || (next + 1 == end && *next == '\r')) {
+    return kIncompleteLength;
+  }
+  if (next == begin || next[0] != '\r' || next[1] != '\n') {
+    return kBrokenLength;
+  }
+  at = next + 2;
+  return value;
+}
+
+}  // namespace
+
+void RedisSession::end() {
+  if (!std::exchange(ended_, true)) {
+    service_.abandon(*this);
+  }
+}
+
+void RedisSession::add_number(std::int64_t value) {
+  std::array<char, kLineMax> line;
+  const char* const end = put_line(line.data(), ':', value);
+  out_->append(line.data(), static_cast<std::size_t>(end - line.data()));
+}
+
+// In one piece: every append costs as much as the digits of a number.
+void RedisSession::add_numbers(const Numbers& values) {
+  std::array<char, (1 + std::tuple_size_v<std::array<std::int64_t, 5>>)*kLineMax> lines;
+  char* end = put_line(lines.data(), '*', static_cast<std::int64_t>(values.size()));
+  for (const std::int64_t value : values) {
+    end = put_line(end, ':', value);
+  }
+  out_->append(lines.data(), static_cast<std::size_t>(end - lines.data()));
+}
+
+void RedisSession::add_bulk(std::string_view text) {
+  *out_ += '$';
+  *out_ += std::to_string(text.size());
+  *out_ += "\r\n";
+  *out_ += text;
+  *out_ += "\r\n";
+}
+
+void RedisSession::add_error(std::string_view text) {
+  *out_ += '-';
+  // A client's own words may be quoted in it: they must not end the line.
+  std::replace_copy_if(
+      text.begin(), text.end(), std::back_inserter(*out_),
+      [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  *out_ += "\r\n";
+}
+
+void RedisSession::add_null() {
+  *out_ += resp3_ ? "_\r\n" : "$-1\r\n";
+}
+
+void RedisSession::feed(std::string_view bytes) {
+  if (closing_) {
+    return;
+  }
+  if (at_ == input_.size()) {
+    input_.clear();
+    at_ = 0;
+    if (input_.capacity() > 2 * kArgMax) {
+      input_.shrink_to_fit();
+    }
+  } else if (at_ > kArgMax) {
+    input_.erase(0, at_);
+    at_ = 0;
+  }
+  input_ += bytes;
+  run();
+}
+
+void RedisSession::run() {
+  service_.begin_batch();
+  run_batch();
+  service_.end_batch();
+}
+
+void RedisSession::run_batch() {
+  while (!closing_ && awaited_.size() < kAwaitedMax && at_ < input_.size()) {
+    const std::size_t begin = at_;
+    const Parsed parsed = parse();
+    if (parsed == Parsed::kIncomplete) {
+      at_ = begin;
+      if (input_.size() - at_ > kFrameMax) {
+        add_error("ERR Protocol error: request too large");
+        closing_ = true;
+      }
+      return;
+    }
+    if (parsed == Parsed::kBroken) {
+      closing_ = true;
+      return;
+    }
+    if (!args_.empty()) {
+      execute();
+    }
+  }
+}
+
+RedisSession::Parsed RedisSession::parse() {
+  args_.clear();
+  return input_[at_] == '*' ? parse_array() : parse_inline();
+}
+
+RedisSession::Parsed RedisSession::parse_inline() {
+  const std::size_t end = input_.find('\n', at_);
+  if (end == std::string::npos) {
+    if (input_.size() - at_ > kArgMax) {
+      add_error("ERR Protocol error: too big inline request");
+      return Parsed::kBroken;
+    }
+    return Parsed::kIncomplete;
+  }
+  std::string_view line(input_.data() + at_, end - at_);
+  at_ = end + 1;
+  if (!line.empty() && line.back() == '\r') {
+    line.remove_suffix(1);
+  }
+  while (!line.empty()) {
+    const std::size_t space = line.find(' ');
+    if (space != 0) {
+      args_.push_back(line.substr(0, space));
+    }
+    line.remove_prefix(space == std::string_view::npos ? line.size() : space + 1);
+    if (args_.size() > kArgsMax) {
+      add_error("ERR Protocol error: too many arguments");
+      return Parsed::kBroken;
+    }
+  }
+  return Parsed::kCommand;
+}
+
+RedisSession::Parsed RedisSession::broken(const char* why) {
+  add_error(why);
+  return Parsed::kBroken;
+}
+
+RedisSession::Parsed RedisSession::parse_array() {
+  const char* at = input_.data() + at_ + 1;
+  const char* const end = input_.data() + input_.size();
+  const std::int64_t count = read_length(at, end, kArgsMax);
+  if (count < 0) {
+    return count == kIncompleteLength ? Parsed::kIncomplete
+                                      : broken("ERR Protocol error: invalid multibulk length");
+  }
+  for (std::int64_t i = 0; i < count; ++i) {
+    if (at == end) {
+      return Parsed::kIncomplete;
+    }
+    if (*at != '$') {
+      return broken("ERR Protocol error: expected '$'");
+    }
+    ++at;
+    const std::int64_t size = read_length(at, end, kFrameMax);
+    if (size < 0) {
+      return size == kIncompleteLength ? Parsed::kIncomplete
+                                       : broken("ERR Protocol error: invalid bulk length");
+    }
+    if (end - at < size + 2) {
+      return Parsed::kIncomplete;
+    }
+    args_.emplace_back(at, static_cast<std::size_t>(size));
+    at += size;
+    if (at[0] != '\r' || at[1] != '\n') {
+      return broken("ERR Protocol error: a bulk string must end with CRLF");
+    }
+    at += 2;
+  }
+  at_ = static_cast<std::size_t>(at - input_.data());
+  return Parsed::kCommand;
+}
+
+void RedisSession::execute() {
+  const std::string_view name = args_.front();
+  if (std::any_of(args_.begin(), args_.end(),
+                  [](std::string_view one) { return one.size() > kArgMax; })) {
+    add_error("ERR expected arguments of at most 64 KiB");
+    return;
+  }
+  if (caller_.restricted() && !may_run(name)) {
+    return;
+  }
+  if (in_transaction_) {
+    execute_in_transaction(name);
+  } else if (same(name, "CL.THROTTLE")) {
+    throttle();
+  } else if (same(name, "BRIGADE.ACQUIRE")) {
+    acquire(false);
+  } else if (same(name, "BRIGADE.PEEK")) {
+    acquire(true);
+  } else if (same(name, "BRIGADE.SETTLE")) {
+    settle();
+  } else {
+    execute_common(name);
+  }
+}
+
+// ---- awaited decisions ----
+
+void RedisSession::await(Awaited command) {
+  command.resp3 = resp3_;
+  awaited_.push_back(std::move(command));
+  out_ = &awaited_.back().behind;
+}
+
+std::size_t RedisSession::unsent() const {
+  std::size_t sum = output_.size();
+  for (const Awaited& one : awaited_) {
+    sum += one.answer.size() + one.behind.size();
+  }
+  return sum;
+}
+
+template <class Reply>
+void RedisSession::answer(std::uint64_t token, const Reply& reply) {
+  const auto command =
+      std::lower_bound(awaited_.begin(), awaited_.end(), token,
+                       [](const Awaited& one, std::uint64_t value) { return one.token < value; });
+  if (command == awaited_.end() || command->token != token || command->answered) {
+    return;
+  }
+  command->answered = true;
+  std::string* const next = std::exchange(out_, &command->answer);
+  const bool resp3 = std::exchange(resp3_, command->resp3);
+  reply(*command);
+  resp3_ = resp3;
+  out_ = next;
+  while (!awaited_.empty() && awaited_.front().answered) {
+    output_ += awaited_.front().answer;
+    output_ += awaited_.front().behind;
+    awaited_.pop_front();
+  }
+  if (awaited_.empty()) {
+    out_ = &output_;
+  }
+  if (backlog() > 0) {
+    run();
+  }
+}
+
+void RedisSession::decided(std::uint64_t token, const node::Decision& decision) {
+  answer(token, [&](const Awaited& command) {
+    if (command.shape == Shape::kThrottle) {
+      reply_throttle(decision, command.refill);
+    } else {
+      reply_acquire(decision, command.user);
+    }
+  });
+}
+
+void RedisSession::settled(std::uint64_t token, const node::SettleReply& reply) {
+  answer(token, [&](const Awaited&) { reply_settle(reply); });
+}
+
+}  // namespace brigade::api

@@ -1,0 +1,65 @@
+#include "api/config/users_file.h"
+
+#include <doctest/doctest.h>
+
+namespace brigade::api::users_file_test {
+
+using access::Permission;
+
+const std::string kOne = "sha256:" + std::string(64, '1');
+const std::string kTwo = "sha256:" + std::string(64, '2');
+
+std::string wrong(const std::string& text) {
+  const auto users = read_users(text, "users.yaml");
+  return users ? "" : users.error().message;
+}
+
+TEST_CASE("every field of a users file") {
+  const auto users = read_users(R"(
+# who may do what
+anonymous: [metrics]
+users:
+  - name: checkout
+    secrets: [")" + kOne + R"(", ")" +
+                                    kTwo +
+                                    R"("]
+    may: [decide]
+    limits: ["checkout/*", api]
+    keys: ["eu:*"]
+)",
+                                "users.yaml");
+  REQUIRE(users.has_value());
+  CHECK(users->anonymous()->may.allow(Permission::kMetrics));
+  REQUIRE(users->all().size() == 1);
+  const access::User& user = *users->all()[0];
+  CHECK(user.name == "checkout");
+  CHECK(user.secrets.size() == 2);
+  CHECK(user.may.allow(Permission::kDecide));
+  CHECK_FALSE(user.may.allow(Permission::kRead));
+  CHECK(user.limits == std::vector<std::string>{"checkout/*", "api"});
+  CHECK(user.keys == std::vector<std::string>{"eu:*"});
+}
+
+TEST_CASE("what is wrong is told with its line") {
+  const std::string user = "{name: a, may: [read], secrets: [\"" + kOne + "\"]";
+  CHECK(wrong("users: [" + user + "}]").empty());
+  CHECK(wrong("users: []").empty());
+  CHECK(wrong("users:\n - " + user + ", may: [write]}") == "users.yaml:2: a: 'may' is given twice");
+  CHECK(wrong("users:\n - {name: b, may: [write]}") ==
+        "users.yaml:2: b: may: expected decide, read, metrics or operate, got 'write'");
+  CHECK(wrong("users:\n - " + user + ", limits: []}") ==
+        "users.yaml:2: a: limits: expected one at least; leave the field out for all");
+  CHECK(wrong("users: [" + user + ", limits: ['a*b']}]").find("with a * behind") !=
+        std::string::npos);
+  CHECK(wrong("users: [" + user + ", limit: x}]").find("did you mean `limits`") !=
+        std::string::npos);
+  CHECK(wrong("users: [{name: a b}]").find("expected a name of at most 64") != std::string::npos);
+  CHECK(wrong("users: [{name: a, may: [read]}]").find("a needs a secret") != std::string::npos);
+  CHECK(wrong("users: [" + user + "}, " + user + "}]") == "users.yaml: two users have the name a");
+  CHECK(wrong("users: [").find("is not closed") != std::string::npos);
+  CHECK_FALSE(wrong("").empty());
+  // A token in the place of its hash must not get into a log.
+  CHECK(wrong("users: [{name: a, secrets: [brg_secret]}]").find("brg_") == std::string::npos);
+}
+
+}  // namespace brigade::api::users_file_test
