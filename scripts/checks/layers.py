@@ -29,7 +29,7 @@ NODE_ROOMS = {
     "owner": {"types", "store"},
     "allocator": {"types", "store"},
     "shard": {"types", "store", "owner", "allocator"},
-    "cluster": {"types", "store", "owner", "allocator", "shard"},
+    "cluster": {"types", "store", "lease", "owner", "allocator", "shard"},
     "decide": {"types", "store", "lease", "owner", "allocator", "shard", "cluster"},
     "admin": {"types", "store", "lease", "owner", "allocator", "shard", "cluster", "decide"},
 }
