@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/int128.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::bucket {
 namespace {
@@ -15,10 +16,7 @@ using base::Tokens;
 constexpr std::size_t kMaxName = 128;
 constexpr std::size_t kMaxPriorities = 16;
 // What fills within this is quick (protocol 6.3).
-constexpr std::int64_t kQuickSeconds = 10;
-// What has so many tokens and fills within this is spread (protocol 6.2).
-constexpr base::Tokens kSpreadFrom = Tokens::whole(100);
-constexpr std::int64_t kSpreadSeconds = 120;
+constexpr std::int64_t kQuickFillSeconds = 10;
 
 bool is_name_char(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -127,18 +125,11 @@ Status validate_shares(const LimitSpec& spec) {
 // asked with every decision about a key.
 bool LimitSpec::fills_slowly() const {
   return static_cast<base::Wide>(burst.micro()) * 1000 >
-         static_cast<base::Wide>(rate.nano_per_second()) * kQuickSeconds;
+         static_cast<base::Wide>(rate.nano_per_second()) * kQuickFillSeconds;
 }
 
 bool LimitSpec::is_spread() const {
-  if (mode != Mode::kShared || per_key || charges || has_windows() || spread == Spread::kNo ||
-      blocked()) {
-    return false;
-  }
-  return spread == Spread::kYes ||
-         (burst >= kSpreadFrom &&
-          static_cast<base::Wide>(burst.micro()) * 1000 <=
-              static_cast<base::Wide>(rate.nano_per_second()) * kSpreadSeconds);
+  return has_shares(kind_of(*this));
 }
 
 bool reserves(const LimitSpec& spec) {
