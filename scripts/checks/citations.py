@@ -1,10 +1,10 @@
-"""Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in docs/protocol.md, and every other
-page that a comment names is there."""
+"""Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in docs/internals/protocol.md, and
+every other page that a comment names is there."""
 import re
 
 from common import ROOT, report, sources
 
-PAGE = "docs/protocol.md"
+PAGE = "docs/internals/protocol.md"
 FOLDERS = ("src", "schema", "tests", "bench", "fuzz", "scripts", "cmake", "docs")
 SUFFIXES = (".h", ".cc", ".capnp", ".py", ".cmake", ".txt", ".md", "")
 
@@ -12,12 +12,12 @@ DEFINED = re.compile(r"^(?:#+ (\d+(?:\.\d+)?)\b|\| (L\d+) \|)", re.M)
 NUMBER = r"(?:\d+(?:\.\d+)?|L\d+)\b"
 GAP = r"(?:\s|//|#)+"  # a citation may go on in the next line of its comment
 CITED = re.compile(rf"\b[Pp]rotocol{GAP}({NUMBER}(?:(?:,|{GAP}and|{GAP}to){GAP}{NUMBER})*)")
-NAMED = re.compile(r"(?<![\w./-])((?:docs/)?[a-z][a-z-]*\.md)\b")
+NAMED = re.compile(r"(?<![\w./-])((?:[a-z-]+/)*[a-z][a-z-]*\.md)\b")
 UNKNOWN = re.compile(r"\b((?:[Ss]emantics|[Aa]lgorithms) \d[\d.]*\b)")
 
 
 def problems(text, defined, pages):
-    """Yields (offset, what is wrong) of each citation that leads nowhere. `pages`: names of pages that exist; None: any."""
+    """Yields (offset, what is wrong) of each citation that leads nowhere. `pages`: paths of pages below docs/; None: any."""
     for citation in CITED.finditer(text):
         for number in re.findall(NUMBER, citation.group(1)):
             if number not in defined:
@@ -34,14 +34,14 @@ def self_test():
     assert defined == {"3", "3.4", "L2"}, defined
     for text, wrong in (("// (protocol 3.4, L2 and 3), docs/here.md", 0), ("// protocol 3.5", 1), ("// protocol 3 to\n// 9.1", 1),
                         ("// Protocol\n  // L20, 3.4", 1), ("the Redis protocol, 3 of them", 0), ("// docs/gone.md, gone.md", 2),
-                        ("// semantics 3.4", 1)):
-        found = list(problems(text, defined, {"here.md"}))
+                        ("// semantics 3.4", 1), ("// docs/sub/deep.md, sub/deep.md", 0), ("// docs/deep.md, docs/sub/here.md", 2)):
+        found = list(problems(text, defined, {"here.md", "sub/deep.md"}))
         assert len(found) == wrong, (text, found)
 
 
 def violations(root=ROOT):
     defined = {section or rule for section, rule in DEFINED.findall((root / PAGE).read_text())}
-    pages = {path.name for path in [*root.glob("*.md"), *root.glob("docs/*.md")]}
+    pages = {path.relative_to(root).as_posix().removeprefix("docs/") for path in [*root.glob("*.md"), *root.glob("docs/**/*.md")]}
     found = []
     for path in [*sources(SUFFIXES, FOLDERS, root), *sorted(root.glob("*.md"))]:
         if path == root / "scripts/checks/citations.py":
