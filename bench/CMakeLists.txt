@@ -3,3 +3,8 @@ add_executable(brigade-bench allocations.cc borrow.cc decision.cc main.cc solo_n
 target_include_directories(brigade-bench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(brigade-bench PRIVATE brigade_app brigade_warnings)
 brigade_together(brigade-bench)
+
+# The load generator of the rows with many keys. It includes nothing of src/.
+add_executable(brigade-load load/connection.cc load/generator.cc load/keys.cc load/main.cc)
+target_link_libraries(brigade-load PRIVATE brigade_warnings)
+brigade_together(brigade-load)

@@ -64,8 +64,16 @@ class Server:
     def __init__(self, folder, name, command):
         self.name = name
         self.log = os.path.join(folder, f"{name}.log")
+        self.command = command
+        self.start()
+
+    def start(self):
         with open(self.log, "w") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
 
     @property
     def pid(self):
@@ -83,8 +91,7 @@ class Server:
             try:
                 self.process.wait(timeout=10)
             except subprocess.TimeoutExpired:
-                self.process.kill()
-                self.process.wait()
+                self.kill()
 
 
 class Node(Server):
@@ -150,12 +157,12 @@ class Bench:
             await_true(node.ready, f"{node.name} was not ready")
         return nodes
 
-    def redis(self):
-        """Without persistence: Redis at its fastest."""
+    def redis(self, *flags, binary=None):
+        """Without persistence, unless `flags` ask for it: Redis at its fastest."""
         port, = free_ports(1)
-        server = self.start(Server(self.folder, "redis", [
-            tool("redis-server", "redis-server"), "--bind", HOST, "--port", str(port), "--save", "",
-            "--appendonly", "no", "--dir", self.folder]))
+        server = self.start(Server(self.folder, f"redis-{port}", [
+            binary or tool("redis-server", "redis-server"), "--bind", HOST, "--port", str(port), "--save", "",
+            "--appendonly", "no", "--dir", tempfile.mkdtemp(dir=self.folder), *flags]))
         server.port = port
         await_true(lambda: server.alive() and answers(port), "redis-server did not answer")
         return server
