@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/did_you_mean.h"
+#include "base/duration_text.h"
 #include "gossip/messages.h"
 #include "net/address.h"
 
@@ -23,6 +24,7 @@ namespace brigade::app {
 namespace {
 
 using base::Error;
+using base::parse_duration;
 
 constexpr std::size_t kMaxName = 64;
 constexpr std::chrono::nanoseconds kNever{0};
@@ -35,7 +37,7 @@ constexpr std::uint64_t kMemoryMin = std::uint64_t{16} << 20U;
 
 void add_node_flags(CLI::App& node, NodeOptions& options);
 
-// Splits "12ms" into 12 and "ms"; nullopt without leading digits.
+// Splits "12MiB" into 12 and "MiB"; nullopt without leading digits.
 std::optional<std::pair<std::uint64_t, std::string_view>> split_number(std::string_view text) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -53,6 +55,10 @@ bool is_hostname(const std::string& text) {
 
 bool is_name(const std::string& text) {
   return text.size() <= kMaxName && is_hostname(text);
+}
+
+CLI::Validator duration_validator() {
+  return {base::duration_error, "DURATION"};
 }
 
 CLI::Validator size_validator() {
@@ -414,32 +420,6 @@ base::Status check(const NodeOptions& options) {
     return status;
   }
   return check_listeners(options);
-}
-
-CLI::Validator duration_validator() {
-  return CLI::Validator(
-      [](std::string& text) {
-        return parse_duration(text) ? std::string()
-                                    : "expected a duration such as 200ms, 5s or 1h, got " + text;
-      },
-      "DURATION");
-}
-
-std::optional<std::chrono::nanoseconds> parse_duration(const std::string& text) {
-  constexpr std::uint64_t kLongest = 3'600'000'000'000'000'000;  // ns: a million hours
-  static constexpr std::array<std::pair<std::string_view, std::uint64_t>, 5> kUnits{
-      {{"us", 1'000},
-       {"ms", 1'000'000},
-       {"s", 1'000'000'000},
-       {"m", 60'000'000'000},
-       {"h", 3'600'000'000'000}}};
-  const auto number = split_number(text);
-  for (const auto& [unit, nanoseconds] : kUnits) {
-    if (number && number->second == unit && number->first <= kLongest / nanoseconds) {
-      return std::chrono::nanoseconds(static_cast<std::int64_t>(number->first * nanoseconds));
-    }
-  }
-  return std::nullopt;
 }
 
 std::optional<std::uint64_t> parse_size(const std::string& text) {

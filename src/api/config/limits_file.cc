@@ -10,6 +10,7 @@
 #include <yaml-cpp/yaml.h>
 
 #include "api/config/yaml_fields.h"
+#include "base/duration_text.h"
 #include "base/number.h"
 
 namespace brigade::api {
@@ -20,18 +21,10 @@ using base::Tokens;
 using bucket::LimitSpec;
 using bucket::Permille;
 
-// "30s", "1.5h", "s": a length of time; a missing number is one.
-std::optional<double> parse_seconds(std::string_view text) {
-  static const std::map<std::string_view, double> kUnits{
-      {"ms", 1e-3}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
-  const std::size_t unit = text.find_first_not_of("0123456789.");
-  const auto scale =
-      kUnits.find(unit == std::string_view::npos ? std::string_view() : text.substr(unit));
-  if (scale == kUnits.end()) {
-    return std::nullopt;
-  }
-  const auto count = unit == 0 ? std::optional(1.0) : base::read_number(text.substr(0, unit));
-  return count ? std::optional(*count * scale->second) : std::nullopt;
+// Parses a duration whose number may be left out, as in the rate "100/s".
+std::optional<base::Duration> parse_period(std::string_view text) {
+  const bool bare_unit = text.find_first_of("0123456789.") == std::string_view::npos;
+  return bare_unit ? base::parse_duration("1" + std::string(text)) : base::parse_duration(text);
 }
 
 std::optional<Tokens> tokens(std::string_view text) {
@@ -74,11 +67,11 @@ class Reader : public YamlFields {
   }
   Field duration(base::Duration& out) {
     return [this, &out](const YAML::Node& node) {
-      const auto value = parse_seconds(text(node, "a duration"));
-      if (!value || *value > 1e6) {
+      const auto value = parse_period(text(node, "a duration"));
+      if (!value || *value > base::seconds(1'000'000)) {
         expected(node, "a duration such as 200ms or 5s");
       } else {
-        out = base::Duration(std::llround(*value * 1e9));
+        out = *value;
       }
     };
   }
@@ -287,12 +280,13 @@ base::Result<bucket::DeclaredRate> read_rate(std::string_view text) {
     return expected;
   }
   const auto amount = tokens(text.substr(0, slash));
-  const auto period = parse_seconds(text.substr(slash + 1));
-  if (!amount || !period || *period < 1e-3 || *period > 1e9) {
+  const auto period = parse_period(text.substr(slash + 1));
+  if (!amount || !period || *period < base::milliseconds(1) ||
+      *period > base::seconds(1'000'000'000)) {
     return expected;
   }
-  const bucket::DeclaredRate rate{.amount = *amount,
-                                  .period = std::chrono::microseconds(std::llround(*period * 1e6))};
+  const auto rounded = std::chrono::floor<std::chrono::microseconds>(*period + base::Duration(500));
+  const bucket::DeclaredRate rate{.amount = *amount, .period = rounded};
   if (base::Rate::of(rate.amount, rate.period).nano_per_second() == base::Rate::kMaxNano) {
     return Error{"rate: expected at most 4.6e9 tokens per second"};
   }

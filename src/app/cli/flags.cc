@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "app/cli/own_token.h"
-#include "app/options.h"
+#include "base/duration_text.h"
 #include "base/number.h"
 
 namespace brigade::cli {
@@ -60,7 +60,7 @@ std::shared_ptr<NodeFlags> add_reply_flags(CLI::App& command) {
                      "file with the certificates to trust; implies --tls (or BRIGADE_TLS_CA)");
   command.add_flag("--json", flags->as_json, "print the node's JSON answer");
   command.add_option("--timeout", flags->timeout, "how long the node may take to answer")
-      ->check(app::duration_validator())
+      ->check(duration_validator())
       ->capture_default_str();
   return flags;
 }
@@ -142,8 +142,12 @@ json amount_json(const std::string& text) {
   return value;
 }
 
+CLI::Validator duration_validator() {
+  return {base::duration_error, "DURATION"};
+}
+
 long long milliseconds_of(const std::string& text) {
-  const auto duration = app::parse_duration(text).value_or(std::chrono::nanoseconds(0));
+  const auto duration = base::parse_duration(text).value_or(std::chrono::nanoseconds(0));
   return std::chrono::ceil<std::chrono::milliseconds>(duration).count();
 }
 

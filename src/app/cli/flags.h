@@ -50,7 +50,9 @@ int tell(const Outcome& outcome);
 CLI::Validator amount();
 // A number for JSON: whole ones without a fraction. Requires: it passed amount().
 json amount_json(const std::string& text);
-// Whole milliseconds, rounded up. Requires: it passed app::duration_validator().
+// Validates a duration such as 200ms.
+CLI::Validator duration_validator();
+// Whole milliseconds, rounded up. Requires: it passed duration_validator().
 long long milliseconds_of(const std::string& text);
 
 }  // namespace brigade::cli

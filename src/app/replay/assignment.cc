@@ -4,8 +4,8 @@
 #include <charconv>
 #include <cmath>
 
-#include "app/options.h"
 #include "base/check.h"
+#include "base/duration_text.h"
 #include "base/key_hash.h"
 
 namespace brigade::replay {
@@ -30,7 +30,7 @@ Result<AssignmentSpec> parse_assignment(std::string_view text) {
     return AssignmentSpec{.kind = Kind::kOne, .node = std::string(rest)};
   }
   if (name == "moving") {
-    const auto period = app::parse_duration(std::string(rest));
+    const auto period = base::parse_duration(rest);
     if (period && *period > base::Duration::zero()) {
       return AssignmentSpec{.kind = Kind::kMoving, .node = {}, .period = *period};
     }

@@ -14,7 +14,6 @@
 #include "app/cli/flags.h"
 #include "app/cli/http_client.h"
 #include "app/cli/own_token.h"
-#include "app/options.h"
 #include "app/replay/analysis.h"
 #include "app/replay/assignment.h"
 #include "app/replay/decimal.h"
@@ -265,7 +264,7 @@ void add_replay_command(CLI::App& app, int& exit_code) {
       ->check(CLI::Range(1, 256))
       ->capture_default_str();
   command->add_option("--timeout", flags->timeout, "how long a node may take to answer a request")
-      ->check(app::duration_validator())
+      ->check(cli::duration_validator())
       ->capture_default_str();
   command->add_flag("--json", flags->as_json, "print JSON");
   cli::add_token_flag(*command, flags->token_file);
