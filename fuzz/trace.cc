@@ -1,5 +1,5 @@
 // Traces and access logs: an error with a place, or requests in the order of time.
-#include "app/replay/trace.h"
+#include "cli/replay/trace.h"
 
 #include <sstream>
 

@@ -19,9 +19,10 @@ add_subdirectory(net)
 add_subdirectory(api)
 add_subdirectory(envoy)
 add_subdirectory(sim)
-# Client commands take sanitizers two minutes to compile.
+# The node process and the client commands take sanitizers two minutes to compile.
 if(NOT BRIGADE_SANITIZE)
   add_subdirectory(app)
+  add_subdirectory(cli)
 endif()
 add_subdirectory(attack)
 
@@ -34,7 +35,7 @@ add_executable(test_sockets
   e2e/redis_server_test.cc
   e2e/sealed_mesh_test.cc)
 target_include_directories(test_sockets PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(test_sockets PRIVATE brigade_app brigade_test_main brigade_warnings)
+target_link_libraries(test_sockets PRIVATE brigade_cli brigade_test_main brigade_warnings)
 brigade_together(test_sockets)
 add_test(NAME sockets COMMAND test_sockets)
 set_tests_properties(sockets PROPERTIES LABELS e2e TIMEOUT 120)

@@ -20,7 +20,10 @@ ROOMS = {
     "envoy": {"base", "access", "bucket", "node", "api"},
     "sim": {"base", "bucket", "forecast", "gossip", "raft", "node", "wire"},
 }
-ROOMS["app"] = set(ROOMS)
+# The node process and the client commands never include each other: only the entry point knows both.
+ROOMS["app"] = set(ROOMS) - {"sim"}
+ROOMS["cli"] = set(ROOMS) - {"app"}
+ROOMS["program"] = {"base", "app", "cli"}
 # The rooms of src/node: each may include itself and these.
 NODE_ROOMS = {
     "types": set(),
@@ -38,17 +41,17 @@ LIBRARIES = {
     "capnp/": {"wire"},
     "kj/": {"wire"},
     "rocksdb/": {"storage"},
-    "asio": {"net", "api", "app"},
+    "asio": {"net", "api", "app", "cli"},
     "http_parser.h": {"api"},
     "nghttp2/": {"envoy"},
     "protozero/": {"envoy"},
     "yaml-cpp/": {"api", "envoy"},
-    "nlohmann/": {"api", "app", "envoy"},
-    "CLI/": {"app", "sim"},
+    "nlohmann/": {"api", "app", "cli", "envoy"},
+    "CLI/": {"app", "cli", "program", "sim"},
     "spdlog/": {"app"},
     "openssl/": {"access", "secure"},
-    "sys/": {"host", "app", "net", "storage", "secure"},
-    "thread": {"storage", "app", "net"},
+    "sys/": {"host", "app", "cli", "net", "storage", "secure"},
+    "thread": {"storage", "app", "cli", "net"},
     "mutex": {"storage", "app", "net"},
 }
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')

@@ -1,5 +1,5 @@
 // The client of client commands over real loopback sockets.
-#include "app/cli/http_client.h"
+#include "cli/http_client.h"
 
 #include <string>
 #include <thread>

@@ -1,0 +1,54 @@
+brigade_room(cli
+  SOURCES
+    answer_text.cc
+    api_call.cc
+    command_tree.cc
+    commands.cc
+    completions.cc
+    control_commands.cc
+    decide_commands.cc
+    document_commands.cc
+    flags.cc
+    http_client.cc
+    http_reply.cc
+    json_read.cc
+    key_commands.cc
+    keys_status.cc
+    limit_changes.cc
+    limit_commands.cc
+    man_page.cc
+    own_token.cc
+    rate_unit.cc
+    show_commands.cc
+    show_tables.cc
+    table.cc
+    terminal.cc
+    top_command.cc
+    top_figures.cc
+    top_text.cc
+    usage_errors.cc
+    user_commands.cc
+    users_edit.cc
+    forecast/backtest.cc
+    forecast/command.cc
+    forecast/report.cc
+    forecast/series.cc
+    replay/access_log.cc
+    replay/analysis.cc
+    replay/assignment.cc
+    replay/command.cc
+    replay/decimal.cc
+    replay/driver.cc
+    replay/node_link.cc
+    replay/over_admission.cc
+    replay/pipeline.cc
+    replay/protocol.cc
+    replay/report.cc
+    replay/target.cc
+    replay/trace.cc
+  DEPS brigade_api brigade_envoy brigade_forecast brigade_host brigade_access brigade_secure brigade_net brigade_asio
+       CLI11::CLI11 nlohmann_json::nlohmann_json)
+# The demo's build compiles this room quickly.
+if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
+  target_compile_options(brigade_cli PRIVATE -Og)
+endif()

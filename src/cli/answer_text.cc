@@ -1,0 +1,157 @@
+#include "cli/answer_text.h"
+
+#include <array>
+#include <ctime>
+
+#include "cli/flags.h"
+#include "cli/table.h"
+
+namespace brigade::cli {
+namespace {
+
+// What an override says: "pin 100, no-lend".
+std::string settings_text(const json& override_) {
+  std::vector<std::string> settings;
+  for (const char* key : {"pin", "min", "max"}) {
+    if (at(override_, key).is_number()) {
+      settings.push_back(std::string(key) + " " + number_text(number_at(override_, key)));
+    }
+  }
+  if (const std::string rate = text_at(override_, "rate"); rate == "0") {
+    settings.emplace_back("blocked");
+  } else if (!rate.empty()) {
+    settings.push_back("rate " + rate + ", burst " + number_text(number_at(override_, "burst")));
+  }
+  if (flag_at(override_, "freeze")) {
+    settings.emplace_back("freeze");
+  }
+  if (flag_at(override_, "no_lend")) {
+    settings.emplace_back("no-lend");
+  }
+  return joined(settings);
+}
+
+std::string expiry_text(const json& override_, double now_ms) {
+  const double expires_ms = number_at(override_, "expires_ms");
+  if (expires_ms <= 0) {
+    return "never";
+  }
+  return expires_ms <= now_ms ? "expired" : "in " + span_text((expires_ms - now_ms) / 1000);
+}
+
+// As this machine's clock shows it.
+std::string time_text(double ms) {
+  const auto seconds = static_cast<std::time_t>(ms / 1000);
+  std::tm local{};
+  std::array<char, 32> text{};
+  localtime_r(&seconds, &local);
+  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &local)};
+}
+
+}  // namespace
+
+Outcome acquire_outcome(const json& answer) {
+  const bool admitted = flag_at(answer, "admitted");
+  Outcome outcome{.exit_code = admitted ? kOk : kNegative};
+  if (admitted) {
+    outcome.out = "admitted";
+  } else if (number_at(answer, "retry_after_ms") <= -2) {
+    outcome.out = "refused for good: it is blocked, or the cost is more than it can ever hold";
+  } else {
+    const bool charged = at(answer, "overdraft").is_number();
+    outcome.out =
+        (charged ? "charged above the limit, which admits again after " : "refused, retry after ") +
+        milliseconds_text(number_at(answer, "retry_after_ms"));
+  }
+  if (const std::string limit = text_at(answer, "refused_by"); !limit.empty()) {
+    outcome.out += ", by " + printable(limit);
+  }
+  outcome.out += ", remaining " + number_text(number_at(answer, "remaining"));
+  if (const std::string source = text_at(answer, "source"); !source.empty()) {
+    outcome.out +=
+        ", source " + printable(source) + (source == "shadow" ? ": it would refuse" : "");
+  }
+  if (const std::string reservation = text_at(answer, "reservation"); !reservation.empty()) {
+    outcome.out += ", reservation " + printable(reservation);
+  }
+  if (const double overdraft = number_at(answer, "overdraft"); overdraft > 0) {
+    outcome.out += ", not charged " + number_text(overdraft);
+  }
+  outcome.out += '\n';
+  return outcome;
+}
+
+Outcome wait_note(const json& limit, long long wait_ms) {
+  const std::string allowed = text_at(at(limit, "queue"), "max_wait");
+  const std::string name = text_at(limit, "name");
+  if (allowed.empty() || milliseconds_of(allowed) >= wait_ms) {
+    return {};
+  }
+  const bool none = milliseconds_of(allowed) == 0;
+  return {.exit_code = kOk,
+          .out = {},
+          .err = printable("brigade: " + name + " lets no request wait" +
+                           (none ? "" : " longer than " + allowed) + "; `queue: {max_wait: " +
+                           milliseconds_text(static_cast<double>(wait_ms)) +
+                           "}` in its declaration would allow it") +
+                 '\n'};
+}
+
+Outcome settle_outcome(const json& answer) {
+  return {.exit_code = kOk,
+          .out = "settled, refunded " + number_text(number_at(answer, "refunded")) +
+                 ", overdraft " + number_text(number_at(answer, "overdraft")) + '\n',
+          .err = {}};
+}
+
+std::string warnings_text(const std::vector<std::string>& warnings) {
+  std::string text;
+  for (const std::string& warning : warnings) {
+    text += "brigade: warning: " + printable(warning) + '\n';
+  }
+  return text;
+}
+
+Outcome done_outcome(const std::string& what, const json& answer) {
+  Outcome outcome{.out = what + '\n'};
+  if (const auto laggards = texts_at(answer, "laggards"); !laggards.empty()) {
+    outcome.exit_code = kNegative;
+    outcome.err = "brigade: committed, but not served yet by " + printable(joined(laggards)) + '\n';
+  }
+  outcome.err += warnings_text(texts_at(answer, "warnings"));
+  return outcome;
+}
+
+Outcome transfer_outcome(const json& answer) {
+  return {.exit_code = kOk,
+          .out = "moved " + number_text(number_at(answer, "tokens")) + " tokens\n",
+          .err = {}};
+}
+
+std::string events_text(const json& answer) {
+  Table table({{"TIME"}, {"WHO"}, {"LIMIT"}, {"FROM"}, {"TO"}, {"AT NODE"}});
+  for (const json& one : list_at(answer, "events")) {
+    const std::string member = text_at(one, "member");
+    const std::string key = text_at(one, "key");
+    table.row({time_text(number_at(one, "at_ms")), or_dash(text_at(one, "who")),
+               or_dash(text_at(one, "limit") + (member.empty() ? "" : " on " + member) +
+                       (key.empty() ? "" : ", key " + key)),
+               or_dash(text_at(one, "from")), or_dash(text_at(one, "to")), text_at(one, "node")});
+  }
+  return table.empty() ? "no events\n" : table.text();
+}
+
+Outcome overrides_outcome(const json& answer, double now_ms) {
+  Table table({{"LIMIT"}, {"NODE"}, {"OVERRIDE"}, {"EXPIRES"}, {"AUTHOR"}, {"REASON"}});
+  for (const json& one : list_at(answer, "overrides")) {
+    const std::string key = text_at(one, "key");
+    table.row({text_at(one, "limit"), key.empty() ? text_at(one, "node") : "key " + key,
+               settings_text(one), expiry_text(one, now_ms), or_dash(text_at(one, "author")),
+               or_dash(text_at(one, "reason"))});
+  }
+  return {.exit_code = kOk,
+          .out = table.empty() ? "no overrides\n" : table.text(),
+          .err = warnings_text(texts_at(answer, "warnings"))};
+}
+
+}  // namespace brigade::cli

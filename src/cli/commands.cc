@@ -1,0 +1,16 @@
+#include "cli/commands.h"
+
+namespace brigade::cli {
+
+void add_client_commands(CLI::App& app, int& exit_code) {
+  add_show_commands(app, exit_code);
+  add_top_command(app, exit_code);
+  add_limit_commands(app, exit_code);
+  add_decide_commands(app, exit_code);
+  add_control_commands(app, exit_code);
+  add_document_commands(app, exit_code);
+  add_user_commands(app, exit_code);
+  add_key_commands(app, exit_code);
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,305 @@
+// override set, list, clear; reset; transfer; drain, leave, remove.
+#include <chrono>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "api/config/limits_file.h"
+#include "cli/answer_text.h"
+#include "cli/commands.h"
+#include "cli/flags.h"
+
+namespace brigade::cli {
+namespace {
+
+std::string text_of(const json& body) {
+  return body.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+double wall_ms() {
+  return std::chrono::duration<double, std::milli>(
+             std::chrono::system_clock::now().time_since_epoch())
+      .count();
+}
+
+// Who did it, for those who look later.
+std::string user_name() {
+  const char* const name = std::getenv("USER");
+  return name != nullptr ? name : "";
+}
+
+// An override's subject: a member's bucket, or a key. --node names the member here; members' names
+// have no colon, so that a HOST:PORT given with --node is the node to talk to, as everywhere.
+struct Subject {
+  std::string limit;
+  std::vector<std::string> nodes;
+  std::string member;
+  std::string key;
+};
+
+void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
+  command.add_option("LIMIT", subject.limit, "name of the limit")->required();
+  command
+      .add_option("--node", subject.nodes,
+                  "the member whose bucket it is; given as HOST:PORT besides, the node to talk to")
+      ->allow_extra_args(false)
+      ->each([&subject, &flags](const std::string& text) {
+        (text.find(':') == std::string::npos ? subject.member : flags.node) = text;
+      });
+  command.add_option("--key", subject.key, "the key that it is about, in place of a member");
+}
+
+std::string target_of(const Subject& subject) {
+  const std::string limit = "/v1/overrides/" + percent_encoded(subject.limit);
+  return subject.key.empty() ? limit + "/" + percent_encoded(subject.member)
+                             : limit + "?key=" + percent_encoded(subject.key);
+}
+
+std::string text_of(const Subject& subject) {
+  return "override of " + subject.limit +
+         (subject.key.empty() ? " on " + subject.member : " for the key " + subject.key);
+}
+
+// Nothing: it is one or the other.
+std::optional<Outcome> mistake_in(const Subject& subject) {
+  if (subject.member.empty() == subject.key.empty()) {
+    return failed("expected --node with the name of the member whose bucket it is, or --key");
+  }
+  return std::nullopt;
+}
+
+struct Override {
+  Subject subject;
+  std::string pin;
+  std::string min;
+  std::string max;
+  std::string rate;
+  std::string burst;
+  bool block = false;
+  std::string lasting;
+  std::string reason;
+  std::string author = user_name();
+  bool freeze = false;
+  bool no_lend = false;
+};
+
+json body_of(const Override& wanted) {
+  json body = {{"reason", wanted.reason}};
+  const auto add = [&](const char* key, const std::string& tokens) {
+    if (!tokens.empty()) {
+      body[key] = amount_json(tokens);
+    }
+  };
+  add("pin", wanted.pin);
+  add("min", wanted.min);
+  add("max", wanted.max);
+  add("burst", wanted.burst);
+  if (!wanted.rate.empty()) {
+    body["rate"] = wanted.rate;
+  }
+  if (wanted.block) {
+    body["block"] = true;
+  }
+  if (wanted.freeze) {
+    body["freeze"] = true;
+  }
+  if (wanted.no_lend) {
+    body["no_lend"] = true;
+  }
+  if (!wanted.author.empty()) {
+    body["author"] = wanted.author;
+  }
+  if (!wanted.lasting.empty()) {
+    body["for_ms"] = milliseconds_of(wanted.lasting);
+  }
+  return body;
+}
+
+int set_override(const NodeFlags& flags, const Override& wanted) {
+  const Subject& subject = wanted.subject;
+  if (const auto mistake = mistake_in(subject)) {
+    return tell(*mistake);
+  }
+  const std::string what = text_of(subject) + " is set";
+  return run(
+      flags,
+      {.ask = {.method = "PUT", .target = target_of(subject), .body = text_of(body_of(wanted))},
+       .show = [what](const json& answer) { return done_outcome(what, answer); }});
+}
+
+void add_override_set(CLI::App& parent, int& exit_code) {
+  CLI::App* command =
+      parent.add_subcommand("set", "set what one key, or one node's bucket of a limit, may have");
+  const auto wanted = std::make_shared<Override>();
+  const auto flags = add_reply_flags(*command);
+  add_subject(*command, wanted->subject, *flags);
+  CLI::Option_group* settings = command->add_option_group("settings", "one or more of");
+  settings->add_option("--pin", wanted->pin, "size, exactly")->check(amount());
+  settings->add_option("--min", wanted->min, "size, at least")->check(amount());
+  settings->add_option("--max", wanted->max, "size, at most")->check(amount());
+  settings->add_flag("--freeze", wanted->freeze, "keep the size as it is");
+  settings->add_flag("--no-lend", wanted->no_lend, "lend nothing to other nodes");
+  settings->add_option("--rate", wanted->rate, "of a key: its rate, such as 1000/s")
+      ->check(CLI::Validator(
+          [](const std::string& text) {
+            const auto rate = api::read_rate(text);
+            return rate ? std::string() : rate.error().message;
+          },
+          "RATE"));
+  settings->add_option("--burst", wanted->burst, "of a key: its burst")->check(amount());
+  settings->add_flag("--block", wanted->block, "of a key: refuse everything");
+  settings->require_option(1, 0);
+  command->add_option("--for", wanted->lasting, "how long it lasts (default: until cleared)")
+      ->check(duration_validator());
+  command->add_option("--reason", wanted->reason, "why, for those who look later")->required();
+  command->add_option("--author", wanted->author, "who (default: USER)");
+  command->callback([flags, wanted, &exit_code] { exit_code = set_override(*flags, *wanted); });
+}
+
+void add_override_clear(CLI::App& parent, int& exit_code) {
+  CLI::App* command = parent.add_subcommand("clear", "end an override");
+  const auto subject = std::make_shared<Subject>();
+  const auto flags = add_reply_flags(*command);
+  add_subject(*command, *subject, *flags);
+  command->callback([flags, subject, &exit_code] {
+    if (const auto mistake = mistake_in(*subject)) {
+      exit_code = tell(*mistake);
+      return;
+    }
+    const std::string what = text_of(*subject) + " ended";
+    exit_code =
+        run(*flags, {.ask = {.method = "DELETE", .target = target_of(*subject)},
+                     .show = [what](const json& answer) { return done_outcome(what, answer); }});
+  });
+}
+
+void add_override(CLI::App& app, int& exit_code) {
+  CLI::App* parent =
+      app.add_subcommand("override", "manual control of one key, or of one node's bucket");
+  parent->require_subcommand(1);
+  add_override_set(*parent, exit_code);
+  CLI::App* list = parent->add_subcommand("list", "overrides in force, with author and reason");
+  const auto flags = add_node_flags(*list);
+  list->callback([flags, &exit_code] {
+    exit_code = run(*flags, {.ask = {.target = "/v1/overrides"}, .show = [](const json& answer) {
+                               return overrides_outcome(answer, wall_ms());
+                             }});
+  });
+  add_override_clear(*parent, exit_code);
+}
+
+void add_reset(CLI::App& app, int& exit_code) {
+  CLI::App* command =
+      app.add_subcommand("reset", "make a bucket whole again: at most one burst more");
+  const auto subject = std::make_shared<Subject>();
+  command->add_option("LIMIT", subject->limit, "name of the limit")->required();
+  command->add_option("--key", subject->key, "whose bucket, where each key has one");
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, subject, &exit_code] {
+    json body = {{"limit", subject->limit}};
+    std::string what = "bucket of " + subject->limit;
+    if (!subject->key.empty()) {
+      body["key"] = subject->key;
+      what += " for the key " + subject->key;
+    }
+    exit_code =
+        run(*flags, {.ask = {.method = "POST", .target = "/v1/reset", .body = text_of(body)},
+                     .show = [what = what + " is full again"](const json& answer) {
+                       return done_outcome(what, answer);
+                     }});
+  });
+}
+
+struct Transfer {
+  std::string limit;
+  std::string from;
+  std::string to;
+  std::string tokens;
+};
+
+void add_transfer(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("transfer", "move tokens from one node to another");
+  const auto wanted = std::make_shared<Transfer>();
+  command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
+  command->add_option("--from", wanted->from, "member that gives")->required();
+  command->add_option("--to", wanted->to, "member that gets")->required();
+  command->add_option("--tokens", wanted->tokens, "how many")->required()->check(amount());
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, wanted, &exit_code] {
+    const json body = {{"limit", wanted->limit},
+                       {"from", wanted->from},
+                       {"to", wanted->to},
+                       {"tokens", amount_json(wanted->tokens)}};
+    exit_code =
+        run(*flags, {.ask = {.method = "POST", .target = "/v1/transfer", .body = text_of(body)},
+                     .show = &transfer_outcome});
+  });
+}
+
+ApiCall post(const char* target, const json& body, std::string what) {
+  return {
+      .ask = {.method = "POST", .target = target, .body = text_of(body)},
+      .show = [what = std::move(what)](const json& answer) { return done_outcome(what, answer); }};
+}
+
+void add_leaving(CLI::App& app, int& exit_code) {
+  CLI::App* drain =
+      app.add_subcommand("drain", "have a node hand its rights back and admit nothing");
+  const auto undo = std::make_shared<bool>(false);
+  drain->add_flag("--undo", *undo, "have a drained node take part again");
+  const auto drain_flags = add_node_flags(*drain);
+  drain->callback([drain_flags, undo, &exit_code] {
+    const char* const what =
+        *undo ? "takes part again"
+              : "drained: admits nothing until `brigade drain --undo` or a restart";
+    exit_code =
+        run(*drain_flags, post("/v1/drain", json{{"undo", *undo}}, what), base::seconds(10));
+  });
+  CLI::App* leave = app.add_subcommand("leave", "have a node leave the cluster for good");
+  const auto leave_flags = add_node_flags(*leave);
+  leave->callback([leave_flags, &exit_code] {
+    exit_code =
+        run(*leave_flags, post("/v1/leave", json::object(), "left the cluster"), base::seconds(30));
+  });
+
+  CLI::App* recover =
+      app.add_subcommand("recover", "bring a shard back that has lost most of its voters for good");
+  const auto shard = std::make_shared<std::uint32_t>(0);
+  const auto confirmed = std::make_shared<bool>(false);
+  recover->add_option("SHARD", *shard, "its number, as in `brigade shards`")->required();
+  recover->add_flag("--yes", *confirmed, "the lost voters' disks are lost, and never come back");
+  const auto recover_flags = add_node_flags(*recover);
+  recover->callback([recover_flags, shard, confirmed, &exit_code] {
+    exit_code = run(*recover_flags,
+                    post("/v1/recover", {{"shard", *shard}, {"confirmed", *confirmed}},
+                         "shard " + std::to_string(*shard) +
+                             " is back: apply the file with the limits again, if they may have "
+                             "changed lately"),
+                    base::seconds(15));
+  });
+
+  CLI::App* remove = app.add_subcommand("remove", "have the cluster forget a dead node");
+  const auto name = std::make_shared<std::string>();
+  remove->add_option("NODE", *name, "name of the member")->required();
+  const auto remove_flags = add_node_flags(*remove);
+  remove->callback([remove_flags, name, &exit_code] {
+    const json body = {{"node", *name}};
+    exit_code = run(*remove_flags, post("/v1/remove", body,
+                                        "removed " + *name +
+                                            "; it still has the cluster's keys file, if there is "
+                                            "one: `brigade keys new --add` begins to change the "
+                                            "key, if others may have it"));
+  });
+}
+
+}  // namespace
+
+void add_control_commands(CLI::App& app, int& exit_code) {
+  add_override(app, exit_code);
+  add_reset(app, exit_code);
+  add_transfer(app, exit_code);
+  add_leaving(app, exit_code);
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,154 @@
+#include "cli/flags.h"
+
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+#include "base/duration_text.h"
+#include "base/number.h"
+#include "cli/own_token.h"
+
+namespace brigade::cli {
+namespace {
+
+// What amounts are at most, in tokens: what a node accepts.
+constexpr double kAmountMax = 1e12;
+constexpr std::string_view kHttps = "https://";  // may stand before a node's address
+
+std::string node_address(const NodeFlags& flags) {
+  if (!flags.node.empty()) {
+    return flags.node;
+  }
+  const char* const said = std::getenv("BRIGADE_NODE");
+  return said != nullptr && *said != '\0' ? said : kDefaultNode;
+}
+
+// What to trust, if the node is to be asked under TLS.
+base::Result<std::optional<secure::ServerTrust>> trust_of(const NodeFlags& flags, bool https) {
+  const char* const said = std::getenv("BRIGADE_TLS_CA");
+  const std::string file = !flags.tls_ca.empty() ? flags.tls_ca : said != nullptr ? said : "";
+  if (!flags.tls && !https && file.empty()) {
+    return std::optional<secure::ServerTrust>();
+  }
+  auto trust = secure::ServerTrust::of(file);
+  if (!trust) {
+    return trust.error();
+  }
+  return std::optional(std::move(trust).value());
+}
+
+std::optional<double> read_amount(const std::string& text) {
+  const auto value = base::read_number(text);
+  return value && *value >= 0 && *value <= kAmountMax ? value : std::nullopt;
+}
+
+}  // namespace
+
+void add_token_flag(CLI::App& command, std::string& file) {
+  command.add_option("--token-file", file,
+                     "file with the token to show (or BRIGADE_TOKEN; default "
+                     "~/.config/brigade/token)");
+}
+
+std::shared_ptr<NodeFlags> add_reply_flags(CLI::App& command) {
+  auto flags = std::make_shared<NodeFlags>();
+  add_token_flag(command, flags->token_file);
+  command.add_flag("--tls", flags->tls, "speak TLS with the node");
+  command.add_option("--tls-ca", flags->tls_ca,
+                     "file with the certificates to trust; implies --tls (or BRIGADE_TLS_CA)");
+  command.add_flag("--json", flags->as_json, "print the node's JSON answer");
+  command.add_option("--timeout", flags->timeout, "how long the node may take to answer")
+      ->check(duration_validator())
+      ->capture_default_str();
+  return flags;
+}
+
+std::shared_ptr<NodeFlags> add_node_flags(CLI::App& command) {
+  auto flags = add_reply_flags(command);
+  command.add_option("--node", flags->node,
+                     std::string("HOST:PORT of a node's HTTP address (or BRIGADE_NODE; default ") +
+                         kDefaultNode + ")");
+  return flags;
+}
+
+int tell(const Outcome& outcome) {
+  const std::size_t written = std::fwrite(outcome.out.data(), 1, outcome.out.size(), stdout);
+  if (std::fflush(stdout) != 0 || written < outcome.out.size()) {
+    std::fputs("brigade: the output cannot be written: it is not complete\n", stderr);
+    return kFailed;
+  }
+  std::fwrite(outcome.err.data(), 1, outcome.err.size(), stderr);
+  return outcome.exit_code;
+}
+
+base::Result<NodeAccess> access_by(const NodeFlags& flags) {
+  std::string said = node_address(flags);
+  const bool https = said.starts_with(kHttps);
+  if (https) {
+    said.erase(0, kHttps.size());
+  }
+  auto address = net::parse_host_port(said);
+  if (!address) {
+    return base::Error{"--node or BRIGADE_NODE: " + address.error().message +
+                       "; a node's --http address is meant, port 7422 by default"};
+  }
+  auto token = own_token(flags.token_file);
+  if (!token) {
+    return token.error();
+  }
+  auto trust = trust_of(flags, https);
+  if (!trust) {
+    return trust.error();
+  }
+  return NodeAccess{.address = std::move(address).value(),
+                    .token = std::move(token).value(),
+                    .trust = std::move(trust).value()};
+}
+
+int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer) {
+  const auto access = access_by(flags);
+  if (!access) {
+    return tell(failed(access.error().message));
+  }
+  const HttpPatience patience{.answering =
+                                  base::milliseconds(milliseconds_of(flags.timeout)) + longer};
+  ClientRequest ask = call.ask;
+  ask.token = access->token;
+  ask.trust = access->trust;
+  const auto reply = http_request(access->address, ask, patience);
+  if (!reply) {
+    const Outcome outcome = failed(reply.error().message);
+    return call.complains ? tell(outcome) : outcome.exit_code;
+  }
+  return tell(outcome_of(call, *reply, flags.as_json));
+}
+
+CLI::Validator amount() {
+  return CLI::Validator(
+      [](std::string& text) {
+        return read_amount(text) ? std::string()
+                                 : "expected a number of tokens from 0 to 1e12, got " + text;
+      },
+      "TOKENS");
+}
+
+json amount_json(const std::string& text) {
+  const double value = read_amount(text).value_or(0);
+  if (value == std::floor(value)) {
+    return static_cast<std::int64_t>(value);
+  }
+  return value;
+}
+
+CLI::Validator duration_validator() {
+  return {base::duration_error, "DURATION"};
+}
+
+long long milliseconds_of(const std::string& text) {
+  const auto duration = base::parse_duration(text).value_or(std::chrono::nanoseconds(0));
+  return std::chrono::ceil<std::chrono::milliseconds>(duration).count();
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,58 @@
+// Flags that client commands share, and how a command runs.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <CLI/CLI.hpp>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "cli/api_call.h"
+#include "net/address.h"
+#include "secure/server_trust.h"
+
+namespace brigade::cli {
+
+constexpr const char* kDefaultNode = "127.0.0.1:7422";
+
+struct NodeFlags {
+  std::string node;  // HOST:PORT; empty: BRIGADE_NODE, else kDefaultNode
+  std::string token_file;
+  bool tls = false;
+  std::string tls_ca;  // a file; empty: BRIGADE_TLS_CA, else what this machine trusts
+  std::string timeout = "30s";
+  bool as_json = false;
+};
+
+// Adds --token-file to a command.
+void add_token_flag(CLI::App& command, std::string& file);
+// Adds --node, --token-file, --tls, --tls-ca, --timeout and --json to a command.
+std::shared_ptr<NodeFlags> add_node_flags(CLI::App& command);
+// The same without --node, for commands where it names a member.
+std::shared_ptr<NodeFlags> add_reply_flags(CLI::App& command);
+
+// Whom to ask, and how.
+struct NodeAccess {
+  net::HostPort address;
+  std::string token;
+  std::optional<secure::ServerTrust> trust;  // none: in the clear
+};
+base::Result<NodeAccess> access_by(const NodeFlags& flags);
+
+// Asks the node and prints what comes of it. `longer` is added to the time it may take.
+int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer = base::Duration(0));
+// Prints and returns the exit code.
+int tell(const Outcome& outcome);
+
+// A validator: an amount of tokens >= 0.
+CLI::Validator amount();
+// A number for JSON: whole ones without a fraction. Requires: it passed amount().
+json amount_json(const std::string& text);
+// Validates a duration such as 200ms.
+CLI::Validator duration_validator();
+// Whole milliseconds, rounded up. Requires: it passed duration_validator().
+long long milliseconds_of(const std::string& text);
+
+}  // namespace brigade::cli

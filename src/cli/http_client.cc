@@ -1,0 +1,254 @@
+#include "cli/http_client.h"
+
+#include <array>
+#include <chrono>
+#include <csignal>
+#include <span>
+#include <system_error>
+#include <vector>
+
+#include <asio/buffer.hpp>
+#include <asio/connect.hpp>
+#include <asio/io_context.hpp>
+#include <asio/ip/address.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/write.hpp>
+
+#include "secure/tls_session.h"
+
+namespace brigade::cli {
+namespace {
+
+using asio::ip::tcp;
+using base::Error;
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr const char* kOtherNode = "say which node with --node HOST:PORT or BRIGADE_NODE";
+
+std::string in_seconds(base::Duration duration) {
+  return std::to_string(std::chrono::ceil<std::chrono::seconds>(duration).count()) + " s";
+}
+
+// One connection and what runs on it, step by step.
+class Exchange {
+ public:
+  explicit Exchange(const net::HostPort& address) : address_(address), socket_(io_) {}
+
+  base::Status connect(base::Duration patience) {
+    deadline_ = SteadyClock::now() + patience;
+    std::error_code error;
+    std::vector<tcp::endpoint> endpoints;
+    const auto numeric = asio::ip::make_address(address_.host, error);
+    if (!error) {
+      endpoints.emplace_back(numeric, address_.port);
+    } else {
+      // The system's resolver has time limits of its own.
+      tcp::resolver resolver(io_);
+      for (const auto& entry :
+           resolver.resolve(address_.host, std::to_string(address_.port), error)) {
+        endpoints.push_back(entry.endpoint());
+      }
+      if (error) {
+        return Error{"cannot find the node's host " + address_.host + ": " + error.message() +
+                     "; " + kOtherNode};
+      }
+    }
+    error = run([&](auto done) { asio::async_connect(socket_, endpoints, done); });
+    if (error) {
+      const std::string why = error == asio::error::timed_out
+                                  ? "no connection within " + in_seconds(patience)
+                                  : error.message();
+      return Error{"cannot reach a node at " + address_.text() + ": " + why +
+                   ". Is `brigade node` running there? Else " + kOtherNode};
+    }
+    return base::ok();
+  }
+
+  // From now on all is said under TLS. Requires: connect() succeeded.
+  base::Status seal(const secure::ServerTrust& trust) {
+    std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to a connection that may be closed
+    std::error_code error;
+    socket_.non_blocking(true, error);
+    tls_.emplace(socket_.native_handle(), trust, address_.host);
+    auto result = tls_->handshake();
+    while (!error && waits(result)) {
+      error = await(result);
+      result = error ? result : tls_->handshake();
+    }
+    if (!tls_->distrust().empty()) {
+      return Error{"the certificate of " + address_.text() + " " + tls_->distrust() +
+                   tls_->advice()};
+    }
+    if (error || result != Result::kDone) {
+      return Error{"what listens at " + address_.text() +
+                   " does not speak TLS: leave --tls out, or start the node with --tls-cert or "
+                   "--tls auto"};
+    }
+    return base::ok();
+  }
+
+  base::Result<HttpReply> ask(const std::string& request, base::Duration patience) {
+    deadline_ = SteadyClock::now() + patience;
+    // A server may answer and close before it has read everything: its answer counts, not that the
+    // rest could not be sent.
+    const auto unsent = write(request);
+    if (unsent == asio::error::timed_out) {
+      return late(patience);
+    }
+    HttpReplyReader reader;
+    auto state = HttpReplyReader::State::kMore;
+    bool silent = true;
+    std::array<char, 16384> bytes{};
+    while (state == HttpReplyReader::State::kMore) {
+      std::size_t size = 0;
+      const auto error = read(bytes, size);
+      if (error == asio::error::timed_out) {
+        return late(patience);
+      }
+      silent = silent && size == 0;
+      state = error ? reader.ended() : reader.feed({bytes.data(), size});
+    }
+    if (state == HttpReplyReader::State::kDone) {
+      return reader.reply();
+    }
+    if (reader.spoke_http()) {
+      return Error{"the node at " + address_.text() + " ended the connection before its answer"};
+    }
+    if (silent) {
+      return Error{"the connection to " + address_.text() +
+                   " ended without an answer: did the node stop? Client commands talk to its "
+                   "--http address (port 7422 by default), not to --peer; " +
+                   kOtherNode};
+    }
+    return Error{"what listens at " + address_.text() +
+                 " does not speak HTTP; client commands talk to a node's --http address (port "
+                 "7422 by default); " +
+                 kOtherNode};
+  }
+
+ private:
+  using Result = secure::TlsSession::Result;
+
+  static bool waits(Result result) {
+    return result == Result::kWaitsToRead || result == Result::kWaitsToWrite;
+  }
+  std::error_code await(Result result) {
+    const auto what = result == Result::kWaitsToRead ? asio::socket_base::wait_read
+                                                     : asio::socket_base::wait_write;
+    return run([&](auto done) { socket_.async_wait(what, done); });
+  }
+
+  std::error_code write(std::string_view rest) {
+    if (!tls_) {
+      return run([&](auto done) { asio::async_write(socket_, asio::buffer(rest), done); });
+    }
+    while (!rest.empty()) {
+      const auto progress = tls_->write(rest);
+      rest.remove_prefix(progress.bytes);
+      const std::error_code error = waits(progress.result) ? await(progress.result)
+                                    : progress.result == Result::kDone
+                                        ? std::error_code()
+                                        : asio::error::connection_reset;
+      if (error) {
+        return error;
+      }
+    }
+    return {};
+  }
+
+  std::error_code read(std::span<char> room, std::size_t& size) {
+    if (!tls_) {
+      return run([&](auto done) {
+        socket_.async_read_some(asio::buffer(room.data(), room.size()),
+                                [&size, done](std::error_code error, auto count) {
+                                  size = count;
+                                  done(error);
+                                });
+      });
+    }
+    while (true) {
+      const auto progress = tls_->read(room);
+      size = progress.bytes;
+      if (!waits(progress.result)) {
+        return progress.result == Result::kDone ? std::error_code() : asio::error::eof;
+      }
+      if (const auto error = await(progress.result)) {
+        return error;
+      }
+    }
+  }
+
+  [[nodiscard]] Error late(base::Duration patience) const {
+    return Error{"the node at " + address_.text() + " did not answer within " +
+                 in_seconds(patience)};
+  }
+
+  // Runs one asynchronous step to its end, or to the deadline: asio::error::timed_out.
+  template <class Start>
+  std::error_code run(Start start) {
+    std::error_code result = asio::error::would_block;
+    start([&result](std::error_code error, auto&&...) { result = error; });
+    io_.restart();
+    io_.run_until(deadline_);
+    if (result == asio::error::would_block) {
+      std::error_code ignored;
+      socket_.close(ignored);
+      io_.run();
+      return asio::error::timed_out;
+    }
+    return result;
+  }
+
+  const net::HostPort& address_;
+  asio::io_context io_;
+  tcp::socket socket_;
+  std::optional<secure::TlsSession> tls_;  // none: in the clear
+  SteadyClock::time_point deadline_;
+};
+
+}  // namespace
+
+base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
+                                     const HttpPatience& patience) {
+  Exchange exchange(address);
+  if (auto status = exchange.connect(patience.connecting); !status) {
+    return status.error();
+  }
+  if (ask.trust) {
+    if (auto status = exchange.seal(*ask.trust); !status) {
+      return status.error();
+    }
+  }
+  std::string request = ask.method + " " + ask.target + " HTTP/1.1\r\nHost: " + address.text() +
+                        "\r\nConnection: close\r\nAccept: application/json\r\n";
+  if (!ask.token.empty()) {
+    request += "Authorization: Bearer " + ask.token + "\r\n";
+  }
+  if (ask.method != "GET") {
+    request +=
+        "Content-Type: application/json\r\nContent-Length: " + std::to_string(ask.body.size()) +
+        "\r\n";
+  }
+  request += "\r\n" + ask.body;
+  return exchange.ask(request, patience.answering);
+}
+
+std::string percent_encoded(std::string_view text) {
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  constexpr std::string_view kPlain = "-._~";
+  std::string out;
+  for (const char c : text) {
+    const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+    if (letter || kPlain.find(c) != std::string_view::npos) {
+      out += c;
+      continue;
+    }
+    const auto byte = static_cast<unsigned char>(c);
+    out += '%';
+    out += kHex[byte >> 4U];
+    out += kHex[byte & 0xFU];
+  }
+  return out;
+}
+
+}  // namespace brigade::cli

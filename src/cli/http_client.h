@@ -1,0 +1,38 @@
+// A blocking HTTP/1.1 client for one request: connects, sends, reads the reply, closes.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "cli/http_reply.h"
+#include "net/address.h"
+#include "secure/server_trust.h"
+
+namespace brigade::cli {
+
+struct ClientRequest {
+  std::string method = "GET";
+  std::string target = "/";  // percent-encoded, with the query
+  std::string body;          // sent as JSON; GET has none
+  std::string token = {};    // to show; empty: none
+  // With it the connection is under TLS, and the server's certificate must be one of these.
+  std::optional<secure::ServerTrust> trust = std::nullopt;
+};
+
+struct HttpPatience {
+  base::Duration connecting = base::seconds(5);
+  base::Duration answering = base::seconds(30);  // from connected to the whole reply
+};
+
+// Any reply is a success, whatever its status. Errors say which address was asked, what happened
+// and how to ask another one.
+base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
+                                     const HttpPatience& patience = {});
+
+// One segment of a path: everything but letters, digits and -._~ as %XX.
+std::string percent_encoded(std::string_view text);
+
+}  // namespace brigade::cli

@@ -1,0 +1,104 @@
+// status, members, limits, buckets, refused, shards, events, health.
+#include <utility>
+
+#include "cli/answer_text.h"
+#include "cli/commands.h"
+#include "cli/flags.h"
+#include "cli/show_tables.h"
+
+namespace brigade::cli {
+namespace {
+
+using Text = std::string (*)(const json&);
+
+struct Show {
+  const char* name;
+  const char* description;
+  Text text;
+};
+
+ApiCall show(std::string target, Text text) {
+  return {.ask = {.target = std::move(target)}, .show = [text](const json& answer) {
+            return Outcome{.exit_code = kOk, .out = text(answer), .err = {}};
+          }};
+}
+
+std::string shown_members(const json& answer) {
+  return members_text(list_at(answer, "members"));
+}
+std::string shown_shards(const json& answer) {
+  return shards_text(list_at(answer, "shards"));
+}
+std::string shown_limits(const json& answer) {
+  return limits_text(list_at(answer, "limits"));
+}
+
+// A command without arguments that shows what the route of its name answers.
+void add_show(CLI::App& app, int& exit_code, const Show& shown) {
+  CLI::App* command = app.add_subcommand(shown.name, shown.description);
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, shown, &exit_code] {
+    exit_code = run(*flags, show(std::string("/v1/") + shown.name, shown.text));
+  });
+}
+
+void add_status(CLI::App& app, int& exit_code) {
+  CLI::App* command =
+      app.add_subcommand("status", "one screen: members, shards, the 10 busiest limits");
+  const auto all = std::make_shared<bool>(false);
+  command->add_flag("--all", *all, "every limit, with its buckets per node; --json has all, too");
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, all, &exit_code] {
+    const char* target = *all || flags->as_json ? "/v1/status" : "/v1/status?top=10";
+    exit_code = run(*flags, show(target, &status_text));
+  });
+}
+
+void add_show_of_limit(CLI::App& app, int& exit_code, const Show& shown) {
+  CLI::App* command = app.add_subcommand(shown.name, shown.description);
+  const auto name = std::make_shared<std::string>();
+  command->add_option("LIMIT", *name, "name of the limit")->required();
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, shown, name, &exit_code] {
+    exit_code = run(
+        *flags, show("/v1/" + std::string(shown.name) + "/" + percent_encoded(*name), shown.text));
+  });
+}
+
+}  // namespace
+
+void add_show_commands(CLI::App& app, int& exit_code) {
+  add_status(app, exit_code);
+  add_show(app, exit_code,
+           {"members", "the cluster's members, their addresses and load", &shown_members});
+  add_show(app, exit_code, {"shards", "the Raft shards: leader, term, voters", &shown_shards});
+
+  add_show(
+      app, exit_code,
+      {"events", "changes of limits and overrides: when, who, from what to what", &events_text});
+
+  CLI::App* limits = app.add_subcommand("limits", "declared limits, configured and effective");
+  const auto limits_flags = add_node_flags(*limits);
+  limits->callback([limits_flags, &exit_code] {
+    // The table shows what is effective; JSON has the declared fields.
+    const char* target = limits_flags->as_json ? "/v1/limits" : "/v1/status";
+    exit_code = run(*limits_flags, show(target, &shown_limits));
+  });
+
+  add_show_of_limit(app, exit_code, {"buckets", "one limit's tokens, node by node", &buckets_text});
+  add_show_of_limit(app, exit_code,
+                    {"refused", "the keys of a limit that are refused most", &refused_text});
+
+  CLI::App* health =
+      app.add_subcommand("health", "whether a node is ready: exit code 0, else why not");
+  const auto health_flags = add_node_flags(*health);
+  health->callback([health_flags, &exit_code] {
+    exit_code = run(*health_flags, {.ask = {.target = "/readyz"},
+                                    .show = {},
+                                    .unavailable_is_negative = true,
+                                    .raw = true,
+                                    .as_json = R"({"ready":true})"});
+  });
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,329 @@
+#include "cli/top_text.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <ctime>
+#include <iterator>
+#include <sstream>
+#include <utility>
+
+#include "cli/table.h"
+
+namespace brigade::cli {
+namespace {
+
+constexpr std::size_t kNodesWithoutScreen = 1000;
+constexpr std::size_t kEventsWithoutScreen = 20;
+
+bool begins_character(char c) {
+  return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U;
+}
+
+// At most so many characters; 0: all.
+std::string clipped(const std::string& text, std::size_t columns) {
+  std::size_t characters = 0;
+  for (std::size_t i = 0; columns > 0 && i < text.size(); ++i) {
+    if (begins_character(text[i]) && ++characters > columns) {
+      return text.substr(0, i);
+    }
+  }
+  return text;
+}
+
+// The time of day; the day, too, if it was another one than `now_ms`.
+std::string moment_text(double ms, double now_ms, bool seconds) {
+  const auto local = [](double at_ms) {
+    const auto whole = static_cast<std::time_t>(at_ms / 1000);
+    std::tm time{};
+    localtime_r(&whole, &time);
+    return time;
+  };
+  const std::tm time = local(ms);
+  const std::tm today = local(now_ms);
+  const bool same_day = time.tm_yday == today.tm_yday && time.tm_year == today.tm_year;
+  std::array<char, 32> text{};
+  const char* const format = seconds ? (same_day ? "%T" : "%F %T") : (same_day ? "%R" : "%F %R");
+  return {text.data(), std::strftime(text.data(), text.size(), format, &time)};
+}
+
+// Rates of some seconds are no more exact than this.
+std::string measured_text(const json& limit, const char* key) {
+  return number_text(std::round(10 * number_at(limit, key)) / 10);
+}
+
+std::string amount_of(long long count, const char* one, const char* many) {
+  return (count == 0 ? "no" : std::to_string(count)) + " " + (count == 1 ? one : many);
+}
+
+// ---- how it stands ----
+
+constexpr std::size_t kMembersNamed = 4;
+
+bool is_well(const json& member) {
+  return text_at(member, "state") == "alive" && !flag_at(member, "draining");
+}
+
+std::string health_text(const json& figures) {
+  const double now_ms = number_at(figures, "as_of_ms");
+  const auto& members = list_at(figures, "members");
+  std::vector<std::string> parts;
+  const auto odd = static_cast<std::size_t>(
+      std::count_if(members.begin(), members.end(), [](const json& one) { return !is_well(one); }));
+  for (const json& member : members) {
+    if (is_well(member)) {
+      continue;
+    }
+    if (parts.size() == kMembersNamed) {
+      parts.push_back(std::to_string(odd - kMembersNamed) + " more");
+      break;
+    }
+    const bool drains = flag_at(member, "draining");
+    std::string part =
+        text_at(member, "name") + " " + (drains ? "is draining" : text_at(member, "state"));
+    if (!drains && at(member, "since_ms").is_number()) {
+      part += " since " + moment_text(number_at(member, "since_ms"), now_ms, false);
+    }
+    parts.push_back(std::move(part));
+  }
+  if (parts.empty()) {
+    parts.push_back(amount_of(static_cast<long long>(members.size()), "node", "nodes") + " alive");
+  }
+  const auto leaderless = static_cast<long long>(number_at(figures, "leaderless_shards"));
+  parts.push_back(leaderless == 0
+                      ? "every shard led"
+                      : amount_of(leaderless, "shard has", "shards have") + " no leader");
+  const auto broken = static_cast<long long>(number_at(figures, "broken_copies"));
+  if (broken > 0) {
+    parts.push_back(amount_of(broken, "copy of a shard is broken", "copies of shards are broken"));
+  }
+  const auto& limits = list_at(figures, "limits");
+  const auto refusing = std::count_if(limits.begin(), limits.end(), [](const json& limit) {
+    return number_at(limit, "refused_per_s") > 0;
+  });
+  parts.push_back(amount_of(refusing, "limit refuses", "limits refuse"));
+  return joined(parts);
+}
+
+// ---- tables ----
+
+std::string mode_text(const json& limit) {
+  std::vector<std::string> modes{text_at(limit, "mode")};
+  if (at(limit, "per").is_string()) {
+    modes.push_back("per " + text_at(limit, "per"));
+  }
+  if (flag_at(limit, "shadow")) {
+    modes.emplace_back("shadow");
+  }
+  return joined(modes);
+}
+
+std::vector<json> in_order(std::vector<json> limits, TopOrder order) {
+  if (order == TopOrder::kOffered) {
+    std::sort(limits.begin(), limits.end(), [](const json& a, const json& b) {
+      return std::pair(number_at(b, "offered_per_s"), text_at(a, "name")) <
+             std::pair(number_at(a, "offered_per_s"), text_at(b, "name"));
+    });
+  } else if (order == TopOrder::kName) {
+    std::sort(limits.begin(), limits.end(),
+              [](const json& a, const json& b) { return text_at(a, "name") < text_at(b, "name"); });
+  }
+  return limits;
+}
+
+// What matters most is on the left: narrow terminals show no more.
+Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
+  const bool shadow = std::any_of(limits.begin(), limits.end(), [](const json& limit) {
+    return flag_at(limit, "shadow") || number_at(limit, "would_refuse_per_s") > 0;
+  });
+  std::vector<Column> titles{{"LIMIT"}};
+  for (const char* title : {"REFUSED/S", "ADMITTED/S", "OFFERED/S", "PRESSURE", "RATE"}) {
+    titles.push_back({title, Align::kRight});
+  }
+  if (shadow) {
+    titles.push_back({"WOULD REFUSE/S", Align::kRight});
+  }
+  titles.insert(titles.end(), {{"LENT/S", Align::kRight}, {"BORROWED/S", Align::kRight}, {"MODE"}});
+  Table table(std::move(titles));
+  const std::size_t name_most = columns == 0 ? 0 : std::max<std::size_t>(10, columns / 3);
+  for (const json& limit : limits) {
+    std::vector<std::string> cells{clipped(text_at(limit, "name"), name_most)};
+    for (const char* key : {"refused_per_s", "admitted_per_s", "offered_per_s"}) {
+      cells.push_back(measured_text(limit, key));
+    }
+    const json& pressure = at(limit, "pressure");
+    cells.push_back(
+        pressure.is_number() ? percent_text(std::round(100 * pressure.get<double>()) / 100) : "-");
+    cells.push_back(text_at(limit, "rate"));
+    if (shadow) {
+      cells.push_back(measured_text(limit, "would_refuse_per_s"));
+    }
+    cells.push_back(measured_text(limit, "lent_per_s"));
+    cells.push_back(measured_text(limit, "borrowed_per_s"));
+    cells.push_back(mode_text(limit));
+    table.row(std::move(cells));
+  }
+  return table;
+}
+
+// Those that are not well come first.
+Table nodes_table(const std::vector<json>& all, std::size_t most, double now_ms) {
+  std::vector<json> members;
+  for (const bool well : {false, true}) {
+    std::copy_if(all.begin(), all.end(), std::back_inserter(members),
+                 [&](const json& member) { return is_well(member) == well; });
+  }
+  Table table({{"NODE"},
+               {"STATE"},
+               {"SINCE"},
+               {"CPU", Align::kRight},
+               {"MEMORY", Align::kRight},
+               {"P99 MS", Align::kRight},
+               {"OFFERED/S", Align::kRight},
+               {"HTTP"}});
+  members.resize(std::min(members.size(), most));
+  for (const json& member : members) {
+    const std::string state = text_at(member, "state");
+    const json& load = at(member, "load");
+    const bool lives = state == "alive" && at(load, "cpu").is_number();
+    table.row({text_at(member, "name"), flag_at(member, "draining") ? "draining" : state,
+               at(member, "since_ms").is_number()
+                   ? moment_text(number_at(member, "since_ms"), now_ms, false)
+                   : "-",
+               lives ? percent_text(number_at(load, "cpu")) : "-",
+               lives ? bytes_text(number_at(load, "memory_bytes")) : "-",
+               lives ? measured_text(load, "request_ms_p99") : "-",
+               lives ? measured_text(load, "offered_per_s") : "-",
+               or_dash(text_at(at(member, "addresses"), "http"))});
+  }
+  return table;
+}
+
+std::string happened_text(const json& event) {
+  const std::string from = text_at(event, "from");
+  const std::string to = text_at(event, "to");
+  const std::string member = text_at(event, "member");
+  if (const auto& shards = list_at(event, "shards"); !shards.empty()) {
+    std::vector<std::string> ids;
+    ids.reserve(shards.size());
+    for (const json& shard : shards) {
+      ids.push_back(shard.dump());
+    }
+    return (ids.size() > 1 ? "shards " : "shard ") + joined(ids) + ": led by " + to + ", was " +
+           from;
+  }
+  if (!event.contains("who")) {
+    return member + (to.empty() ? " is gone" : " is " + to) +
+           (from.empty() || to.empty() ? "" : ", was " + from);
+  }
+  const std::string limit = text_at(event, "limit");
+  if (limit.empty()) {
+    return to + " changed";  // "22 more limits"
+  }
+  const std::string key = text_at(event, "key");
+  return limit + (key.empty() ? "" : " key " + key) + (member.empty() ? "" : " on " + member) +
+         ": " +
+         (to.empty()     ? "gone, was " + from
+          : from.empty() ? (to.starts_with("reset") ? to : "new, " + to)
+                         : from + " -> " + to);
+}
+
+// One request may change hundreds of limits: its first events stand for all.
+bool is_one_of_many(const std::vector<json>& events, std::size_t i) {
+  constexpr std::size_t kOfOneRequest = 3;
+  constexpr double kTogetherMs = 50;
+  const std::string who = text_at(events[i], "who");
+  return i >= kOfOneRequest && !who.empty() && text_at(events[i - kOfOneRequest], "who") == who &&
+         number_at(events[i - kOfOneRequest], "at_ms") - number_at(events[i], "at_ms") <
+             kTogetherMs;
+}
+
+std::vector<json> without_many(const std::vector<json>& events) {
+  std::vector<json> few;
+  for (std::size_t i = 0; i < events.size(); ++i) {
+    if (!is_one_of_many(events, i)) {
+      few.push_back(events[i]);
+    }
+  }
+  return few;
+}
+
+Table happenings_table(const std::vector<json>& events, std::size_t most, double now_ms) {
+  Table table({{"TIME"}, {"EVENT"}, {"WHO"}});
+  for (std::size_t i = 0; i < std::min(most, events.size()); ++i) {
+    table.row({moment_text(number_at(events[i], "at_ms"), now_ms, true), happened_text(events[i]),
+               or_dash(text_at(events[i], "who"))});
+  }
+  return table;
+}
+
+// ---- the screen ----
+
+// A table, its titles bold; rows before `from` and beyond `most` are left out.
+void add_table(std::vector<TopLine>& lines, const Table& table, std::size_t columns,
+               std::size_t from = 0, std::size_t most = static_cast<std::size_t>(-1)) {
+  if (table.empty()) {
+    return;
+  }
+  std::istringstream text(table.text());
+  std::string line;
+  std::getline(text, line);
+  lines.push_back({.text = clipped(line, columns), .bold = true});
+  for (std::size_t i = 0; std::getline(text, line); ++i) {
+    if (i >= from && i - from < most) {
+      lines.push_back({.text = clipped(line, columns)});
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<TopLine> top_lines(const json& figures, const TopScreen& screen) {
+  const double now_ms = number_at(figures, "as_of_ms");
+  const auto& limits = list_at(figures, "limits");
+  const auto& members = list_at(figures, "members");
+  const std::vector<json> events = without_many(list_at(figures, "events"));
+  const bool endless = screen.rows == 0;
+  const std::size_t nodes_most =
+      endless ? kNodesWithoutScreen : std::min(members.size(), screen.rows / 5);
+  const std::size_t events_most =
+      endless ? kEventsWithoutScreen : std::min(events.size(), screen.rows / 5);
+  // Titles and what stands between tables.
+  constexpr std::size_t kAround = 8;
+  const std::size_t taken = nodes_most + events_most + kAround;
+  const std::size_t limits_most = endless               ? limits.size()
+                                  : screen.rows > taken ? screen.rows - taken
+                                                        : 1;
+  const std::size_t skipped =
+      std::min(screen.skipped, limits.size() - std::min(limits.size(), limits_most));
+
+  std::vector<TopLine> lines;
+  lines.push_back({.text = clipped(printable(health_text(figures)), screen.columns), .bold = true});
+  lines.push_back({.text = clipped(printable(text_at(figures, "cluster") + ", seen from " +
+                                             text_at(figures, "node") + " at " +
+                                             moment_text(now_ms, now_ms, true)),
+                                   screen.columns)});
+  lines.push_back({});
+  add_table(lines, pressed_table(in_order(limits, screen.order), screen.columns), screen.columns,
+            skipped, limits_most);
+  const auto idle = static_cast<long long>(number_at(figures, "idle_limits"));
+  const std::size_t below = limits.size() - std::min(limits.size(), skipped + limits_most);
+  std::string rest = below == 0 ? "" : std::to_string(below) + " more below; ";
+  if (const auto unlisted = static_cast<long long>(number_at(figures, "unlisted_limits"))) {
+    rest += std::to_string(unlisted) + " less busy not listed; ";
+  }
+  rest += amount_of(idle, "limit", "limits") + " that nobody asked for in the last hour";
+  lines.push_back({.text = clipped(rest, screen.columns)});
+  lines.push_back({});
+  add_table(lines, nodes_table(members, nodes_most, now_ms), screen.columns);
+  if (events_most > 0 && !events.empty()) {
+    lines.push_back({});
+    add_table(lines, happenings_table(events, events_most, now_ms), screen.columns);
+  }
+  if (!endless) {
+    lines.resize(std::min(lines.size(), screen.rows));
+  }
+  return lines;
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,23 @@
+brigade_test(cli WITH_PROGRAMS
+  SOURCES
+    api_call_test.cc
+    command_tree_test.cc
+    http_reply_test.cc
+    keys_status_test.cc
+    limit_changes_test.cc
+    rate_unit_test.cc
+    show_tables_test.cc
+    table_test.cc
+    top_test.cc
+    usage_errors_test.cc
+    users_edit_test.cc
+    forecast/backtest_test.cc
+    forecast/series_test.cc
+    replay/analysis_test.cc
+    replay/assignment_test.cc
+    replay/over_admission_test.cc
+    replay/protocol_test.cc
+    replay/report_test.cc
+    replay/target_test.cc
+    replay/trace_test.cc
+  DEPS brigade_cli)
