@@ -64,7 +64,7 @@ find_library(YAML_ARCHIVE NAMES libyaml-cpp.a REQUIRED)
 add_library(brigade_yaml INTERFACE)
 target_link_libraries(brigade_yaml INTERFACE ${YAML_ARCHIVE})
 
-# http_parser: the grammar of HTTP/1.1 requests.
+# http_parser: the grammar of HTTP/1.1 requests and replies.
 find_library(HTTP_PARSER_ARCHIVE NAMES libhttp_parser.a REQUIRED)
 add_library(brigade_http_parser INTERFACE)
 target_link_libraries(brigade_http_parser INTERFACE ${HTTP_PARSER_ARCHIVE})

@@ -42,7 +42,7 @@ LIBRARIES = {
     "kj/": {"wire"},
     "rocksdb/": {"storage"},
     "asio": {"net", "api", "app", "cli"},
-    "http_parser.h": {"api"},
+    "http_parser.h": {"api", "cli"},
     "nghttp2/": {"envoy"},
     "protozero/": {"envoy"},
     "yaml-cpp/": {"api", "envoy"},

@@ -47,7 +47,7 @@ brigade_room(cli
     replay/target.cc
     replay/trace.cc
   DEPS brigade_api brigade_envoy brigade_forecast brigade_host brigade_access brigade_secure brigade_net brigade_asio
-       CLI11::CLI11 nlohmann_json::nlohmann_json)
+       brigade_http_parser CLI11::CLI11 nlohmann_json::nlohmann_json)
 # The demo's build compiles this room quickly.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
   target_compile_options(brigade_cli PRIVATE -Og)

@@ -1,11 +1,12 @@
-// Reads one HTTP/1.1 reply out of bytes as they arrive. Knows no socket.
-// Source: RFC 9112, sections 2 to 7.
+// Reads one HTTP/1.1 reply from bytes as they arrive, with the http-parser library. Does no I/O.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+
+#include <http_parser.h>
 
 namespace brigade::cli {
 
@@ -21,8 +22,10 @@ class HttpReplyReader {
     kDone,    // reply() is whole; what follows is not looked at
     kBroken,  // this is no HTTP, ended early, or is above the limits
   };
-  static constexpr std::size_t kHeadMax = std::size_t{64} << 10U;
+  static constexpr std::size_t kHeadMax = HTTP_MAX_HEADER_SIZE;  // the library enforces it
   static constexpr std::size_t kBodyMax = std::size_t{64} << 20U;
+
+  HttpReplyReader();
 
   State feed(std::string_view bytes);
   // The server closed the connection.
@@ -33,34 +36,15 @@ class HttpReplyReader {
   [[nodiscard]] bool spoke_http() const { return spoke_http_; }
 
  private:
-  enum class Stage : std::uint8_t {
-    kHead,
-    kLength,
-    kUntilEnd,
-    kChunkSize,
-    kChunk,
-    kChunkEnd,
-    kTrailer,
-    kDone,
-    kBroken,
-  };
+  // Runs the parser. Empty `bytes` tell it that the connection has ended.
+  void parse(std::string_view bytes);
+  // The library's callbacks. They return 0 to continue and -1 to reject the reply.
+  static int on_head(http_parser* parser);
+  static int on_body(http_parser* parser, const char* bytes, std::size_t size);
+  static int on_complete(http_parser* parser);
 
-  // Whether there was enough to go on with.
-  bool advance();
-  bool read_head();
-  void read_header(std::string_view line);
-  bool take_body(Stage next);
-  bool read_chunk_size();
-  bool read_trailer();
-  // The next line without its end; false when it is not whole yet.
-  bool take_line(std::string& line);
-  [[nodiscard]] State state() const;
-
-  Stage stage_ = Stage::kHead;
-  std::string pending_;       // bytes that are not used yet
-  std::size_t expected_ = 0;  // bytes of the body or chunk that are still to come
-  bool has_length_ = false;
-  bool chunked_ = false;
+  http_parser parser_{};
+  State state_ = State::kMore;
   bool spoke_http_ = false;
   HttpReply reply_;
 };

@@ -74,6 +74,13 @@ TEST_CASE("interim replies are skipped") {
   CHECK(reader.reply().body == "ok");
 }
 
+TEST_CASE("a body without a stated length is refused once it is above the limit") {
+  HttpReplyReader reader;
+  CHECK(reader.feed("HTTP/1.1 200 OK\r\n\r\n") == State::kMore);
+  CHECK(reader.feed(std::string(HttpReplyReader::kBodyMax, 'x')) == State::kMore);
+  CHECK(reader.feed("x") == State::kBroken);
+}
+
 TEST_CASE("another protocol is told from a cut reply") {
   HttpReplyReader redis;
   CHECK(fed(redis, "-ERR unknown command 'GET'\r\n") == State::kBroken);
