@@ -46,8 +46,11 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/key_limits.cc
+    store/limit_transitions.cc
+    store/node_table.cc
+    store/override_table.cc
+    store/session_table.cc
     store/token_store_image.cc
-    store/token_store_keys.cc
     types/decision.cc
     types/ledger.cc
     types/reservations.cc
@@ -64,10 +67,11 @@ brigade_room(node
     owner/prepaid_buckets.cc
     shard/replica.cc
     shard/replica_leadership.cc
+    store/limit_catalog.cc
     store/logged_buckets.cc
     store/request_ids.cc
+    store/share_ledgers.cc
+    store/strict_limits.cc
     store/token_store.cc
-    store/token_store_buckets.cc
-    store/token_store_strict.cc
     types/records.cc
   DEPS brigade_base brigade_bucket brigade_forecast brigade_raft brigade_gossip)

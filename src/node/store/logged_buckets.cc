@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -17,7 +18,29 @@ base::TimePoint at(ShardTime stamp) {
 // Where the keys of a `per: key` limit begin: a limit's only bucket comes before them.
 constexpr KeyHash kFirstKey{.high = 0, .low = 1};
 
+// What an implicit limit's name stands for, as others say.
+bool sound(std::string_view name, const BucketTerms& terms) {
+  bucket::LimitSpec spec;
+  spec.name = name;
+  spec.per_key = true;
+  spec.burst = terms.size;
+  spec.rate = terms.rate;
+  return logs_ahead(spec) && bucket::validate(spec).has_value();
+}
+
 }  // namespace
+
+bool logs_ahead(const bucket::LimitSpec& spec) {
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kPrepaid:
+      return true;
+    case bucket::LimitKind::kSpread:
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kStrict:
+      break;
+  }
+  return false;
+}
 
 // ---- limits ----
 
@@ -121,6 +144,38 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
   });
 }
 
+void LoggedBuckets::forget_owed(const std::string& name, ShardTime now) {
+  for (const bool per_key : {false, true}) {
+    const KeyHash any{.high = per_key ? 1U : 0U, .low = 0};
+    const Limit* const known = find(name, any);
+    if (known != nullptr && known->keys.most_owed(base::TimePoint(now)) > Tokens{}) {
+      bucket::KeyListing all = known->keys.listing(SIZE_MAX, base::TimePoint(now));
+      all.fresh.owed = {};
+      for (bucket::KeyListing::Key& one : all.keys) {
+        one.spent.owed = {};
+      }
+      load(name, per_key, all, now);
+    }
+  }
+}
+
+// Nodes had shares of this limit until now, and minted: what they spent drains from here on.
+void LoggedBuckets::take_back(const std::string& name, Tokens spent, ShardTime now) {
+  const LedgerId whole = whole_of(name);
+  const Limit* known = find(name, whole.key);
+  if (known == nullptr || bug_ == Bug::kPartsStillOut) {
+    return;
+  }
+  COVERED("a limit's one bucket begins when nodes' shares are back");
+  const Tokens size = known->keys.terms().size;
+  const Tokens inside = size > Tokens{} ? std::min(spent, size) : spent;
+  set(whole, {.spent = inside, .owed = spent - inside}, now);
+}
+
+LedgerId LoggedBuckets::whole_of(const std::string& limit) {
+  return {.limit = limit, .key = KeySpace::whole(base::HashedName(limit))};
+}
+
 // ---- keys ----
 
 const LoggedBuckets::Limit* LoggedBuckets::find(std::string_view limit, const KeyHash& key) const {
@@ -201,6 +256,85 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, S
     }
   }
   return dropped;
+}
+
+// ---- what is logged ahead ----
+
+std::optional<LoggedBuckets::AheadView> LoggedBuckets::ahead(std::string_view limit,
+                                                             const KeyHash& key,
+                                                             const BucketTerms& implicit,
+                                                             const LimitCatalog& catalog,
+                                                             ShardTime now) const {
+  const Limit* known = find(limit, key);
+  if (known == nullptr) {
+    if (!sound(limit, implicit)) {
+      return std::nullopt;
+    }
+    return AheadView{.terms = implicit,
+                     .level = implicit.size,
+                     .credit = nullptr,
+                     .room = has_room_for_implicit()};
+  }
+  const BucketTerms& terms = known->keys.terms();
+  if (!known->ahead || terms.size == Tokens{} || (known->implicit && terms != implicit)) {
+    return std::nullopt;
+  }
+  bucket::Prepaid* credit = known->keys.prepaid(key);
+  return AheadView{.terms = terms,
+                   .level = known->keys.level(key, base::TimePoint(now)),
+                   .credit = credit,
+                   .room = credit != nullptr || has_room(*known, catalog.max_keys(limit))};
+}
+
+bool LoggedBuckets::begin_window(const AheadSpend& spend, const LimitCatalog& catalog,
+                                 const MetaRecord& meta) {
+  const std::string& name = spend.ledger.limit;
+  const ConfigRecord* config = catalog.limit(name);
+  if (config != nullptr && bug_ == Bug::kWindowAgain) {
+    begin_window(name, config->spec.per_key, 0, meta.stamp);
+    begin_window(name, config->spec.per_key, 1, meta.stamp);
+  }
+  if (config == nullptr || !begin_window(name, config->spec.per_key, spend.window, meta.stamp)) {
+    return false;
+  }
+  if (meta.version >= kFreshWindowVersion) {
+    forget_owed(name, meta.stamp);
+  }
+  return true;
+}
+
+bool LoggedBuckets::spend_ahead(const AheadSpend& spend, const LimitCatalog& catalog,
+                                const MetaRecord& meta) {
+  if (spend.window != 0) {
+    return begin_window(spend, catalog, meta);
+  }
+  const auto view =
+      ahead(spend.ledger.limit, spend.ledger.key, spend.implicit, catalog, meta.stamp);
+  if (view && spend.amount < Tokens{}) {
+    put_back(spend.ledger, -spend.amount, meta.stamp);
+    return true;
+  }
+  if (!view || !view->room || spend.amount == Tokens{}) {
+    return false;
+  }
+  if (find(spend.ledger.limit, spend.ledger.key) == nullptr) {
+    COVERED("the first key of a slow implicit limit");
+    declare(spend.ledger.limit,
+            {.per_key = true, .implicit = true, .ahead = true, .bucket = spend.implicit},
+            meta.stamp);
+  }
+  const ConfigRecord* config = catalog.limit(spend.ledger.limit);
+  const Tokens debt = config == nullptr ? Tokens{} : config->spec.debt();
+  return this->spend(spend.ledger, spend.amount, overdraft(view->terms) + debt,
+                     catalog.max_keys(spend.ledger.limit), meta.stamp);
+}
+
+void LoggedBuckets::put_back(const std::vector<LimitCredits>& credits, ShardTime now) {
+  for (const LimitCredits& limit : credits) {
+    for (const KeyCredit& one : limit.keys) {
+      put_back({.limit = limit.limit, .key = one.key}, one.amount, now);
+    }
+  }
 }
 
 void LoggedBuckets::forget_prepaid() const {

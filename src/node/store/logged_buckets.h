@@ -24,6 +24,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,9 +32,14 @@
 
 #include "base/cached_map.h"
 #include "bucket/key_buckets.h"
+#include "node/store/limit_catalog.h"
+#include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 
 namespace brigade::node {
+
+// Its buckets are logged ahead: an owner decides it, and it takes more than 10 s to fill up.
+[[nodiscard]] bool logs_ahead(const bucket::LimitSpec& spec);
 
 class LoggedBuckets {
  public:
@@ -62,6 +68,17 @@ class LoggedBuckets {
     bucket::KeyBuckets keys;
   };
 
+  // A key's bucket as of some time, whether or not it was ever spent from.
+  struct AheadView {
+    BucketTerms terms;
+    Tokens level;  // may be below zero, by the overdraft
+    // Null: it was never spent from, or is as good as that. Valid until a command is applied.
+    bucket::Prepaid* credit = nullptr;
+    bool room = true;  // a chunk of it would find its place
+  };
+
+  explicit LoggedBuckets(Bug bug = Bug::kNone) : bug_(bug) {}
+
   // ---- limits ----
 
   // The limit has these terms from now on; what was spent stays spent. False: there is no room for
@@ -78,6 +95,12 @@ class LoggedBuckets {
   void drop(std::string_view limit, bool per_key);
   // Of a limit that is known: its keys have spent this, in place of what is known of them.
   void load(std::string_view limit, bool per_key, const bucket::KeyListing& listing, ShardTime now);
+  // Clears what any key of the limit owes.
+  void forget_owed(const std::string& name, ShardTime now);
+  // The last share of a limit that is no longer spread is back: its bucket starts with `spent`.
+  void take_back(const std::string& name, Tokens spent, ShardTime now);
+  // The only bucket of a limit without keys.
+  [[nodiscard]] static LedgerId whole_of(const std::string& limit);
 
   // ---- keys of limits that are known ----
 
@@ -93,6 +116,18 @@ class LoggedBuckets {
   // Before a command with so many spends. `next` is where to begin, and where to go on. Returns the
   // keys that were dropped.
   std::vector<LedgerId> sweep(LedgerId& next, std::size_t spends, ShardTime now);
+
+  // ---- what is logged ahead ----
+
+  // `implicit`: what the limit's name stands for, if nobody declared it. Nothing where the limit
+  // is not logged ahead, or its name stands for something else.
+  [[nodiscard]] std::optional<AheadView> ahead(std::string_view limit, const KeyHash& key,
+                                               const BucketTerms& implicit,
+                                               const LimitCatalog& catalog, ShardTime now) const;
+  // Applies one item of a SpendAhead entry: a chunk, a return, or a new window. False: refused.
+  bool spend_ahead(const AheadSpend& spend, const LimitCatalog& catalog, const MetaRecord& meta);
+  // Returns the credits that an owner did not spend.
+  void put_back(const std::vector<LimitCredits>& credits, ShardTime now);
 
   // ---- views ----
 
@@ -150,8 +185,10 @@ class LoggedBuckets {
     changed_[named.first].push_back(key);
   }
   void erase(Limits::iterator limit);
+  bool begin_window(const AheadSpend& spend, const LimitCatalog& catalog, const MetaRecord& meta);
   [[nodiscard]] static BucketsRecord record_of(const Limits::value_type& named);
 
+  Bug bug_;
   Limits limits_;
   std::size_t keys_ = 0;
   std::size_t keys_ahead_ = 0;

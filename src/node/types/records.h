@@ -57,7 +57,7 @@ struct Refundable {
 // Of one bucket of a strict limit.
 struct StrictRefundsRecord {
   LedgerId id;
-  Refundable older;  // until the newer ones begin (token_store_strict.cc)
+  Refundable older;  // until the newer ones begin (strict_limits.cc)
   Refundable newer;
   friend bool operator==(const StrictRefundsRecord&, const StrictRefundsRecord&) = default;
 };

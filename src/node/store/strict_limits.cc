@@ -1,22 +1,67 @@
-// Strict mode: every acquire is a command; a token bucket at derated shard time, one effect per id.
+#include "node/store/strict_limits.h"
+
 #include <algorithm>
-#include <optional>
 
 #include "base/coverage.h"
-#include "node/store/token_store.h"
-#include "node/types/key_space.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 
+namespace {
+
+bool decided_in_log(const bucket::LimitSpec& spec) {
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kStrict:
+      return true;
+    case bucket::LimitKind::kSpread:
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kPrepaid:
+      break;
+  }
+  return false;
+}
+
+// The bucket's level, but not lower than `debt` below zero.
+Tokens strict_level(const StrictLimits::Context& shard, const LedgerId& id, Tokens debt = {}) {
+  return std::max(-debt, shard.buckets.level(id, shard.now));
+}
+
+}  // namespace
+
+void StrictLimits::expire(std::size_t takes, const MetaRecord& meta) {
+  forget_old_ids(takes, meta);
+  reservations_.expire(meta.stamp);
+}
+
+Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
+  Outcome outcome;
+  outcome.answers.reserve(batch.takes.size());
+  for (const StrictTake& take : batch.takes) {
+    outcome.answers.push_back(decide(take, shard));
+  }
+  outcome.settled.reserve(batch.settles.size());
+  for (const StrictSettle& settle : batch.settles) {
+    outcome.settled.push_back(settle_one(settle, shard));
+  }
+  return outcome;
+}
+
 // After a pause all of them are too old at once: no entry is to hold up all replicas for that.
-void TokenStore::forget_old_ids(std::size_t takes) {
-  const std::size_t most = meta_.version >= kFreshWindowVersion ? 1024 + 8 * takes : SIZE_MAX;
-  for (const StrictIdRecord& old : strict_ids_.take_old(meta_.stamp, most)) {
-    drop(old);
+void StrictLimits::forget_old_ids(std::size_t takes, const MetaRecord& meta) {
+  const std::size_t most = meta.version >= kFreshWindowVersion ? 1024 + 8 * takes : SIZE_MAX;
+  for (const StrictIdRecord& old : ids_.take_old(meta.stamp, most)) {
+    writes_.drop(old);
   }
 }
 
-std::optional<StrictAnswer> TokenStore::taken_before(const StrictTake& take) {
+void StrictLimits::remember_reset(const KeyHash& id, const MetaRecord& meta) {
+  forget_old_ids(0, meta);
+  const StrictIdRecord done{.id = id, .applied = meta.stamp, .remaining = {}};
+  ids_.add(done);
+  writes_.touch(done);
+}
+
+std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take) {
   const Reservation* one = reservations_.find(take.id);
   const bool called_off = one != nullptr && one->reserved == Tokens{} && one->settled;
   if (called_off && (one->holder == 0 || one->holder == take.holder)) {
@@ -31,7 +76,7 @@ std::optional<StrictAnswer> TokenStore::taken_before(const StrictTake& take) {
                         .admitted = true,
                         .remaining = one->remaining};
   }
-  if (const auto seen = strict_ids_.find(take.id)) {
+  if (const auto seen = ids_.find(take.id)) {
     return StrictAnswer{.applied = Applied::kDuplicate,
                         .admitted = seen->remaining >= Tokens{},  // else it was charged below zero
                         .remaining = seen->remaining};
@@ -39,10 +84,10 @@ std::optional<StrictAnswer> TokenStore::taken_before(const StrictTake& take) {
   return std::nullopt;
 }
 
-StrictAnswer TokenStore::take_strict(const StrictTake& take) {
-  const ConfigRecord* config = policy_of(take.ledger.limit, take.ledger.key);
+StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
+  const ConfigRecord* config = shard.catalog.policy_of(take.ledger.limit, take.ledger.key);
   const bool sound = config != nullptr && take.cost >= Tokens{} && take.floor >= Tokens{};
-  if (!sound || config->spec.mode != bucket::Mode::kStrict) {
+  if (!sound || !decided_in_log(config->spec)) {
     return {.applied = sound ? Applied::kNotStrict : Applied::kRefused};
   }
   const bucket::LimitSpec& spec = config->spec;
@@ -61,15 +106,15 @@ StrictAnswer TokenStore::take_strict(const StrictTake& take) {
     answer.retry_after = base::Duration::max();
     return answer;
   }
-  const LoggedBuckets::Limit* known = buckets_.find(spec.name, id.key);
+  const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
   const auto most_keys = static_cast<std::size_t>(spec.max_keys);
-  if (known == nullptr || shares_outstanding(spec.name)) {
+  if (known == nullptr || shard.ledgers.outstanding(spec)) {
     return {.applied = Applied::kNotYet};
   }
-  if (!known->keys.contains(id.key) && !buckets_.has_room(*known, most_keys)) {
+  if (!known->keys.contains(id.key) && !shard.buckets.has_room(*known, most_keys)) {
     return {.applied = Applied::kNoRoom};
   }
-  const Tokens level = strict_level(id, spec.debt());
+  const Tokens level = strict_level(shard, id, spec.debt());
   answer.remaining = level;
   const Tokens needed = spec.needed(take.cost) + take.floor;
   const Tokens usable = bug_ == Bug::kAdmittedInDebt ? level + spec.debt() : level;
@@ -81,9 +126,9 @@ StrictAnswer TokenStore::take_strict(const StrictTake& take) {
   if (take.peek) {
     return answer;
   }
-  StrictRefundsRecord refunds = cut_refundable(id, spec.burst);
+  StrictRefundsRecord refunds = cut_refundable(id, spec.burst, shard);
   const Tokens cost = std::min(take.cost, level + spec.debt());
-  buckets_.spend(id, cost, spec.debt(), most_keys, meta_.stamp);
+  shard.buckets.spend(id, cost, spec.debt(), most_keys, shard.now);
   answer.remaining = level - cost;
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;
@@ -92,7 +137,7 @@ StrictAnswer TokenStore::take_strict(const StrictTake& take) {
   if (take.reserve) {
     reservations_.add({.id = take.id,
                        .bucket = id,
-                       .since = meta_.stamp,
+                       .since = shard.now,
                        .reserved = take.cost,
                        .remaining = answer.remaining,
                        .refundable = take.cost,
@@ -103,36 +148,37 @@ StrictAnswer TokenStore::take_strict(const StrictTake& take) {
     refunds.newer.amount += take.cost;
     put_refunds(refunds);
   }
-  const StrictIdRecord taken{.id = take.id, .applied = meta_.stamp, .remaining = answer.remaining};
-  strict_ids_.add(taken);
-  touch(taken);
+  const StrictIdRecord taken{.id = take.id, .applied = shard.now, .remaining = answer.remaining};
+  ids_.add(taken);
+  writes_.touch(taken);
   return answer;
-}
-
-Tokens TokenStore::strict_level(const LedgerId& id, Tokens debt) const {
-  return std::max(-debt, buckets_.level(id, meta_.stamp));
 }
 
 // ---- what may come back ----
 
-void TokenStore::put_refunds(const StrictRefundsRecord& refunds) {
+void StrictLimits::put_refunds(const StrictRefundsRecord& refunds) {
   if (refunds.older.amount + refunds.newer.amount > Tokens{}) {
     refunds_.insert_or_assign(refunds.id, refunds);
-    touch(refunds);
+    writes_.touch(refunds);
   } else {
     forget_refunds(refunds.id);
   }
 }
 
-void TokenStore::forget_refunds(const LedgerId& id) {
+void StrictLimits::forget_refunds(const LedgerId& id) {
   if (const auto found = refunds_.find(id); found != refunds_.end()) {
-    drop(found->second);
+    writes_.drop(found->second);
     refunds_.erase(found);
   }
 }
 
+void StrictLimits::move_bucket(const LedgerId& from, const LedgerId& to) {
+  forget_refunds(from);
+  reservations_.move(from, to);
+}
+
 // All at once: there may be many reservations, and many limits that go together.
-void TokenStore::forget_reservations(const std::set<std::string>& limits) {
+void StrictLimits::forget_limits(const std::set<std::string>& limits) {
   if (limits.empty()) {
     return;
   }
@@ -140,7 +186,7 @@ void TokenStore::forget_reservations(const std::set<std::string>& limits) {
   std::erase_if(refunds_, [&](const auto& one) {
     const bool gone = limits.contains(one.first.limit);
     if (gone) {
-      drop(one.second);
+      writes_.drop(one.second);
     }
     return gone;
   });
@@ -150,15 +196,16 @@ void TokenStore::forget_reservations(const std::set<std::string>& limits) {
 // minting eats into it. Acquires without reservation are kept together: any of them may give back
 // out of what is left of all, as long as nothing was eaten between them. Those after that are the
 // newer ones, and when they are eaten from too, nothing of the older ones is left.
-StrictRefundsRecord TokenStore::cut_refundable(const LedgerId& id, Tokens burst) {
+StrictRefundsRecord StrictLimits::cut_refundable(const LedgerId& id, Tokens burst,
+                                                 const Context& shard) {
   const auto found = refunds_.find(id);
   StrictRefundsRecord refunds{.id = id,
-                              .older = {.from = meta_.stamp, .amount = {}},
-                              .newer = {.from = meta_.stamp, .amount = {}}};
+                              .older = {.from = shard.now, .amount = {}},
+                              .newer = {.from = shard.now, .amount = {}}};
   if (found != refunds_.end()) {
     refunds = found->second;
   }
-  const Tokens level = strict_level(id);
+  const Tokens level = strict_level(shard, id);
   Tokens over = level + refunds.older.amount + refunds.newer.amount +
                 reservations_.refundable(id.limit, id.key) - burst;
   if (over <= Tokens{}) {
@@ -170,7 +217,7 @@ StrictRefundsRecord TokenStore::cut_refundable(const LedgerId& id, Tokens burst)
   if (over > Tokens{}) {
     refunds.older = {.from = refunds.newer.from,
                      .amount = std::max(Tokens{}, refunds.newer.amount - over)};
-    refunds.newer = {.from = meta_.stamp, .amount = {}};
+    refunds.newer = {.from = shard.now, .amount = {}};
     reservations_.cut(id.limit, id.key, burst - level);
   }
   put_refunds(refunds);
@@ -179,15 +226,15 @@ StrictRefundsRecord TokenStore::cut_refundable(const LedgerId& id, Tokens burst)
 
 // An acquire without reservation came to nothing, and nobody waits for its answer. If it arrives
 // only now, its id is known and nothing is charged.
-Settled TokenStore::give_back(const StrictSettle& settle) {
-  const auto taken = strict_ids_.give_back(settle.id, meta_.stamp);
-  touch(*strict_ids_.find(settle.id));
-  const LedgerId id = bucket_of(settle.ledger);
-  const ConfigRecord* config = limit(id.limit);
+Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard) {
+  const auto taken = ids_.give_back(settle.id, shard.now);
+  writes_.touch(*ids_.find(settle.id));
+  const LedgerId id = shard.catalog.bucket_of(settle.ledger);
+  const ConfigRecord* config = shard.catalog.limit(id.limit);
   if (!taken || config == nullptr || !refunds_.contains(id)) {
     return {};
   }
-  StrictRefundsRecord refunds = cut_refundable(id, config->spec.burst);
+  StrictRefundsRecord refunds = cut_refundable(id, config->spec.burst, shard);
   Tokens none;
   Tokens& left = *taken < refunds.older.from   ? none
                  : *taken < refunds.newer.from ? refunds.older.amount
@@ -195,63 +242,75 @@ Settled TokenStore::give_back(const StrictSettle& settle) {
   const Tokens back = std::min(settle.cost, left);
   left -= back;
   put_refunds(refunds);
-  buckets_.put_back(id, back, meta_.stamp);
+  shard.buckets.put_back(id, back, shard.now);
   return {.conflict = false, .refunded = back};
 }
 
-Settled TokenStore::settle_one(const StrictSettle& settle) {
+Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shard) {
   const Reservation* one = reservations_.find(settle.id);
   if (one == nullptr && settle.cost > Tokens{}) {
-    return give_back(settle);
+    return give_back(settle, shard);
   }
   if (one == nullptr) {
-    reservations_.call_off(settle.id, settle.ledger, settle.actual, meta_.stamp, settle.holder);
+    reservations_.call_off(settle.id, settle.ledger, settle.actual, shard.now, settle.holder);
     return {};
   }
   if (settle.holder != 0 && (settle.holder != one->holder || one->repeated || one->settled)) {
     COVERED("others were told that this id is admitted: it stays charged");
     return {};
   }
-  const ConfigRecord* config = limit(one->bucket.limit);
+  const ConfigRecord* config = shard.catalog.limit(one->bucket.limit);
   if (settle.actual < Tokens{} || config == nullptr) {
     return {};
   }
   const LedgerId bucket = one->bucket;
-  (void)cut_refundable(bucket, config->spec.burst);
+  (void)cut_refundable(bucket, config->spec.burst, shard);
   const auto [told, back] = reservations_.settle(settle.id, settle.actual);
-  buckets_.put_back(bucket, back, meta_.stamp);
+  shard.buckets.put_back(bucket, back, shard.now);
   if (settle.holder != 0) {
     reservations_.forget(settle.id);
-    reservations_.call_off(settle.id, settle.ledger, settle.actual, meta_.stamp, settle.holder);
+    reservations_.call_off(settle.id, settle.ledger, settle.actual, shard.now, settle.holder);
   }
   return told;
 }
 
-void TokenStore::keep_reservations() {
+// ---- records ----
+
+void StrictLimits::keep_reservations() {
   for (const Reservations::Change& change : reservations_.take_changes()) {
     if (change.dropped) {
-      drop(change.reservation);
+      writes_.drop(change.reservation);
     } else {
-      touch(change.reservation);
+      writes_.touch(change.reservation);
     }
   }
 }
 
-Outcome TokenStore::apply_one(std::uint64_t, const StrictBatch& command) {
-  advance(command.stamp);
-  forget_old_ids(command.takes.size());
-  reservations_.expire(meta_.stamp);
-  sweep_buckets(command.takes.size());
-  Outcome outcome;
-  outcome.answers.reserve(command.takes.size());
-  for (const StrictTake& take : command.takes) {
-    outcome.answers.push_back(take_strict(take));
+bool StrictLimits::restore(const StrictRefundsRecord& record) {
+  return refunds_.emplace(record.id, record).second;
+}
+
+bool StrictLimits::restore(const StrictIdRecord& record) {
+  const auto older = ids_.find(record.id);
+  if (!older) {
+    return ids_.add(record);
   }
-  outcome.settled.reserve(command.settles.size());
-  for (const StrictSettle& settle : command.settles) {
-    outcome.settled.push_back(settle_one(settle));
-  }
-  return outcome;
+  // Storage may still have what was forgotten of an id that was used again since.
+  COVERED("an id has two records in storage");
+  writes_.drop(*older);
+  ids_.replace(record);
+  return older->applied < record.applied;
+}
+
+bool StrictLimits::restore(const Reservation& record) {
+  const bool added = consistent(record) && reservations_.add(record);
+  (void)reservations_.take_changes();  // storage has it
+  return added;
+}
+
+void StrictLimits::check_invariants() const {
+  ids_.check_invariants();
+  reservations_.check_invariants();
 }
 
 }  // namespace brigade::node

@@ -1,0 +1,95 @@
+// The policies that a shard knows: the declared limits, and the keys with terms of their own.
+// It holds configuration only. LimitTransitions adjusts buckets and ledgers when a policy changes.
+//
+// Threads: single-threaded (owner: token store). Limits: kMaxLimits; see mistake_in().
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/cached_map.h"
+#include "node/store/key_limits.h"
+#include "node/store/pending_writes.h"
+#include "node/store/request_ids.h"
+#include "node/types/injected_bugs.h"
+#include "node/types/key_space.h"
+#include "node/types/records.h"
+
+namespace brigade::node {
+
+class LimitCatalog {
+ public:
+  static constexpr std::size_t kMaxLimits = 10'000;
+
+  LimitCatalog(ShardId shard, std::uint32_t shards, Bug bug)
+      : shard_(shard), shards_(shards), bug_(bug) {}
+
+  // ---- look-ups; null: there is no such limit ----
+
+  // This shard keeps the limit's ledger and tells nodes its configuration.
+  [[nodiscard]] bool is_home(std::string_view limit) const {
+    return ShardMap::home_of(limit, shards_) == shard_;
+  }
+  [[nodiscard]] const ConfigsByName& limits() const { return limits_.map(); }
+  [[nodiscard]] const KeyLimits& key_limits() const { return key_limits_; }
+  // A declared limit.
+  [[nodiscard]] const ConfigRecord* declared(std::string_view name) const;
+  // A declared limit, or the policy of a key with terms of its own, by the policy's name.
+  [[nodiscard]] const ConfigRecord* limit(std::string_view name) const;
+  // The policy of a key: its own or its limit's.
+  [[nodiscard]] const ConfigRecord* policy_of(std::string_view limit, const KeyHash& key) const {
+    const ConfigRecord* own = key_limits_.find(key);
+    return own != nullptr ? own : this->limit(limit);
+  }
+  // The name of a key's bucket: that of its policy.
+  [[nodiscard]] LedgerId bucket_of(const LedgerId& id) const {
+    const ConfigRecord* own = key_limits_.find(id.key);
+    return {.limit = own != nullptr ? own->spec.name : id.limit, .key = id.key};
+  }
+  // The limit's `max_keys`, or the default if it is not declared.
+  [[nodiscard]] std::size_t max_keys(std::string_view limit) const;
+
+  // ---- what a Configure command would do ----
+
+  // Why the whole command would be refused.
+  [[nodiscard]] std::optional<std::string> mistake_in(const Configure& command) const;
+  // The limits that it deletes, if they exist.
+  [[nodiscard]] std::vector<std::string> deleted_by(const Configure& command) const;
+  // Its changes of single keys that have an effect, and the declared terms that it ends by leaving
+  // them out. `done` has the ids of resets that were applied before.
+  [[nodiscard]] std::vector<KeyChange> key_changes(const Configure& command,
+                                                   const RequestIds& done) const;
+
+  // ---- changes ----
+
+  void put(const ConfigRecord& config);
+  // Requires: the limit is declared.
+  void erase(const std::string& name);
+  // Requires: record.in_force(); `limit` is the key's.
+  void put_key(const KeyRecord& record, const bucket::LimitSpec& limit);
+  // Derives the key's policy again, after its limit changed. Requires: it has terms of its own.
+  void refresh_key(const KeyHash& key, const bucket::LimitSpec& limit);
+  // Requires: the key has terms of its own.
+  void erase_key(const KeyHash& key);
+
+  // ---- records ----
+
+  // False: the record is invalid, or contradicts earlier ones. A limit comes before its keys.
+  bool restore(const ConfigRecord& record);
+  bool restore(const KeyRecord& record);
+  [[nodiscard]] PendingWrites& writes() { return writes_; }
+
+ private:
+  ShardId shard_;
+  std::uint32_t shards_;
+  Bug bug_;
+  base::CachedMap<ConfigsByName> limits_;
+  KeyLimits key_limits_;
+  PendingWrites writes_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,326 @@
+#include "node/store/limit_transitions.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/coverage.h"
+#include "bucket/limit_kind.h"
+
+namespace brigade::node {
+
+namespace {
+
+// While nodes have shares still, all of the limit's one bucket counts as spent, however long.
+constexpr bucket::Spent kNothingLeft{.spent = Tokens::micro(Tokens::kMaxMicro), .owed = {}};
+
+// What the store keeps for a kind of limit.
+struct Kept {
+  bool ledger = false;        // shares and their overrides, in place of buckets
+  bool ahead = false;         // its owner logs tokens before it spends them
+  bool listing = false;       // its owner has the levels, and lists them when the limit changes
+  bool reservations = false;  // they are in the log
+};
+
+Kept kept_for(const bucket::LimitSpec& spec) {
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kSpread:
+      return {.ledger = true};
+    case bucket::LimitKind::kInMemory:
+      return {.listing = true};
+    case bucket::LimitKind::kPrepaid:
+      return {.ahead = true};
+    case bucket::LimitKind::kStrict:
+      return {.reservations = true};
+  }
+  return {};
+}
+
+LoggedBuckets::Terms terms_of(const bucket::LimitSpec& spec) {
+  return {.per_key = spec.per_key,
+          .ahead = kept_for(spec).ahead,
+          .bucket = {.rate = spec.steady_rate(), .size = spec.burst},
+          .debt = spec.debt()};
+}
+
+}  // namespace
+
+Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
+  const bool copies = !command.versions.empty();
+  load_buckets(command);
+  std::set<std::string> gone;
+  for (const std::string& name : catalog_.deleted_by(command)) {
+    if (drop_limit(index, name)) {
+      gone.insert(name);
+    }
+  }
+  deleted_ = gone.size();
+  strict_.forget_limits(gone);
+  for (std::size_t i = 0; i < command.limits.size(); ++i) {
+    copies ? copy_limit({.spec = command.limits[i], .version = command.versions[i]})
+           : put_limit(index, command.limits[i]);
+  }
+  Outcome outcome{.version = meta_.config_version};
+  change_keys(index, command, outcome);
+  return outcome;
+}
+
+// ---- limits (protocol 4.4 to 4.7) ----
+
+bool LimitTransitions::keeps_buckets(const bucket::LimitSpec& from, const bucket::LimitSpec& to) {
+  return bucket::kind_of(from) == bucket::kind_of(to) && from.per_key == to.per_key &&
+         from.rate == to.rate && from.burst == to.burst && from.window == to.window;
+}
+
+// What their owner had in memory of limits that change now.
+void LimitTransitions::load_buckets(const Configure& command) {
+  buckets_.put_back(command.credits, meta_.stamp);
+  for (const LimitBuckets& one : command.buckets) {
+    const ConfigRecord* config = catalog_.limit(one.limit);
+    const bool in_memory = config != nullptr && kept_for(config->spec).listing &&
+                           config->spec.per_key == one.per_key && bug_ != Bug::kSlowFromFull;
+    if (in_memory && !one.part) {
+      buckets_.load(one.limit, one.per_key, one.buckets, meta_.stamp);
+    }
+    for (const bucket::KeyListing::Key& key : one.buckets.keys) {
+      if (in_memory && one.part) {
+        buckets_.set({.limit = one.limit, .key = key.key}, key.spent, meta_.stamp);
+      }
+    }
+  }
+}
+
+void LimitTransitions::put_limit(std::uint64_t index, const bucket::LimitSpec& spec) {
+  const ConfigRecord* known = catalog_.declared(spec.name);
+  if (known != nullptr && known->spec == spec) {
+    return;  // declaring the same again changes nothing, not even the version
+  }
+  set_limit({.spec = spec, .version = Version(index)});
+  meta_.config_version = Version(index);
+}
+
+void LimitTransitions::copy_limit(const ConfigRecord& decided) {
+  const ConfigRecord* known = catalog_.declared(decided.spec.name);
+  if (known == nullptr || known->version < decided.version) {
+    set_limit(decided);
+  }
+}
+
+void LimitTransitions::set_limit(const ConfigRecord& config) {
+  const bucket::LimitSpec& spec = config.spec;
+  const ConfigRecord* known = catalog_.declared(spec.name);
+  if (known == nullptr) {
+    change_buckets(nullptr, &spec);
+  } else {
+    const bucket::LimitSpec before = known->spec;
+    if (!spec.per_key) {
+      end_keys(spec.name);
+    }
+    change_buckets(&before, &spec);
+    if (kept_for(before).reservations != kept_for(spec).reservations ||
+        before.per_key != spec.per_key) {
+      strict_.forget_limits({spec.name});
+    }
+    const bool returns = spec.blocked() && meta_.version >= kFreshWindowVersion;
+    if (!kept_for(spec).ledger && !returns) {
+      overrides_.drop_all(spec.name);
+    }
+  }
+  catalog_.put(config);
+  follow_limit(config);
+}
+
+bool LimitTransitions::drop_limit(std::uint64_t index, const std::string& name) {
+  const ConfigRecord* found = catalog_.declared(name);
+  if (found == nullptr) {
+    return false;
+  }
+  const bucket::LimitSpec before = found->spec;
+  end_keys(name);
+  catalog_.erase(name);
+  change_buckets(&before, nullptr);
+  overrides_.drop_all(name);
+  if (catalog_.is_home(name)) {
+    meta_.config_version = meta_.last_deletion = Version(index);
+  }
+  return true;
+}
+
+void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
+                                      const bucket::LimitSpec* after) {
+  const std::string& name = (after != nullptr ? after : before)->name;
+  const bool was_spread = before != nullptr && kept_for(*before).ledger;
+  const bool is_spread = after != nullptr && kept_for(*after).ledger;
+  if (before != nullptr && !was_spread &&
+      (after == nullptr || is_spread || after->per_key != before->per_key)) {
+    buckets_.end(name, before->per_key, meta_.stamp, before->rate);
+  }
+  const bool winds_down = was_spread && !is_spread && catalog_.is_home(name);
+  if (winds_down) {
+    buckets_.declare(name, {.bucket = {.rate = before->rate, .size = {}}}, meta_.stamp);
+  }
+  if (after != nullptr && after->blocked() && !winds_down) {
+    buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
+  } else if (after != nullptr && !after->blocked() && !is_spread) {
+    buckets_.declare(name, terms_of(*after), meta_.stamp);
+    if (before == nullptr || before->window != after->window) {
+      buckets_.begin_window(name, after->per_key, 0, meta_.stamp);
+    }
+  }
+  const bool other_window =
+      before != nullptr && after != nullptr && before->window != after->window;
+  if (other_window && after->blocked() && meta_.version >= kFreshWindowVersion) {
+    buckets_.begin_window(name, after->per_key, 0, meta_.stamp);  // its number means another kind
+  }
+  if (bug_ == Bug::kOwedForgotten) {
+    buckets_.forget_owed(name, meta_.stamp);
+  }
+  if (winds_down) {
+    if (bug_ != Bug::kPartsStillOut) {
+      buckets_.set(LoggedBuckets::whole_of(name), kNothingLeft, meta_.stamp);
+    }
+    ledgers_.wind_down(name, buckets_, meta_.stamp);
+  }
+  if (is_spread && catalog_.is_home(name)) {
+    ledgers_.share_out(*after, buckets_, meta_.stamp);
+  }
+}
+
+// ---- keys with terms of their own (protocol 4.9) ----
+
+void LimitTransitions::change_keys(std::uint64_t index, const Configure& command,
+                                   Outcome& outcome) {
+  const std::vector<KeyChange> changes = catalog_.key_changes(command, strict_.ids());
+  if (changes.empty() && !command.keys.empty() && command.limits.empty()) {
+    outcome.applied = Applied::kDuplicate;
+  }
+  for (const KeyChange& change : changes) {
+    std::string why =
+        change.act == KeyChange::Act::kReset ? reset_bucket(change) : change_key(index, change);
+    if (!why.empty()) {
+      outcome.applied = Applied::kRefused;
+      outcome.reason = std::move(why);
+    }
+  }
+}
+
+std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& change) {
+  const std::string& limit = change.id.limit;
+  const ConfigRecord* whole = catalog_.declared(limit);
+  const auto& terms = change.rule.terms;
+  if (whole == nullptr || !whole->spec.per_key) {
+    return "no limit with `per: key` is named " + limit;
+  }
+  if (terms && !bucket::validate(*terms)) {
+    return "the key's terms make no sense";
+  }
+  const KeyRecord* known = catalog_.key_limits().record(change.id.key);
+  if (known == nullptr && !catalog_.key_limits().has_room(limit)) {
+    return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
+           " keys: no more have a place";
+  }
+  KeyRecord next = known != nullptr ? *known : KeyRecord{.id = change.id, .key = change.key};
+  if (change.act == KeyChange::Act::kDeclare) {
+    next.declared = terms;
+  } else {
+    next.by_hand = terms ? change.rule : OverrideRule{};
+  }
+  const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key)->spec;
+  if (next.in_force()) {
+    next.version = Version(index);
+    catalog_.put_key(next, whole->spec);
+  } else if (known != nullptr) {
+    catalog_.erase_key(change.id.key);
+  }
+  const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key)->spec;
+  if (before.name != after.name) {
+    move_bucket(change.id.key, before, after);
+  } else if (!keeps_buckets(before, after)) {
+    change_buckets(&before, &after);
+  }
+  return {};
+}
+
+// An operator's grant: at most one burst more (protocol 4.10).
+std::string LimitTransitions::reset_bucket(const KeyChange& change) {
+  // Also one that is refused now has had its effect.
+  strict_.remember_reset(change.request, meta_);
+  const ConfigRecord* policy = catalog_.policy_of(change.id.limit, change.id.key);
+  if (policy == nullptr) {
+    return "no limit is named " + change.id.limit;
+  }
+  const ConfigRecord* whole = catalog_.limit(change.id.limit);
+  if (kept_for(policy->spec).ledger || (whole != nullptr && ledgers_.outstanding(whole->spec))) {
+    return change.id.limit + " is spread: nodes have shares of it";
+  }
+  if (policy->spec.blocked()) {
+    return "it is blocked: a full bucket changes nothing";
+  }
+  buckets_.set(catalog_.bucket_of(change.id), {}, meta_.stamp);
+  return {};
+}
+
+std::int64_t LimitTransitions::window_of(const std::string& limit, const KeyHash& key) const {
+  const LoggedBuckets::Limit* known = buckets_.find(limit, key);
+  return known == nullptr ? 0 : known->window;
+}
+
+// A key gets terms of its own, or has its limit's again: what was spent goes along.
+void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& from,
+                                   const bucket::LimitSpec& to) {
+  const LedgerId next{.limit = to.name, .key = key};
+  const base::TimePoint now(meta_.stamp);
+  LoggedBuckets::Terms terms = terms_of(to);
+  if (to.blocked()) {
+    terms.ahead = true;  // so that shard time goes on until it has drained
+    terms.bucket = {.rate = from.rate, .size = {}};
+  }
+  if (buckets_.find(to.name, key) == nullptr) {
+    buckets_.declare(to.name, terms, meta_.stamp);
+  }
+  const std::int64_t window = std::max(window_of(from.name, key), window_of(to.name, key));
+  if (window != 0 && meta_.version >= kFreshWindowVersion) {
+    // One of both may not have heard yet that it has begun.
+    buckets_.begin_window(from.name, true, window, meta_.stamp);
+    if (!to.blocked()) {
+      buckets_.begin_window(to.name, true, window, meta_.stamp);
+    }
+  }
+  bucket::Spent spent;
+  if (const LoggedBuckets::Limit* known = buckets_.find(from.name, key)) {
+    bucket::KeyBuckets alone(known->keys.terms(), known->keys.spent(key, now), now);
+    alone.change(terms.bucket, now, terms.debt);
+    spent = alone.fresh(now);
+  }
+  if (bug_ == Bug::kKeyFromFull) {
+    spent = {};
+  }
+  buckets_.set(next, spent, meta_.stamp);
+  if (KeyLimits::is_one(from.name)) {
+    buckets_.drop(from.name, true);
+  }
+  strict_.move_bucket({.limit = from.name, .key = key}, next);
+}
+
+void LimitTransitions::follow_limit(const ConfigRecord& limit) {
+  for (const KeyHash& key : catalog_.key_limits().of(limit.spec.name)) {
+    const ConfigRecord before = *catalog_.key_limits().find(key);
+    catalog_.refresh_key(key, limit.spec);
+    const bucket::LimitSpec& after = catalog_.key_limits().find(key)->spec;
+    if (!keeps_buckets(before.spec, after)) {
+      COVERED("a key with terms of its own follows its limit to another kind");
+      change_buckets(&before.spec, &after);
+    }
+  }
+}
+
+void LimitTransitions::end_keys(const std::string& limit) {
+  for (const KeyHash& key : catalog_.key_limits().of(limit)) {
+    const bucket::LimitSpec own = catalog_.key_limits().find(key)->spec;
+    catalog_.erase_key(key);
+    move_bucket(key, own, catalog_.limit(limit)->spec);
+  }
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,74 @@
+// Applies one Configure command: it changes the catalog, and moves what was spent between ledgers
+// and buckets when a limit or a key changes its terms or its kind (protocol 4.4 to 4.10).
+//
+// It has no state of its own and lives only for that command.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "node/store/limit_catalog.h"
+#include "node/store/logged_buckets.h"
+#include "node/store/override_table.h"
+#include "node/store/share_ledgers.h"
+#include "node/store/strict_limits.h"
+#include "node/types/injected_bugs.h"
+#include "node/types/records.h"
+
+namespace brigade::node {
+
+class LimitTransitions {
+ public:
+  // The caller stores `meta` afterwards.
+  LimitTransitions(MetaRecord& meta, LimitCatalog& catalog, OverrideTable& overrides,
+                   ShareLedgers& ledgers, LoggedBuckets& buckets, StrictLimits& strict, Bug bug)
+      : meta_(meta),
+        catalog_(catalog),
+        overrides_(overrides),
+        ledgers_(ledgers),
+        buckets_(buckets),
+        strict_(strict),
+        bug_(bug) {}
+
+  // Applies the command at this log index. Requires: LimitCatalog::mistake_in() finds nothing.
+  Outcome apply(std::uint64_t index, const Configure& command);
+  // How many limits apply() has deleted.
+  [[nodiscard]] std::size_t deleted() const { return deleted_; }
+
+  // Whether a limit's buckets stay as they are when it changes from one to the other.
+  [[nodiscard]] static bool keeps_buckets(const bucket::LimitSpec& from,
+                                          const bucket::LimitSpec& to);
+
+ private:
+  void load_buckets(const Configure& command);
+  void put_limit(std::uint64_t index, const bucket::LimitSpec& spec);
+  // Takes over a limit as its home shard has decided it.
+  void copy_limit(const ConfigRecord& decided);
+  void set_limit(const ConfigRecord& config);
+  // False: there was none. The caller forgets the reservations, of all deleted limits at once.
+  bool drop_limit(std::uint64_t index, const std::string& name);
+  // `before` is null for a new limit, `after` for a deleted one.
+  void change_buckets(const bucket::LimitSpec* before, const bucket::LimitSpec* after);
+
+  void change_keys(std::uint64_t index, const Configure& command, Outcome& outcome);
+  // These two return why the change is refused, or an empty string.
+  std::string change_key(std::uint64_t index, const KeyChange& change);
+  std::string reset_bucket(const KeyChange& change);
+  void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
+  [[nodiscard]] std::int64_t window_of(const std::string& limit, const KeyHash& key) const;
+  // Updates the keys with terms of their own, after their limit changed.
+  void follow_limit(const ConfigRecord& limit);
+  // Ends the own terms of all keys of the limit.
+  void end_keys(const std::string& limit);
+
+  MetaRecord& meta_;
+  LimitCatalog& catalog_;
+  OverrideTable& overrides_;
+  ShareLedgers& ledgers_;
+  LoggedBuckets& buckets_;
+  StrictLimits& strict_;
+  Bug bug_;
+  std::size_t deleted_ = 0;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,38 @@
+// What a shard never forgets about a node: the newest replica id that it had here, and whether it
+// was removed from the cluster.
+//
+// Threads: single-threaded (owner: token store). Limits: removals are refused beyond kMaxNodes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "node/store/pending_writes.h"
+#include "node/types/records.h"
+
+namespace brigade::node {
+
+class NodeTable {
+ public:
+  static constexpr std::size_t kMaxNodes = 10'000;  // removed ones included
+
+  // Marks the node's replica ids up to `generation` as used.
+  void note_replica(NodeId node, std::uint16_t generation);
+  // Marks the node as removed. False: the id is empty, or the table is full.
+  bool remove(NodeId node);
+
+  [[nodiscard]] std::uint16_t last_generation(NodeId node) const;
+  [[nodiscard]] bool removed(NodeId node) const;
+  [[nodiscard]] const std::map<NodeId, NodeRecord>& all() const { return nodes_; }
+
+  // False: the node has a record already.
+  bool restore(const NodeRecord& record) { return nodes_.emplace(record.node, record).second; }
+  [[nodiscard]] PendingWrites& writes() { return writes_; }
+
+ private:
+  std::map<NodeId, NodeRecord> nodes_;
+  PendingWrites writes_;
+};
+
+}  // namespace brigade::node

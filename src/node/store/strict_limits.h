@@ -1,0 +1,88 @@
+// Decides strict limits, where every acquire is a log entry. It owns the request ids (one effect
+// for each id), the reservations, and what can still be refunded to each bucket. The buckets
+// themselves are in LoggedBuckets.
+//
+// Threads: single-threaded (owner: token store). Limits: kMaxReservations, and those of RequestIds.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "node/store/limit_catalog.h"
+#include "node/store/logged_buckets.h"
+#include "node/store/pending_writes.h"
+#include "node/store/request_ids.h"
+#include "node/store/share_ledgers.h"
+#include "node/types/injected_bugs.h"
+#include "node/types/records.h"
+#include "node/types/reservations.h"
+
+namespace brigade::node {
+
+class StrictLimits {
+ public:
+  // Settled reservations count too; each is kept for Reservations::kWindow.
+  static constexpr std::size_t kMaxReservations = 65'536;
+
+  // The other parts of the store that a decision reads or changes.
+  struct Context {
+    const LimitCatalog& catalog;
+    const ShareLedgers& ledgers;
+    LoggedBuckets& buckets;
+    ShardTime now;
+  };
+
+  explicit StrictLimits(Bug bug) : bug_(bug), reservations_(kMaxReservations, true, bug) {}
+
+  // ---- a StrictBatch entry ----
+
+  // Forgets old ids and reservations, before a batch with so many takes.
+  void expire(std::size_t takes, const MetaRecord& meta);
+  // Decides all takes of the batch, then all its settlements.
+  Outcome apply(const StrictBatch& batch, const Context& shard);
+
+  // ---- changes of limits and keys ----
+
+  // Records the id of an operator's reset, so that a retry has no effect.
+  void remember_reset(const KeyHash& id, const MetaRecord& meta);
+  // A key's bucket has a new name. Its reservations follow; other refunds are given up.
+  void move_bucket(const LedgerId& from, const LedgerId& to);
+  void forget_refunds(const LedgerId& id);
+  // Forgets the reservations and refunds of these limits. Their tokens stay spent.
+  void forget_limits(const std::set<std::string>& limits);
+
+  [[nodiscard]] const RequestIds& ids() const { return ids_; }
+  [[nodiscard]] const Reservations& reservations() const { return reservations_; }
+  [[nodiscard]] const std::map<LedgerId, StrictRefundsRecord>& refunds() const { return refunds_; }
+
+  // ---- records ----
+
+  // False: the record is invalid, or contradicts earlier ones.
+  bool restore(const StrictRefundsRecord& record);
+  bool restore(const StrictIdRecord& record);
+  bool restore(const Reservation& record);
+  // Adds the reservations that changed to writes(). Call it after each command.
+  void keep_reservations();
+  [[nodiscard]] PendingWrites& writes() { return writes_; }
+  void check_invariants() const;
+
+ private:
+  void forget_old_ids(std::size_t takes, const MetaRecord& meta);
+  StrictAnswer decide(const StrictTake& take, const Context& shard);
+  std::optional<StrictAnswer> taken_before(const StrictTake& take);
+  StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
+  void put_refunds(const StrictRefundsRecord& refunds);
+  Settled give_back(const StrictSettle& settle, const Context& shard);
+  Settled settle_one(const StrictSettle& settle, const Context& shard);
+
+  Bug bug_;
+  std::map<LedgerId, StrictRefundsRecord> refunds_;  // only buckets with something to refund
+  RequestIds ids_;
+  Reservations reservations_;
+  PendingWrites writes_;
+};
+
+}  // namespace brigade::node
