@@ -6,6 +6,7 @@ import random
 import time
 
 import ids
+import slow_keys
 import unrepeated
 from changes import History
 from clients import ADMITTED, Clients
@@ -26,10 +27,11 @@ def campaign(options, folder, say):
     history = History()
     with Cluster(folder, options.nodes, "--bms-term", LEADERS_CHANGE_EVERY,
                  own_disks="disk" in options.faults) as cluster:
-        cluster.declare(limits_file(ALL, ids.DECLARATION, unrepeated.DECLARATION))
+        cluster.declare(limits_file(ALL, ids.DECLARATION, unrepeated.DECLARATION, *slow_keys.DECLARATIONS))
         time.sleep(SHARES_SETTLE)
         begun = time.monotonic_ns()
-        clients = Clients(cluster.hosts, ALL, options.seed, ids=ID_CLIENTS, unrepeated=True)
+        slow_clients = slow_keys.clients(cluster.hosts, options.seed)
+        clients = Clients(cluster.hosts, ALL, options.seed, ids=ID_CLIENTS, unrepeated=True, others=slow_clients)
         faults = Faults(cluster, options.faults, random.Random(options.seed), history, say)
         faults.run(options.seconds)
         say("all faults are over")
@@ -43,6 +45,7 @@ def campaign(options, folder, say):
         errors = unrepeated.judged(clients.unrepeated, cluster.hosts)
     write_calls(folder, clients.calls, begun)
     yield from bounds(clients.calls, history, begun)
+    yield from slow_keys.judged(slow_clients)
     yield ids.judged(clients.ids, charged)
     yield errors
     yield Finding("refunds", not clients.refunded_too_much,

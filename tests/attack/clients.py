@@ -33,15 +33,16 @@ class Call:
 
 class Clients(threading.Thread):
     """They spend `limits` at every node from now on until `finish`; `ids` more of them send requests with ids, and
-    one a node, if wanted, requests that nobody repeats."""
+    one a node, if wanted, requests that nobody repeats. `others` have a `run` of their own."""
 
-    def __init__(self, hosts, limits, seed=0, ids=0, unrepeated=False):
+    def __init__(self, hosts, limits, seed=0, ids=0, unrepeated=False, others=()):
         super().__init__(daemon=True)
         self.hosts, self.limits, self.seed = hosts, limits, seed
         self.calls = []
         self.refunded_too_much = []
         self.ids = [IdClient(hosts, seed, number, ids) for number in range(ids)]
         self.unrepeated = [UnrepeatedClient(host, seed) for host in hosts if unrepeated]
+        self.others = list(others)
         self.finished_at = None
         self.crash = None
         self.start()
@@ -73,7 +74,7 @@ class Clients(threading.Thread):
                     for number in range(limit.clients):
                         dice = random.Random(f"{self.seed} {limit.name} {host.name} {number}")
                         group.create_task(self._spend(group, limit, host, dice))
-            for client in self.ids + self.unrepeated:
+            for client in self.ids + self.unrepeated + self.others:
                 group.create_task(client.run(self))
 
     async def _spend(self, group, limit, host, dice):
