@@ -1,4 +1,4 @@
-# Prometheus alerts for Brigade; docs/operations.md says what to do about each. The scrape job has "brigade" in its name.
+# Prometheus alerts for Brigade; docs/monitoring.md says what to do about each. The scrape job has "brigade" in its name.
 # Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
 groups:
   - name: brigade
