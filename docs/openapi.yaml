@@ -1,0 +1,1493 @@
+openapi: 3.0.3
+info:
+  title: Brigade HTTP API
+  version: "1"
+  description: >-
+    Every node serves this API, and any node can answer any request. reference/http.md explains it with examples.
+    A node that runs with `--users` needs an access token, and `x-permission` names the permission for each operation.
+    HEAD works wherever GET does. Unknown fields in a request are errors. Later versions may add fields to replies.
+  license: {name: Apache-2.0}
+servers:
+  - url: http://localhost:7422
+security: [{}, {bearer: []}, {basic: []}]
+tags:
+  - {name: decisions, description: Take and return tokens.}
+  - {name: limits, description: Define limits.}
+  - {name: overrides, description: Change single keys and nodes by hand.}
+  - {name: state, description: Inspect the cluster.}
+  - {name: nodes, description: "Drain, remove and recover."}
+  - {name: health, description: Probes and metrics.}
+  - {name: dashboard, description: The web page.}
+
+paths:
+  /v1/acquire:
+    post:
+      operationId: acquire
+      tags: [decisions]
+      summary: Take tokens from one limit, or from several at once
+      x-permission: decide
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/AcquireRequest"}
+      responses:
+        "200":
+          description: The request is admitted, or its `charge` was taken.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Decision"}
+          headers:
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            Retry-After: {$ref: "#/components/headers/Retry-After"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429":
+          description: The request is refused.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Decision"}
+          headers:
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            Retry-After: {$ref: "#/components/headers/Retry-After"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/settle:
+    post:
+      operationId: settle
+      tags: [decisions]
+      summary: Report the actual cost of a reservation
+      x-permission: decide
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/SettleRequest"}
+      responses:
+        "200":
+          description: The reservation is settled.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Settlement"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/check/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/checkedLimit"}
+    get:
+      operationId: check
+      tags: [decisions]
+      summary: Take tokens on behalf of a proxy's visitor
+      description: >-
+        Every HTTP method has the same effect. In a proxy's configuration, put the options into the path, where a visitor
+        cannot change them: `/v1/check/web&by=X-Api-Key`. See proxies.md.
+      x-permission: decide
+      security: [{}, {proxyToken: []}]
+      parameters:
+        - {$ref: "#/components/parameters/by"}
+        - {$ref: "#/components/parameters/checkedKey"}
+        - {$ref: "#/components/parameters/cost"}
+        - {$ref: "#/components/parameters/refuse"}
+        - {$ref: "#/components/parameters/undecided"}
+      responses:
+        "200":
+          description: Admitted, with an empty body. With `Brigade-Decision` set to `none`, there was no decision and the body says why.
+          content:
+            text/plain:
+              schema: {type: string}
+          headers:
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
+        "403":
+          description: Refused, if `refuse=403`. A JSON error if a browser sent the request directly.
+          content:
+            text/plain:
+              schema: {type: string}
+            application/json:
+              schema: {$ref: "#/components/schemas/Error"}
+          headers:
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            Retry-After: {$ref: "#/components/headers/Retry-After"}
+        "429":
+          description: Refused.
+          content:
+            text/plain:
+              schema: {type: string}
+          headers:
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            Retry-After: {$ref: "#/components/headers/Retry-After"}
+        "503":
+          description: No decision, if `undecided=503`.
+          content:
+            text/plain:
+              schema: {type: string}
+          headers:
+            Brigade-Decision: {$ref: "#/components/headers/Brigade-Decision"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/limits:
+    get:
+      operationId: listLimits
+      tags: [limits]
+      summary: List the limit definitions
+      x-permission: read
+      parameters:
+        - {$ref: "#/components/parameters/format"}
+      responses:
+        "200":
+          description: The limits.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LimitsFile"}
+            application/yaml:
+              schema: {$ref: "#/components/schemas/LimitsFile"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    put:
+      operationId: applyLimits
+      tags: [limits]
+      summary: Create or replace the limits of a file
+      x-permission: operate
+      parameters:
+        - {$ref: "#/components/parameters/prune"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/LimitsFile"}
+          application/yaml:
+            schema: {$ref: "#/components/schemas/LimitsFile"}
+      responses:
+        "200":
+          description: The change is committed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Change"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/limits/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+    get:
+      operationId: getLimit
+      tags: [limits]
+      summary: Get one limit definition
+      x-permission: read
+      parameters:
+        - {$ref: "#/components/parameters/format"}
+      responses:
+        "200":
+          description: The limit. As YAML, it is a limits file with one entry.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Limit"}
+            application/yaml:
+              schema: {$ref: "#/components/schemas/LimitsFile"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    put:
+      operationId: putLimit
+      tags: [limits]
+      summary: Create or replace one limit
+      description: >-
+        An omitted field is reset to its default.
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Limit"}
+      responses:
+        "200":
+          description: The change is committed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Change"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    delete:
+      operationId: deleteLimit
+      tags: [limits]
+      summary: Delete one limit
+      x-permission: operate
+      responses:
+        "200":
+          description: The change is committed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Change"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/overrides:
+    get:
+      operationId: listOverrides
+      tags: [overrides]
+      summary: List all overrides
+      x-permission: read
+      responses:
+        "200":
+          description: The overrides.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Overrides"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/overrides/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/key"}
+    get:
+      operationId: getKeyOverride
+      tags: [overrides]
+      summary: Get the override of a key
+      x-permission: read
+      responses:
+        "200":
+          description: The override.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyOverride"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    put:
+      operationId: putKeyOverride
+      tags: [overrides]
+      summary: Give a key its own rate, or block it
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/KeyOverrideRequest"}
+      responses:
+        "200":
+          description: The override is in force.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyOverride"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    delete:
+      operationId: deleteKeyOverride
+      tags: [overrides]
+      summary: Remove the override of a key
+      x-permission: operate
+      responses:
+        "200":
+          description: The override is removed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ClearedOverride"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/overrides/{limit}/{node}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+      - {$ref: "#/components/parameters/node"}
+    get:
+      operationId: getNodeOverride
+      tags: [overrides]
+      summary: Get the override of a node
+      x-permission: read
+      responses:
+        "200":
+          description: The override.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/NodeOverride"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    put:
+      operationId: putNodeOverride
+      tags: [overrides]
+      summary: Constrain a node's share of a spread limit
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/NodeOverrideRequest"}
+      responses:
+        "200":
+          description: The override is in force.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/NodeOverride"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    delete:
+      operationId: deleteNodeOverride
+      tags: [overrides]
+      summary: Remove the override of a node
+      x-permission: operate
+      responses:
+        "200":
+          description: The override is removed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/ClearedOverride"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/reset:
+    post:
+      operationId: reset
+      tags: [overrides]
+      summary: Refill one bucket
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ResetRequest"}
+      responses:
+        "200":
+          description: The bucket is full.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Reset"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/transfer:
+    post:
+      operationId: transfer
+      tags: [overrides]
+      summary: Move tokens of a spread limit between two members
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/TransferRequest"}
+      responses:
+        "200":
+          description: Tokens were moved.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Transfer"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/status:
+    get:
+      operationId: getStatus
+      tags: [state]
+      summary: Get the whole state of the cluster
+      x-permission: read
+      parameters:
+        - {$ref: "#/components/parameters/top"}
+        - {$ref: "#/components/parameters/search"}
+      responses:
+        "200":
+          description: The state.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Status"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/members:
+    get:
+      operationId: listMembers
+      tags: [state]
+      summary: List the members
+      x-permission: read
+      responses:
+        "200":
+          description: The members.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Members"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/shards:
+    get:
+      operationId: listShards
+      tags: [state]
+      summary: List the shards
+      x-permission: read
+      responses:
+        "200":
+          description: The shards.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Shards"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/buckets/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+    get:
+      operationId: getBuckets
+      tags: [state]
+      summary: Get one limit's tokens on each node
+      x-permission: read
+      responses:
+        "200":
+          description: The limit's state.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LimitState"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/refused/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+    get:
+      operationId: listRefusedKeys
+      tags: [state]
+      summary: List the most refused keys of a per-key limit
+      x-permission: read
+      responses:
+        "200":
+          description: The keys of the last 10 to 20 minutes, most refused first.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/RefusedKeys"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/events:
+    get:
+      operationId: listEvents
+      tags: [state]
+      summary: Get the audit log
+      x-permission: read
+      responses:
+        "200":
+          description: The last 50 changes, oldest first.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Events"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/history:
+    get:
+      operationId: getHistory
+      tags: [state]
+      summary: Get what this node has observed in the last hour
+      x-permission: read
+      parameters:
+        - {$ref: "#/components/parameters/top"}
+        - {$ref: "#/components/parameters/search"}
+      responses:
+        "200":
+          description: The history.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/History"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/history/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+    get:
+      operationId: getLimitHistory
+      tags: [state]
+      summary: Get one limit's traffic in the last hour
+      x-permission: read
+      responses:
+        "200":
+          description: One point per minute. An unknown limit has none.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/LimitHistory"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/keys:
+    get:
+      operationId: listKeyHolders
+      tags: [state]
+      summary: List the ids of each member's cluster keys
+      x-permission: read
+      responses:
+        "200":
+          description: The members.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyHolders"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/user:
+    get:
+      operationId: getUser
+      tags: [state]
+      summary: Get the caller's name and permissions
+      x-permission: any
+      responses:
+        "200":
+          description: The caller.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/User"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/drain:
+    post:
+      operationId: drain
+      tags: [nodes]
+      summary: Take this node out of service, or put it back
+      x-permission: operate
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/DrainRequest"}
+      responses:
+        "200":
+          description: The new state.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Drain"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/leave:
+    post:
+      operationId: leave
+      tags: [nodes]
+      summary: Remove this node permanently
+      x-permission: operate
+      responses:
+        "200":
+          description: The node has left, and exits.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Leave"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/remove:
+    post:
+      operationId: remove
+      tags: [nodes]
+      summary: Remove a dead member permanently
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RemoveRequest"}
+      responses:
+        "200":
+          description: The member is removed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Removal"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/recover:
+    post:
+      operationId: recover
+      tags: [nodes]
+      summary: Force a shard that has lost its majority to continue
+      description: >-
+        Read recovery.md first. Without `confirmed`, the reply is a 409 that describes what would be lost.
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RecoverRequest"}
+      responses:
+        "200":
+          description: The shard has a leader again.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Recovery"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /metrics:
+    get:
+      operationId: getMetrics
+      tags: [health]
+      summary: Get the Prometheus metrics
+      x-permission: metrics
+      responses:
+        "200":
+          description: The metrics.
+          content:
+            text/plain:
+              schema: {type: string}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /healthz:
+    get:
+      operationId: checkLiveness
+      tags: [health]
+      summary: Check that the process runs
+      x-permission: none
+      security: []
+      responses:
+        "200":
+          description: The text `ok`.
+          content:
+            text/plain:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/OtherError"}
+  /readyz:
+    get:
+      operationId: checkReadiness
+      tags: [health]
+      summary: Check that the node can decide requests
+      x-permission: none
+      security: []
+      responses:
+        "200":
+          description: The text `ready`.
+          content:
+            text/plain:
+              schema: {type: string}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /:
+    get:
+      operationId: getDashboard
+      tags: [dashboard]
+      summary: Get the dashboard
+      x-permission: none
+      security: []
+      responses:
+        "200":
+          description: The file.
+          content:
+            text/html:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/OtherError"}
+  /dashboard.css:
+    get:
+      operationId: getDashboardStyle
+      tags: [dashboard]
+      summary: Get the dashboard's style sheet
+      x-permission: none
+      security: []
+      responses:
+        "200":
+          description: The file.
+          content:
+            text/css:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/OtherError"}
+  /dashboard.js:
+    get:
+      operationId: getDashboardScript
+      tags: [dashboard]
+      summary: Get the dashboard's script
+      x-permission: none
+      security: []
+      responses:
+        "200":
+          description: The file.
+          content:
+            text/javascript:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/OtherError"}
+
+components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer}
+    basic: {type: http, scheme: basic, description: The password is the access token. The user name is ignored.}
+    proxyToken: {type: apiKey, in: header, name: Brigade-Token}
+
+  parameters:
+    limit: {name: limit, in: path, required: true, schema: {type: string}, description: The limit's name.}
+    node: {name: node, in: path, required: true, schema: {type: string}, description: The member's name.}
+    key: {name: key, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 1024}}
+    format: {name: format, in: query, schema: {type: string, enum: [json, yaml], default: json}}
+    prune:
+      name: prune
+      in: query
+      description: Delete all limits that are not in the file, except those of Envoy's rules.
+      schema: {type: boolean, default: false}
+    top:
+      name: top
+      in: query
+      description: Return only this many limits, the busiest first.
+      schema: {type: integer, minimum: 0, maximum: 10000}
+    search:
+      name: search
+      in: query
+      description: Return only limits whose name contains this text, ignoring case.
+      schema: {type: string}
+    checkedLimit:
+      name: limit
+      in: path
+      required: true
+      description: Up to 32 limit names, separated by commas. All must admit the request.
+      schema: {type: string}
+    by:
+      name: by
+      in: query
+      description: The header whose value is the key, or one header per limit, separated by commas.
+      schema: {type: string, default: address}
+    checkedKey: {name: key, in: query, schema: {type: string}, description: One key for all visitors. Excludes `by`.}
+    cost: {name: cost, in: query, schema: {type: number, minimum: 0, default: 1}}
+    refuse:
+      name: refuse
+      in: query
+      description: The status of a refusal.
+      schema: {type: integer, enum: [429, 403], default: 429}
+    undecided:
+      name: undecided
+      in: query
+      description: The status when there is no decision.
+      schema: {type: integer, enum: [200, 503], default: 200}
+
+  headers:
+    RateLimit:
+      description: For each limit, the tokens left (`r`) and the seconds until the next token (`t`).
+      schema: {type: string, example: '"web";r=1;t=60'}
+    RateLimit-Policy:
+      description: For each limit, the burst (`q`) and the seconds that an empty bucket takes to fill (`w`).
+      schema: {type: string, example: '"web";q=5;w=300'}
+    Retry-After:
+      description: Seconds to wait before a retry. Absent if no wait would help.
+      schema: {type: integer, minimum: 0}
+    Brigade-Decision:
+      description: "`shadow` if only shadow mode admitted the request, `none` if there was no decision."
+      schema: {type: string, enum: [shadow, none]}
+
+  responses:
+    BadRequest:
+      description: The request is malformed, or does not fit the limit.
+      x-codes: [bad_request]
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    Unauthorized:
+      description: The access token is missing or wrong.
+      x-codes: [unauthorized]
+      headers:
+        WWW-Authenticate: {schema: {type: string, enum: [Bearer]}}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    Forbidden:
+      description: The user lacks a permission, or a web page could have sent the request.
+      x-codes: [forbidden, unknown_host, foreign_page]
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    NotFound:
+      description: The limit, reservation, member, shard or override does not exist.
+      x-codes: [unknown_limit, unknown_reservation, not_found]
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    Conflict:
+      description: The cluster's state does not allow the request, or the reservation is already settled.
+      x-codes: [conflict]
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    Unavailable:
+      description: This node cannot answer now. After `uncertain`, the request may have been charged.
+      x-codes: [no_rights, uncertain, draining, too_many_waiting, no_leader, unavailable, not_ready]
+      headers:
+        Retry-After: {$ref: "#/components/headers/Retry-After"}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+    OtherError:
+      description: An error that any request can get, such as 405, 413 or 431.
+      x-codes: [bad_request, other_protocol, unknown_host, foreign_page, not_found, method_not_allowed, too_large,
+                head_too_large, internal, too_many_connections]
+      headers:
+        Allow: {schema: {type: string}}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Error"}
+
+  schemas:
+    Error:
+      type: object
+      required: [error]
+      properties:
+        error:
+          type: object
+          required: [code, message]
+          properties:
+            code: {type: string, description: A stable name for programs. Each response lists its codes in `x-codes`.}
+            message: {type: string, description: An explanation for people. Its wording may change.}
+    Tokens: {type: number, minimum: 0, maximum: 1.1e+12, description: An amount of tokens. Fractions are rounded up to a millionth.}
+    UnixMs: {type: integer, format: int64, minimum: 0, description: Unix time in milliseconds.}
+    Names: {type: array, items: {type: string}}
+    Warnings:
+      description: Keys that look unable to match any visitor of a proxy. Absent if there are none.
+      type: array
+      items: {type: string}
+
+    # ---- decisions ----
+    AcquireRequest:
+      oneOf:
+        - {$ref: "#/components/schemas/Acquire"}
+        - {$ref: "#/components/schemas/AcquireAll"}
+    Acquire:
+      type: object
+      additionalProperties: false
+      required: [limit]
+      properties:
+        limit: {type: string, minLength: 1, maxLength: 128}
+        key: {type: string, maxLength: 65536, description: Required for a per-key limit and an error for any other.}
+        cost: {type: number, minimum: 0, maximum: 1.1e+12, default: 1}
+        wait_ms:
+          description: How long to wait for tokens. The limit's `queue.max_wait` caps it.
+          type: integer
+          minimum: 0
+          maximum: 3600000
+          default: 0
+        priority: {type: string, maxLength: 128, description: One of the limit's priority classes.}
+        reserve: {type: boolean, default: false, description: The cost is an estimate and will be settled.}
+        id: {type: string, maxLength: 128, description: An idempotency key. Only strict limits accept it.}
+        charge:
+          description: Take the cost even if the bucket goes negative. Excludes `reserve`, `wait_ms` and `all`.
+          type: boolean
+          default: false
+    AcquireAll:
+      description: Either all requests are admitted or none is charged.
+      type: object
+      additionalProperties: false
+      required: [all]
+      properties:
+        all: {type: array, minItems: 1, maxItems: 32, items: {$ref: "#/components/schemas/Acquire"}}
+    Source: {type: string, enum: [local, borrowed, home, strict, shadow], description: The mechanism that decided.}
+    RetryAfterMs:
+      description: Milliseconds to wait before a retry. -1 if admitted, -2 if no wait would help.
+      type: integer
+      format: int64
+      minimum: -2
+    Decision:
+      type: object
+      required: [admitted, remaining, retry_after_ms, source, reservation]
+      properties:
+        admitted: {type: boolean}
+        remaining: {type: integer, format: int64, minimum: 0, description: Whole tokens left in the bucket that decided.}
+        retry_after_ms: {$ref: "#/components/schemas/RetryAfterMs"}
+        source: {$ref: "#/components/schemas/Source"}
+        reservation: {type: string, nullable: true, description: The id to settle.}
+        overdraft: {type: number, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
+        refused_by: {type: string, nullable: true, description: Only with `all`. The refusing limit with the longest wait.}
+        results:
+          description: Only with `all`. One result per request, in order.
+          type: array
+          items: {$ref: "#/components/schemas/LimitDecision"}
+    LimitDecision:
+      type: object
+      required: [limit, admitted, remaining, retry_after_ms, source, reservation]
+      properties:
+        limit: {type: string}
+        admitted: {type: boolean}
+        remaining: {type: integer, format: int64, minimum: 0}
+        retry_after_ms: {$ref: "#/components/schemas/RetryAfterMs"}
+        source: {$ref: "#/components/schemas/Source"}
+        reservation: {type: string, nullable: true}
+    SettleRequest:
+      type: object
+      additionalProperties: false
+      required: [reservation, cost]
+      properties:
+        reservation: {type: string}
+        cost: {$ref: "#/components/schemas/Tokens"}
+    Settlement:
+      type: object
+      required: [refunded, overdraft]
+      properties:
+        refunded: {type: number, minimum: 0, description: Tokens returned to the bucket.}
+        overdraft: {type: number, minimum: 0, description: Tokens used beyond the reservation and not charged.}
+
+    # ---- limits ----
+    LimitsFile:
+      type: object
+      required: [limits]
+      properties:
+        limits: {type: array, items: {$ref: "#/components/schemas/Limit"}}
+    Rate:
+      description: Tokens per period, such as `1000/s` or `90/30s`. `"0"` refuses everything.
+      type: string
+      example: 600/m
+    Limit:
+      description: >-
+        A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), `burst`, and either `rate` or `window`.
+        limits.md explains each field.
+      type: object
+      required: [burst]
+      properties:
+        name: {type: string, pattern: "^[A-Za-z0-9._:/-]{1,128}$"}
+        rate: {$ref: "#/components/schemas/Rate"}
+        burst: {$ref: "#/components/schemas/Tokens"}
+        window: {type: string, enum: [day, week, month, year]}
+        per: {type: string, enum: [key]}
+        mode: {type: string, enum: [shared, strict], default: shared}
+        spread: {type: boolean}
+        shadow: {type: boolean, default: false}
+        overdraft: {type: string, enum: [free, charge], default: free}
+        max_keys: {type: integer, minimum: 1, default: 1000000}
+        keys:
+          description: Rates for single keys.
+          type: object
+          additionalProperties:
+            type: object
+            required: [rate]
+            properties:
+              rate: {$ref: "#/components/schemas/Rate"}
+              burst: {$ref: "#/components/schemas/Tokens"}
+        priorities:
+          description: For each class, the fraction of the bucket that it must leave to the others.
+          type: object
+          additionalProperties: {type: number, minimum: 0, maximum: 1, exclusiveMaximum: true}
+        queue:
+          type: object
+          properties:
+            max_wait: {type: string, default: 0s}
+            max_waiting: {type: integer, maximum: 1000000, default: 1000}
+        fairness: {type: string, enum: [proportional, maxmin], default: proportional}
+        bucket:
+          type: object
+          properties:
+            min: {$ref: "#/components/schemas/Tokens"}
+            max: {$ref: "#/components/schemas/Tokens"}
+            threshold_high: {type: number, default: 0.85}
+            threshold_low: {type: number, default: 0.5}
+            growth: {type: number, default: 1.5}
+            shrink: {type: number, default: 0.7}
+        lend:
+          type: object
+          properties:
+            enabled: {type: boolean, default: true}
+            reserve: {$ref: "#/components/schemas/Tokens"}
+    Change:
+      type: object
+      required: [version, laggards]
+      properties:
+        version: {type: integer, format: int64, description: The configuration version of the change.}
+        laggards:
+          description: Live members that do not have the change yet, and shards that have no leader to receive it.
+          type: array
+          items: {type: string}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+
+    # ---- overrides ----
+    KeyOverrideRequest:
+      description: Send `rate` and `burst`, or `block`. Send at most one of `for_ms` and `expires_ms`.
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        rate: {$ref: "#/components/schemas/Rate"}
+        burst: {$ref: "#/components/schemas/Tokens"}
+        block: {type: boolean}
+        reason: {type: string, minLength: 1, maxLength: 1024}
+        author: {type: string, maxLength: 128, description: Replaced by the token's user if there is one.}
+        for_ms: {type: integer, format: int64, minimum: 1, maximum: 31622400000}
+        expires_ms: {$ref: "#/components/schemas/UnixMs"}
+    NodeOverrideRequest:
+      description: >-
+        Send one of `pin`, `freeze`, or `min` and `max`; or `no_lend`; or both. Send at most one of `for_ms` and `expires_ms`.
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        pin: {$ref: "#/components/schemas/Tokens"}
+        min: {$ref: "#/components/schemas/Tokens"}
+        max: {$ref: "#/components/schemas/Tokens"}
+        freeze: {type: boolean}
+        no_lend: {type: boolean}
+        reason: {type: string, minLength: 1, maxLength: 1024}
+        author: {type: string, maxLength: 128, description: Replaced by the token's user if there is one.}
+        for_ms: {type: integer, format: int64, minimum: 1, maximum: 31622400000}
+        expires_ms: {$ref: "#/components/schemas/UnixMs"}
+    KeyOverride:
+      type: object
+      required: [limit, key, rate, burst, author, reason, expires_ms]
+      properties:
+        limit: {type: string}
+        key: {type: string}
+        rate: {$ref: "#/components/schemas/Rate"}
+        burst: {$ref: "#/components/schemas/Tokens"}
+        author: {type: string}
+        reason: {type: string}
+        expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    NodeOverride:
+      type: object
+      required: [limit, node, pin, min, max, freeze, no_lend, author, reason, expires_ms]
+      properties:
+        limit: {type: string}
+        node: {type: string}
+        pin: {type: number, nullable: true}
+        min: {type: number, nullable: true}
+        max: {type: number, nullable: true}
+        freeze: {type: boolean}
+        no_lend: {type: boolean}
+        author: {type: string}
+        reason: {type: string}
+        expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}
+    Overrides:
+      type: object
+      required: [overrides]
+      properties:
+        overrides:
+          type: array
+          items:
+            oneOf:
+              - {$ref: "#/components/schemas/KeyOverride"}
+              - {$ref: "#/components/schemas/NodeOverride"}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    ClearedOverride:
+      description: It has either `key` or `node`.
+      type: object
+      required: [limit, cleared]
+      properties:
+        limit: {type: string}
+        key: {type: string}
+        node: {type: string}
+        cleared: {type: boolean}
+    ResetRequest:
+      type: object
+      additionalProperties: false
+      required: [limit]
+      properties:
+        limit: {type: string}
+        key: {type: string, maxLength: 1024, description: Required for a per-key limit.}
+    Reset:
+      type: object
+      required: [limit, key, reset]
+      properties:
+        limit: {type: string}
+        key: {type: string, nullable: true}
+        reset: {type: boolean}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    TransferRequest:
+      type: object
+      additionalProperties: false
+      required: [limit, from, to, tokens]
+      properties:
+        limit: {type: string}
+        from: {type: string, description: The member that gives the tokens.}
+        to: {type: string, description: The member that receives them.}
+        tokens: {$ref: "#/components/schemas/Tokens"}
+    Transfer:
+      type: object
+      required: [tokens]
+      properties:
+        tokens: {type: number, description: The tokens actually moved.}
+
+    # ---- state ----
+    Status:
+      type: object
+      required: [as_of_ms, node, cluster, shards, limits, events]
+      properties:
+        as_of_ms: {$ref: "#/components/schemas/UnixMs"}
+        node:
+          description: The answering node.
+          type: object
+          required: [name, id, version, region, zone, uptime_s, addresses]
+          properties:
+            name: {type: string}
+            id: {type: string}
+            version: {type: string}
+            region: {type: string}
+            zone: {type: string}
+            uptime_s: {type: number}
+            addresses: {$ref: "#/components/schemas/Addresses"}
+        cluster:
+          type: object
+          required: [id, name, version, members]
+          properties:
+            id: {type: string}
+            name: {type: string}
+            version: {type: integer, nullable: true, description: The cluster version.}
+            members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        shards: {type: array, items: {$ref: "#/components/schemas/Shard"}}
+        limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
+        limits: {type: array, items: {$ref: "#/components/schemas/LimitState"}}
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+    Addresses:
+      description: Each is HOST:PORT, or `off`.
+      type: object
+      required: [peer, redis, http, envoy]
+      properties:
+        peer: {type: string}
+        redis: {type: string}
+        http: {type: string}
+        envoy: {type: string}
+    MemberState: {type: string, enum: [alive, suspect, dead, left]}
+    Members:
+      type: object
+      required: [members]
+      properties:
+        members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+    Member:
+      type: object
+      required: [name, id, state, draining, addresses, region, zone, load, votes, version, cluster_version]
+      properties:
+        name: {type: string}
+        id: {type: string}
+        state: {$ref: "#/components/schemas/MemberState"}
+        draining: {type: boolean}
+        addresses: {$ref: "#/components/schemas/Addresses"}
+        region: {type: string}
+        zone: {type: string}
+        load: {$ref: "#/components/schemas/Load"}
+        votes: {type: integer, description: The number of shards in which the member is a voter.}
+        version: {type: string, nullable: true, description: The version of its binary.}
+        cluster_version: {type: integer, description: The newest cluster version that its binary supports.}
+    Load:
+      description: monitoring.md explains each value.
+      type: object
+      required: [cpu, memory_bytes, memory_limit_bytes, net_in_bps, net_out_bps, request_ms_p99, request_ms_p99_by_door,
+                 queue_ms, offered_per_s, pressed]
+      properties:
+        cpu: {type: number}
+        memory_bytes: {type: integer, format: int64}
+        memory_limit_bytes: {type: integer, format: int64}
+        net_in_bps: {type: integer, format: int64}
+        net_out_bps: {type: integer, format: int64}
+        request_ms_p99: {type: number}
+        request_ms_p99_by_door:
+          type: object
+          required: [redis, http]
+          properties:
+            redis: {type: number}
+            http: {type: number}
+        queue_ms: {type: number}
+        offered_per_s: {type: number}
+        pressed: {type: boolean}
+    Shards:
+      type: object
+      required: [shards]
+      properties:
+        shards: {type: array, items: {$ref: "#/components/schemas/Shard"}}
+    Shard:
+      type: object
+      required: [id, leader, term, leader_since_s, voters, learners, outgoing, commit, applied, problems]
+      properties:
+        id: {type: integer}
+        leader: {type: string, nullable: true}
+        term: {type: integer, format: int64}
+        leader_since_s: {type: number, description: How many seconds the leader has led.}
+        voters: {$ref: "#/components/schemas/Names"}
+        learners: {$ref: "#/components/schemas/Names"}
+        outgoing: {$ref: "#/components/schemas/Names"}
+        commit: {type: integer, format: int64, nullable: true, description: Null if the answering node has no replica.}
+        applied: {type: integer, format: int64, nullable: true}
+        problems:
+          description: Replicas that have halted or diverged.
+          type: array
+          items:
+            type: object
+            required: [member, problem]
+            properties:
+              member: {type: string}
+              problem: {type: string}
+    RateAndBurst:
+      type: object
+      required: [rate_per_s, burst]
+      properties:
+        rate_per_s: {type: number}
+        burst: {type: number}
+    LimitState:
+      type: object
+      required: [name, mode, per, spread, shadow, overdraft, rate, window, configured, effective, shard, pool, fairness, buckets]
+      properties:
+        name: {type: string}
+        mode: {type: string, enum: [shared, strict]}
+        per: {type: string, nullable: true, enum: [key, null]}
+        spread: {type: boolean, description: Whether every node has a share.}
+        shadow: {type: boolean}
+        overdraft: {type: string, enum: [free, charge]}
+        rate: {type: string}
+        window: {type: string, nullable: true, enum: [day, week, month, year, null]}
+        configured: {$ref: "#/components/schemas/RateAndBurst"}
+        effective: {$ref: "#/components/schemas/RateAndBurst"}
+        shard: {type: integer}
+        pool:
+          description: The part of the limit that no node holds.
+          type: object
+          required: [rate_per_s, size, level]
+          properties:
+            rate_per_s: {type: number}
+            size: {type: number}
+            level: {type: number}
+        fairness:
+          type: object
+          required: [policy, jain, max_min_gap, lend_balance]
+          properties:
+            policy: {type: string, enum: [proportional, maxmin]}
+            jain: {type: number}
+            max_min_gap: {type: number}
+            lend_balance: {type: number}
+        buckets: {type: array, items: {$ref: "#/components/schemas/Bucket"}}
+    Bucket:
+      description: One node's share, which is 0 unless the limit is spread. The totals count tokens since the node started.
+      type: object
+      required: [node, rate_per_s, size, level, offered_per_s, admitted_total, refused_total, would_refuse_total, lent_total,
+                 borrowed_total]
+      properties:
+        node: {type: string}
+        rate_per_s: {type: number}
+        size: {type: number}
+        level: {type: number}
+        offered_per_s: {type: number}
+        admitted_total: {type: number}
+        refused_total: {type: number}
+        would_refuse_total: {type: number}
+        lent_total: {type: number}
+        borrowed_total: {type: number}
+    RefusedKeys:
+      type: object
+      required: [limit, keys]
+      properties:
+        limit: {type: string}
+        keys:
+          type: array
+          items:
+            description: The true number of refusals lies between `at_least` and `refused`.
+            type: object
+            required: [key, refused, at_least]
+            properties:
+              key: {type: string}
+              refused: {type: integer, format: int64}
+              at_least: {type: integer, format: int64}
+    Events:
+      type: object
+      required: [events]
+      properties:
+        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+    Event:
+      type: object
+      required: [at_ms, node, who, limit, member, key, from, to]
+      properties:
+        at_ms: {$ref: "#/components/schemas/UnixMs"}
+        node: {type: string, description: The node that received the change.}
+        who: {type: string, description: The user or client address that sent it.}
+        limit: {type: string, nullable: true}
+        member: {type: string, nullable: true}
+        key: {type: string, nullable: true}
+        from: {type: string, nullable: true, description: The old value as text. Null for a creation.}
+        to: {type: string, nullable: true, description: The new value as text. Null for a deletion.}
+    History:
+      type: object
+      required: [members, events, limits]
+      properties:
+        members:
+          type: array
+          items:
+            type: object
+            required: [id, name, state, since_ms]
+            properties:
+              id: {type: string}
+              name: {type: string}
+              state: {type: string}
+              since_ms: {type: integer, format: int64, nullable: true, description: Null if it predates this node's start.}
+        events:
+          type: array
+          items:
+            description: If `member` is set, `from` and `to` are its states. Otherwise they are the leaders of `shards`.
+            type: object
+            required: [at_ms, member, shards, from, to]
+            properties:
+              at_ms: {$ref: "#/components/schemas/UnixMs"}
+              member: {type: string, nullable: true}
+              shards: {type: array, items: {type: integer}}
+              from: {type: string, nullable: true}
+              to: {type: string, nullable: true}
+        limits_total: {type: integer, description: Only with `top`. How many limits match.}
+        limits:
+          type: array
+          items:
+            description: Tokens in the last hour.
+            type: object
+            required: [name, admitted, refused, would_refuse]
+            properties:
+              name: {type: string}
+              admitted: {type: number}
+              refused: {type: number}
+              would_refuse: {type: number}
+    LimitHistory:
+      type: object
+      required: [name, points]
+      properties:
+        name: {type: string}
+        points:
+          type: array
+          items:
+            type: object
+            required: [from_ms, until_ms, admitted_per_s, refused_per_s, would_refuse_per_s]
+            properties:
+              from_ms: {$ref: "#/components/schemas/UnixMs"}
+              until_ms: {$ref: "#/components/schemas/UnixMs"}
+              admitted_per_s: {type: number}
+              refused_per_s: {type: number}
+              would_refuse_per_s: {type: number}
+    KeyHolders:
+      type: object
+      required: [members]
+      properties:
+        members:
+          type: array
+          items:
+            type: object
+            required: [name, state, keys, accepts_plain, connection]
+            properties:
+              name: {type: string}
+              state: {$ref: "#/components/schemas/MemberState"}
+              keys: {type: array, items: {type: string}, description: Key ids with the newest first.}
+              accepts_plain: {type: boolean, description: Whether the member talks to nodes without keys.}
+              connection:
+                description: The id of the key on the answering node's connection to the member, or `plain`.
+                type: string
+                nullable: true
+    User:
+      type: object
+      required: [name, may, limits, keys]
+      properties:
+        name: {type: string, nullable: true}
+        may: {type: array, items: {type: string, enum: [decide, read, metrics, operate]}}
+        limits: {$ref: "#/components/schemas/Names"}
+        keys: {$ref: "#/components/schemas/Names"}
+
+    # ---- nodes ----
+    DrainRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        undo: {type: boolean, default: false}
+    Drain:
+      type: object
+      required: [draining]
+      properties:
+        draining: {type: boolean}
+    Leave:
+      type: object
+      required: [left]
+      properties:
+        left: {type: boolean}
+    RemoveRequest:
+      type: object
+      additionalProperties: false
+      required: [node]
+      properties:
+        node: {type: string, description: The member's name or id.}
+    Removal:
+      type: object
+      required: [removed]
+      properties:
+        removed: {type: string}
+    RecoverRequest:
+      type: object
+      additionalProperties: false
+      required: [shard]
+      properties:
+        shard: {type: integer, minimum: 0}
+        confirmed: {type: boolean, default: false}
+    Recovery:
+      type: object
+      required: [recovered]
+      properties:
+        recovered: {type: integer, description: The shard's number.}
