@@ -8,7 +8,7 @@ imagePullSecrets: []
 replicas: 3
 founders: 3
 
-# Further settings of every node, by the names of its flags (docs/settings.md), as `bms-term: 30s`. A value is a string,
+# Further settings of every node, by the names of its flags (docs/reference/node.md), as `bms-term: 30s`. A value is a string,
 # a number, a boolean or a list. It replaces the chart's own flag of that name; `seed` and `http-name` add to the chart's.
 settings: {}
 

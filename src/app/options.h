@@ -1,4 +1,4 @@
-// `brigade node`: its flags, their defaults and what makes them senseless (docs/settings.md).
+// `brigade node`: its flags, their defaults and their validation (docs/reference/node.md).
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// Limits as text: the YAML that operators write (docs/settings.md) and HTTP bodies, since
+// Limits as text: the YAML that operators write (docs/limits.md) and HTTP bodies, since
 // JSON is a subset of it.
 #pragma once
 

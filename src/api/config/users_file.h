@@ -1,4 +1,4 @@
-// Users as text: the YAML that operators write (docs/users.md).
+// Users as text: the YAML that operators write (docs/security.md).
 #pragma once
 
 #include <string>
