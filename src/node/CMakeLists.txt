@@ -1,7 +1,7 @@
 brigade_room(node
   SOURCES
     admin/admin_operations.cc
-    admin/admin_outcomes.cc
+    admin/bucket_commands.cc
     admin/cluster_status.cc
     admin/key_commands.cc
     admin/lifecycle.cc
@@ -9,8 +9,14 @@ brigade_room(node
     admin/limit_operation.cc
     admin/limit_plan.cc
     admin/limit_views.cc
+    admin/member_commands.cc
     admin/override_checks.cc
+    admin/propose_step.cc
+    admin/query_commands.cc
     admin/shard_recovery.cc
+    admin/survey_responder.cc
+    admin/survey_step.cc
+    admin/transfer_receiver.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
     allocator/load_forecasts.cc

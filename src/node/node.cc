@@ -235,7 +235,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       [&](const SurveyRequest& m) { admin_.on(from, m, now); },
       [&](const SurveyReply& m) { admin_.on(from, m); },
       [&](const TransferRequest& m) { admin_.on(from, m, now); },
-      [&](const TransferReply& m) { admin_.on(m); },
+      [&](const TransferReply& m) { admin_.on(m, now); },
       [&](const ReplicaGone& m) { replica_host_.on(from, m); },
       [&](const SnapshotPart& m) { replica_host_.on(from, m, now); },
       [&](const SnapshotHave& m) { replica_host_.on(from, m, now); }};

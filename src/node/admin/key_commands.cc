@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "bucket/limit_kind.h"
 #include "node/store/request_ids.h"
 
 namespace brigade::node {
@@ -78,7 +79,7 @@ std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitS
     return Refusal::bad_request(reset.limit +
                                 " has a bucket for each key: expected one of them (--key)");
   }
-  if (spec->is_spread()) {
+  if (bucket::has_shares(bucket::kind_of(*spec))) {
     return Refusal::bad_request(
         reset.limit +
         " is spread: its tokens are in the nodes' shares, which nobody can fill "

@@ -4,7 +4,10 @@
 
 #include "base/coverage.h"
 #include "node/admin/cluster_status.h"
+#include "node/admin/commands.h"
 #include "node/admin/key_commands.h"
+#include "node/admin/override_checks.h"
+#include "node/admin/propose_step.h"
 
 namespace brigade::node {
 namespace {
@@ -23,40 +26,59 @@ constexpr Duration kServedEvery = base::milliseconds(10);  // gossip wakes nobod
 // Limits that a node applies for one batch, in all of its replicas together.
 constexpr std::size_t kAppliedPerBatch = 2048;
 
+class DeleteLimitCommand final : public LimitOperation {
+ public:
+  DeleteLimitCommand(AdminContext& context, const DeleteLimit& request)
+      : LimitOperation(context, {.dropped = {request.name}}), request_(request) {}
+
+  std::optional<Refusal> start(Ticket ticket, Instant now) override {
+    const auto mistake = mistake_in(request_, context_.declared(request_.name));
+    return mistake ? mistake : LimitOperation::start(ticket, now);
+  }
+
+ private:
+  DeleteLimit request_;
+};
+
 }  // namespace
 
-Refusal no_leader_commits(ShardId shard) {
-  return Refusal::unavailable("shard " + std::to_string(shard.value()) +
-                              " has no leader that commits; look at `brigade shards`");
+CommandPtr make_command(AdminContext& context, const PutLimits& request) {
+  return std::make_unique<LimitOperation>(context, request);
+}
+
+CommandPtr make_command(AdminContext& context, const DeleteLimit& request) {
+  return std::make_unique<DeleteLimitCommand>(context, request);
 }
 
 std::size_t LimitOperation::batch_size(std::uint32_t shards) {
   return std::clamp<std::size_t>(kAppliedPerBatch / shards, 32, 512);
 }
 
-LimitOperation::LimitOperation(const NodeContext& node, const Sessions& sessions,
-                               const ConfigsByName& served, PutLimits request, Instant now)
-    : node_(node),
-      sessions_(sessions),
-      plan_(node, served, std::move(request), batch_size(node.config.shards)) {
+LimitOperation::LimitOperation(AdminContext& context, PutLimits request)
+    : AdminCommand(context),
+      node_(context.node),
+      sessions_(context.sessions),
+      plan_(node_, context.limits.configs(), std::move(request), batch_size(node_.config.shards)) {}
+
+std::optional<Refusal> LimitOperation::start(Ticket /*ticket*/, Instant now) {
   begin(Step::kProbe, kEntryPatience, now);
   if (!plan_.is_one_entry()) {
     for (const ShardId shard : plan_.homes()) {
       entries_.try_emplace(shard);
     }
   }
+  return std::nullopt;
 }
 
 void LimitOperation::begin(Step step, Duration patience, Instant now) {
   step_ = step;
-  due_ = now.slow;
-  deadline_ = now.slow + patience;
+  timer_.start(patience, now);
   pause_ = kFirstRepeat;
 }
 
 // ---- inputs ----
 
-void LimitOperation::on(NodeId from, const ProposeReply& reply, Instant now) {
+void LimitOperation::on_propose_reply(NodeId from, const ProposeReply& reply, Instant now) {
   const auto entry = std::find_if(entries_.begin(), entries_.end(), [&](const auto& one) {
     return one.second.ticket == reply.ticket && reply.ticket != 0;
   });
@@ -69,7 +91,7 @@ void LimitOperation::on(NodeId from, const ProposeReply& reply, Instant now) {
     node_.outbox.leaders().redirected(shard, from, reply.leader);
     entry->second.ticket = 0;  // answers to its repetitions must not redirect again
     entry->second.refused.clear();
-    due_ = std::min(due_, now.slow + kRedirectPause);
+    timer_.wake_by(now.slow + kRedirectPause);
     return;
   }
   if (outcome.applied == Applied::kRefused) {
@@ -88,27 +110,27 @@ void LimitOperation::on(NodeId from, const ProposeReply& reply, Instant now) {
     decided(shard, outcome.version);
   }
   if (entries_.empty()) {
-    due_ = now.slow;
+    timer_.wake_at = now.slow;
   }
 }
 
-void LimitOperation::on(const SurveyReply& survey) {
+void LimitOperation::on_survey_reply(NodeId /*from*/, const SurveyReply& survey) {
   if (step_ == Step::kSurvey && survey.ticket == survey_) {
     plan_.heard(survey);
-    due_ = plan_.knows_keys() ? TimePoint{} : due_;
+    timer_.wake_at = plan_.knows_keys() ? TimePoint{} : timer_.wake_at;
   }
 }
 
-void LimitOperation::serves(NodeId member, const ConfigHint& hint) {
+void LimitOperation::on_limits_served(NodeId member, const ConfigHint& hint) {
   Version& served = served_[{member, hint.shard}];
   served = std::max(served, hint.version);
   if (step_ == Step::kCatchUp || step_ == Step::kServe) {
-    due_ = TimePoint{};
+    timer_.wake_at = TimePoint{};
   }
 }
 
-void LimitOperation::new_leader(Instant now) {
-  due_ = std::min(due_, now.slow + kNewLeaderPause);
+void LimitOperation::on_new_leader(Instant now) {
+  timer_.wake_by(now.slow + kNewLeaderPause);
 }
 
 void LimitOperation::decided(ShardId shard, Version version) {
@@ -139,10 +161,10 @@ bool LimitOperation::catch_up(Instant now) {
     if (sessions_.of(shard).config_known() >= version) {
       continue;
     }
-    if (now.slow >= deadline_) {
+    if (timer_.expired(now)) {
       refusal_ = no_leader_commits(shard);
     }
-    due_ = now.slow + kServedEvery;
+    timer_.wake_at = now.slow + kServedEvery;
     return false;
   }
   begin(plan_.key_survey() ? Step::kSurvey : Step::kCompare, kKeysPatience, now);
@@ -152,7 +174,7 @@ bool LimitOperation::catch_up(Instant now) {
 // A shard without a leader does not keep the others from changing.
 bool LimitOperation::await_keys(Instant now) {
   auto survey = plan_.key_survey();
-  if (!survey || plan_.knows_keys() || now.slow >= deadline_) {
+  if (!survey || plan_.knows_keys() || timer_.expired(now)) {
     begin(Step::kCompare, kEntryPatience, now);
     return true;
   }
@@ -164,22 +186,19 @@ bool LimitOperation::await_keys(Instant now) {
       node_.outbox.send(id, survey_for(peer, *survey));
     }
   }
-  due_ = now.slow + kFirstRepeat;
+  timer_.wake_at = now.slow + kFirstRepeat;
   return false;
 }
 
-bool LimitOperation::compare(const LimitOperations& all, Instant now) {
+bool LimitOperation::compare(Instant now) {
   if (!plan_.compare()) {
     return false;
   }
-  std::vector<const LimitPlan*> others;
-  for (const auto& [ticket, other] : all) {
-    if (other.step_ > Step::kCompare) {
-      others.push_back(&other.plan_);
-    }
-  }
-  refusal_ = plan_.refusal() ? plan_.refusal() : plan_.check_count(others);
+  std::set<const LimitPlan*>& in_flight = context_.plans_in_flight;
+  refusal_ =
+      plan_.refusal() ? plan_.refusal() : plan_.check_count({in_flight.begin(), in_flight.end()});
   if (!refusal_) {
+    in_flight.insert(&plan_);
     begin_batch(now);
   }
   return !refusal_;
@@ -268,14 +287,14 @@ void LimitOperation::give_up_entries() {
 }
 
 bool LimitOperation::await_entries(Instant now) {
-  if (now.slow >= deadline_) {
+  if (timer_.expired(now)) {
     give_up_entries();
   }
   if (!entries_.empty()) {
     for (auto& [shard, entry] : entries_) {
       node_.outbox.propose(shard, entry.ticket, entry.command);
     }
-    due_ = now.slow + pause_;
+    timer_.wake_at = now.slow + pause_;
     pause_ = std::min(2 * pause_, kLongestRepeat);
     return false;
   }
@@ -345,8 +364,8 @@ std::optional<AdminReply> LimitOperation::outcome(Instant now) {
     return std::nullopt;
   }
   Done done{.laggards = laggards()};
-  if (!done.laggards.empty() && now.slow < deadline_) {
-    due_ = now.slow + kServedEvery;
+  if (!done.laggards.empty() && !timer_.expired(now)) {
+    timer_.wake_at = now.slow + kServedEvery;
     return std::nullopt;
   }
   for (const auto& [shard, version] : versions_) {
@@ -359,14 +378,11 @@ std::optional<AdminReply> LimitOperation::outcome(Instant now) {
   return done;
 }
 
-std::optional<AdminReply> LimitOperation::run(const LimitOperations& all, Instant now) {
-  if (now.slow < next_deadline()) {
-    return std::nullopt;
-  }
+std::optional<AdminReply> LimitOperation::result(Instant now) {
   for (bool goes_on = true; goes_on && step_ != Step::kServe;) {
     goes_on = step_ == Step::kCatchUp   ? catch_up(now)
               : step_ == Step::kSurvey  ? await_keys(now)
-              : step_ == Step::kCompare ? compare(all, now)
+              : step_ == Step::kCompare ? compare(now)
                                         : await_entries(now);
   }
   return outcome(now);

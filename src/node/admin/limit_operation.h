@@ -11,7 +11,6 @@
 // Threads: single-threaded (owner: AdminOperations).
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -21,35 +20,26 @@
 #include <utility>
 #include <vector>
 
+#include "node/admin/admin_command.h"
 #include "node/admin/limit_plan.h"
-#include "node/decide/sessions.h"
 
 namespace brigade::node {
 
-class LimitOperation;
-using LimitOperations = std::map<Ticket, LimitOperation>;
-
-[[nodiscard]] Refusal no_leader_commits(ShardId shard);
-
-class LimitOperation {
+class LimitOperation : public AdminCommand {
  public:
   // Limits in one batch. Each shard applies all of them, and a node may have a replica of each.
   [[nodiscard]] static std::size_t batch_size(std::uint32_t shards);
 
-  // `sessions` and `served` must outlive this.
-  LimitOperation(const NodeContext& node, const Sessions& sessions, const ConfigsByName& served,
-                 PutLimits request, Instant now);
+  LimitOperation(AdminContext& context, PutLimits request);
+  ~LimitOperation() override { context_.plans_in_flight.erase(&plan_); }
 
-  // Answers to others' tickets are ignored.
-  void on(NodeId from, const ProposeReply& reply, Instant now);
-  void on(const SurveyReply& survey);
-  // A member serves a version of a shard's limits.
-  void serves(NodeId member, const ConfigHint& hint);
-  // Somebody leads a shard: what it has not committed is proposed again.
-  void new_leader(Instant now);
-  // Nullopt: it is not over. `all`: the operations of this node, whose new limits count as well.
-  std::optional<AdminReply> run(const LimitOperations& all, Instant now);
-  [[nodiscard]] TimePoint next_deadline() const { return std::min(due_, deadline_); }
+  std::optional<Refusal> start(Ticket ticket, Instant now) override;
+  void on_propose_reply(NodeId from, const ProposeReply& reply, Instant now) override;
+  void on_survey_reply(NodeId from, const SurveyReply& survey) override;
+  void on_limits_served(NodeId member, const ConfigHint& hint) override;
+  void on_new_leader(Instant now) override;
+  std::optional<AdminReply> result(Instant now) override;
+  [[nodiscard]] bool changes_limits() const override { return true; }
 
  private:
   enum class Step : std::uint8_t { kProbe, kCatchUp, kSurvey, kCompare, kDecide, kCopy, kServe };
@@ -63,7 +53,7 @@ class LimitOperation {
   bool await_entries(Instant now);
   bool catch_up(Instant now);
   bool await_keys(Instant now);
-  bool compare(const LimitOperations& all, Instant now);
+  bool compare(Instant now);
 
   void begin(Step step, Duration patience, Instant now);
   void begin_batch(Instant now);
@@ -81,8 +71,6 @@ class LimitOperation {
   const Sessions& sessions_;
   LimitPlan plan_;
   Step step_ = Step::kProbe;
-  TimePoint due_;
-  TimePoint deadline_;                // of the step
   Duration pause_{0};                 // before entries are proposed again
   std::map<ShardId, Entry> entries_;  // that are not committed yet
   std::size_t first_ = 0;             // the batch, in the plan's limits

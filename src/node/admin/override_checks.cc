@@ -1,5 +1,7 @@
 #include "node/admin/override_checks.h"
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::node {
 namespace {
 
@@ -13,21 +15,24 @@ Refusal no_member(const std::string& name) {
 
 // Only of a limit that all share does a member have a bucket that stays: `so` says what follows.
 std::optional<Refusal> without_buckets(const bucket::LimitSpec& spec, const std::string& so) {
-  if (spec.mode == bucket::Mode::kStrict) {
-    return Refusal::bad_request(spec.name +
-                                " is strict: its shard decides, no member has a bucket of it" + so);
-  }
-  if (!spec.per_key && !spec.is_spread()) {
-    return Refusal::bad_request(
-        spec.name + " is not spread: the leader of its shard decides for all, no member " +
-        "has a share of it; `spread: true` gives every member one" + so);
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kSpread:
+      return std::nullopt;
+    case bucket::LimitKind::kStrict:
+      return Refusal::bad_request(
+          spec.name + " is strict: its shard decides, no member has a bucket of it" + so);
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kPrepaid:
+      break;
   }
   if (spec.per_key) {
     return Refusal::bad_request(spec.name +
                                 " has a bucket for each key, kept by the leader of the key's " +
                                 "shard: no member has one of it" + so);
   }
-  return std::nullopt;
+  return Refusal::bad_request(
+      spec.name + " is not spread: the leader of its shard decides for all, no member " +
+      "has a share of it; `spread: true` gives every member one" + so);
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "node/admin/limit_operation.h"
+#include "node/admin/limit_views.h"
 #include "tests/node/alone.h"
 
 namespace brigade::node::many_limits_test {

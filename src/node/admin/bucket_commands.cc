@@ -1,0 +1,145 @@
+// Commands that change one bucket by hand: overrides, resets and transfers.
+#include <utility>
+
+#include "node/admin/commands.h"
+#include "node/admin/override_checks.h"
+#include "node/admin/propose_step.h"
+#include "node/admin/survey_step.h"
+#include "node/admin/transfer_receiver.h"
+
+namespace brigade::node {
+namespace {
+
+// Sets a key's own terms, or clears them if the rule has none.
+std::optional<Refusal> propose_key_override(const AdminContext& context, const Override& wanted,
+                                            ProposeStep& entries, Instant now) {
+  auto [shard, command] = context.keys().set(wanted);
+  entries.propose(shard, std::move(command), now);
+  return mistake_in_key(wanted.limit, context.declared(wanted.limit));
+}
+
+class PutOverrideCommand final : public ProposingCommand {
+ public:
+  PutOverrideCommand(AdminContext& context, PutOverride request)
+      : ProposingCommand(context), wanted_(std::move(request.override_)) {}
+
+  std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
+    if (!wanted_.key.empty()) {
+      return propose_key_override(context_, wanted_, entries_, now);
+    }
+    const NodeId node = context_.node.members.named(wanted_.node);
+    entries_.propose(context_.home_of(wanted_.limit),
+                     SetOverride{.limit = wanted_.limit, .node = node, .rule = wanted_.rule}, now);
+    return mistake_in(wanted_, context_.declared(wanted_.limit), node);
+  }
+
+ private:
+  Override wanted_;
+};
+
+class DeleteOverrideCommand final : public ProposingCommand {
+ public:
+  DeleteOverrideCommand(AdminContext& context, DeleteOverride request)
+      : ProposingCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
+    if (!request_.key.empty()) {
+      return propose_key_override(context_, {.limit = request_.limit, .key = request_.key},
+                                  entries_, now);
+    }
+    const NodeId node = context_.node.members.named(request_.node);
+    entries_.propose(context_.home_of(request_.limit),
+                     ClearOverride{.limit = request_.limit, .node = node}, now);
+    return mistake_in(request_, context_.declared(request_.limit), node);
+  }
+
+  std::optional<AdminReply> result(Instant now) override {
+    if (entries_.had_no_effect()) {
+      return not_there(request_);
+    }
+    return entries_.result(now);
+  }
+
+ private:
+  DeleteOverride request_;
+};
+
+class ResetBucketCommand final : public ProposingCommand {
+ public:
+  ResetBucketCommand(AdminContext& context, ResetBucket request)
+      : ProposingCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
+    base::Prng& rng = context_.node.rng;
+    auto [shard, command] = context_.keys().reset(request_, {rng.next(), rng.next()});
+    entries_.propose(shard, std::move(command), now);
+    return mistake_in(request_, context_.declared(request_.limit));
+  }
+
+ private:
+  ResetBucket request_;
+};
+
+// Asks the receiving member to borrow the tokens (TransferReceiver), and waits for its reply.
+class TransferCommand final : public AdminCommand {
+ public:
+  TransferCommand(AdminContext& context, Transfer request)
+      : AdminCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket ticket, Instant now) override {
+    const NodeId from = context_.node.members.named(request_.from);
+    const NodeId to = context_.node.members.named(request_.to);
+    if (auto mistake = mistake_in(request_, context_.declared(request_.limit), from, to)) {
+      return mistake;
+    }
+    timer_.start(TransferReceiver::kTimeout + SurveyStep::kRoundTimeout, now);
+    context_.node.outbox.send(
+        to,
+        TransferRequest{
+            .ticket = ticket, .limit = request_.limit, .from = from, .amount = request_.amount});
+    return std::nullopt;
+  }
+
+  void on_transfer_reply(const TransferReply& reply) override {
+    reply_ = reply;
+    timer_.wake_at = TimePoint{};
+  }
+
+  std::optional<AdminReply> result(Instant now) override {
+    if (reply_ && reply_->amount > Tokens{}) {
+      return Transferred{.amount = reply_->amount};
+    }
+    if (reply_) {
+      return Refusal::conflict(reply_->reason.empty() ? "nothing could be moved" : reply_->reason);
+    }
+    if (timer_.expired(now)) {
+      return Refusal::unavailable("the receiving node did not answer in time");
+    }
+    timer_.poll(now);
+    return std::nullopt;
+  }
+
+ private:
+  Transfer request_;
+  std::optional<TransferReply> reply_;
+};
+
+}  // namespace
+
+CommandPtr make_command(AdminContext& context, const PutOverride& request) {
+  return std::make_unique<PutOverrideCommand>(context, request);
+}
+
+CommandPtr make_command(AdminContext& context, const DeleteOverride& request) {
+  return std::make_unique<DeleteOverrideCommand>(context, request);
+}
+
+CommandPtr make_command(AdminContext& context, const ResetBucket& request) {
+  return std::make_unique<ResetBucketCommand>(context, request);
+}
+
+CommandPtr make_command(AdminContext& context, const Transfer& request) {
+  return std::make_unique<TransferCommand>(context, request);
+}
+
+}  // namespace brigade::node

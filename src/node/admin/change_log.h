@@ -1,0 +1,31 @@
+// The cluster's latest audit events, as far as this node has heard of them. They are kept in memory
+// only: a restarted node learns them again from survey replies.
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <vector>
+
+#include "node/types/messages.h"
+
+namespace brigade::node {
+
+class ChangeLog {
+ public:
+  static constexpr std::size_t kKept = 50;
+
+  // Ignores events that it has already, and drops the oldest beyond kKept.
+  void add(const std::vector<ChangeEvent>& events) {
+    events_.insert(events.begin(), events.end());
+    while (events_.size() > kKept) {
+      events_.erase(events_.begin());
+    }
+  }
+  // Oldest first.
+  [[nodiscard]] std::vector<ChangeEvent> events() const { return {events_.begin(), events_.end()}; }
+
+ private:
+  std::set<ChangeEvent> events_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,30 @@
+// Creates the command for each type of AdminRequest.
+#pragma once
+
+#include <memory>
+
+#include "node/admin/admin_command.h"
+
+namespace brigade::node {
+
+using CommandPtr = std::unique_ptr<AdminCommand>;
+
+// limit_operation.cc
+CommandPtr make_command(AdminContext& context, const PutLimits& request);
+CommandPtr make_command(AdminContext& context, const DeleteLimit& request);
+// bucket_commands.cc
+CommandPtr make_command(AdminContext& context, const PutOverride& request);
+CommandPtr make_command(AdminContext& context, const DeleteOverride& request);
+CommandPtr make_command(AdminContext& context, const ResetBucket& request);
+CommandPtr make_command(AdminContext& context, const Transfer& request);
+// member_commands.cc
+CommandPtr make_command(AdminContext& context, const Drain& request);
+CommandPtr make_command(AdminContext& context, const Leave& request);
+CommandPtr make_command(AdminContext& context, const Remove& request);
+CommandPtr make_command(AdminContext& context, const RecoverShard& request);
+// query_commands.cc
+CommandPtr make_command(AdminContext& context, const GetStatus& request);
+CommandPtr make_command(AdminContext& context, const ListOverrides& request);
+CommandPtr make_command(AdminContext& context, const ListRefused& request);
+
+}  // namespace brigade::node

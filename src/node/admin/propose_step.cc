@@ -1,0 +1,86 @@
+#include "node/admin/propose_step.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace brigade::node {
+namespace {
+
+constexpr Duration kCommitTimeout = base::seconds(10);
+constexpr Duration kRetryUnanswered = base::milliseconds(300);
+constexpr Duration kRetryRedirected = base::milliseconds(30);
+
+}  // namespace
+
+Refusal no_leader_commits(ShardId shard) {
+  return Refusal::unavailable("shard " + std::to_string(shard.value()) +
+                              " has no leader that commits; look at `brigade shards`");
+}
+
+void ProposeStep::propose(ShardId shard, Command command, Instant now) {
+  waiting_[shard] = std::move(command);
+  timer_.start(kCommitTimeout, now);
+}
+
+void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) {
+  const auto asked = std::find_if(asked_.begin(), asked_.end(),
+                                  [&](const auto& one) { return one.second == reply.ticket; });
+  if (asked == asked_.end()) {
+    return;
+  }
+  const ShardId shard = asked->first;
+  asked_.erase(asked);
+  if (reply.elsewhere || reply.unknown) {
+    repeated_ = repeated_ || reply.unknown;
+    context_.node.outbox.leaders().redirected(shard, from, reply.leader);
+    timer_.wake_by(now.slow + kRetryRedirected);
+    return;
+  }
+  waiting_.erase(shard);
+  if (reply.outcome.applied == Applied::kRefused) {
+    refused_ = Refusal::conflict(reply.outcome.reason.empty() ? "refused by the token store"
+                                                              : reply.outcome.reason);
+  } else if (reply.outcome.applied == Applied::kDuplicate && !repeated_) {
+    no_effect_ = true;
+  }
+  versions_[shard] = reply.outcome.version;
+  if (waiting_.empty()) {
+    announce(now);
+  }
+  if (waiting_.empty() || refused_) {
+    timer_.wake_at = now.slow;
+  }
+}
+
+void ProposeStep::announce(Instant now) {
+  context_.sessions.hurry(now);
+  for (const auto& [id, peer] : context_.node.members.peers()) {
+    for (const auto& [shard, version] : versions_) {
+      if (peer.live) {
+        context_.node.outbox.send(id, ConfigHint{.shard = shard, .version = version});
+      }
+    }
+  }
+}
+
+std::optional<AdminReply> ProposeStep::result(Instant now) {
+  if (refused_) {
+    return *refused_;
+  }
+  if (waiting_.empty()) {
+    return Done{};
+  }
+  if (timer_.expired(now)) {
+    return no_leader_commits(waiting_.begin()->first);
+  }
+  for (const auto& [shard, command] : waiting_) {
+    Ticket& asked = asked_[shard];
+    repeated_ = repeated_ || asked != 0;
+    context_.node.outbox.propose(shard, asked, command);
+  }
+  timer_.wake_at = now.slow + kRetryUnanswered;
+  return std::nullopt;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,172 @@
+// Commands that only read: status, the list of overrides, and the most refused keys.
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "node/admin/commands.h"
+#include "node/admin/limit_views.h"
+#include "node/admin/survey_step.h"
+
+namespace brigade::node {
+namespace {
+
+// Surveys the members, then builds the limits' views over several turns. If more limits match than
+// were asked for, an extra survey first finds the busiest.
+class StatusCommand final : public SurveyingCommand {
+ public:
+  StatusCommand(AdminContext& context, GetStatus request)
+      : SurveyingCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket ticket, Instant now) override {
+    ticket_ = ticket;
+    chosen_ = matching_limits(request_, context_.limits.configs());
+    ranking_ = chosen_ && chosen_->names.size() > request_.most;
+    start_survey(now);
+    return std::nullopt;
+  }
+
+  std::optional<AdminReply> result(Instant now) override {
+    return views_ ? build_status(now) : SurveyingCommand::result(now);
+  }
+
+ private:
+  void start_survey(Instant now) {
+    SurveyRequest survey{.ticket = ticket_};
+    survey.keys = request_.keys;
+    survey.only.limit = request_.limit;
+    survey.partial = chosen_ || !request_.buckets;
+    if (ranking_) {
+      survey.busiest = static_cast<std::uint32_t>(request_.most);
+    } else if (chosen_ && request_.buckets) {
+      survey.limits = chosen_->names;
+    }
+    survey_.start(std::move(survey), now);
+  }
+
+  // Keys with their own terms may be in any shard.
+  [[nodiscard]] bool needs_leader(ShardId /*shard*/) const override {
+    const auto& limits = context_.limits.configs();
+    return request_.keys && std::any_of(limits.begin(), limits.end(), [&](const auto& one) {
+             return one.second.spec.per_key &&
+                    (request_.limit.empty() || request_.limit == one.first);
+           });
+  }
+
+  std::optional<AdminReply> surveyed(Instant now) override {
+    if (std::exchange(ranking_, false)) {
+      keep_busiest(*chosen_, survey_.replies(), request_.most);
+      start_survey(now);
+      timer_.poll(now);
+      return std::nullopt;
+    }
+    views_.emplace(context_.node.members, survey_.take_replies(), std::move(chosen_));
+    return build_status(now);
+  }
+
+  std::optional<AdminReply> build_status(Instant now) {
+    if (!views_->build(context_.limits.configs(), context_.views_left)) {
+      timer_.wake_at = now.slow;
+      return std::nullopt;
+    }
+    const Duration uptime = now.slow - context_.node.started;
+    StatusView status = status_of(views_->surveys(), context_.node.members,
+                                  {.uptime_s = std::chrono::duration<double>(uptime).count(),
+                                   .load = context_.load,
+                                   .draining = context_.lifecycle.draining()});
+    views_->move_to(status);
+    status.changes = context_.changes.events();
+    return status;
+  }
+
+  GetStatus request_;
+  Ticket ticket_ = 0;
+  std::optional<ChosenLimits> chosen_;  // nullopt: all limits
+  bool ranking_ = false;                // the survey in flight looks for the busiest limits
+  std::optional<LimitViews> views_;     // set once the members have replied
+};
+
+class ListOverridesCommand final : public SurveyingCommand {
+ public:
+  ListOverridesCommand(AdminContext& context, ListOverrides request)
+      : SurveyingCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket ticket, Instant now) override {
+    SurveyRequest survey{.ticket = ticket, .keys = true, .partial = true};
+    survey.only = context_.keys().only(request_);
+    survey_.start(std::move(survey), now);
+    return std::nullopt;
+  }
+
+ private:
+  [[nodiscard]] bool needs_leader(ShardId shard) const override {
+    if (request_.limit.empty()) {
+      return true;
+    }
+    if (!request_.key.empty()) {
+      const KeySpace space(request_.limit, context_.node.config.key_seed);
+      return space.home(space.hash(request_.key), context_.shards()) == shard;
+    }
+    const bucket::LimitSpec* const spec = context_.declared(request_.limit);
+    return (spec != nullptr && spec->per_key) || context_.home_of(request_.limit) == shard;
+  }
+
+  std::optional<AdminReply> surveyed(Instant /*now*/) override {
+    const Members& members = context_.node.members;
+    std::vector<Override> all;
+    for (const auto& [id, survey] : survey_.replies()) {
+      for (const SetOverride& o : survey.overrides) {
+        all.push_back({.limit = o.limit, .node = members.name_of(o.node), .rule = o.rule});
+      }
+      add_overrides(survey.keys, all);
+    }
+    std::sort(all.begin(), all.end(), [](const Override& a, const Override& b) {
+      return std::tie(a.limit, a.node, a.key) < std::tie(b.limit, b.node, b.key);
+    });
+    return all;
+  }
+
+  ListOverrides request_;
+};
+
+class ListRefusedCommand final : public SurveyingCommand {
+ public:
+  ListRefusedCommand(AdminContext& context, ListRefused request)
+      : SurveyingCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket ticket, Instant now) override {
+    if (auto mistake = mistake_in_key(request_.limit, context_.declared(request_.limit))) {
+      return mistake;
+    }
+    SurveyRequest survey{.ticket = ticket, .partial = true};
+    survey.refused = request_.limit;
+    survey_.start(std::move(survey), now);
+    return std::nullopt;
+  }
+
+ private:
+  std::optional<AdminReply> surveyed(Instant /*now*/) override {
+    std::vector<RefusedReport> reports;
+    for (const auto& [id, survey] : survey_.replies()) {
+      reports.push_back(survey.refused);
+    }
+    return RefusedKeys::merged(reports);
+  }
+
+  ListRefused request_;
+};
+
+}  // namespace
+
+CommandPtr make_command(AdminContext& context, const GetStatus& request) {
+  return std::make_unique<StatusCommand>(context, request);
+}
+
+CommandPtr make_command(AdminContext& context, const ListOverrides& request) {
+  return std::make_unique<ListOverridesCommand>(context, request);
+}
+
+CommandPtr make_command(AdminContext& context, const ListRefused& request) {
+  return std::make_unique<ListRefusedCommand>(context, request);
+}
+
+}  // namespace brigade::node

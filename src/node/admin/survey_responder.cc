@@ -1,0 +1,60 @@
+#include "node/admin/survey_responder.h"
+
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "node/admin/key_commands.h"
+#include "node/admin/limit_views.h"
+
+namespace brigade::node {
+
+void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
+                                    SurveyReply& answer) {
+  if (!request.partial) {
+    answer.buckets = limits_.buckets(now);
+  } else if (request.busiest > 0) {
+    answer.buckets = busiest_buckets(limits_.buckets(now), request.busiest);
+  }
+  if (request.partial && request.limits.empty()) {
+    return;
+  }
+  const std::set<std::string_view> named(request.limits.begin(), request.limits.end());
+  for (const std::string_view limit : named) {
+    if (auto bucket = request.partial ? limits_.bucket_report(limit, now) : std::nullopt) {
+      answer.buckets.push_back(*std::move(bucket));
+    }
+  }
+  for (const auto& [shard, replica] : replicas_) {
+    for (PoolReport& pool : replica->pools(now)) {
+      if (!request.partial || named.contains(pool.ledger.limit)) {
+        answer.pools.push_back(std::move(pool));
+      }
+    }
+  }
+}
+
+SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
+  SurveyReply answer;
+  report_limits(request, now, answer);
+  answer.changes = changes_.events();
+  if (!request.refused.empty()) {
+    answer.refused = limits_.refused_keys().report(request.refused, now.slow);
+  }
+  for (const auto& [shard, replica] : replicas_) {
+    answer.replicas.push_back(replica->report(now));
+    if (replica->serves()) {
+      for (const auto& [name, value] : replica->store().overrides()) {
+        answer.overrides.push_back(value);
+      }
+      if (request.keys) {
+        for (KeyRecord& one : wanted_keys(replica->store().key_limits().records(), request.only)) {
+          answer.keys.push_back(std::move(one));
+        }
+      }
+    }
+  }
+  return answer;
+}
+
+}  // namespace brigade::node

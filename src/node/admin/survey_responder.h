@@ -1,0 +1,28 @@
+// Answers surveys: reports this node's buckets and replicas, and what it knows as a shard's leader.
+//
+// Threads: single-threaded (owner: AdminOperations).
+#pragma once
+
+#include "node/admin/change_log.h"
+#include "node/cluster/outbox.h"
+#include "node/decide/local_limits.h"
+
+namespace brigade::node {
+
+class SurveyResponder {
+ public:
+  // All must outlive this.
+  SurveyResponder(const Replicas& replicas, LocalLimits& limits, const ChangeLog& changes)
+      : replicas_(replicas), limits_(limits), changes_(changes) {}
+
+  [[nodiscard]] SurveyReply answer(const SurveyRequest& request, Instant now);
+
+ private:
+  void report_limits(const SurveyRequest& request, Instant now, SurveyReply& answer);
+
+  const Replicas& replicas_;
+  LocalLimits& limits_;
+  const ChangeLog& changes_;
+};
+
+}  // namespace brigade::node
