@@ -149,7 +149,7 @@ int run(int argc, char** argv) {
   app::Gateway gateway(clock, {.touch = [] {},
                                .schedule_turn = [](base::TimePoint) {},
                                .sampled = [] { return std::vector<api::SampledFamily>(); }});
-  gateway.serve(node, {});
+  gateway.serve(node);
   const std::string info;
   api::RedisSession session(gateway, info);
   const std::string commands = throttle_commands();

@@ -16,7 +16,7 @@ std::string run(const std::vector<std::string_view>& parts, bool may_have_body) 
   api::ScriptedService desk;
   desk.next = node::Decision{.verdict = node::Verdict::kRefused};
   desk.per_key = {"web"};
-  api::HttpSession session(desk, [] { return 1; });
+  api::HttpSession session(desk, desk, [] { return 1; });
   api::HttpRequestReader reader({.body = 4096, .head = 1024});
   std::string log;
   for (std::string_view part : parts) {
@@ -66,7 +66,7 @@ void refused_visitor_stays_refused(std::string_view input) {
   api::ScriptedService desk;
   desk.next = node::Decision{.verdict = node::Verdict::kAdmitted};
   desk.per_key = {"web"};
-  api::HttpSession session(desk, [] { return 1; });
+  api::HttpSession session(desk, desk, [] { return 1; });
   int status = 0;
   session.handle(reader.request(),
                  [&](const api::HttpResponse& response) { status = response.status; });

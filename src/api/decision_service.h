@@ -1,19 +1,17 @@
-// What client protocols need of the process behind them. Implemented by app::Gateway.
+// What client protocols need of the process behind them to decide requests. Implemented by
+// app::Gateway. Operators' commands go to AdminService.
 //
 // Threads: single-threaded; every call and every answer happens on the loop's thread.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "access/access_control.h"
-#include "api/metrics/cluster_history.h"
-#include "node/types/admin.h"
+#include "bucket/limit_spec.h"
 #include "node/types/assignment.h"
 #include "node/types/decision.h"
 
@@ -34,16 +32,6 @@ class DecisionReceiver {
   virtual void decided(std::uint64_t token, const node::Decision& decision) = 0;
   // The same for a settlement.
   virtual void settled(std::uint64_t token, const node::SettleReply& reply) = 0;
-};
-
-// What a member says of its keys file (docs/security.md); ids only, newest first.
-struct KeyHolder {
-  std::string name;
-  std::string state;              // alive, suspect, dead, left
-  std::vector<std::string> keys;  // none: it speaks in the clear
-  bool accepts_plain = false;     // talks in the clear with those who do
-  // The key of this node's connection to it, or "plain". Nothing: there is none.
-  std::optional<std::string> connection;
 };
 
 class DecisionService {
@@ -82,17 +70,6 @@ class DecisionService {
   // given up, settlements go on.
   virtual void abandon(DecisionReceiver& receiver) = 0;
 
-  // Control plane: the answer comes later, once. `who` is told to those who look at changes: a
-  // user, or the address of a client.
-  virtual void admin(const node::AdminRequest& request, const std::string& who,
-                     std::function<void(const node::AdminReply&)> answer) = 0;
-  // Runs `work` on another thread, where it holds up no decision, and afterwards `then` on this
-  // one. False: too much work waits already, and neither is called.
-  virtual bool in_background(const std::function<void()>& work, const std::function<void()>& then) {
-    work();
-    then();
-    return true;
-  }
   // Who may do what; null when everybody may do everything. The same for as long as this lives.
   [[nodiscard]] virtual const access::AccessControl* access_control() const { return nullptr; }
   // A request was not carried out for want of a permission.
@@ -111,10 +88,6 @@ class DecisionService {
   virtual bool ready() const = 0;
   // What the node still waits for; empty when ready.
   virtual std::string not_ready_because() const = 0;
-  // Of every member, this node too.
-  virtual std::vector<KeyHolder> key_holders() const { return {}; }
-  // What this node saw of its cluster; null before it began to look.
-  virtual const ClusterHistory* history() const { return nullptr; }
   // Prometheus text format 0.0.4.
   virtual std::string metrics() const = 0;
 };

@@ -10,6 +10,8 @@
 
 #include "api/http/json_limits.h"
 #include "api/http/json_text.h"
+#include "base/one_of.h"
+#include "base/overloaded.h"
 
 namespace brigade::api {
 namespace {
@@ -22,6 +24,12 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 // So many fields of one limit are told of in an event: it may have thousands of keys.
 constexpr std::size_t kFieldsOfEvent = 20;
 constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
+
+// Requests that have no audit events, or whose events come from the reply (limit_events).
+template <class Request>
+concept NoIntendedEvents =
+    base::OneOf<Request, node::GetStatus, node::ListOverrides, node::ListRefused, node::PutLimits,
+                node::DeleteLimit, node::Transfer, node::Drain, node::Leave, node::Remove>;
 
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields) {
   for (const auto& [key, value] : object.items()) {
@@ -174,22 +182,48 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
     }
     return made;
   };
-  if (const auto* put = std::get_if<node::PutOverride>(&request)) {
-    const node::Override& set = put->override_;
-    return {event(set.limit, set.node, set.key, override_text(set.rule))};
+  using Events = std::vector<ChangeEvent>;
+  const base::Overloaded events{
+      [&](const node::PutOverride& put) -> Events {
+        const node::Override& set = put.override_;
+        return {event(set.limit, set.node, set.key, override_text(set.rule))};
+      },
+      [&](const node::DeleteOverride& erase) -> Events {
+        return {event(erase.limit, erase.node, erase.key, "")};
+      },
+      [](const node::ResetBucket& reset) -> Events {
+        return {{.limit = reset.limit, .key = reset.key, .to = "reset: its bucket is full"}};
+      },
+      [](const node::RecoverShard& recover) -> Events {
+        return {{.limit = "shard " + std::to_string(recover.shard.value()),
+                 .from = "most voters lost",
+                 .to = "goes on from this node's copy"}};
+      },
+      [](const NoIntendedEvents auto&) -> Events { return {}; }};
+  return std::visit(events, request);
+}
+
+std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminRequest& request) {
+  using Query = std::optional<node::ListOverrides>;
+  const base::Overloaded query{
+      [](const node::PutOverride& put) -> Query {
+        return node::ListOverrides{.limit = put.override_.limit, .key = put.override_.key};
+      },
+      [](const node::DeleteOverride& erase) -> Query {
+        return node::ListOverrides{.limit = erase.limit, .key = erase.key};
+      },
+      [](const base::OneOf<node::ResetBucket, node::RecoverShard> auto&) -> Query { return {}; },
+      [](const NoIntendedEvents auto&) -> Query { return {}; }};
+  return std::visit(query, request);
+}
+
+std::vector<ChangeEvent> audit_events(const std::vector<ChangeEvent>& intended,
+                                      const node::AdminReply& reply) {
+  std::vector<ChangeEvent> events = limit_events(reply);
+  if (std::holds_alternative<node::Done>(reply)) {
+    events.insert(events.end(), intended.begin(), intended.end());
   }
-  if (const auto* erase = std::get_if<node::DeleteOverride>(&request)) {
-    return {event(erase->limit, erase->node, erase->key, "")};
-  }
-  if (const auto* reset = std::get_if<node::ResetBucket>(&request)) {
-    return {{.limit = reset->limit, .key = reset->key, .to = "reset: its bucket is full"}};
-  }
-  if (const auto* recover = std::get_if<node::RecoverShard>(&request)) {
-    return {{.limit = "shard " + std::to_string(recover->shard.value()),
-             .from = "most voters lost",
-             .to = "goes on from this node's copy"}};
-  }
-  return {};
+  return events;
 }
 
 std::string event_text(const ChangeEvent& event) {

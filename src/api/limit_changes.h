@@ -1,6 +1,7 @@
 // What changes of limits and overrides change, for people.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -30,6 +31,12 @@ std::vector<node::ChangeEvent> limit_events(const node::AdminReply& reply);
 // buckets that are reset, and of shards that are recovered.
 std::vector<node::ChangeEvent> override_events(const node::AdminRequest& request,
                                                std::span<const node::Override> overrides);
+// Returns the query for the overrides that the request replaces, or nullopt if it replaces none.
+// Only their shard's leader knows them, so they are read before the request is submitted.
+std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminRequest& request);
+// Returns the events to record once a request is answered. `intended` are its override_events().
+std::vector<node::ChangeEvent> audit_events(const std::vector<node::ChangeEvent>& intended,
+                                            const node::AdminReply& reply);
 
 // "limit api by ann: rate 10/s -> rate 20/s".
 std::string event_text(const node::ChangeEvent& event);

@@ -39,7 +39,8 @@ base::Result<Listening> listen(asio::io_context& io, const std::string& address,
 }  // namespace
 
 base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& options,
-                                   const Place& place, api::DecisionService& gateway) {
+                                   const Place& place, api::DecisionService& gateway,
+                                   api::AdminService& admin) {
   if (options.redis != "off") {
     auto listening = listen(io, options.redis, "--redis", place.host);
     if (!listening) {
@@ -57,18 +58,20 @@ base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& opti
     }
     http_address_ = listening->address;
     http_.emplace(
-        std::move(listening->acceptor), gateway, [] { return host::Clock::wall_ms(); },
+        std::move(listening->acceptor), api::HttpServices{gateway, admin},
+        [] { return host::Clock::wall_ms(); },
         api::HttpLimits{.connections = {.all = place.connections_max}, .tls = place.tls},
         own_names(options));
     http_->set_open_levels([this](const std::string& limit) {
       return envoy_ ? envoy_->open_levels(limit) : std::vector<std::string>();
     });
   }
-  return options.envoy.opens() ? open_envoy(io, options, place, gateway) : base::ok();
+  return options.envoy.opens() ? open_envoy(io, options, place, gateway, admin) : base::ok();
 }
 
 base::Status ClientListeners::open_envoy(asio::io_context& io, const NodeOptions& options,
-                                         const Place& place, api::DecisionService& gateway) {
+                                         const Place& place, api::DecisionService& gateway,
+                                         api::AdminService& admin) {
   EnvoyOptions envoy = options.envoy;
   XdsOptions& xds = envoy.xds;
   if (xds.certificate.empty()) {
@@ -91,7 +94,7 @@ base::Status ClientListeners::open_envoy(asio::io_context& io, const NodeOptions
     all.push_back(std::move(listening).value());
   }
   envoy_address_ = all.front().address;
-  envoy_.emplace(io, gateway, std::move(envoy));
+  envoy_.emplace(io, gateway, admin, std::move(envoy));
   for (Listening& one : all) {
     envoy_->listen(std::move(one.acceptor),
                    {.connections = {.all = place.connections_max}, .tls = place.tls});

@@ -8,6 +8,7 @@
 
 #include <asio/io_context.hpp>
 
+#include "api/admin_service.h"
 #include "api/decision_service.h"
 #include "api/http/http_server.h"
 #include "api/redis/redis_server.h"
@@ -24,10 +25,10 @@ class ClientListeners {
     std::size_t connections_max = 10'000;  // of each protocol
     api::ClientTls* tls = nullptr;         // null: clients speak in the clear
   };
-  // Opens them all, or says which address is in the way. Requires: `io`, `gateway` and what
+  // Opens them all, or says which address is in the way. Requires: `io`, both services and what
   // `place` names outlive this.
   base::Status open(asio::io_context& io, const NodeOptions& options, const Place& place,
-                    api::DecisionService& gateway);
+                    api::DecisionService& gateway, api::AdminService& admin);
 
   [[nodiscard]] std::size_t redis_connections() const { return redis_ ? redis_->connections() : 0; }
   [[nodiscard]] std::size_t http_connections() const { return http_ ? http_->connections() : 0; }
@@ -51,7 +52,7 @@ class ClientListeners {
 
  private:
   base::Status open_envoy(asio::io_context& io, const NodeOptions& options, const Place& place,
-                          api::DecisionService& gateway);
+                          api::DecisionService& gateway, api::AdminService& admin);
 
   std::optional<api::RedisServer> redis_;
   std::optional<api::HttpServer> http_;

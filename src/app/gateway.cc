@@ -3,11 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <asio/post.hpp>
 #include <spdlog/spdlog.h>
-
-#include "api/limit_changes.h"
-#include "envoy/rules.h"
 
 namespace brigade::app {
 namespace {
@@ -15,9 +11,6 @@ namespace {
 // CL.THROTTLE's implicit limits are counted under one name: their keys are the clients' choice.
 constexpr const char* kThrottleLimit = "cl.throttle";
 constexpr base::Duration kWarnEvery = base::seconds(60);
-constexpr base::Duration kPageLasts = base::milliseconds(100);
-// Each may hold a status or a file of thousands of limits.
-constexpr std::size_t kBackgroundJobsMax = 32;
 
 node::Decision no_node() {
   return {.verdict = node::Verdict::kNoRights};
@@ -38,11 +31,6 @@ void check_still_valid(node::Decision& decision, base::TimePoint fast) {
 
 Gateway::Gateway(host::Clock& clock, GatewayCalls calls)
     : clock_(clock), calls_(std::move(calls)) {}
-
-void Gateway::serve(node::Node& node, ProcessFacts facts) {
-  node_ = &node;
-  facts_ = std::move(facts);
-}
 
 // ---- requests ----
 
@@ -68,7 +56,7 @@ Gateway::RequestContext Gateway::context(api::Protocol protocol, api::DecisionRe
 template <class Parts>
 void Gateway::count(api::Protocol protocol, const node::Decision& decision, base::Duration took,
                     std::size_t parts, const Parts& part) {
-  page_until_ = {};
+  page_.invalidate();
   if (decision.admitted() && decision.each.size() == parts && parts > 0) {
     for (std::size_t i = 0; i < parts; ++i) {
       const Part one = part(i);
@@ -152,7 +140,7 @@ std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
 std::optional<node::SettleReply> Gateway::settle(const node::ReservationId& id, node::Tokens actual,
                                                  api::DecisionReceiver& receiver,
                                                  std::uint64_t token) {
-  page_until_ = {};
+  page_.invalidate();
   if (node_ == nullptr) {
     return node::SettleReply{.verdict = node::SettleVerdict::kNoWay};
   }
@@ -245,138 +233,7 @@ void Gateway::abandon(api::DecisionReceiver& receiver) {
   calls_.touch();
 }
 
-// ---- control ----
-
-void Gateway::admin(const node::AdminRequest& request, const std::string& who,
-                    std::function<void(const node::AdminReply&)> answer) {
-  const auto* limits = std::get_if<node::PutLimits>(&request);
-  if (limits != nullptr || std::holds_alternative<node::DeleteLimit>(request)) {
-    AdminDone done = [this, who, answer = std::move(answer)](const node::AdminReply& reply) {
-      if (auto events = api::limit_events(reply); !events.empty()) {
-        changed(std::move(events), who);
-      }
-      answer(reply);
-    };
-    if (limits != nullptr && limits->prune) {
-      // A file of limits does not name those of Envoy's rules: these stay.
-      node::PutLimits sparing = *limits;
-      sparing.spared = envoy::kLimitNames;
-      manage(std::move(sparing), std::move(done));
-    } else {
-      manage(request, std::move(done));
-    }
-    return;
-  }
-  const auto* put = std::get_if<node::PutOverride>(&request);
-  const auto* erase = std::get_if<node::DeleteOverride>(&request);
-  if (node_ == nullptr || (put == nullptr && erase == nullptr)) {
-    change(request, api::override_events(request, {}), who, std::move(answer));
-    return;
-  }
-  // Only the leader of the limit's, or the key's, shard knows what the override was.
-  const node::ListOverrides known =
-      put != nullptr ? node::ListOverrides{.limit = put->override_.limit, .key = put->override_.key}
-                     : node::ListOverrides{.limit = erase->limit, .key = erase->key};
-  manage(known, [this, request, who, answer = std::move(answer)](const node::AdminReply& reply) {
-    const auto* before = std::get_if<std::vector<node::Override>>(&reply);
-    const std::vector<node::Override> none;
-    change(request, api::override_events(request, before != nullptr ? *before : none), who, answer);
-  });
-}
-
-bool Gateway::in_background(const std::function<void()>& work, const std::function<void()>& then) {
-  if (background_jobs_ >= kBackgroundJobsMax) {
-    return false;
-  }
-  if (!background_) {
-    background_.emplace(1);
-  }
-  ++background_jobs_;
-  asio::post(*background_, [this, work = work, then = then]() mutable {
-    work();
-    work = nullptr;  // what it holds is freed on this thread, and what `then` holds on the loop
-    calls_.post([this, then = std::move(then)] {
-      --background_jobs_;
-      then();
-    });
-  });
-  return true;
-}
-
-void Gateway::change(const node::AdminRequest& request, std::vector<node::ChangeEvent> events,
-                     const std::string& who, AdminDone done) {
-  if (events.empty()) {
-    manage(request, std::move(done));
-    return;
-  }
-  manage(request, [this, events = std::move(events), who,
-                   done = std::move(done)](const node::AdminReply& reply) {
-    if (std::holds_alternative<node::Done>(reply)) {
-      changed(events, who);
-    }
-    done(reply);
-  });
-}
-
-void Gateway::changed(std::vector<node::ChangeEvent> events, const std::string& who) {
-  for (node::ChangeEvent& event : events) {
-    event.at_ms = host::Clock::wall_ms();
-    event.node = node_->config().name;
-    event.who = who;
-    spdlog::info("{}", api::event_text(event));
-  }
-  node_->changed(events);
-  calls_.touch();
-}
-
-void Gateway::tell(const std::vector<node::CopyProblem>& problems) {
-  for (const node::CopyProblem& problem : problems) {
-    const std::string shard = "shard " + std::to_string(problem.shard.value());
-    spdlog::error("{}: {}", shard, problem.what);
-    changed({{.limit = shard, .to = problem.what}}, "brigade");
-  }
-}
-
-void Gateway::manage(const node::AdminRequest& request, AdminDone done) {
-  page_until_ = {};
-  const node::Ticket ticket = next_ticket_++;
-  admins_.emplace(ticket, std::move(done));
-  if (node_ != nullptr) {
-    node_->admin(request, ticket, clock_.now());
-  } else {
-    early_.push_back(
-        {.ticket = ticket,
-         .reply = node::Refusal::unavailable("not a member of a cluster yet: " + reason_)});
-  }
-  calls_.touch();
-}
-
-void Gateway::deliver_early() {
-  auto answers = std::exchange(early_, {});
-  deliver(answers);
-}
-
-void Gateway::deliver(std::vector<node::AdminAnswer>& answers) {
-  for (node::AdminAnswer& answer : answers) {
-    auto found = admins_.extract(answer.ticket);
-    if (!found) {
-      continue;
-    }
-    if (auto* status = std::get_if<node::StatusView>(&answer.reply)) {
-      node::StatusView& view = *status;
-      view.version = facts_.version;
-      for (node::MemberView& member : view.members) {
-        if (member.info.id == view.node.id) {
-          member.info.program = facts_.version;
-        }
-      }
-      view.cluster_id = facts_.cluster;
-      view.cluster_name = facts_.cluster_name;
-      history_.saw(view, host::Clock::wall_ms());
-    }
-    found.mapped()(answer.reply);
-  }
-}
+// ---- warnings, readiness and metrics ----
 
 void Gateway::refused_client(api::Protocol protocol, std::string_view address,
                              std::string_view why) {
@@ -407,7 +264,7 @@ const bucket::LimitSpec* Gateway::declared_limit(const std::string& name) const 
 }
 
 void Gateway::undecided(std::string_view address, std::string_view why) {
-  page_until_ = {};
+  page_.invalidate();
   metrics_.undecided();
   const base::TimePoint now = clock_.now().slow;
   if (now >= warn_undecided_again_) {
@@ -440,25 +297,8 @@ void Gateway::follow_limits() {
   }
 }
 
-void Gateway::follow_cluster() {
-  const std::int64_t wall_ms = host::Clock::wall_ms();
-  const node::NodeConfig& self = node_->config();
-  history_.saw({.id = self.id, .name = self.name, .state = "alive", .addresses = {}, .home = {}},
-               node_->peers(), wall_ms);
-  if (history_.wants_status(wall_ms)) {
-    manage(node::GetStatus{}, [](const node::AdminReply&) {});
-  }
-}
-
-// Making it takes a hundred times as long as a decision: whoever asks for it all the time must not
-// keep the loop from everybody else.
 std::string Gateway::metrics() const {
-  const base::TimePoint now = clock_.now().slow;
-  if (now >= page_until_) {
-    page_ = metrics_.text(calls_.sampled());
-    page_until_ = now + kPageLasts;
-  }
-  return page_;
+  return page_.text(clock_.now().slow, [this] { return metrics_.text(calls_.sampled()); });
 }
 
 }  // namespace brigade::app

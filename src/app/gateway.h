@@ -16,21 +16,13 @@
 #include <utility>
 #include <vector>
 
-#include <asio/thread_pool.hpp>
-
 #include "api/decision_service.h"
 #include "api/metrics/decision_metrics.h"
+#include "api/metrics/metrics_page.h"
 #include "host/clock.h"
 #include "node/node.h"
 
 namespace brigade::app {
-
-// What only the process knows of itself.
-struct ProcessFacts {
-  std::string version;
-  base::ClusterId cluster;
-  std::string cluster_name;
-};
 
 // What the gateway asks of the loop around it.
 struct GatewayCalls {
@@ -38,8 +30,6 @@ struct GatewayCalls {
   std::function<void(base::TimePoint now)>
       schedule_turn;  // levels moved: a turn before long is enough
   std::function<std::vector<api::SampledFamily>()> sampled;  // what only others can count
-  std::function<std::vector<api::KeyHolder>()> key_holders;
-  std::function<void(std::function<void()>)> post;  // runs it on the loop; called on any thread
 };
 
 class Gateway final : public api::DecisionService {
@@ -49,23 +39,18 @@ class Gateway final : public api::DecisionService {
   // Clients may do what these users may. Requires: `control` outlives this; no client is there yet.
   void protect(const access::AccessControl& control) { access_control_ = &control; }
   // From now on requests go to this node. Requires: it outlives this gateway.
-  void serve(node::Node& node, ProcessFacts facts);
+  void serve(node::Node& node) { node_ = &node; }
   // Why this node is not ready yet; empty once it was: from then on it says so itself.
   void explain(std::string reason) { reason_ = std::move(reason); }
   // What a settled turn answered.
   void deliver(std::vector<node::Answer>& answers);
   void deliver(const std::vector<node::SettleAnswer>& answers);
-  void deliver(std::vector<node::AdminAnswer>& answers);
-  // What is wrong with copies of shards here, in the log and as events.
-  void tell(const std::vector<node::CopyProblem>& problems);
-  // Answers what was asked while there was no node.
-  void deliver_early();
   // The latency of all protocols together since the last call.
   [[nodiscard]] api::DecisionMetrics::RequestTime take_p99() { return metrics_.take_p99(); }
   // Metrics tell of the limits that are declared now, and of no other.
   void follow_limits();
-  // Once a second: the history goes on, also when nobody asks how the cluster stands.
-  void follow_cluster();
+  // Makes the next scrape render the metrics anew.
+  void invalidate_metrics() { page_.invalidate(); }
 
   // ---- api::DecisionService ----
   void begin_batch() override;
@@ -87,12 +72,9 @@ class Gateway final : public api::DecisionService {
   node::AssignmentReply assign(const node::AssignmentRequest& request) override;
   void end_assignment(std::string_view limit, node::ProxyId proxy) override;
   void abandon(api::DecisionReceiver& receiver) override;
-  void admin(const node::AdminRequest& request, const std::string& who,
-             std::function<void(const node::AdminReply&)> answer) override;
-  bool in_background(const std::function<void()>& work, const std::function<void()>& then) override;
   const access::AccessControl* access_control() const override { return access_control_; }
   void denied(api::Protocol protocol, api::Denial reason) override {
-    page_until_ = {};
+    page_.invalidate();
     metrics_.denied(protocol, reason);
   }
   // Warns at most once a minute of each reason: whoever is refused may come again at once.
@@ -103,8 +85,6 @@ class Gateway final : public api::DecisionService {
   void undecided(std::string_view address, std::string_view why) override;
   bool ready() const override;
   std::string not_ready_because() const override;
-  std::vector<api::KeyHolder> key_holders() const override { return calls_.key_holders(); }
-  const api::ClusterHistory* history() const override { return &history_; }
   std::string metrics() const override;
 
  private:
@@ -130,14 +110,6 @@ class Gateway final : public api::DecisionService {
     base::Instant now;
   };
 
-  using AdminDone = std::function<void(const node::AdminReply&)>;
-  // Has the node do it.
-  void manage(const node::AdminRequest& request, AdminDone done);
-  // The same, and tells of these events if it did.
-  void change(const node::AdminRequest& request, std::vector<node::ChangeEvent> events,
-              const std::string& who, AdminDone done);
-  void changed(std::vector<node::ChangeEvent> events, const std::string& who);
-
   // The wait for this answer is over; nothing when nobody waits.
   std::optional<Waiting> end_wait(node::Ticket ticket);
   RequestContext context(api::Protocol protocol, api::DecisionReceiver& receiver,
@@ -156,27 +128,19 @@ class Gateway final : public api::DecisionService {
   GatewayCalls calls_;
   const access::AccessControl* access_control_ = nullptr;
   node::Node* node_ = nullptr;
-  ProcessFacts facts_;
   std::string reason_ = "starting";
   api::DecisionMetrics metrics_;
-  api::ClusterHistory history_;
-  // The last page of metrics, and until when it may be told again: not after another request.
-  mutable std::string page_;
-  mutable base::TimePoint page_until_{};
+  mutable api::MetricsPage page_;
   node::Ticket next_ticket_ = 1;
   bool in_batch_ = false;
   base::TimePoint batch_arrived_;
   base::Instant last_;  // the clock's last reading, current within a batch
   std::unordered_map<node::Ticket, Waiting> waiting_;
   std::unordered_map<api::DecisionReceiver*, std::set<node::Ticket>> tickets_;
-  std::map<node::Ticket, std::function<void(const node::AdminReply&)>> admins_;
-  std::vector<node::AdminAnswer> early_;
   std::map<std::pair<api::Protocol, std::string>, base::TimePoint>
       warn_again_;  // of refused clients
   base::TimePoint warn_undecided_again_{};
   std::map<std::string, base::TimePoint, std::less<>> warn_not_offered_again_;  // by limit
-  std::size_t background_jobs_ = 0;
-  std::optional<asio::thread_pool> background_;  // begins with the first job; ends first
 };
 
 }  // namespace brigade::app

@@ -44,16 +44,18 @@ double in_ms(base::Duration duration) {
 Runtime::Runtime(NodeOptions options)
     : options_(std::move(options)),
       keys_file_(io_, options_.keys),
-      gateway_(clock_,
-               {.touch = [this] { touch(); },
-                .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
-                .sampled = [this] { return sampled(); },
-                .key_holders =
-                    [this] {
-                      return membership_ ? membership_->key_holders()
-                                         : std::vector<api::KeyHolder>();
-                    },
-                .post = [this](std::function<void()> work) { asio::post(io_, std::move(work)); }}),
+      gateway_(clock_, {.touch = [this] { touch(); },
+                        .schedule_turn = [this](base::TimePoint now) { schedule_turn(now); },
+                        .sampled = [this] { return sampled(); }}),
+      admin_(clock_,
+             {.touch = [this] { touch(); },
+              .invalidate_metrics = [this] { gateway_.invalidate_metrics(); },
+              .not_ready_because = [this] { return gateway_.not_ready_because(); },
+              .key_holders =
+                  [this] {
+                    return membership_ ? membership_->key_holders() : std::vector<api::KeyHolder>();
+                  },
+              .post = [this](std::function<void()> work) { asio::post(io_, std::move(work)); }}),
       signals_(io_) {}
 
 Runtime::~Runtime() {
@@ -353,7 +355,7 @@ void Runtime::turn() {
   trailing_ = false;
   wake_parts();
   turn_posted_ = false;
-  gateway_.deliver_early();
+  admin_.deliver_early();
   const base::Instant now = clock_.now();
   waited_ = std::max(waited_, now.slow - due_);
   turned_at_ = now.slow;
@@ -410,7 +412,7 @@ void Runtime::publish(base::Instant now) {
   const host::LoadReading load = load_.sample(now.slow);
   const api::DecisionMetrics::RequestTime time = gateway_.take_p99();
   gateway_.follow_limits();
-  gateway_.follow_cluster();
+  admin_.follow_cluster();
   node_->loaded({.cpu = load.cpu,
                  .memory_bytes = load.memory_bytes,
                  .memory_limit_bytes = load.memory_limit_bytes,
@@ -451,8 +453,8 @@ void Runtime::perform() {
   }
   gateway_.deliver(actions_.answers);
   gateway_.deliver(actions_.settled);
-  gateway_.deliver(actions_.admin);
-  gateway_.tell(actions_.problems);
+  admin_.deliver(actions_.admin);
+  admin_.report(actions_.problems);
   for (const base::NodeId removed : actions_.removed) {
     membership_->removed(removed);
   }

@@ -14,6 +14,7 @@
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 
+#include "app/admin_gateway.h"
 #include "app/client_certificate.h"
 #include "app/client_listeners.h"
 #include "app/cluster/bootstrap_driver.h"
@@ -127,6 +128,7 @@ class Runtime final : public PeerInbox {
   KeysFile keys_file_;
   std::unique_ptr<ClientCertificate> certificate_;  // null: clients speak in the clear
   Gateway gateway_;
+  AdminGateway admin_;
   ClientListeners client_listeners_;
   std::unique_ptr<StorageThread> storage_;
   std::unique_ptr<Peers> peers_;

@@ -106,14 +106,14 @@ void Runtime::declare_limits() {
   if (limits.empty() || has_some) {
     return;
   }
-  gateway_.admin(node::PutLimits{.limits = std::move(limits), .prune = false}, "--limits",
-                 [](const node::AdminReply& reply) {
-                   if (const auto* refusal = std::get_if<node::Refusal>(&reply)) {
-                     spdlog::error("--limits: {}", refusal->message);
-                   } else {
-                     spdlog::info("--limits: declared");
-                   }
-                 });
+  admin_.admin(node::PutLimits{.limits = std::move(limits), .prune = false}, "--limits",
+               [](const node::AdminReply& reply) {
+                 if (const auto* refusal = std::get_if<node::Refusal>(&reply)) {
+                   spdlog::error("--limits: {}", refusal->message);
+                 } else {
+                   spdlog::info("--limits: declared");
+                 }
+               });
 }
 
 base::Status Runtime::identify(storage::Disk& disk, storage::StoredState& contents) {
@@ -243,7 +243,7 @@ base::Status Runtime::open() {
                                            {.host = net::parse_host_port(advertised_)->host,
                                             .connections_max = connections_max(files_),
                                             .tls = certificate_ ? &certificate_->tls() : nullptr},
-                                           gateway_);
+                                           gateway_, admin_);
       !status) {
     return status;
   }
@@ -402,9 +402,10 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
     const auto self = slot == slots_.end() ? node::replica_id(facts_.id, 0) : slot->second.id;
     node_->add_replica(node_->replica_config(shard, self), std::move(state).value(), now);
   }
-  gateway_.serve(*node_, {.version = BRIGADE_VERSION,
-                          .cluster = initial_cluster.cluster,
-                          .cluster_name = initial_cluster.cluster_name});
+  gateway_.serve(*node_);
+  admin_.serve(*node_, {.version = BRIGADE_VERSION,
+                        .cluster = initial_cluster.cluster,
+                        .cluster_name = initial_cluster.cluster_name});
   start_membership(initial_cluster);
   touch();
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "bucket/limit_kind.h"
 #include "envoy/utf8.h"
 
 namespace brigade::envoy {
@@ -94,7 +95,8 @@ QuotaStream::Buckets::iterator QuotaStream::bucket_of(const QuotaUsage& usage,
   }
   std::string text = joined(texts);
   const auto found = buckets_.find(text);
-  const bool spread = limit != nullptr && limit->spec && limit->spec->is_spread();
+  const bool spread =
+      limit != nullptr && limit->spec && bucket::has_shares(bucket::kind_of(*limit->spec));
   std::size_t& kept = kept_.at(spread ? 1 : 0);
   if (found != buckets_.end() || kept >= kBucketsMax) {
     return found;

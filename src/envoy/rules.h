@@ -17,6 +17,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "api/limit_names.h"
 #include "base/time.h"
 #include "bucket/limit_spec.h"
 #include "envoy/messages.h"
@@ -113,7 +114,7 @@ class Rules {
 };
 
 // How the names of limits that rules have begin.
-constexpr std::string_view kLimitNames = "envoy/";
+constexpr std::string_view kLimitNames = api::kEnvoyLimitPrefix;
 
 // The name of the limit that Brigade keeps for a rule: readable, and another one for other rules.
 // Each part is a key and its value.

@@ -8,11 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "api/admin_service.h"
 #include "api/decision_service.h"
 
 namespace brigade::api {
 
-class ScriptedService final : public DecisionService {
+class ScriptedService final : public DecisionService, public AdminService {
  public:
   struct Asked {
     std::string limit;

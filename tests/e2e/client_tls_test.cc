@@ -56,7 +56,7 @@ struct World {
         redis_at(redis_socket.local_endpoint()),
         http_at(http_socket.local_endpoint()),
         redis(io, std::move(redis_socket), service, {.tls = port == Port::kPlain ? nullptr : &tls}),
-        http(std::move(http_socket), service, [] { return 1; },
+        http(std::move(http_socket), HttpServices{service, service}, [] { return 1; },
              {.tls = port == Port::kPlain ? nullptr : &tls}) {
     std::signal(SIGPIPE, SIG_IGN);
     tls.certificate = certificate("n1");

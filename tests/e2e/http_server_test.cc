@@ -32,7 +32,7 @@ struct World {
   HttpServer server;
 
   explicit World(HttpLimits limits = {})
-      : server(std::move(acceptor), service, [] { return 1; }, limits) {}
+      : server(std::move(acceptor), HttpServices{service, service}, [] { return 1; }, limits) {}
 
   template <class Condition>
   bool run_until(const Condition& condition) {
@@ -331,7 +331,8 @@ TEST_CASE("connections may outlive the server") {
   ScriptedService service;
   auto acceptor = free_port(io);
   const auto endpoint = acceptor.local_endpoint();
-  auto server = std::make_unique<HttpServer>(std::move(acceptor), service, [] { return 1; });
+  auto server = std::make_unique<HttpServer>(std::move(acceptor), HttpServices{service, service},
+                                             [] { return 1; });
   tcp::socket client(io);
   client.connect(endpoint);
   asio::write(client, asio::buffer(post("/v1/acquire", R"({"limit":"api"})")));

@@ -110,8 +110,6 @@ class CountingService : public api::DecisionService {
   void abandon(api::DecisionReceiver& receiver) override {
     std::erase_if(parked, [&](const Parked& one) { return one.receiver == &receiver; });
   }
-  void admin(const node::AdminRequest&, const std::string&,
-             std::function<void(const node::AdminReply&)>) override {}
   bool ready() const override { return is_ready; }
   std::string not_ready_because() const override { return {}; }
   std::string metrics() const override { return "brigade_up 1\n"; }

@@ -19,7 +19,8 @@ constexpr std::size_t kLargeStatus = 100;  // limits and their keys
 using ParsedCall = std::variant<AdminCall, HttpResponse>;
 
 struct Exchange {
-  DecisionService& service;
+  AdminService& service;
+  DecisionService& decisions;
   std::optional<access::User> user;
   std::string who;
   OpenLevels open_levels;
@@ -65,18 +66,6 @@ void answer_with(const Exchange& exchange,
       exchange.answer);
 }
 
-// The busiest limits, and their number, are of those that the user may see.
-void narrow_to(const access::User& user, node::AdminRequest& request) {
-  auto* const status = std::get_if<node::GetStatus>(&request);
-  if (status == nullptr || user.limits.empty() || (status->most == SIZE_MAX && !status->matches)) {
-    return;
-  }
-  status->matches = [patterns = user.limits,
-                     asked = std::move(status->matches)](const std::string& limit) {
-    return access::matches(patterns, limit) && (!asked || asked(limit));
-  };
-}
-
 void carry_out(const Exchange& exchange, ParsedCall call) {
   if (auto* response = std::get_if<HttpResponse>(&call)) {
     exchange.answer(std::move(*response));
@@ -84,12 +73,11 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
   }
   auto& admin = std::get<AdminCall>(call);
   if (exchange.user) {
-    if (const auto refusal = change_refusal(*exchange.user, admin.request)) {
-      exchange.service.denied(Protocol::kHttp, Denial::kNotAllowed);
+    if (const auto refusal = authorize(*exchange.user, admin.request)) {
+      exchange.decisions.denied(Protocol::kHttp, Denial::kNotAllowed);
       exchange.answer(error_response(403, "forbidden", *refusal));
       return;
     }
-    narrow_to(*exchange.user, admin.request);
   }
   if (auto error = review_keys(admin, exchange.open_levels)) {
     exchange.answer(std::move(*error));
@@ -104,11 +92,13 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
 
 }  // namespace
 
-void exchange_admin(DecisionService& service, const Routed& routed, const HttpRequest& request,
-                    std::optional<access::User> user, const OpenLevels& open_levels,
-                    std::int64_t wall_ms, std::function<void(HttpResponse)> answer) {
+void exchange_admin(AdminService& service, DecisionService& decisions, const Routed& routed,
+                    const HttpRequest& request, std::optional<access::User> user,
+                    const OpenLevels& open_levels, std::int64_t wall_ms,
+                    std::function<void(HttpResponse)> answer) {
   const std::string name = user ? user->name : "";
   const Exchange exchange{.service = service,
+                          .decisions = decisions,
                           .user = std::move(user),
                           .who = name.empty() ? std::string(request.client) : name,
                           .open_levels = open_levels,

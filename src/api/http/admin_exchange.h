@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "access/user.h"
+#include "api/admin_service.h"
 #include "api/decision_service.h"
 #include "api/http/http_message.h"
 #include "api/http/http_routes.h"
@@ -17,9 +18,11 @@
 namespace brigade::api {
 
 // `user`: who asks; nullopt where everybody may do everything. Calls `answer` once, now or later.
-// Requires: is_admin(routed.route), and `service` outlives the exchange.
-void exchange_admin(DecisionService& service, const Routed& routed, const HttpRequest& request,
-                    std::optional<access::User> user, const OpenLevels& open_levels,
-                    std::int64_t wall_ms, std::function<void(HttpResponse)> answer);
+// Requires: is_admin(routed.route), and both services outlive the exchange. `decisions` counts
+// denied requests.
+void exchange_admin(AdminService& service, DecisionService& decisions, const Routed& routed,
+                    const HttpRequest& request, std::optional<access::User> user,
+                    const OpenLevels& open_levels, std::int64_t wall_ms,
+                    std::function<void(HttpResponse)> answer);
 
 }  // namespace brigade::api

@@ -30,12 +30,22 @@ std::optional<std::string_view> behind_scheme(std::string_view header, std::stri
 }
 
 // Whether a user may change something; what concerns no limit by name concerns them all.
-struct ChangeRefusal {
+struct Authorizer {
   const User& user;
   using Answer = std::optional<std::string>;
 
-  Answer operator()(const node::GetStatus&) const { return std::nullopt; }      // seen_by()
-  Answer operator()(const node::ListOverrides&) const { return std::nullopt; }  // likewise
+  // The busiest limits, and their number, are of those that the user may see. seen_by() filters
+  // the rest.
+  Answer operator()(node::GetStatus& status) const {
+    if (!user.limits.empty() && (status.most != SIZE_MAX || status.matches)) {
+      status.matches = [patterns = user.limits,
+                        asked = std::move(status.matches)](const std::string& name) {
+        return access::matches(patterns, name) && (!asked || asked(name));
+      };
+    }
+    return std::nullopt;
+  }
+  Answer operator()(const node::ListOverrides&) const { return std::nullopt; }  // seen_by()
   Answer operator()(const node::ListRefused& one) const { return limit(one.limit); }
   Answer operator()(const node::PutLimits& put) const {
     if (const Answer refusal = access::all_keys_refusal(user)) {
@@ -141,8 +151,8 @@ HttpResponse user_response(const access::Caller& caller) {
   return response;
 }
 
-std::optional<std::string> change_refusal(const User& user, const node::AdminRequest& request) {
-  return std::visit(ChangeRefusal{user}, request);
+std::optional<std::string> authorize(const User& user, node::AdminRequest& request) {
+  return std::visit(Authorizer{user}, request);
 }
 
 node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {

@@ -32,9 +32,9 @@ HttpResponse needs_token(const std::string& message);
 // GET /v1/user: who the caller is and what it may do.
 HttpResponse user_response(const access::Caller& caller);
 
-// Why this user may not change what the request names; nullopt if it may.
-std::optional<std::string> change_refusal(const access::User& user,
-                                          const node::AdminRequest& request);
+// Returns why the user may not make this request, or nullopt if it may. Narrows a status request to
+// the limits that the user may see.
+std::optional<std::string> authorize(const access::User& user, node::AdminRequest& request);
 // The reply without limits that this user may not use: it cannot tell them from such as are not
 // declared.
 node::AdminReply seen_by(const access::User& user, const node::AdminReply& reply);

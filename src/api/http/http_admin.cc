@@ -13,6 +13,7 @@
 #include "api/http/json_limits.h"
 #include "api/http/json_text.h"
 #include "api/http/json_views.h"
+#include "api/limit_names.h"
 
 namespace brigade::api {
 namespace {
@@ -131,7 +132,9 @@ Call put_limits(const HttpRequest& request) {
   if (!limits) {
     return bad_request(limits.error().message);
   }
-  return done_call(node::PutLimits{.limits = std::move(*limits), .prune = *prune});
+  // A limits file does not list the limits of Envoy's rules, so pruning keeps them.
+  return done_call(node::PutLimits{
+      .limits = std::move(*limits), .prune = *prune, .spared = std::string(kEnvoyLimitPrefix)});
 }
 
 // The body is one limit as JSON. Its name may be left out, since the path says it.

@@ -31,9 +31,6 @@ std::optional<HttpResponse> review_keys(AdminCall& call, const OpenLevels& level
     return bad_request(*error);
   }
   std::vector<std::string> warnings = key_warnings(call.request, levels);
-  if (warnings.empty() && !std::holds_alternative<node::ListOverrides>(call.request)) {
-    return std::nullopt;
-  }
   // The answer may be made when the rules are gone, so a list is reviewed without them.
   call.render = [render = std::move(call.render),
                  warnings = std::move(warnings)](const node::AdminReply& reply) {

@@ -94,7 +94,8 @@ class HttpServer::Connection final : public ClientConnection,
         socket_(std::move(socket), Protocol::kHttp, server.service_, server.limits_.tls),
         client_(std::move(client)),
         timer_(socket_.get_executor()),
-        session_(server.service_, server.wall_clock_, server.own_names_, server.open_levels_),
+        session_(server.service_, server.admin_, server.wall_clock_, server.own_names_,
+                 server.open_levels_),
         reader_(server.limits_.message),
         part_(server.budget_),
         health_only_(health_only) {}
@@ -339,10 +340,11 @@ class HttpServer::Connection final : public ClientConnection,
   bool ended_ = false;
 };
 
-HttpServer::HttpServer(tcp::acceptor acceptor, DecisionService& service,
+HttpServer::HttpServer(tcp::acceptor acceptor, HttpServices services,
                        HttpSession::WallClock wall_clock, HttpLimits limits,
                        std::vector<std::string> own_names)
-    : service_(service),
+    : service_(services.decisions),
+      admin_(services.admin),
       wall_clock_(std::move(wall_clock)),
       limits_(limits),
       own_names_(std::move(own_names)),

@@ -20,6 +20,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "api/admin_service.h"
 #include "api/decision_service.h"
 #include "api/http/http_request_reader.h"
 #include "api/http/http_session.h"
@@ -42,11 +43,17 @@ struct HttpLimits {
   ClientTls* tls = nullptr;                     // null: in the clear only; outlives the server
 };
 
+struct HttpServices {
+  DecisionService& decisions;
+  AdminService& admin;
+};
+
 class HttpServer {
  public:
   // Serves what `acceptor` listens for. `own_names`: what this node is called besides its
-  // addresses (http_browser_rules.h). Requires: its io_context and `service` outlive the server.
-  HttpServer(asio::ip::tcp::acceptor acceptor, DecisionService& service,
+  // addresses (http_browser_rules.h). Requires: its io_context and both services outlive the
+  // server.
+  HttpServer(asio::ip::tcp::acceptor acceptor, HttpServices services,
              HttpSession::WallClock wall_clock, HttpLimits limits = {},
              std::vector<std::string> own_names = {});
   ~HttpServer();
@@ -69,6 +76,7 @@ class HttpServer {
   const std::string& date();
 
   DecisionService& service_;
+  AdminService& admin_;
   HttpSession::WallClock wall_clock_;
   std::string date_;
   std::int64_t date_s_ = -1;  // the second that date_ tells

@@ -18,9 +18,10 @@
 
 namespace brigade::api {
 
-HttpSession::HttpSession(DecisionService& service, WallClock wall_clock,
+HttpSession::HttpSession(DecisionService& service, AdminService& admin, WallClock wall_clock,
                          std::span<const std::string> own_names, OpenLevels open_levels)
     : service_(service),
+      admin_(admin),
       wall_clock_(std::move(wall_clock)),
       own_names_(own_names),
       open_levels_(std::move(open_levels)),
@@ -71,7 +72,7 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
       settle(request, std::move(answer));
       return;
     case Route::kKeys:
-      answer({.body = dump(keys_json(service_.key_holders()))});
+      answer({.body = dump(keys_json(admin_.key_holders()))});
       return;
     case Route::kHistory:
     case Route::kLimitHistory:
@@ -116,7 +117,7 @@ std::optional<HttpResponse> HttpSession::identify(const HttpRequest& request,
 // ---- control ----
 
 void HttpSession::manage(const Routed& routed, const HttpRequest& request, Answer answer) {
-  exchange_admin(service_, routed, request,
+  exchange_admin(admin_, service_, routed, request,
                  caller_.restricted() ? std::optional(caller_.user()) : std::nullopt, open_levels_,
                  wall_clock_(), std::move(answer));
 }
@@ -322,7 +323,7 @@ void HttpSession::settled(std::uint64_t token, const node::SettleReply& reply) {
 
 HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& request) {
   static const ClusterHistory kNothing;
-  const ClusterHistory* const known = service_.history();
+  const ClusterHistory* const known = admin_.history();
   const ClusterHistory& history = known == nullptr ? kNothing : *known;
   const auto refusal = [&](const std::string& limit) {
     return caller_.restricted() ? access::limit_refusal(caller_.user(), limit) : std::nullopt;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "access/access_control.h"
+#include "api/admin_service.h"
 #include "api/decision_service.h"
 #include "api/http/http_acquire.h"
 #include "api/http/http_check.h"
@@ -32,8 +33,8 @@ class HttpSession final : public DecisionReceiver {
   using WallClock = std::function<std::int64_t()>;
 
   // `own_names`: what this node is called besides its addresses (http_browser_rules.h). Requires:
-  // they and the gateway outlive the session.
-  HttpSession(DecisionService& service, WallClock wall_clock,
+  // they and both services outlive the session.
+  HttpSession(DecisionService& service, AdminService& admin, WallClock wall_clock,
               std::span<const std::string> own_names = {}, OpenLevels open_levels = nullptr);
   ~HttpSession() override;
   HttpSession(const HttpSession&) = delete;
@@ -87,6 +88,7 @@ class HttpSession final : public DecisionReceiver {
   [[nodiscard]] HttpResponse readiness(bool foreign) const;
 
   DecisionService& service_;
+  AdminService& admin_;
   WallClock wall_clock_;
   std::span<const std::string> own_names_;
   OpenLevels open_levels_;

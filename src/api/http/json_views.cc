@@ -7,6 +7,7 @@
 
 #include "api/http/json_limits.h"
 #include "base/hex.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::api {
 namespace {
@@ -85,7 +86,7 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   out["name"] = limit.spec.name;
   out["mode"] = limit.spec.mode == bucket::Mode::kStrict ? "strict" : "shared";
   out["per"] = limit.spec.per_key ? ordered_json("key") : ordered_json();
-  out["spread"] = limit.spec.is_spread();
+  out["spread"] = bucket::has_shares(bucket::kind_of(limit.spec));
   out["shadow"] = limit.spec.shadow;
   out["overdraft"] = limit.spec.charges ? "charge" : "free";
   out["rate"] = rate_text(limit.spec);

@@ -9,7 +9,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "api/decision_service.h"
+#include "api/admin_service.h"
 #include "node/types/admin.h"
 
 namespace brigade::api {

@@ -12,6 +12,9 @@
 #include "api/http/check_options.h"
 #include "api/http/http_message.h"
 #include "api/http/visitor_keys.h"
+#include "api/limit_names.h"
+#include "base/one_of.h"
+#include "base/overloaded.h"
 
 namespace brigade::api {
 namespace {
@@ -19,7 +22,6 @@ namespace {
 using Doubt = std::optional<std::string>;
 
 constexpr std::size_t kWarningsMax = 10;
-constexpr std::string_view kRuleLimits = "envoy/";
 constexpr const char* kNoRanges =
     "keys are compared as text, not as ranges, lists or patterns; name each key, or block a range "
     "in the proxy";
@@ -126,7 +128,7 @@ std::vector<std::string> levels_in_name(std::string_view name) {
   if (name[dot] == '.' && name.size() - dot - 1 == kHashDigits) {
     return levels;
   }
-  name.remove_prefix(kRuleLimits.size());
+  name.remove_prefix(kEnvoyLimitPrefix.size());
   take_item(name, '/');  // the domain
   while (!name.empty()) {
     if (const std::string_view level = take_item(name, '/');
@@ -211,8 +213,8 @@ class KeyWarnings {
     if (key.empty()) {
       return;
     }
-    const Doubt doubt =
-        limit.starts_with(kRuleLimits) ? doubt_of_rule(key, levels_of(limit)) : doubt_of_check(key);
+    const Doubt doubt = limit.starts_with(kEnvoyLimitPrefix) ? doubt_of_rule(key, levels_of(limit))
+                                                             : doubt_of_check(key);
     if (doubt && ++count_ <= kWarningsMax) {
       warnings_.push_back(limit + ": the key " + key +
                           " matches only clients that send exactly this text: " + *doubt);
@@ -237,22 +239,34 @@ class KeyWarnings {
   std::size_t count_ = 0;
 };
 
-// The limit and the key that a request sets or resets. Clearing needs no check: it fails when
-// nothing is set.
-std::optional<std::pair<std::string, std::string>> key_named_by(const node::AdminRequest& request) {
-  if (const auto* put = std::get_if<node::PutOverride>(&request)) {
-    return std::pair(put->override_.limit, put->override_.key);
-  }
-  if (const auto* reset = std::get_if<node::ResetBucket>(&request)) {
-    return std::pair(reset->limit, reset->key);
-  }
-  return std::nullopt;
+// The keys that a request declares, sets or resets.
+struct NamedKeys {
+  std::span<const bucket::LimitSpec> declared = {};
+  std::optional<std::pair<std::string, std::string>> changed = {};  // a limit and a key
+};
+
+// Clearing needs no check: it fails when nothing is set.
+NamedKeys keys_named_by(const node::AdminRequest& request) {
+  const base::Overloaded named{
+      [](const node::PutLimits& put) { return NamedKeys{.declared = put.limits}; },
+      [](const node::PutOverride& put) {
+        return NamedKeys{.changed = std::pair(put.override_.limit, put.override_.key)};
+      },
+      [](const node::ResetBucket& reset) {
+        return NamedKeys{.changed = std::pair(reset.limit, reset.key)};
+      },
+      [](const base::OneOf<node::GetStatus, node::DeleteLimit, node::DeleteOverride,
+                           node::ListOverrides, node::ListRefused, node::Transfer, node::Drain,
+                           node::Leave, node::Remove, node::RecoverShard> auto&) {
+        return NamedKeys{};
+      }};
+  return std::visit(named, request);
 }
 
 }  // namespace
 
 std::optional<std::string> key_error(const node::AdminRequest& request, const OpenLevels& levels) {
-  const auto named = key_named_by(request);
+  const auto named = keys_named_by(request).changed;
   if (!named || named->second.empty() || !levels) {
     return std::nullopt;
   }
@@ -262,13 +276,12 @@ std::optional<std::string> key_error(const node::AdminRequest& request, const Op
 }
 
 std::vector<std::string> key_warnings(const node::AdminRequest& request, const OpenLevels& levels) {
-  if (const auto* put = std::get_if<node::PutLimits>(&request)) {
-    return key_warnings(put->limits, levels);
+  const NamedKeys named = keys_named_by(request);
+  if (!named.changed) {
+    return key_warnings(named.declared, levels);
   }
   KeyWarnings warnings(levels);
-  if (const auto named = key_named_by(request)) {
-    warnings.review(named->first, named->second);
-  }
+  warnings.review(named.changed->first, named.changed->second);
   return warnings.take();
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::api {
 namespace {
 
@@ -30,6 +32,19 @@ std::size_t index(Enum value) {
 // What is wrong with a request in detail is for whoever asked.
 std::size_t result_of(node::Verdict verdict) {
   return index(verdict) < kResultNames.size() ? index(verdict) : index(node::Verdict::kBadRequest);
+}
+
+node::Source usual_source(bucket::LimitKind kind) {
+  switch (kind) {
+    case bucket::LimitKind::kSpread:
+      return node::Source::kLocal;
+    case bucket::LimitKind::kStrict:
+      return node::Source::kStrict;
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kPrepaid:
+      break;
+  }
+  return node::Source::kHome;
 }
 
 }  // namespace
@@ -66,13 +81,12 @@ void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
 }
 
 void DecisionMetrics::declared(const bucket::LimitSpec& spec) {
-  const node::Source source = spec.mode == bucket::Mode::kStrict ? node::Source::kStrict
-                              : spec.is_spread()                 ? node::Source::kLocal
-                                                                 : node::Source::kHome;
+  const bucket::LimitKind kind = bucket::kind_of(spec);
+  const node::Source source = usual_source(kind);
   auto& expected = of(spec.name).expected;
   auto& admitted = expected.at(index(node::Verdict::kAdmitted));
   admitted.at(index(source)) = true;
-  if (spec.is_spread()) {
+  if (bucket::has_shares(kind)) {
     admitted.at(index(node::Source::kBorrowed)) = true;
   }
   if (spec.shadow) {

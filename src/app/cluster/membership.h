@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "api/decision_service.h"
+#include "api/admin_service.h"
 #include "app/cluster/peers.h"
 #include "gossip/core.h"
 #include "host/clock.h"

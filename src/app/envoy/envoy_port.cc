@@ -49,8 +49,10 @@ envoy::RateLimitOptions answer_options_of(const EnvoyOptions& options) {
 
 }  // namespace
 
-EnvoyPort::EnvoyPort(asio::io_context& io, api::DecisionService& decisions, EnvoyOptions options)
+EnvoyPort::EnvoyPort(asio::io_context& io, api::DecisionService& decisions,
+                     api::AdminService& admin, EnvoyOptions options)
     : decisions_(decisions),
+      admin_(admin),
       options_(std::move(options)),
       service_(decisions, answer_options_of(options_),
                [this] {
@@ -196,7 +198,7 @@ void EnvoyPort::declare() {
     return;
   }
   declaring_ = true;
-  decisions_.admin(
+  admin_.admin(
       node::PutLimits{.limits = std::move(specs)}, source(),
       [this, alive = std::weak_ptr<int>(alive_), rules = wanted_](const node::AdminReply& reply) {
         if (!alive.expired()) {
@@ -233,19 +235,19 @@ void EnvoyPort::declared(const SharedRules& rules, const node::AdminReply& reply
 
 // Limits of rules that went while no process had both: a new pod comes with new files.
 void EnvoyPort::find_old() {
-  decisions_.admin(node::GetStatus{.buckets = false}, source(),
-                   [this, alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
-                     const auto* status = std::get_if<node::StatusView>(&reply);
-                     if (alive.expired() || status == nullptr) {
-                       return;
-                     }
-                     for (const node::LimitView& limit : status->limits) {
-                       const std::string& name = limit.spec.name;
-                       if (name.starts_with(envoy::kLimitNames) && !keeps(*wanted_, name)) {
-                         old_.emplace(name, std::chrono::steady_clock::now() + kKeepFound);
-                       }
-                     }
-                   });
+  admin_.admin(node::GetStatus{.buckets = false}, source(),
+               [this, alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
+                 const auto* status = std::get_if<node::StatusView>(&reply);
+                 if (alive.expired() || status == nullptr) {
+                   return;
+                 }
+                 for (const node::LimitView& limit : status->limits) {
+                   const std::string& name = limit.spec.name;
+                   if (name.starts_with(envoy::kLimitNames) && !keeps(*wanted_, name)) {
+                     old_.emplace(name, std::chrono::steady_clock::now() + kKeepFound);
+                   }
+                 }
+               });
 }
 
 void EnvoyPort::drop_old(TimePoint now) {
@@ -260,15 +262,15 @@ void EnvoyPort::drop_old(TimePoint now) {
   if (request.dropped.empty()) {
     return;
   }
-  decisions_.admin(request, source(),
-                   [this, names = request.dropped,
-                    alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
-                     if (!alive.expired() && std::holds_alternative<node::Done>(reply)) {
-                       for (const std::string& name : names) {
-                         old_.erase(name);
-                       }
-                     }
-                   });
+  admin_.admin(request, source(),
+               [this, names = request.dropped,
+                alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
+                 if (!alive.expired() && std::holds_alternative<node::Done>(reply)) {
+                   for (const std::string& name : names) {
+                     old_.erase(name);
+                   }
+                 }
+               });
 }
 
 std::vector<api::SampledFamily> EnvoyPort::metrics() const {

@@ -18,6 +18,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "api/admin_service.h"
 #include "api/decision_service.h"
 #include "api/metrics/decision_metrics.h"
 #include "app/envoy/envoy_server.h"
@@ -31,8 +32,9 @@ namespace brigade::app {
 
 class EnvoyPort {
  public:
-  // Requires: `io` and `decisions` outlive this.
-  EnvoyPort(asio::io_context& io, api::DecisionService& decisions, EnvoyOptions options);
+  // Requires: `io` and both services outlive this.
+  EnvoyPort(asio::io_context& io, api::DecisionService& decisions, api::AdminService& admin,
+            EnvoyOptions options);
   EnvoyPort(const EnvoyPort&) = delete;
   EnvoyPort& operator=(const EnvoyPort&) = delete;
 
@@ -62,6 +64,7 @@ class EnvoyPort {
   void drop_old(TimePoint now);
 
   api::DecisionService& decisions_;
+  api::AdminService& admin_;
   EnvoyOptions options_;
   envoy::RateLimitService service_;
   std::vector<std::unique_ptr<EnvoyServer>> servers_;

@@ -24,7 +24,7 @@ constexpr const char* kSeen = "X-Forwarded-For: 192.0.2.1\r\n";
 // One connection of a proxy. The limit `all` has one bucket, the others have keys.
 struct Connection {
   explicit Connection(const access::AccessControl* users = nullptr)
-      : session(with(users), [] { return 1; }) {}
+      : session(with(users), service, [] { return 1; }) {}
   ScriptedService& with(const access::AccessControl* users) {
     service.users = users;
     service.per_key = {"web", "shop/cart"};

@@ -106,6 +106,7 @@ TEST_CASE("a limits file is put whole, as YAML or JSON, with or without pruning"
   const auto pruning = request<node::PutLimits>(
       "PUT", "/v1/limits", R"({"limits":[{"name":"a","rate":"5/s","burst":7}]})", "prune=true");
   CHECK(pruning.prune);
+  CHECK(pruning.spared == "envoy/");
   CHECK(pruning.limits == yaml.limits);
   CHECK(refused("PUT", "/v1/limits", "limits: []", "prune=maybe") ==
         "prune: expected true or false");

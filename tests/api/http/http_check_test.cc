@@ -19,7 +19,7 @@ using Keys = std::vector<std::string>;
 
 struct Proxy {
   explicit Proxy(const access::AccessControl* users = nullptr)
-      : session(with(users), [] { return 1; }) {}
+      : session(with(users), service, [] { return 1; }) {}
   ScriptedService& with(const access::AccessControl* users) {
     service.users = users;
     service.per_key = {"web", "api", "shop/cart"};

@@ -18,7 +18,7 @@ constexpr std::int64_t kNow = 1'700'000'000'000;
 
 struct Client {
   ScriptedService service;
-  HttpSession session{service, [] { return kNow; }};
+  HttpSession session{service, service, [] { return kNow; }};
   std::vector<HttpResponse> answers;
 
   void ask(std::string_view method, std::string_view path, std::string_view body = "",
@@ -76,7 +76,7 @@ TEST_CASE("a connection that ends gives up what waits and is not answered") {
   ScriptedService service;
   int answers = 0;
   {
-    HttpSession session(service, [] { return kNow; });
+    HttpSession session(service, service, [] { return kNow; });
     session.handle({.method = "POST", .path = "/v1/acquire", .body = R"({"limit":"a"})"},
                    [&](const HttpResponse&) { ++answers; });
     session.end();
@@ -89,7 +89,7 @@ TEST_CASE("a connection that ends gives up what waits and is not answered") {
 TEST_CASE("a session that nothing waits in abandons nothing") {
   ScriptedService service;
   {
-    const HttpSession session(service, [] { return kNow; });
+    const HttpSession session(service, service, [] { return kNow; });
   }
   CHECK(service.abandoned.empty());
 }
@@ -217,7 +217,7 @@ TEST_CASE("control requests may be answered after the session has ended") {
   service.answer_admin = false;
   int answers = 0;
   {
-    HttpSession session(service, [] { return kNow; });
+    HttpSession session(service, service, [] { return kNow; });
     session.handle({.method = "POST", .path = "/v1/drain"},
                    [&](const HttpResponse& response) { answers += response.status; });
   }

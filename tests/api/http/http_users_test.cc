@@ -19,7 +19,7 @@ namespace brigade::api::http_users_test {
 using nlohmann::json;
 
 struct Client {
-  explicit Client(const SomeUsers& users) : session(with(users), [] { return 1; }) {}
+  explicit Client(const SomeUsers& users) : session(with(users), service, [] { return 1; }) {}
 
   ScriptedService& with(const SomeUsers& users) {
     service.users = &users.control;

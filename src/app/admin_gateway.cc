@@ -1,0 +1,144 @@
+#include "app/admin_gateway.h"
+
+#include <utility>
+#include <variant>
+
+#include <asio/post.hpp>
+#include <spdlog/spdlog.h>
+
+#include "api/limit_changes.h"
+
+namespace brigade::app {
+namespace {
+
+// Each may hold a status or a file of thousands of limits.
+constexpr std::size_t kBackgroundJobsMax = 32;
+
+}  // namespace
+
+AdminGateway::AdminGateway(host::Clock& clock, Calls calls)
+    : clock_(clock), calls_(std::move(calls)) {}
+
+void AdminGateway::serve(node::Node& node, ProcessFacts facts) {
+  node_ = &node;
+  facts_ = std::move(facts);
+}
+
+void AdminGateway::admin(const node::AdminRequest& request, const std::string& who,
+                         std::function<void(const node::AdminReply&)> answer) {
+  const auto replaced = api::overrides_replaced_by(request);
+  if (node_ == nullptr || !replaced) {
+    submit_audited(request, {}, who, std::move(answer));
+    return;
+  }
+  submit(*replaced,
+         [this, request, who, answer = std::move(answer)](const node::AdminReply& reply) {
+           const auto* before = std::get_if<std::vector<node::Override>>(&reply);
+           const std::vector<node::Override> none;
+           submit_audited(request, before != nullptr ? *before : none, who, answer);
+         });
+}
+
+void AdminGateway::submit_audited(const node::AdminRequest& request,
+                                  const std::vector<node::Override>& before, const std::string& who,
+                                  AdminDone done) {
+  submit(request, [this, intended = api::override_events(request, before), who,
+                   done = std::move(done)](const node::AdminReply& reply) {
+    if (auto events = api::audit_events(intended, reply); !events.empty()) {
+      record(std::move(events), who);
+    }
+    done(reply);
+  });
+}
+
+bool AdminGateway::in_background(const std::function<void()>& work,
+                                 const std::function<void()>& then) {
+  if (background_jobs_ >= kBackgroundJobsMax) {
+    return false;
+  }
+  if (!background_) {
+    background_.emplace(1);
+  }
+  ++background_jobs_;
+  asio::post(*background_, [this, work = work, then = then]() mutable {
+    work();
+    work = nullptr;  // what it holds is freed on this thread, and what `then` holds on the loop
+    calls_.post([this, then = std::move(then)] {
+      --background_jobs_;
+      then();
+    });
+  });
+  return true;
+}
+
+void AdminGateway::record(std::vector<node::ChangeEvent> events, const std::string& who) {
+  for (node::ChangeEvent& event : events) {
+    event.at_ms = host::Clock::wall_ms();
+    event.node = node_->config().name;
+    event.who = who;
+    spdlog::info("{}", api::event_text(event));
+  }
+  node_->changed(events);
+  calls_.touch();
+}
+
+void AdminGateway::report(const std::vector<node::CopyProblem>& problems) {
+  for (const node::CopyProblem& problem : problems) {
+    const std::string shard = "shard " + std::to_string(problem.shard.value());
+    spdlog::error("{}: {}", shard, problem.what);
+    record({{.limit = shard, .to = problem.what}}, "brigade");
+  }
+}
+
+void AdminGateway::submit(const node::AdminRequest& request, AdminDone done) {
+  calls_.invalidate_metrics();
+  const node::Ticket ticket = next_ticket_++;
+  admins_.emplace(ticket, std::move(done));
+  if (node_ != nullptr) {
+    node_->admin(request, ticket, clock_.now());
+  } else {
+    early_.push_back({.ticket = ticket,
+                      .reply = node::Refusal::unavailable("not a member of a cluster yet: " +
+                                                          calls_.not_ready_because())});
+  }
+  calls_.touch();
+}
+
+void AdminGateway::deliver_early() {
+  auto answers = std::exchange(early_, {});
+  deliver(answers);
+}
+
+void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
+  for (node::AdminAnswer& answer : answers) {
+    auto found = admins_.extract(answer.ticket);
+    if (!found) {
+      continue;
+    }
+    if (auto* status = std::get_if<node::StatusView>(&answer.reply)) {
+      node::StatusView& view = *status;
+      view.version = facts_.version;
+      for (node::MemberView& member : view.members) {
+        if (member.info.id == view.node.id) {
+          member.info.program = facts_.version;
+        }
+      }
+      view.cluster_id = facts_.cluster;
+      view.cluster_name = facts_.cluster_name;
+      history_.saw(view, host::Clock::wall_ms());
+    }
+    found.mapped()(answer.reply);
+  }
+}
+
+void AdminGateway::follow_cluster() {
+  const std::int64_t wall_ms = host::Clock::wall_ms();
+  const node::NodeConfig& self = node_->config();
+  history_.saw({.id = self.id, .name = self.name, .state = "alive", .addresses = {}, .home = {}},
+               node_->peers(), wall_ms);
+  if (history_.wants_status(wall_ms)) {
+    submit(node::GetStatus{}, [](const node::AdminReply&) {});
+  }
+}
+
+}  // namespace brigade::app
