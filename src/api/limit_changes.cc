@@ -222,6 +222,12 @@ std::vector<ChangeEvent> audit_events(const std::vector<ChangeEvent>& intended,
   std::vector<ChangeEvent> events = limit_events(reply);
   if (std::holds_alternative<node::Done>(reply)) {
     events.insert(events.end(), intended.begin(), intended.end());
+  } else if (const auto* refusal = std::get_if<node::Refusal>(&reply);
+             refusal != nullptr && refusal->unconfirmed) {
+    for (ChangeEvent event : intended) {
+      event.to = (event.to.empty() ? "cleared" : event.to) + kUnconfirmed;
+      events.push_back(std::move(event));
+    }
   }
   return events;
 }

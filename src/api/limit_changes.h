@@ -35,6 +35,7 @@ std::vector<node::ChangeEvent> override_events(const node::AdminRequest& request
 // Only their shard's leader knows them, so they are read before the request is submitted.
 std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminRequest& request);
 // Returns the events to record once a request is answered. `intended` are its override_events().
+// A request that timed out may still commit, so it has its events too, marked as not confirmed.
 std::vector<node::ChangeEvent> audit_events(const std::vector<node::ChangeEvent>& intended,
                                             const node::AdminReply& reply);
 

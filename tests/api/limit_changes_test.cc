@@ -73,6 +73,18 @@ TEST_CASE("an override's event has the override that it replaces") {
   CHECK(events[0].to.empty());
 }
 
+TEST_CASE("an override has an event if it is done or may still commit, and none if it is refused") {
+  const auto intended = override_events(node::DeleteOverride{.limit = "api", .node = "n2"}, {});
+  CHECK(audit_events(intended, node::Done{}) == intended);
+  node::Refusal refusal = node::Refusal::unavailable("no leader");
+  CHECK(audit_events(intended, refusal).empty());
+  refusal.unconfirmed = true;
+  const auto events = audit_events(intended, refusal);
+  REQUIRE(events.size() == 1);
+  CHECK(events[0].member == "n2");
+  CHECK(events[0].to == "cleared (not confirmed by its shard)");
+}
+
 TEST_CASE("keys with other limits have events, by the file and by hand") {
   bucket::LimitSpec keyed = limit("api", 10);
   keyed.per_key = true;

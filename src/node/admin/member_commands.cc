@@ -140,7 +140,9 @@ class RecoverShardCommand final : public SurveyingCommand {
       return Done{};
     }
     if (timer_.expired(now)) {
-      return Refusal::unavailable("the shard has no leader yet: see `brigade shards`");
+      Refusal timeout = Refusal::unavailable("the shard has no leader yet: see `brigade shards`");
+      timeout.unconfirmed = true;
+      return timeout;
     }
     timer_.poll(now);
     return std::nullopt;

@@ -72,7 +72,9 @@ std::optional<AdminReply> ProposeStep::result(Instant now) {
     return Done{};
   }
   if (timer_.expired(now)) {
-    return no_leader_commits(waiting_.begin()->first);
+    Refusal timeout = no_leader_commits(waiting_.begin()->first);
+    timeout.unconfirmed = true;
+    return timeout;
   }
   for (const auto& [shard, command] : waiting_) {
     Ticket& asked = asked_[shard];

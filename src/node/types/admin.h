@@ -178,6 +178,7 @@ struct Refusal {
   Kind kind = Kind::kBadRequest;
   std::string message;         // what is wrong and what to do
   ChangedLimits changed = {};  // before a shard failed in the middle of the request
+  bool unconfirmed = false;    // it timed out after it was submitted, and may still take effect
 
   static Refusal bad_request(std::string why) { return {Kind::kBadRequest, std::move(why)}; }
   static Refusal not_found(std::string why) { return {Kind::kNotFound, std::move(why)}; }
