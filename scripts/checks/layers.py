@@ -31,10 +31,11 @@ NODE_ROOMS = {
     "lease": {"types"},
     "owner": {"types", "store"},
     "allocator": {"types", "store"},
-    "shard": {"types", "store", "owner", "allocator"},
-    "cluster": {"types", "store", "lease", "owner", "allocator", "shard"},
-    "decide": {"types", "store", "lease", "owner", "allocator", "shard", "cluster"},
-    "admin": {"types", "store", "lease", "owner", "allocator", "shard", "cluster", "decide"},
+    "leader": {"types", "store", "owner", "allocator"},
+    "shard": {"types", "store", "owner", "allocator", "leader"},
+    "cluster": {"types", "store", "lease", "leader", "shard"},
+    "decide": {"types", "lease", "cluster"},
+    "admin": {"types", "store", "lease", "owner", "allocator", "leader", "shard", "cluster", "decide"},
 }
 LIBRARIES = {
     "xxhash.h": {"base"},

@@ -33,6 +33,7 @@ brigade_room(node
     decide/refused_keys.cc
     decide/reservation_client.cc
     decide/sessions.cc
+    leader/rotation.cc
     lease/peer_table.cc
     lease/quota_share.cc
     lease/session_client.cc
@@ -41,6 +42,7 @@ brigade_room(node
     owner/calendar_windows.cc
     owner/key_lender.cc
     owner/owned_buckets_changes.cc
+    owner/strict_batches.cc
     shard/recovered_shard.cc
     shard/replica_checks.cc
     shard/replica_conf_changes.cc
@@ -48,7 +50,6 @@ brigade_room(node
     shard/snapshot_receiver.cc
     shard/snapshot_sender.cc
     shard/state_check.cc
-    shard/strict_batches.cc
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/key_limits.cc
@@ -65,14 +66,15 @@ brigade_room(node
     decide/local_limits.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc
+    leader/shard_leader.cc
     lease/key_borrower.cc
     lease/share_bucket.cc
     lease/shared_limit.cc
     node.cc
+    owner/in_memory_buckets.cc
     owner/owned_buckets.cc
     owner/prepaid_buckets.cc
     shard/replica.cc
-    shard/replica_leadership.cc
     store/limit_catalog.cc
     store/logged_buckets.cc
     store/request_ids.cc

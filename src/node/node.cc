@@ -120,7 +120,9 @@ void Node::wall_clock(std::int64_t wall_ms, Instant now) {
   decisions_.wall_clock(wall_clock_);
   for (auto& [shard, replica] : replicas_) {
     replica->follow_calendar(wall_clock_, now);
-    replica->expire_overrides(wall_ms);
+    if (ShardLeader* leader = replica->leading()) {
+      leader->expire_overrides(wall_ms);
+    }
   }
 }
 
@@ -259,7 +261,7 @@ void Node::on(NodeId from, const LeaseRequest& request, Instant now) {
   LeaseReply reply = limits_.lend(from, request, now);
   const auto replica = replicas_.find(ShardMap::home_of(request.ledger.limit, config_.shards));
   if (replica != replicas_.end() && replica->second->serves()) {
-    replica->second->add_lender_hints(from, request, reply, now);
+    replica->second->leading()->add_lender_hints(from, request, reply, now);
   }
   outbox_.send(from, std::move(reply));
 }
@@ -277,7 +279,9 @@ void Node::share_memory(Instant now) {
   }
   const std::size_t free = config_.keys_max - std::min(used, config_.keys_max);
   for (const auto& [shard, replica] : replicas_) {
-    replica->make_room(free);
+    if (ShardLeader* leader = replica->leading()) {
+      leader->make_room(free);
+    }
   }
   const auto filled_in = base::milliseconds(
       static_cast<std::int64_t>(std::min<std::size_t>(free, INT32_MAX)) / kNewKeysPerMs);

@@ -36,10 +36,10 @@ brigade_test(node
     owner/limit_changes_test.cc
     owner/owned_buckets_reserve_test.cc
     owner/prepaid_buckets_test.cc
+    owner/strict_batches_test.cc
     shard/held_requests_test.cc
     shard/snapshot_test.cc
     shard/state_check_test.cc
-    shard/strict_batches_test.cc
     shard/upgrade_test.cc
     shard/voter_placement_test.cc
     single_node_test.cc

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 namespace {
@@ -337,7 +338,7 @@ Account ShareAllocator::own_account() const {
 SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& ledger,
                                base::TimePoint now) {
   const ConfigRecord* config = store_.limit(id.limit);
-  if (config == nullptr || !config->spec.is_spread()) {
+  if (config == nullptr || !bucket::has_shares(bucket::kind_of(config->spec))) {
     return plan_return(ledger);
   }
   std::map<Account, Reported> fresh;

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
+#include "node/cluster/local_owner.h"
 
 namespace brigade::node {
 namespace {
@@ -16,7 +18,15 @@ constexpr Duration kLookAgain = base::milliseconds(20);
 constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
 Source source_of(const bucket::LimitSpec& spec) {
-  return spec.mode == bucket::Mode::kStrict ? Source::kStrict : Source::kHome;
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kStrict:
+      return Source::kStrict;
+    case bucket::LimitKind::kSpread:
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kPrepaid:
+      break;
+  }
+  return Source::kHome;
 }
 
 // No time helps. A key may have terms of its own, which only its leader knows.
@@ -224,27 +234,27 @@ DecisionTerms DecisionClient::terms_of(const Question& question) {
 
 bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out) {
   const auto& [spec, keys, request, implicit, never, patience] = question;
-  if (spec.mode == bucket::Mode::kStrict) {
+  if (!bucket::is_owned(bucket::kind_of(spec))) {
     return false;
   }
   const KeyHash key = keys.hash(request.key);
-  const auto replica = node_.replicas.find(keys.home(key, node_.config.shards));
-  if (replica == node_.replicas.end() || !replica->second->serves() ||
-      !replica->second->owned()->in_authority(now)) {
+  const ShardId shard = keys.home(key, node_.config.shards);
+  const auto owner = LocalOwner::of(node_, shard, now);
+  if (!owner) {
     return false;
   }
   const bool reserve = request.reserve && !request.peek;
   const KeyHash id = reserve ? KeyHash{node_.rng.next(), node_.rng.next()} : KeyHash{};
-  const auto reply = replica->second->decide({.limit = keys.named(spec.name),
-                                              .key = key,
-                                              .cost = request.cost,
-                                              .priority = request.priority,
-                                              .peek = request.peek,
-                                              .implicit = implicit != nullptr ? &spec : nullptr,
-                                              .reserve = reserve,
-                                              .id = id,
-                                              .charge = request.charge},
-                                             now);
+  const auto reply = owner->decide({.limit = keys.named(spec.name),
+                                    .key = key,
+                                    .cost = request.cost,
+                                    .priority = request.priority,
+                                    .peek = request.peek,
+                                    .implicit = implicit != nullptr ? &spec : nullptr,
+                                    .reserve = reserve,
+                                    .id = id,
+                                    .charge = request.charge},
+                                   now);
   const bool wait = reply && reply->verdict == Verdict::kRefused &&
                     request.wait > Duration::zero() &&
                     reply->retry_after <= std::min(request.wait, spec.queue.max_wait);
@@ -252,10 +262,10 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
     return false;  // worth waiting for
   }
   fill_decision(out, terms_of(question), *reply, wall_clock_, node_.config.rules.drift, now);
-  out.valid_until = replica->second->owned()->until();
+  out.valid_until = owner->until();
   if (reserve && out.admitted()) {
     const SettlementRequest settlement{
-        .shard = replica->first, .ledger = {.limit = spec.name, .key = key}, .id = id};
+        .shard = shard, .ledger = {.limit = spec.name, .key = key}, .id = id};
     out.reservation = reservations_.give_out(
         {.bucket = {}, .request = settlement, .reserved = request.cost}, now);
   }
@@ -266,7 +276,7 @@ bool DecisionClient::decide_from_leases(const Question& question, Instant now, D
   const auto& [spec, keys, request, implicit, never, patience] = question;
   // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
   // may come back to a bucket must have been taken from it.
-  if (spec.mode != bucket::Mode::kShared || spec.has_windows() || request.cost <= Tokens{} ||
+  if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_windows() || request.cost <= Tokens{} ||
       request.peek || request.reserve || request.charge || request.cost > spec.burst ||
       spec.reserved(request.priority) != 0) {
     return false;

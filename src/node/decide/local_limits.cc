@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 
@@ -47,7 +48,7 @@ std::optional<Verdict> LocalLimits::refusal(const ServedLimit* served,
   if (!request.priority.empty() && spec.class_of(request.priority) == 0) {
     return Verdict::kUnknownPriority;
   }
-  if (!request.id.empty() && spec.mode != bucket::Mode::kStrict) {
+  if (!request.id.empty() && bucket::kind_of(spec) != bucket::LimitKind::kStrict) {
     return Verdict::kIdUnwanted;  // who sends an id relies on it
   }
   if (request.charge && !spec.charges) {
@@ -196,7 +197,7 @@ void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   served.config = config;
   served.keys = KeySpace(name, node_.config.key_seed);
   served.dropped = false;
-  served.has_owner = !config.spec.is_spread();
+  served.has_owner = !bucket::has_shares(bucket::kind_of(config.spec));
   if (served.has_owner && !served.demand) {
     served.demand.emplace(now.slow);
   }
@@ -392,7 +393,7 @@ std::vector<BucketReport> LocalLimits::buckets(Instant now) {
   reports.reserve(configs_.size());
   for (const bool spread : {true, false}) {
     for (const auto& [name, config] : configs_) {
-      if (config.spec.is_spread() == spread) {
+      if (bucket::has_shares(bucket::kind_of(config.spec)) == spread) {
         reports.push_back(*bucket_report(name, now));
       }
     }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 namespace {
@@ -56,7 +57,8 @@ AssignmentReply QuotaLimits::assign(const AssignmentRequest& request, Instant no
   if (config == configs.end()) {
     return {.kind = Kind::kUnknown};
   }
-  if (!config->second.spec.is_spread() || bucket::reserves(config->second.spec)) {
+  if (!bucket::has_shares(bucket::kind_of(config->second.spec)) ||
+      bucket::reserves(config->second.spec)) {
     return {.kind = Kind::kNotOffered};
   }
   QuotaShare& share = share_of(request.limit, now);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "bucket/lease_policy.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 namespace {
@@ -16,7 +17,8 @@ constexpr Duration kReturnBefore = base::milliseconds(25);
 constexpr Duration kRenewBefore = base::milliseconds(60);
 
 bool may_be_leased(const bucket::LimitSpec& spec) {
-  return spec.per_key && spec.lend.enabled && !spec.charges && !spec.fills_slowly();
+  return spec.per_key && spec.lend.enabled && !spec.charges &&
+         bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 // (L2): it is cut to that whenever it is touched, which may lose tokens and never adds one. Leases
 // end within the leader's authority (L5) and are forgotten with it.
 //
-// Threads: single-threaded (owner: OwnedBuckets). Limits: kKeysMax keys with leases, kStoppedMax
+// Threads: single-threaded (owner: InMemoryBuckets). Limits: kKeysMax keys with leases, kStoppedMax
 // keys that lend nothing for a while; beyond, nothing is lent.
 #pragma once
 

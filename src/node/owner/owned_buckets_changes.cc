@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "bucket/limit_kind.h"
 #include "node/owner/owned_buckets.h"
 
 namespace brigade::node {
@@ -34,15 +35,7 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
     }
   }
   std::size_t room = kHandoverKeys;
-  Names here;
-  for (const std::string& name : *changed_) {
-    const auto owned = owned_.find(name);
-    if (owned != owned_.end() && !owned->second.implicit && !awaiting_shares_.contains(name)) {
-      cut(owned->second, name, now);
-      here.insert(name);
-    }
-  }
-  say_all(here, entry.buckets, room, now);
+  in_memory_.reconfigure(*changed_, entry, room, now);
   if (bug_ != Bug::kSpentWhileChanging) {
     entry.credits = ahead_.give_up(*changed_, room, now);
   }
@@ -52,21 +45,12 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
 }
 
 void OwnedBuckets::say_key(const LedgerId& id, Configure& entry, Instant now) {
+  if (in_memory_.reconfigure_key(id, entry, now)) {
+    return;
+  }
   const LedgerId bucket = store_.bucket_of(id);
-  const auto owned = owned_.find(bucket.limit);
-  if (owned == owned_.end()) {
-    if (const Tokens credit = ahead_.give_up(bucket, now); credit > Tokens{}) {
-      entry.credits.push_back({.limit = bucket.limit, .keys = {{.key = id.key, .amount = credit}}});
-    }
-  } else if (!awaiting_shares_.contains(id.limit)) {
-    cut(owned->second, bucket.limit, id.key, now);
-    const bucket::KeyListing::Key spent{.key = id.key,
-                                        .spent = owned->second.keys.spent(id.key, now.slow)};
-    entry.buckets.push_back({.limit = bucket.limit,
-                             .per_key = !KeySpace::is_whole(id.key),
-                             .terms = {},
-                             .buckets = {.fresh = {}, .keys = {spent}},
-                             .part = true});
+  if (const Tokens credit = ahead_.give_up(bucket, now); credit > Tokens{}) {
+    entry.credits.push_back({.limit = bucket.limit, .keys = {{.key = id.key, .amount = credit}}});
   }
 }
 
@@ -85,12 +69,7 @@ void OwnedBuckets::follow_key(const LedgerId& id, Instant now) {
   reservations_.move(next == own ? id : own, next);
   // A chunk that was on its way when the key left this bucket: what it took is forgotten there.
   (void)ahead_.give_up(next, now);
-  const auto owned = owned_.find(next.limit);
-  const LoggedBuckets::Limit* known = store_.buckets().find(next.limit, id.key);
-  if (owned != owned_.end() && known != nullptr) {
-    const base::TimePoint shards_now(ahead_.stamp(now));
-    owned->second.keys.set(id.key, known->keys.spent(id.key, shards_now), now.slow);
-  }
+  in_memory_.follow_key(next, now);
 }
 
 void OwnedBuckets::follow(Instant now) {
@@ -115,59 +94,38 @@ void OwnedBuckets::follow(const Configure& change, Instant now) {
   ahead_.follow();
   forget_ended_reservations();
   for (const std::string& name : names) {
-    const auto owned = owned_.find(name);
-    if (owned != owned_.end() && has_ended(name, owned->second)) {
-      owned_.erase(owned);
-    } else if (const ConfigRecord* config = store_.limit(name)) {
-      follow_limit(*config, true, now);
-    }
+    in_memory_.follow(name, now);
   }
   follow_shares(now);
-}
-
-bool OwnedBuckets::has_ended(const std::string& name, const Owned& owned) const {
-  const ConfigRecord* config = store_.limit(name);
-  return config == nullptr ? !owned.implicit : !at_home(config->spec);
 }
 
 void OwnedBuckets::forget_ended_reservations() {
   reservations_.forget_limits([&](const std::string& name) {
     const ConfigRecord* config = store_.limit(name);
-    return config == nullptr ? !name.starts_with(bucket::kImplicitNames) : !config->spec.is_owned();
+    return config == nullptr ? !name.starts_with(bucket::kImplicitNames)
+                             : !bucket::is_owned(bucket::kind_of(config->spec));
   });
 }
 
 // `known`: what the log has of a limit that is new here was written for this.
 void OwnedBuckets::follow_limits(bool known, Instant now) {
-  for (auto it = owned_.begin(); it != owned_.end();) {
-    it = has_ended(it->first, it->second) ? owned_.erase(it) : std::next(it);
-  }
   forget_ended_reservations();
-  for (const auto& [name, config] : store_.limits()) {
-    follow_limit(config, known, now);
-  }
-  store_.key_limits().for_each(
-      [&](const ConfigRecord& config) { follow_limit(config, known, now); });
+  in_memory_.follow_all(known, now);
   follow_shares(now);
 }
 
-void OwnedBuckets::follow_limit(const ConfigRecord& config, bool known, Instant now) {
-  if (!at_home(config.spec)) {
-    return;
+void OwnedBuckets::follow_shares(Instant now) {
+  const auto before = std::exchange(awaiting_shares_, {});
+  for (const auto& [id, ledger] : store_.ledgers()) {
+    if (store_.shares_outstanding(id.limit)) {
+      awaiting_shares_.insert(id.limit);
+    }
   }
-  const std::string& name = config.spec.name;
-  const auto owned = owned_.find(name);
-  if (owned == owned_.end()) {
-    bucket::KeyBuckets keys = logged(config.spec, known, now);
-    owned_.edit().emplace(name, Owned{.keys = std::move(keys)});
-  } else if (!TokenStore::keeps_buckets(owned->second.spec, config.spec)) {
-    cut(owned->second, name, now);
-    owned->second.keys = logged(config.spec, known, now);
+  for (const std::string& limit : before) {
+    if (!awaiting_shares_.contains(limit)) {
+      in_memory_.reload(limit, now);
+    }
   }
-  Owned& ours = owned_.find(name)->second;
-  ours.config = &config;
-  ours.spec = config.spec;
-  ours.keys.allow(static_cast<std::size_t>(config.spec.max_keys));
 }
 
 }  // namespace brigade::node

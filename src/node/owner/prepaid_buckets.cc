@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 namespace {
@@ -28,8 +29,7 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
     : store_(store),
       drift_(drift),
       bug_(bug),
-      won_(now.slow),
-      stamp_at_win_(store.meta().stamp),
+      clock_(store.meta().stamp, drift, now),
       windows_(store, bug, now),
       next_stamp_(now.slow + kStampEvery) {
   store_.buckets().forget_prepaid();  // of an earlier term
@@ -41,7 +41,7 @@ std::optional<TokenStore::AheadView> PrepaidBuckets::look(std::string_view limit
                                                           Instant now) const {
   auto view = store_.ahead(limit, key, implicit, stamp(now));
   if (view && bug_ == Bug::kSlowForgotten) {
-    view->level = std::min(view->level, view->terms.rate.over(stamp(now) - stamp_at_win_));
+    view->level = std::min(view->level, view->terms.rate.over(clock_.elapsed(now)));
   }
   return view;
 }
@@ -351,7 +351,7 @@ void PrepaidBuckets::failed() {
 void PrepaidBuckets::follow() {
   std::erase_if(limits_, [&](const std::string& name) {
     const ConfigRecord* config = store_.limit(name);
-    return config != nullptr && !logs_ahead(config->spec);
+    return config != nullptr && bucket::kind_of(config->spec) != bucket::LimitKind::kPrepaid;
   });
 }
 

@@ -32,18 +32,13 @@
 
 #include "base/time.h"
 #include "node/owner/calendar_windows.h"
+#include "node/owner/held_requests.h"
+#include "node/owner/shard_clock.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
-
-// A request that waits at its leader, and since when (slow line).
-struct HeldRequest {
-  DecisionRequest request;
-  base::TimePoint since;
-};
-using HeldRequests = std::map<std::pair<NodeId, Ticket>, HeldRequest>;
 
 class PrepaidBuckets {
  public:
@@ -98,9 +93,7 @@ class PrepaidBuckets {
   // At most so many more keys than now.
   void allow(std::size_t more_keys) { keys_max_ = store_.buckets().keys() + more_keys; }
   // The shard's time by this leader's clock.
-  [[nodiscard]] ShardTime stamp(Instant now) const {
-    return stamp_at_win_ + drift_.derate(now.slow - won_);
-  }
+  [[nodiscard]] ShardTime stamp(Instant now) const { return clock_.stamp(now); }
 
   // ---- state ----
   // What a key of a declared limit may still be refunded: b - level - credit.
@@ -135,8 +128,7 @@ class PrepaidBuckets {
   const TokenStore& store_;
   base::Drift drift_;
   Bug bug_;
-  base::TimePoint won_;
-  ShardTime stamp_at_win_;
+  ShardClock clock_;
   CalendarWindows windows_;
   Limits limits_;
   std::map<LedgerId, BucketTerms> wanted_;  // chunks ahead of their need

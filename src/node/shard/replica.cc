@@ -44,229 +44,113 @@ void Replica::persisted(std::vector<raft::Persist> persists, Instant now) {
   }
 }
 
-void Replica::add_lender_hints(NodeId from, const LeaseRequest& request, LeaseReply& reply,
-                               Instant now) {
-  session_server_->shares().asked(from, request, now.slow, reply);
-}
-
-void Replica::expire_overrides(std::int64_t wall_ms) {
-  if (!session_server_ || rotation_ != Rotation::kNone) {
-    return;
-  }
-  for (const auto& [name, one] : store_.overrides()) {
-    const std::int64_t expires_ms = one.rule.expires_ms;
-    if (expires_ms > 0 && expires_ms <= wall_ms) {
-      work_.proposals.emplace_back(
-          ClearOverride{.limit = one.limit, .node = one.node, .expires_ms = expires_ms});
-    }
-  }
-  Configure change{.keys = store_.key_limits().ended(wall_ms)};
-  if (!change.keys.empty() && changes_.empty() && !owned_->change_under_way()) {
-    changes_.emplace_back(std::nullopt, std::move(change));
-  }
-}
-
 void Replica::on(NodeId from, const ProposeRequest& submit, Instant now) {
-  Command command = submit.command;
-  const ShardTime stamp = session_server_->stamp(now.slow);
-  const Requester origin{.node = from, .ticket = submit.ticket};
-  if (too_new(origin, command)) {
+  if (too_new({.node = from, .ticket = submit.ticket}, submit.command)) {
     return;
   }
-  if (auto* configure = std::get_if<Configure>(&command)) {
-    if (changes_.size() < kHeldMax) {  // else it is asked again
-      changes_.emplace_back(origin, std::move(*configure));
-    }
-    return;
+  const auto* found = std::get_if<StateChecked>(&submit.command);
+  if (found == nullptr) {
+    leader_->on(from, submit, now);
+  } else if (node_of(found->replica) == from && check_.is_awaited(*found)) {
+    leader_->propose(*found, now);
   }
-  if (auto* returned = std::get_if<ReturnSession>(&command)) {
-    returned->stamp = stamp;
-  } else if (auto* remove = std::get_if<RemoveNode>(&command)) {
-    remove->stamp = stamp;
-  } else if (const auto* found = std::get_if<StateChecked>(&command)) {
-    if (node_of(found->replica) == from && check_.is_awaited(*found)) {
-      propose(std::move(command), {}, now);
-    }
-    return;
-  } else if (!std::holds_alternative<SetOverride>(command) &&
-             !std::holds_alternative<ClearOverride>(command)) {
-    COVERED("a command that only a leader may issue is refused");
-    send(from, ProposeReply{.ticket = submit.ticket, .outcome = {.applied = Applied::kRefused}});
-    return;
-  }
-  propose(std::move(command), {.submitted = origin}, now);
 }
 
 void Replica::on(NodeId from, const DecisionRequest& request, Instant now) {
-  decide_or_hold(from, {.request = request, .since = now.slow}, now);
-}
-
-void Replica::on(NodeId from, const LeaseRequest& request, Instant now) {
-  if (rotation_ == Rotation::kNone && owned_->in_authority(now)) {
-    work_.sends.push_back(
-        {.to = from, .message = owned_->lend(from, request, now), .expires = owned_->until()});
-  }
-}
-
-void Replica::on(NodeId from, const LeaseReturn& back, Instant now) {
-  if (rotation_ == Rotation::kNone && owned_->in_authority(now)) {
-    owned_->hear(from, back, now);
-  }
-}
-
-void Replica::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
-  const DecisionRequest& request = held.request;
-  held_.erase({from, request.ticket});  // the same request waits once
-  if (serves() && rotation_ == Rotation::kNone) {
-    const ConfigRecord* config = store_.policy_of(request.ledger.limit, request.ledger.key);
-    const bool strict = config != nullptr && config->spec.mode == bucket::Mode::kStrict;
-    if (strict &&
-        (!config->spec.has_windows() || owned_->ahead().windows().is_logged(config->spec, now))) {
-      strict_.add(from, request, config->spec.kept_from(request.priority, config->spec.burst));
-      return;
-    }
-    owned_->want(now);
-    if (!strict && owned_->in_authority(now)) {
-      if (owned_->changing(request.ledger.limit, request.ledger.key)) {
-        if (held_for_change_.size() < kHeldMax) {
-          const std::pair who(from, request.ticket);
-          held_for_change_.insert_or_assign(who, std::move(held));
-        }
-        return;
-      }
-      if (const auto reply = owned_->decide(request, now)) {
-        ++decided_;
-        send(from, *reply, owned_->until());
-        return;
-      }
-    }
-  }
-  if (held_.size() < kHeldMax) {
-    const std::pair who(from, request.ticket);
-    held_.emplace(who, std::move(held));
-  }
-}
-
-void Replica::on(NodeId from, const SettlementRequest& request, Instant now) {
-  const ConfigRecord* config = store_.limit(request.ledger.limit);
-  const bool strict = config != nullptr && config->spec.mode == bucket::Mode::kStrict;
-  if (!strict) {
-    owned_->want(now);
-  }
-  const bool ready = strict ? !strict_.full()
-                            : owned_->in_authority(now) &&
-                                  !owned_->changing(request.ledger.limit, request.ledger.key);
-  if (rotation_ != Rotation::kNone || !ready) {
-    send(from, SettlementReply{
-                   .ticket = request.ticket, .unknown = true, .leader = node_of(core_.self())});
+  if (leader_) {
+    leader_->on(from, request, now);
     return;
   }
-  if (strict) {
-    strict_.add(from, request);
+  const std::pair who(from, request.ticket);
+  awaiting_election_.erase(who);  // the same request waits once
+  if (awaiting_election_.size() < ShardLeader::kHeldMax) {
+    awaiting_election_.emplace(who, HeldRequest{.request = request, .since = now.slow});
+  }
+}
+
+// ---- leadership ----
+
+void Replica::on_role(const raft::RoleChange& role, Instant now) {
+  if (role.role != raft::Role::kLeader || role.term != term_) {
+    stop_leading();
+  }
+  term_ = role.term;
+  if (role.role == raft::Role::kLeader) {
+    leader_since_ = now.slow;
+    start_leading(now);
+  }
+}
+
+void Replica::start_leading(Instant now) {
+  if (leader_ || halted_ || core_.role() != raft::Role::kLeader ||
+      core_.log().applied() < core_.first_of_term()) {
     return;
   }
-  send(from, owned_->settle(request, now));
+  // It counts only directly before our own first entry: else its leader may have gone on since.
+  const bool counts = handover_ && (handover_->index.next() == core_.first_of_term() ||
+                                    config_.rules.bug == Bug::kStaleHandover);
+  const Handover* handover = counts ? &handover_->command : nullptr;
+  leader_.emplace(LeaderContext{.shard = config_.shard,
+                                .term_length = config_.bms_term,
+                                .rules = config_.rules,
+                                .codec = codec_,
+                                .core = core_,
+                                .store = store_,
+                                .successors = placement_,
+                                .step_down = step_down_,
+                                .counters = counters_,
+                                .work = work_},
+                  handover, wall_clock_, std::exchange(awaiting_election_, {}), now);
 }
 
-// ---- proposals ----
+void Replica::stop_leading() {
+  if (leader_) {
+    leader_->stop();
+    leader_.reset();
+  }
+  for (const auto& [who, held] : std::exchange(awaiting_election_, {})) {
+    DecisionReply reply{.ticket = who.second};
+    reply.elsewhere = true;
+    reply.leader = node_of(core_.leader());
+    send_in_batch(work_.sends, who.first, reply);
+  }
+}
 
-void Replica::propose(Command command, Proposal proposal, Instant now) {
-  if (rotation_ != Rotation::kNone && !proposal.rotation) {
-    refuse(proposal, false);  // nothing may follow a Handover
+// The last word of whoever led before this process began is not applied again.
+void Replica::recall_handover() {
+  const raft::Log& log = core_.log();
+  const raft::Index last = log.applied();
+  if (last < log.first() || log.at(last).kind != raft::EntryKind::kCommand) {
     return;
   }
-  if (auto* configure = std::get_if<Configure>(&command)) {
-    owned_->begin_change(*configure, now);
-    proposal.change = true;
-  }
-  const std::uint64_t ticket = next_ticket_++;
-  proposal.term = core_.term();
-  proposed_.emplace(ticket, std::move(proposal));
-  core_.step(raft::Propose{.data = base::Bytes(codec_.encode(command)), .ticket = ticket},
-             now.slow);
-}
-
-template <class Reply>
-Reply Replica::not_here(Ticket ticket, bool unknown) const {
-  Reply reply;
-  reply.ticket = ticket;
-  reply.elsewhere = !unknown;
-  reply.unknown = unknown;
-  reply.leader = hint();
-  return reply;
-}
-
-void Replica::refuse(const Proposal& proposal, bool unknown) {
-  if (const auto& requester = proposal.submitted) {
-    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
-  }
-  for (const Requester& one : proposal.takes) {
-    send(one.node, not_here<DecisionReply>(one.ticket, unknown));
-  }
-  for (const Requester& one : proposal.settles) {
-    send(one.node, not_here<SettlementReply>(one.ticket, unknown));
-  }
-  end(proposal);
-  if (proposal.ahead && owned_) {
-    owned_->ahead().failed();
-    refuse_held();
+  Command command;
+  if (codec_.decode(log.at(last).data.view(), command) &&
+      std::holds_alternative<Handover>(command)) {
+    handover_ = LastHandover{.index = last, .command = std::get<Handover>(std::move(command))};
   }
 }
 
-void Replica::refuse_held() {
-  for (const auto& [who, held] : std::exchange(held_, {})) {
-    send(who.first, not_here<DecisionReply>(who.second, false));
-  }
-}
-
-void Replica::answer(const Proposal& proposal, const Outcome& outcome) {
-  if (proposal.submitted) {
-    send(proposal.submitted->node,
-         ProposeReply{.ticket = proposal.submitted->ticket, .outcome = outcome});
-  }
-  for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
-    const StrictAnswer& one = outcome.answers[i];
-    if (one.applied == Applied::kNotStrict) {
-      send(proposal.takes[i].node, not_here<DecisionReply>(proposal.takes[i].ticket, false));
-      continue;
+void Replica::begin_step_down(bool process_ends, Instant now) {
+  if (!std::exchange(step_down_.wanted, true)) {
+    step_down_.since = now.slow;
+    if (leader_) {
+      leader_->rotation().begin_now(now);
     }
-    DecisionReply reply{.ticket = proposal.takes[i].ticket,
-                        .verdict = one.admitted ? Verdict::kAdmitted : Verdict::kRefused,
-                        .remaining = one.remaining,
-                        .retry_after = one.retry_after,
-                        .again = one.applied == Applied::kDuplicate,
-                        .own = one.own,
-                        .overdraft = one.overdraft};
-    if (one.applied == Applied::kRefused) {
-      reply.verdict = Verdict::kUnknownLimit;
-    } else if (one.applied == Applied::kNoRoom) {
-      reply.verdict = Verdict::kTooManyKeys;
-    } else if (one.applied == Applied::kNotYet) {
-      reply.verdict = Verdict::kNoRights;
-    }
-    send(proposal.takes[i].node, reply);
-    ++decided_;
   }
-  for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
-    send(proposal.settles[i].node,
-         SettlementReply{.ticket = proposal.settles[i].ticket, .settled = outcome.settled[i]});
-  }
-  end(proposal);
+  step_down_.process_ends = process_ends;
 }
 
-void Replica::end(const Proposal& proposal) {
-  if (proposal.change && owned_) {
-    owned_->end_change();
-  }
-  if (!proposal.takes.empty() || !proposal.settles.empty()) {
-    strict_.ended();
+void Replica::cancel_step_down(Instant now) {
+  step_down_ = {};
+  if (leader_) {
+    leader_->rotation().plan_full_term(now);
   }
 }
 
-void Replica::flush_strict(Instant now) {
-  if (auto batch = strict_.next(session_server_->stamp(now.slow))) {
-    propose(std::move(batch->command),
-            {.takes = std::move(batch->takes), .settles = std::move(batch->settles)}, now);
+void Replica::follow_calendar(const WallClock& clock, Instant now) {
+  wall_clock_ = clock;
+  if (leader_) {
+    leader_->follow_calendar(clock, now);
   }
 }
 
@@ -278,16 +162,7 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
       config_.rules.bug != Bug::kStaleHandover) {
     handover_.reset();
   }
-  Proposal ours;
-  if (const auto mine = accepted_.find(entry.id.index); mine != accepted_.end()) {
-    ours = std::move(mine->second);
-    accepted_.erase(mine);
-    if (ours.term != entry.id.term) {
-      COVERED("another leader's entry took our proposal's place");
-      refuse(ours, false);
-      ours = Proposal{};
-    }
-  }
+  const Proposal ours = leader_ ? leader_->take_proposal(entry.id) : Proposal{};
   if (entry.kind != raft::EntryKind::kCommand) {
     switch_conf(entry, now);
     return;
@@ -297,7 +172,9 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
   }
   Command command;
   if (!codec_.decode(entry.data.view(), command)) {
-    refuse(ours, true);
+    if (leader_) {
+      leader_->refuse(ours, true);
+    }
     halt("entry " + std::to_string(entry.id.index.value()) +
          " was written by a newer program than this node's: this copy of the shard goes on from "
          "there once the node runs that program");
@@ -317,29 +194,11 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
   }
   const std::size_t ledgers = store_.ledgers().size();
   Outcome outcome = store_.apply(entry.id.index.value(), command);
-  add_window_waits(command, outcome, now);
-  if (owned_ && std::holds_alternative<Configure>(command)) {
-    owned_->follow_keys(now);
-  }
-  answer(ours, outcome);
-  if (ours.rotation) {
-    rotation_applied(command, now);
-  }
-  if (ours.ahead && owned_) {
-    owned_->ahead().applied(std::get<SpendAhead>(command), outcome, now);
-    answer_held(now);
+  if (leader_) {
+    leader_->applied(entry.id.index, command, std::move(outcome), ours, ledgers, now);
   }
   if (auto* handover = std::get_if<Handover>(&command)) {
     handover_ = LastHandover{.index = entry.id.index, .command = std::move(*handover)};
-    return;
-  }
-  if (session_server_) {
-    session_server_->applied(entry.id.index.value(), command, outcome, now.slow, work_);
-  }
-  if (owned_ && std::holds_alternative<Configure>(command)) {
-    owned_->follow(std::get<Configure>(command), now);
-  } else if (owned_ && store_.ledgers().size() != ledgers) {
-    owned_->follow_shares(now);
   }
 }
 
@@ -389,27 +248,8 @@ void Replica::hear_core(Instant now, Actions& out) {
     const NodeId to = node_of(message.to);
     out.raft.push_back({.to = to, .shard = config_.shard, .message = std::move(message)});
   }
-  for (const raft::Accepted& one : raft_.accepted) {
-    if (auto node = proposed_.extract(one.ticket)) {
-      node.mapped().term = one.id.term;
-      accepted_.insert_or_assign(one.id.index, std::move(node.mapped()));
-    }
-  }
-  for (const raft::Refused& one : raft_.refused) {
-    if (auto node = proposed_.extract(one.ticket)) {
-      refuse(node.mapped(), false);
-      if (node.mapped().rotation) {
-        rotation_refused(now);
-      }
-    }
-  }
-  for (const raft::ReadReady& one : raft_.reads) {
-    if (round_ && round_->ticket == one.ticket) {
-      round_->confirmed = true;
-    }
-  }
-  if (!raft_.reads_refused.empty()) {
-    round_.reset();
+  if (leader_) {
+    leader_->hear(raft_, now);
   }
   out.notes.insert(out.notes.end(), raft_.notes.begin(), raft_.notes.end());
   if (raft_.role) {
@@ -456,21 +296,10 @@ void Replica::settle(Instant now, Actions& out) {
   // Bounded: each pass either hands consensus new input or ends.
   for (int pass = 0; pass < 8; ++pass) {
     flush_core(now, out);
-    finish_read(now);
-    answer_after_change(now);
-    if (session_server_ && rotation_ == Rotation::kNone) {
-      session_server_->tick(now.slow, work_);
-      for (Command& command : std::exchange(work_.proposals, {})) {
-        propose(std::move(command), {}, now);
-      }
-      flush_strict(now);
-      begin_read(now);
-    }
-    if (session_server_) {
-      flush_changes(now);
-      flush_ahead(now);
+    if (leader_) {
+      leader_->run(now);
       check_state(now);
-      rotate(now);
+      leader_->rotate(now);
     }
     if (!core_.pending() || halted_) {
       break;
@@ -493,23 +322,8 @@ base::TimePoint Replica::next_deadline(Instant now) const {
   }
   base::TimePoint next =
       std::min(core_.next_deadline().value_or(base::kNever), snapshot_sender_.next_deadline());
-  if (session_server_ && rotation_ == Rotation::kNone) {
-    next = std::min({next, session_server_->next_deadline(), next_check_,
-                     owned_->has_entries_under_way() ? base::kNever : next_rotation_});
-    if (now.slow < next_rotation_) {
-      // Else they wait for the Handover, and that for what is on its way to the log.
-      const PrepaidBuckets& ahead = owned_->ahead();
-      const bool asked = !held_.empty() && owned_->in_authority(now) && !ahead.in_flight();
-      const bool changes = !changes_.empty() && !owned_->change_under_way();
-      next = std::min({next, asked ? now.slow : ahead.next_deadline(now),
-                       changes ? next_change_ : base::kNever});
-    }
-    if (owned_->wanted(now) && !round_) {
-      next = std::min(next, next_home_round_);
-    }
-    if (session_server_->wants_round() && !round_) {
-      next = std::min(next, next_session_round_);
-    }
+  if (leader_ && !leader_->rotating()) {
+    next = std::min({next, next_check_, leader_->next_deadline(now)});
   }
   return next;
 }
@@ -519,13 +333,13 @@ base::TimePoint Replica::next_deadline(Instant now) const {
 ReplicaReport Replica::report(Instant now) const {
   ReplicaReport view{.shard = config_.shard,
                      .term = core_.term().value(),
-                     .leads = session_server_.has_value(),
+                     .leads = leader_.has_value(),
                      .commit = core_.log().committed().value(),
                      .applied = core_.log().applied().value()};
   view.version = store_.meta().version;
   view.problem = problem_;
   view.log_end = core_.log().last_id();
-  if (session_server_) {
+  if (leader_) {
     view.leader_for = now.slow - leader_since_;
   }
   const raft::JointQuorum& quorum = core_.membership().voters;
@@ -546,8 +360,8 @@ ReplicaReport Replica::report(Instant now) const {
 void Replica::check_invariants() const {
   core_.check_invariants();
   store_.check_invariants();
-  if (owned_) {
-    owned_->check_invariants();
+  if (leader_) {
+    leader_->owned().check_invariants();
   }
 }
 

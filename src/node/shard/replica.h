@@ -1,24 +1,19 @@
-// This node's replica of one shard: consensus, the token store it replicates and, while it leads,
-// the allocator and the buckets that it owns.
+// This node's replica of one shard: it drives Raft, applies the log to the token store, and sends
+// and receives snapshots. While it leads, it has a ShardLeader.
 //
-// Threads: single-threaded (owner: node). Limits: kHeldMax requests wait, for kHeldFor; others are
-// dropped and repeated by their requesters.
+// Threads: single-threaded (owner: node).
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "node/allocator/session_server.h"
-#include "node/owner/owned_buckets.h"
+#include "node/leader/shard_leader.h"
 #include "node/shard/snapshot_receiver.h"
 #include "node/shard/snapshot_sender.h"
 #include "node/shard/state_check.h"
-#include "node/shard/strict_batches.h"
 #include "node/shard/voter_changes.h"
 #include "node/store/token_store.h"
 #include "node/types/actions.h"
@@ -48,58 +43,36 @@ struct ReplicaState {
 
 class Replica {
  public:
-  static constexpr std::size_t kHeldMax = 8192;
-  static constexpr base::Duration kHeldFor = base::seconds(1);
-
   Replica(ReplicaConfig config, const Codec& codec, base::Prng rng, const ReplicaState& state,
           Instant now);
 
   // ---- inputs; settle() afterwards ----
   // Storage made these durable.
   void persisted(std::vector<raft::Persist> persists, Instant now);
-  // What is not named below is for the sessions. Requires: serves().
+  // A message for the shard's leader. Requires: serves().
   template <class Message>
   void on(NodeId from, const Message& message, Instant now) {
-    if (rotation_ == Rotation::kNone) {
-      session_server_->on(from, message, now.slow, work_);
-    }
+    leader_->on(from, message, now);
   }
-  // Adds to the answer of this node's own bucket who else has tokens. Requires: serves().
-  void add_lender_hints(NodeId from, const LeaseRequest& request, LeaseReply& reply, Instant now);
   void on(NodeId from, const ProposeRequest& submit, Instant now);
-  // A home or strict decision.
+  // May also wait for the outcome of an election. Requires: serves() or may_serve_soon().
   void on(NodeId from, const DecisionRequest& request, Instant now);
-  void on(NodeId from, const SettlementRequest& request, Instant now);
-  // Leases of keys. Unanswered while this replica has no authority.
-  void on(NodeId from, const LeaseRequest& request, Instant now);
-  void on(NodeId from, const LeaseReturn& back, Instant now);
-  // The same, at once and for this node's own client. Requires: home()->in_authority(now).
-  // Nothing: it must be asked for like any other node's, and wait.
-  std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
-    auto reply = owned_->decide(take, now);
-    decided_ += reply ? 1 : 0;
-    return reply;
-  }
+  // Null unless serves().
+  [[nodiscard]] ShardLeader* leading() { return leader_ ? &*leader_ : nullptr; }
   // Requests decided as this shard's leader, for this node and for others.
-  [[nodiscard]] std::uint64_t decided() const { return decided_; }
-  void make_room(std::size_t more_keys) {
-    if (owned_) {
-      owned_->make_room(more_keys);
-    }
-  }
+  [[nodiscard]] std::uint64_t decided() const { return counters_.decided; }
   // This node drains: leadership goes to another voter that is fit for it and up to date, as soon
   // as there is one; until then this replica goes on leading. Where the process ends and no voter
   // is fit, its Handover is for whoever leads next, perhaps this replica when it is back.
   void begin_step_down(bool process_ends, Instant now);
   // Nothing of its leadership is left to hand over.
   [[nodiscard]] bool stepped_down() const {
-    return !serves() || rotation_ == Rotation::kOver ||
-           (!process_ends_ && !placement_.has_successor());
+    return !serves() || leader_->rotation().is_over() ||
+           (!step_down_.process_ends && !placement_.has_successor());
   }
   // It leaves no more.
   void cancel_step_down(Instant now);
 
-  // replica_conf_changes.cc
   // What other nodes' replicas say; anything may come of them.
   void received(const raft::Message& message, Instant now);
   void on(const SnapshotPart& part, Instant now);
@@ -122,8 +95,6 @@ class Replica {
   // voters that are lost may have committed them. For a shard that goes on without those.
   [[nodiscard]] TokenStore with_whole_log() const;
 
-  // What the wall clock shows; only ends overrides.
-  void expire_overrides(std::int64_t wall_ms);
   // Has the calendar windows logged that have begun. Call before every settle().
   void follow_calendar(const WallClock& clock, Instant now);
   // Timers, the allocator's turn, then everything that consensus wants done.
@@ -132,7 +103,7 @@ class Replica {
 
   // ---- state ----
   // Leads and has applied its term's first entry.
-  [[nodiscard]] bool serves() const { return session_server_.has_value(); }
+  [[nodiscard]] bool serves() const { return leader_.has_value(); }
   // Stands for election or has just won it: requests may wait here for the outcome.
   [[nodiscard]] bool may_serve_soon() const {
     return !halted_ &&
@@ -144,38 +115,24 @@ class Replica {
   [[nodiscard]] NodeId leader() const { return halted_ ? NodeId() : node_of(core_.leader()); }
   [[nodiscard]] const raft::Core& core() const { return core_; }
   [[nodiscard]] const TokenStore& store() const { return store_; }
-  [[nodiscard]] const OwnedBuckets* owned() const { return owned_ ? &*owned_ : nullptr; }
+  [[nodiscard]] const OwnedBuckets* owned() const { return leader_ ? &leader_->owned() : nullptr; }
   // The shard's time by this leader's clock; nothing while another one leads.
   [[nodiscard]] std::optional<ShardTime> stamp(Instant now) const {
-    return session_server_ ? std::optional(session_server_->stamp(now.slow)) : std::nullopt;
+    return leader_ ? std::optional(leader_->stamp(now)) : std::nullopt;
   }
   [[nodiscard]] ReplicaReport report(Instant now) const;
   // Ledgers led here, and limits whose tokens are all here.
-  [[nodiscard]] std::vector<PoolReport> pools(Instant now) const;
+  [[nodiscard]] std::vector<PoolReport> pools(Instant now) const {
+    return leader_ ? leader_->pools(now) : std::vector<PoolReport>();
+  }
   void check_invariants() const;
 
  private:
-  // What waits for an entry of ours to be applied.
-  struct Proposal {
-    std::optional<Requester> submitted;
-    std::vector<Requester> takes;  // of strict limits
-    std::vector<Requester> settles;
-    raft::Term term;
-    bool change = false;    // of limits
-    bool rotation = false;  // a Handover or its cancellation
-    bool ahead = false;     // the prepaid buckets'
-  };
-  // A planned rotation (protocol 3.8). From the proposal of the Handover on, this leader neither
-  // decides nor renews nor reclaims, until its CancelHandover is applied.
-  // kOver: it said all, and nobody is there to hear it yet.
-  enum class Rotation : std::uint8_t { kNone, kHandingOver, kTransferring, kCancelling, kOver };
   struct LastHandover {
     raft::Index index;
     Handover command;
   };
 
-  void propose(Command command, Proposal proposal, Instant now);
-  void refuse(const Proposal& proposal, bool unknown);
   void apply(const std::vector<raft::Entry>& entries, Instant now, Actions& out);
   void apply_one(const raft::Entry& entry, Instant now);
   void halt(std::string why);
@@ -187,14 +144,12 @@ class Replica {
   void check_state(Instant now);
   void look_at_state(const raft::EntryId& entry, const CheckState& check, Instant now);
   void compare_state(const StateChecked& found);
-  void answer(const Proposal& proposal, const Outcome& outcome);
-  // The next one of its kind may follow.
-  void end(const Proposal& proposal);
   void flush_core(Instant now, Actions& out);
   void hear_core(Instant now, Actions& out);
   void keep(raft::Persist persist, Actions& out);
   // replica_conf_changes.cc
   void switch_conf(const raft::Entry& entry, Instant now);
+  // replica_snapshots.cc
   void compact(Instant now, Actions& out);
   // A snapshot is only a mark until somebody needs it: the bytes of a large state would otherwise
   // be made, and kept, for nobody.
@@ -207,76 +162,22 @@ class Replica {
   void on_role(const raft::RoleChange& role, Instant now);
   void start_leading(Instant now);
   void stop_leading();
-  void finish_read(Instant now);
-  void flush_strict(Instant now);
-  // The store has no calendar: adds to strict refusals when a window brings what they lack.
-  void add_window_waits(const Command& command, Outcome& outcome, Instant now);
-  void flush_changes(Instant now);
-  void flush_ahead(Instant now);
-  void begin_read(Instant now);
-  void decide_or_hold(NodeId from, HeldRequest held, Instant now);
-  void answer_held(Instant now);
-  void answer_after_change(Instant now);
-  // Nothing was taken for them: they may ask again.
-  void refuse_held();
-  [[nodiscard]] base::TimePoint term_end(Instant now) const;
-  void rotate(Instant now);
-  void begin_rotation(Instant now);
-  void rotation_applied(const Command& command, Instant now);
-  void cancel_rotation(Instant now);
-  void rotation_refused(Instant now);
-  [[nodiscard]] bool returns_are_due(Instant now) const;
   void recall_handover();
-  // Whom to ask instead of us.
-  [[nodiscard]] NodeId hint() const;
   void send(NodeId to, PeerMessage message) {
     work_.sends.push_back({.to = to, .message = std::move(message)});
   }
-  void send(NodeId to, const DecisionReply& reply, base::TimePoint expires = base::kNever) {
-    send_in_batch(work_.sends, to, reply, expires);
-  }
-  // `unknown`: something may have happened, or may yet.
-  template <class Reply>
-  [[nodiscard]] Reply not_here(Ticket ticket, bool unknown) const;
   GroupWrite& write(Actions& out);
 
   ReplicaConfig config_;
   const Codec& codec_;
   raft::Core core_;
   TokenStore store_;
-  std::optional<SessionServer> session_server_;
-  std::optional<OwnedBuckets> owned_;
-  WallClock wall_clock_;
-  base::TimePoint leader_since_{};
-  std::uint64_t decided_ = 0;
-  base::TimePoint next_rotation_ = base::kNever;
-  base::TimePoint returns_until_{};
   raft::Term term_;
-
-  std::uint64_t next_ticket_ = 1;
-  std::map<std::uint64_t, Proposal> proposed_;  // by ticket, not accepted yet
-  std::map<raft::Index, Proposal> accepted_;
-  // The read round under way: it confirms the owner's authority, and that renewals may be answered.
-  struct Round {
-    std::uint64_t ticket = 0;
-    Instant started;
-    bool confirmed = false;
-  };
-  std::optional<Round> round_;
-  base::TimePoint next_home_round_{};
-  base::TimePoint next_session_round_{};
-
-  // Changes of limits, until nothing is under way of the keys that are led here.
-  std::deque<std::pair<std::optional<Requester>, Configure>> changes_;
-  base::TimePoint next_change_ = base::kNever;
-  StrictBatches strict_;
-  HeldRequests held_;             // for leadership, for authority, or for a chunk to be logged
-  HeldRequests held_for_change_;  // of their limit; nothing is logged for these meanwhile
-
-  Rotation rotation_ = Rotation::kNone;
-  raft::ReplicaId successor_;
-  bool leaving_ = false;
-  bool process_ends_ = false;
+  base::TimePoint leader_since_{};
+  WallClock wall_clock_;
+  StepDown step_down_;
+  LeaderCounters counters_;
+  HeldRequests awaiting_election_;
   std::optional<LastHandover> handover_;  // until an entry after its successor's first is applied
   std::uint64_t uncompacted_bytes_ = 0;
 
@@ -294,6 +195,7 @@ class Replica {
 
   SessionWork work_;  // what leaves with this turn
   raft::Actions raft_;
+  std::optional<ShardLeader> leader_;
 };
 
 }  // namespace brigade::node

@@ -39,8 +39,8 @@ bool Replica::too_new(const Requester& requester, const Command& command) {
 
 void Replica::raise_version(const PlacementOrder& order, Instant now) {
   known_by_all_ = std::min(placement_.known_by_all(order), config_.version);
-  if (known_by_all_ > store_.meta().version && rotation_ == Rotation::kNone) {
-    propose(RaiseVersion{.version = known_by_all_}, {}, now);
+  if (known_by_all_ > store_.meta().version && !leader_->rotating()) {
+    leader_->propose(RaiseVersion{.version = known_by_all_}, now);
   }
 }
 
@@ -49,7 +49,7 @@ void Replica::raise_version(const PlacementOrder& order, Instant now) {
 // While programs differ, one may write the same record in another way: only those of the cluster's
 // own version compare.
 void Replica::check_state(Instant now) {
-  if (now.slow < next_check_ || rotation_ != Rotation::kNone) {
+  if (now.slow < next_check_ || leader_->rotating()) {
     return;
   }
   const bool off = config_.check_every <= base::Duration::zero();
@@ -57,7 +57,7 @@ void Replica::check_state(Instant now) {
   const bool due = changed_ || check_.next() != RecordPosition() || check_.undecided();
   if (!off && due && store_.meta().version == config_.version) {
     changed_ = false;
-    propose(CheckState{.from = check_.next()}, {}, now);
+    leader_->propose(CheckState{.from = check_.next()}, now);
   }
 }
 
@@ -66,8 +66,8 @@ void Replica::look_at_state(const raft::EntryId& entry, const CheckState& check,
     return;
   }
   const StateChecked found = check_.look(entry, check, core_.self(), store_, codec_);
-  if (session_server_) {
-    propose(found, {}, now);
+  if (leader_) {
+    leader_->propose(found, now);
   } else if (core_.leader()) {
     send(leader(), ProposeRequest{.shard = config_.shard, .ticket = 0, .command = found});
   }

@@ -22,7 +22,7 @@ void Replica::switch_conf(const raft::Entry& entry, Instant now) {
   check_.voters_changed();
   changed_ = true;  // looked at anew
   problem_.clear();
-  if (!session_server_) {
+  if (!leader_) {
     return;
   }
   for (const raft::ReplicaId id : before) {
@@ -71,13 +71,13 @@ std::vector<RaftSend> Replica::removal_probes() const {
 
 bool Replica::place(const PlacementOrder& order, Instant now) {
   placement_.note(order.candidates);
-  if (!session_server_) {
+  if (!leader_) {
     placement_.clear();
     return false;
   }
   raise_version(order, now);
   const auto change = placement_.next(order, now.slow);
-  if (rotation_ != Rotation::kNone) {
+  if (leader_->rotating()) {
     return false;
   }
   if (change) {
@@ -87,7 +87,7 @@ bool Replica::place(const PlacementOrder& order, Instant now) {
   if (order.balance && config_.bms_term > base::Duration::zero() && !core_.changing_conf() &&
       placement_.leads_too_many()) {
     COVERED("a node that leads more shards than others hands one over");
-    next_rotation_ = now.slow;
+    leader_->rotation().begin_now(now);
     return true;
   }
   return false;

@@ -95,7 +95,7 @@ bool VoterChanges::keeps_quorum(const raft::ConfChange& change) const {
 }
 
 bool VoterChanges::leads_too_many() const {
-  const auto next = successor();
+  const auto next = successor(false);
   return next && all_there() && leading(core_.self()) >= leading(*next) + 2;
 }
 

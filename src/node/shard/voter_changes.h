@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "node/leader/leader_context.h"
 #include "node/shard/state_check.h"
 #include "node/shard/voter_placement.h"
 #include "node/store/token_store.h"
@@ -27,7 +28,7 @@ struct PlacementOrder {
   bool balance = false;
 };
 
-class VoterChanges {
+class VoterChanges final : public Successors {
  public:
   // All must outlive this.
   VoterChanges(const raft::Core& core, const TokenStore& store, const StateCheck& check)
@@ -35,12 +36,14 @@ class VoterChanges {
 
   // Leadership is not handed to nodes that drain or leave.
   void note(const std::vector<PlacementCandidate>& candidates);
-  [[nodiscard]] bool ineligible(base::NodeId node) const { return ineligible_.contains(node); }
+  [[nodiscard]] bool ineligible(base::NodeId node) const override {
+    return ineligible_.contains(node);
+  }
   // Some other voter, up to date or not, may lead next.
-  [[nodiscard]] bool has_successor() const;
+  [[nodiscard]] bool has_successor() const override;
   // Of the voters that may lead and have all committed entries, the one whose node leads the fewest
   // shards, and the next one in order among equals. `behind`: also of those that lack some.
-  [[nodiscard]] std::optional<raft::ReplicaId> successor(bool behind = false) const;
+  [[nodiscard]] std::optional<raft::ReplicaId> successor(bool behind) const override;
   // All voters are there, and this node leads at least two shards more than the successor's.
   [[nodiscard]] bool leads_too_many() const;
 

@@ -1,4 +1,4 @@
-#include "node/shard/strict_batches.h"
+#include "node/owner/strict_batches.h"
 
 #include <doctest/doctest.h>
 
@@ -14,8 +14,8 @@ SettlementRequest settle(Ticket ticket) {
 TEST_CASE("all that wait are one entry, and the next one follows when that has ended") {
   StrictBatches strict;
   CHECK_FALSE(strict.next(ShardTime(1)));
-  strict.add(NodeId(1), take(11), Tokens::whole(5));
-  strict.add(NodeId(2), settle(21));
+  strict.decide(NodeId(1), take(11), Tokens::whole(5));
+  strict.settle(NodeId(2), settle(21));
   const auto first = strict.next(ShardTime(2));
   REQUIRE(first);
   CHECK(first->command.stamp == ShardTime(2));
@@ -25,7 +25,7 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
   CHECK(first->command.settles.size() == 1);
   CHECK(first->takes[0].node == NodeId(1));
   CHECK(first->settles[0].ticket == 21);
-  strict.add(NodeId(1), take(12), {});
+  strict.decide(NodeId(1), take(12), {});
   CHECK_FALSE(strict.next(ShardTime(3)));
   strict.ended();
   CHECK(strict.next(ShardTime(3))->takes[0].ticket == 12);
@@ -34,7 +34,7 @@ TEST_CASE("all that wait are one entry, and the next one follows when that has e
 TEST_CASE("an entry takes so many, in the order in which they came") {
   StrictBatches strict;
   for (Ticket i = 0; i < StrictBatches::kBatchMax + 3; ++i) {
-    strict.add(NodeId(1), take(i), {});
+    strict.decide(NodeId(1), take(i), {});
   }
   CHECK(strict.next(ShardTime(1))->takes.size() == StrictBatches::kBatchMax);
   const StrictBatches::Batch rest = strict.clear();

@@ -1,7 +1,7 @@
 // Strict acquires and their settlements on the way to the log: all that wait are one entry, and the
 // next one is proposed when that is applied (protocol 6.7).
 //
-// Threads: single-threaded (owner: replica). Limits: kBatchMax of each in one entry; kTakesMax
+// Threads: single-threaded (owner: ShardLeader). Limits: kBatchMax of each in one entry; kTakesMax
 // acquires wait, more are dropped; kSettlesMax settlements wait, more are refused.
 #pragma once
 
@@ -11,17 +11,12 @@
 #include <utility>
 #include <vector>
 
+#include "node/owner/calendar_windows.h"
+#include "node/owner/held_requests.h"
 #include "node/types/commands.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
-
-// Who asked for something, and under which name.
-struct Requester {
-  NodeId node;
-  Ticket ticket = 0;
-  friend bool operator==(const Requester&, const Requester&) = default;
-};
 
 class StrictBatches {
  public:
@@ -30,8 +25,8 @@ class StrictBatches {
   static constexpr std::size_t kSettlesMax = 8192;
 
   // `floor`: what is kept from the class of this request.
-  void add(NodeId from, const DecisionRequest& request, Tokens floor);
-  void add(NodeId from, const SettlementRequest& request);
+  void decide(NodeId from, const DecisionRequest& request, Tokens floor);
+  void settle(NodeId from, const SettlementRequest& request);
   // Nobody waits for an entry that is not under way yet.
   [[nodiscard]] bool empty() const { return takes_.empty() && settles_.empty(); }
   [[nodiscard]] bool full() const { return settles_.size() >= kSettlesMax; }
@@ -48,6 +43,12 @@ class StrictBatches {
   void ended() { under_way_ = false; }
   // Everything that still waits for an entry; its command is not to be proposed.
   Batch clear();
+
+  // The reply to an acquire that the store has decided.
+  [[nodiscard]] static DecisionReply reply_to(Ticket ticket, const StrictAnswer& answer);
+  // The store has no calendar: adds to its refusals when a window brings what they lack.
+  static void add_window_waits(const StrictBatch& batch, const TokenStore& store,
+                               const CalendarWindows& windows, Instant now, Outcome& outcome);
 
  private:
   std::deque<std::pair<Requester, StrictTake>> takes_;

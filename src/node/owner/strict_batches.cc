@@ -1,4 +1,4 @@
-#include "node/shard/strict_batches.h"
+#include "node/owner/strict_batches.h"
 
 #include <algorithm>
 
@@ -17,7 +17,7 @@ void take_first(std::deque<std::pair<Requester, One>>& waiting, std::size_t most
 
 }  // namespace
 
-void StrictBatches::add(NodeId from, const DecisionRequest& request, Tokens floor) {
+void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens floor) {
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
@@ -32,7 +32,7 @@ void StrictBatches::add(NodeId from, const DecisionRequest& request, Tokens floo
                                  .charge = request.charge});
 }
 
-void StrictBatches::add(NodeId from, const SettlementRequest& request) {
+void StrictBatches::settle(NodeId from, const SettlementRequest& request) {
   settles_.emplace_back(Requester{.node = from, .ticket = request.ticket},
                         StrictSettle{.ledger = request.ledger,
                                      .id = request.id,
@@ -58,6 +58,44 @@ StrictBatches::Batch StrictBatches::clear() {
   take_first(settles_, SIZE_MAX, all.settles, all.command.settles);
   under_way_ = false;
   return all;
+}
+
+DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer) {
+  DecisionReply reply{.ticket = ticket,
+                      .verdict = answer.admitted ? Verdict::kAdmitted : Verdict::kRefused,
+                      .remaining = answer.remaining,
+                      .retry_after = answer.retry_after,
+                      .again = answer.applied == Applied::kDuplicate,
+                      .own = answer.own,
+                      .overdraft = answer.overdraft};
+  if (answer.applied == Applied::kRefused) {
+    reply.verdict = Verdict::kUnknownLimit;
+  } else if (answer.applied == Applied::kNoRoom) {
+    reply.verdict = Verdict::kTooManyKeys;
+  } else if (answer.applied == Applied::kNotYet) {
+    reply.verdict = Verdict::kNoRights;
+  }
+  return reply;
+}
+
+void StrictBatches::add_window_waits(const StrictBatch& batch, const TokenStore& store,
+                                     const CalendarWindows& windows, Instant now,
+                                     Outcome& outcome) {
+  for (std::size_t i = 0; i < batch.takes.size(); ++i) {
+    const StrictTake& take = batch.takes[i];
+    StrictAnswer& one = outcome.answers[i];
+    const ConfigRecord* config = one.retry_after == base::Duration::max()
+                                     ? store.policy_of(take.ledger.limit, take.ledger.key)
+                                     : nullptr;
+    if (config == nullptr || !config->spec.has_windows() || config->spec.blocked()) {
+      continue;
+    }
+    const bucket::LimitSpec& spec = config->spec;
+    const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor;
+    if (needed <= spec.burst) {
+      one.retry_after = windows.wait_for(spec, needed - one.remaining, now);
+    }
+  }
 }
 
 }  // namespace brigade::node

@@ -1,0 +1,524 @@
+#include "node/leader/shard_leader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coverage.h"
+#include "bucket/limit_kind.h"
+#include "node/types/key_space.h"
+#include "node/types/replica_id.h"
+
+namespace brigade::node {
+namespace {
+
+// A request that has waited longer for a change is dropped, and its node asks again. Kept, it could
+// be charged when nobody waits for it any more.
+constexpr base::Duration kHeldForChange = base::milliseconds(100);
+
+// A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
+bucket::LimitKind kind_of(const ConfigRecord* config) {
+  return config != nullptr ? bucket::kind_of(config->spec) : bucket::LimitKind::kInMemory;
+}
+
+}  // namespace
+
+ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
+                         const WallClock& clock, HeldRequests held, Instant now)
+    : context_(context),
+      sessions_(node_of(context.core.self()), context.rules, context.store, handover, now.slow),
+      owned_(context.store,
+             OwnerTerm{.begins = context.core.first_of_term().value(),
+                       .handover = handover,
+                       .drift = context.rules.drift,
+                       .bug = context.rules.bug},
+             now),
+      rotation_(context_, owned_, strict_, now),
+      rounds_(now),
+      held_(std::move(held)) {
+  follow_calendar(clock, now);
+  answer_held(now);
+}
+
+void ShardLeader::stop() {
+  context_.work.proposals.clear();
+  for (const Proposal& proposal : proposals_.take_all()) {
+    answer_not_here(proposal, true);
+  }
+  for (const auto& [origin, change] : changes_) {
+    answer_not_here({.submitted = origin}, false);
+  }
+  StrictBatches::Batch strict = strict_.clear();
+  answer_not_here({.takes = std::move(strict.takes), .settles = std::move(strict.settles)}, false);
+  refuse_held();
+}
+
+// ---- requests ----
+
+void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
+  Command command = submit.command;
+  const ShardTime stamp = sessions_.stamp(now.slow);
+  const Requester origin{.node = from, .ticket = submit.ticket};
+  if (auto* configure = std::get_if<Configure>(&command)) {
+    if (changes_.size() < kHeldMax) {  // else it is asked again
+      changes_.emplace_back(origin, std::move(*configure));
+    }
+    return;
+  }
+  if (auto* returned = std::get_if<ReturnSession>(&command)) {
+    returned->stamp = stamp;
+  } else if (auto* remove = std::get_if<RemoveNode>(&command)) {
+    remove->stamp = stamp;
+  } else if (!std::holds_alternative<SetOverride>(command) &&
+             !std::holds_alternative<ClearOverride>(command)) {
+    COVERED("a command that only a leader may issue is refused");
+    send(from, ProposeReply{.ticket = submit.ticket, .outcome = {.applied = Applied::kRefused}});
+    return;
+  }
+  propose(std::move(command), {.submitted = origin}, now);
+}
+
+void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
+  decide_or_hold(from, {.request = request, .since = now.slow}, now);
+}
+
+void ShardLeader::on(NodeId from, const LeaseRequest& request, Instant now) {
+  if (!rotating() && owned_.in_authority(now)) {
+    context_.work.sends.push_back(
+        {.to = from, .message = owned_.lend(from, request, now), .expires = owned_.until()});
+  }
+}
+
+void ShardLeader::on(NodeId from, const LeaseReturn& back, Instant now) {
+  if (!rotating() && owned_.in_authority(now)) {
+    owned_.hear(from, back, now);
+  }
+}
+
+void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
+  const DecisionRequest& request = held.request;
+  const std::pair who(from, request.ticket);
+  held_.erase(who);  // the same request waits once
+  bool taken = false;
+  if (!rotating()) {
+    const ConfigRecord* config = context_.store.policy_of(request.ledger.limit, request.ledger.key);
+    switch (kind_of(config)) {
+      case bucket::LimitKind::kStrict:
+        taken = decide_strict(from, request, config->spec, now);
+        break;
+      case bucket::LimitKind::kInMemory:
+      case bucket::LimitKind::kPrepaid:
+      case bucket::LimitKind::kSpread:  // it has just become that: the owners say so
+        taken = decide_owned(from, held, now);
+        break;
+    }
+  }
+  if (!taken && held_.size() < kHeldMax) {
+    held_.emplace(who, std::move(held));
+  }
+}
+
+bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
+                                const bucket::LimitSpec& spec, Instant now) {
+  if (spec.has_windows() && !owned_.ahead().windows().is_logged(spec, now)) {
+    owned_.want(now);
+    return false;
+  }
+  strict_.decide(from, request, spec.kept_from(request.priority, spec.burst));
+  return true;
+}
+
+bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
+  const DecisionRequest& request = held.request;
+  owned_.want(now);
+  if (!owned_.in_authority(now)) {
+    return false;
+  }
+  if (owned_.changing(request.ledger.limit, request.ledger.key)) {
+    if (held_for_change_.size() < kHeldMax) {
+      const std::pair who(from, request.ticket);
+      held_for_change_.insert_or_assign(who, std::move(held));
+    }
+    return true;
+  }
+  const auto reply = owned_.decide(request, now);
+  if (reply) {
+    ++context_.counters.decided;
+    send(from, *reply, owned_.until());
+  }
+  return reply.has_value();
+}
+
+void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
+  switch (kind_of(context_.store.limit(request.ledger.limit))) {
+    case bucket::LimitKind::kStrict:
+      if (!rotating() && !strict_.full()) {
+        strict_.settle(from, request);
+        return;
+      }
+      break;
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kPrepaid:
+    case bucket::LimitKind::kSpread:
+      owned_.want(now);
+      if (!rotating() && owned_.in_authority(now) &&
+          !owned_.changing(request.ledger.limit, request.ledger.key)) {
+        send(from, owned_.settle(request, now));
+        return;
+      }
+      break;
+  }
+  send(from,
+       SettlementReply{
+           .ticket = request.ticket, .unknown = true, .leader = node_of(context_.core.self())});
+}
+
+void ShardLeader::answer_held(Instant now) {
+  for (auto& [who, held] : std::exchange(held_, {})) {
+    if (now.slow - held.since < kHeldFor) {
+      decide_or_hold(who.first, std::move(held), now);
+    }
+  }
+}
+
+void ShardLeader::answer_after_change(Instant now) {
+  if (held_for_change_.empty() || owned_.change_under_way()) {
+    return;
+  }
+  for (auto& [who, held] : std::exchange(held_for_change_, {})) {
+    if (now.slow - held.since < kHeldForChange) {
+      decide_or_hold(who.first, std::move(held), now);
+    }
+  }
+}
+
+template <class Reply>
+Reply ShardLeader::not_here(Ticket ticket, bool unknown) const {
+  Reply reply;
+  reply.ticket = ticket;
+  reply.elsewhere = !unknown;
+  reply.unknown = unknown;
+  reply.leader = node_of(context_.core.leader() ? context_.core.leader() : rotation_.successor());
+  return reply;
+}
+
+void ShardLeader::refuse_held() {
+  for (const auto& [who, held] : std::exchange(held_, {})) {
+    send(who.first, not_here<DecisionReply>(who.second, false));
+  }
+}
+
+// ---- the log ----
+
+void ShardLeader::propose(Command command, Proposal proposal, Instant now) {
+  if (rotating() && !proposal.rotation) {
+    refuse(proposal, false);  // nothing may follow a Handover
+    return;
+  }
+  if (auto* configure = std::get_if<Configure>(&command)) {
+    owned_.begin_change(*configure, now);
+    proposal.change = true;
+  }
+  const std::uint64_t ticket = context_.counters.next_ticket++;
+  proposal.term = context_.core.term();
+  proposals_.add(ticket, std::move(proposal));
+  context_.core.step(
+      raft::Propose{.data = base::Bytes(context_.codec.encode(command)), .ticket = ticket},
+      now.slow);
+}
+
+void ShardLeader::hear(const raft::Actions& actions, Instant now) {
+  for (const raft::Accepted& one : actions.accepted) {
+    proposals_.accepted(one.ticket, one.id);
+  }
+  for (const raft::Refused& one : actions.refused) {
+    if (const auto proposal = proposals_.take_refused(one.ticket)) {
+      refuse(*proposal, false);
+      if (proposal->rotation) {
+        take_step(rotation_.refused(), now);
+      }
+    }
+  }
+  for (const raft::ReadReady& one : actions.reads) {
+    rounds_.confirmed(one.ticket);
+  }
+  if (!actions.reads_refused.empty()) {
+    rounds_.refused();
+  }
+}
+
+Proposal ShardLeader::take_proposal(const raft::EntryId& entry) {
+  auto ours = proposals_.take_at(entry.index);
+  if (ours && ours->term != entry.term) {
+    COVERED("another leader's entry took our proposal's place");
+    refuse(*ours, false);
+    ours.reset();
+  }
+  return std::move(ours).value_or(Proposal{});
+}
+
+void ShardLeader::applied(raft::Index index, const Command& command, Outcome outcome,
+                          const Proposal& ours, std::size_t ledgers, Instant now) {
+  const auto* change = std::get_if<Configure>(&command);
+  const bool hands_over = std::holds_alternative<Handover>(command);
+  if (const auto* batch = std::get_if<StrictBatch>(&command)) {
+    StrictBatches::add_window_waits(*batch, context_.store, owned_.ahead().windows(), now, outcome);
+  }
+  if (change != nullptr) {
+    owned_.follow_keys(now);
+  }
+  answer(ours, outcome);
+  if (ours.rotation) {
+    take_step(hands_over ? rotation_.handover_applied(now) : Rotation::Step::kResume, now);
+  }
+  if (ours.ahead) {
+    owned_.ahead().applied(std::get<SpendAhead>(command), outcome, now);
+    answer_held(now);
+  }
+  if (hands_over) {
+    return;
+  }
+  sessions_.applied(index.value(), command, outcome, now.slow, context_.work);
+  if (change != nullptr) {
+    owned_.follow(*change, now);
+  } else if (context_.store.ledgers().size() != ledgers) {
+    owned_.follow_shares(now);
+  }
+}
+
+void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
+  if (const auto& requester = proposal.submitted) {
+    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
+  }
+  for (const Requester& one : proposal.takes) {
+    send(one.node, not_here<DecisionReply>(one.ticket, unknown));
+  }
+  for (const Requester& one : proposal.settles) {
+    send(one.node, not_here<SettlementReply>(one.ticket, unknown));
+  }
+}
+
+void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
+  answer_not_here(proposal, unknown);
+  end(proposal);
+  if (proposal.ahead) {
+    owned_.ahead().failed();
+    refuse_held();
+  }
+}
+
+void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome) {
+  if (proposal.submitted) {
+    send(proposal.submitted->node,
+         ProposeReply{.ticket = proposal.submitted->ticket, .outcome = outcome});
+  }
+  for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
+    const StrictAnswer& one = outcome.answers[i];
+    if (one.applied == Applied::kNotStrict) {
+      send(proposal.takes[i].node, not_here<DecisionReply>(proposal.takes[i].ticket, false));
+      continue;
+    }
+    send(proposal.takes[i].node, StrictBatches::reply_to(proposal.takes[i].ticket, one));
+    ++context_.counters.decided;
+  }
+  for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
+    send(proposal.settles[i].node,
+         SettlementReply{.ticket = proposal.settles[i].ticket, .settled = outcome.settled[i]});
+  }
+  end(proposal);
+}
+
+void ShardLeader::end(const Proposal& proposal) {
+  if (proposal.change) {
+    owned_.end_change();
+  }
+  if (!proposal.takes.empty() || !proposal.settles.empty()) {
+    strict_.ended();
+  }
+}
+
+// ---- turns ----
+
+void ShardLeader::run(Instant now) {
+  finish_read(now);
+  answer_after_change(now);
+  if (!rotating()) {
+    sessions_.tick(now.slow, context_.work);
+    for (Command& command : std::exchange(context_.work.proposals, {})) {
+      propose(std::move(command), now);
+    }
+    flush_strict(now);
+    begin_read(now);
+  }
+  flush_changes(now);
+  flush_ahead(now);
+}
+
+void ShardLeader::begin_read(Instant now) {
+  const ReadRounds::Wanted due = rounds_.due(
+      {.owners = owned_.wanted(now) || !held_.empty(), .sessions = sessions_.wants_round()}, now);
+  if (!due.owners && !due.sessions) {
+    return;
+  }
+  if (due.owners) {
+    owned_.sweep(now);
+  }
+  sessions_.begin_round();
+  const std::uint64_t ticket = context_.counters.next_ticket++;
+  rounds_.begin(due, ticket, now);
+  context_.core.step(raft::ReadIndex{.ticket = ticket}, now.slow);
+}
+
+// What is committed and not applied yet, as while this machine's disk stalls, is its own: it is
+// heeded from its proposal on (protocol 3.4).
+void ShardLeader::finish_read(Instant now) {
+  const auto started = rounds_.finish();
+  if (!started) {
+    return;
+  }
+  const bool decided = owned_.in_authority(now);
+  owned_.confirmed(*started, now);
+  if (!decided) {
+    answer_held(now);
+  }
+  sessions_.end_round(now.slow, context_.work);
+}
+
+void ShardLeader::flush_strict(Instant now) {
+  if (auto batch = strict_.next(sessions_.stamp(now.slow))) {
+    propose(std::move(batch->command),
+            {.takes = std::move(batch->takes), .settles = std::move(batch->settles)}, now);
+  }
+}
+
+// One after the other, since each says what is in memory here. What is under way of limits comes
+// first: chunks and windows on their way to the log, and leases of keys, beside which the log's
+// buckets would mint. A Handover that is due goes before them: changes without end would put it off
+// for ever.
+void ShardLeader::flush_changes(Instant now) {
+  while (!changes_.empty() && !owned_.change_under_way()) {
+    if (!rotating()) {
+      if (now.slow >= rotation_.due()) {
+        next_change_ = now.slow;
+        return;
+      }
+      next_change_ = owned_.stop_lending(now) ? base::kNever : now.slow + Rotation::kLookAgain;
+      if (next_change_ != base::kNever || owned_.ahead().in_flight() ||
+          owned_.ahead().windows().has_due()) {
+        return;
+      }
+    }
+    auto [origin, change] = std::move(changes_.front());
+    changes_.pop_front();
+    if (auto mistake = context_.store.mistake_in(change)) {
+      answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)});
+      continue;
+    }
+    change.stamp = sessions_.stamp(now.slow);
+    propose(std::move(change), {.submitted = origin}, now);
+  }
+}
+
+void ShardLeader::flush_ahead(Instant now) {
+  // What is under way when leadership moves on could not be given back any more.
+  if (rotating() || now.slow >= rotation_.due()) {
+    return;
+  }
+  if (now.slow >= rotation_.due() - context_.term_length / 12 &&
+      context_.successors.successor(false)) {
+    owned_.ahead().return_credits();
+  }
+  // Without authority nothing is decided, whatever is logged for it.
+  static const HeldRequests kNobody;
+  if (auto command = owned_.ahead().flush(owned_.in_authority(now) ? held_ : kNobody, now)) {
+    propose(std::move(*command), {.ahead = true}, now);
+  }
+}
+
+void ShardLeader::expire_overrides(std::int64_t wall_ms) {
+  if (rotating()) {
+    return;
+  }
+  for (const auto& [name, one] : context_.store.overrides()) {
+    const std::int64_t expires_ms = one.rule.expires_ms;
+    if (expires_ms > 0 && expires_ms <= wall_ms) {
+      context_.work.proposals.emplace_back(
+          ClearOverride{.limit = one.limit, .node = one.node, .expires_ms = expires_ms});
+    }
+  }
+  Configure change{.keys = context_.store.key_limits().ended(wall_ms)};
+  if (!change.keys.empty() && changes_.empty() && !owned_.change_under_way()) {
+    changes_.emplace_back(std::nullopt, std::move(change));
+  }
+}
+
+void ShardLeader::take_step(Rotation::Step step, Instant now) {
+  switch (step) {
+    case Rotation::Step::kNone:
+      break;
+    case Rotation::Step::kHandOver: {
+      Handover handover = sessions_.hand_over(now.slow);
+      owned_.hand_over(handover, now);
+      propose(std::move(handover), {.rotation = true}, now);
+      break;
+    }
+    case Rotation::Step::kCancel:
+      propose(CancelHandover{}, {.rotation = true}, now);
+      break;
+    case Rotation::Step::kResume:
+      rotation_.resume(now);
+      sessions_.shares().resume();
+      owned_.resume(now);
+      answer_held(now);
+      break;
+  }
+}
+
+base::TimePoint ShardLeader::next_deadline(Instant now) const {
+  if (rotating()) {
+    return base::kNever;
+  }
+  base::TimePoint next = std::min(
+      {sessions_.next_deadline(), owned_.has_entries_under_way() ? base::kNever : rotation_.due(),
+       rounds_.next_deadline({.owners = owned_.wanted(now), .sessions = sessions_.wants_round()})});
+  if (now.slow < rotation_.due()) {
+    // Else they wait for the Handover, and that for what is on its way to the log.
+    const PrepaidBuckets& ahead = owned_.ahead();
+    const bool asked = !held_.empty() && owned_.in_authority(now) && !ahead.in_flight();
+    const bool changes = !changes_.empty() && !owned_.change_under_way();
+    next = std::min(
+        {next, asked ? now.slow : ahead.next_deadline(now), changes ? next_change_ : base::kNever});
+  }
+  return next;
+}
+
+std::vector<PoolReport> ShardLeader::pools(Instant now) const {
+  std::vector<PoolReport> pools;
+  for (const auto& [id, ledger] : context_.store.ledgers()) {
+    const FairnessMeter::Figures fairness = sessions_.shares().fairness(id);
+    pools.push_back({.ledger = id,
+                     .rate = ledger.pool().rate,
+                     .size = ledger.pool().size,
+                     .level = ledger.level_at(sessions_.stamp(now.slow)),
+                     .effective_rate = ledger.effective_rate(),
+                     .effective_burst = ledger.effective_burst(),
+                     .jain = fairness.jain,
+                     .max_min_gap = fairness.max_min_gap});
+  }
+  for (const auto& [name, config] : context_.store.limits()) {
+    const bucket::LimitSpec& spec = config.spec;
+    if (bucket::is_owned(bucket::kind_of(spec)) && !spec.per_key && context_.store.is_home(name) &&
+        !context_.store.shares_outstanding(name)) {
+      const LedgerId all{.limit = name, .key = KeySpace::whole(base::HashedName(name))};
+      const Tokens level = owned_.level(all, now);
+      pools.push_back({.ledger = {.limit = name, .key = {}},
+                       .rate = spec.rate,
+                       .size = spec.burst,
+                       .level = spec.charges ? level : std::max(Tokens{}, level),
+                       .effective_rate = spec.rate,
+                       .effective_burst = spec.burst});
+    }
+  }
+  return pools;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,153 @@
+// The work of a shard's leader: sessions and shares, decisions of every kind of limit that has an
+// owner, changes of limits, and the handover to the next leader.
+//
+// A ShardLeader exists from the application of its term's first entry to the end of that term, so
+// nothing of it has to be reset.
+//
+// Threads: single-threaded (owner: Replica). Limits: kHeldMax requests wait, for kHeldFor; others
+// are dropped and repeated by their requesters.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "node/leader/leader_context.h"
+#include "node/leader/proposals.h"
+#include "node/leader/read_rounds.h"
+#include "node/leader/rotation.h"
+#include "node/owner/owned_buckets.h"
+#include "node/owner/strict_batches.h"
+#include "node/types/actions.h"
+
+namespace brigade::node {
+
+class ShardLeader {
+ public:
+  static constexpr std::size_t kHeldMax = 8192;
+  static constexpr base::Duration kHeldFor = base::seconds(1);
+
+  // `handover` is the entry directly before the term's first, if it is one. `held` came while the
+  // election was undecided.
+  ShardLeader(const LeaderContext& context, const Handover* handover, const WallClock& clock,
+              HeldRequests held, Instant now);
+  ShardLeader(const ShardLeader&) = delete;
+  ShardLeader& operator=(const ShardLeader&) = delete;
+  // Answers every request that still waits. Call before destroying this.
+  void stop();
+
+  // ---- requests ----
+
+  // Messages that are not named below are for the sessions.
+  template <class Message>
+  void on(NodeId from, const Message& message, Instant now) {
+    if (!rotating()) {
+      sessions_.on(from, message, now.slow, context_.work);
+    }
+  }
+  void on(NodeId from, const ProposeRequest& submit, Instant now);
+  void on(NodeId from, const DecisionRequest& request, Instant now);
+  void on(NodeId from, const SettlementRequest& request, Instant now);
+  // Leases of keys. Unanswered while this leader has no authority.
+  void on(NodeId from, const LeaseRequest& request, Instant now);
+  void on(NodeId from, const LeaseReturn& back, Instant now);
+  // Decides at once, for a client of this node. Returns nothing if the request must wait, and has
+  // to be sent like another node's. Requires: owned().in_authority(now).
+  std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
+    auto reply = owned_.decide(take, now);
+    context_.counters.decided += reply ? 1 : 0;
+    return reply;
+  }
+  // Adds to the answer of this node's own bucket who else has tokens.
+  void add_lender_hints(NodeId from, const LeaseRequest& request, LeaseReply& reply, Instant now) {
+    sessions_.shares().asked(from, request, now.slow, reply);
+  }
+
+  // ---- the log ----
+
+  // Refused during a rotation: nothing may follow a Handover.
+  void propose(Command command, Instant now) { propose(std::move(command), {}, now); }
+  // Takes what Raft says of proposals and read rounds.
+  void hear(const raft::Actions& actions, Instant now);
+  // Call before each entry is applied. Returns what waits for it, for applied() or refuse().
+  [[nodiscard]] Proposal take_proposal(const raft::EntryId& entry);
+  // The store has applied the command, and had `ledgers` ledgers before.
+  void applied(raft::Index index, const Command& command, Outcome outcome, const Proposal& ours,
+               std::size_t ledgers, Instant now);
+  // `unknown`: the entry may have had its effect, or may have it yet.
+  void refuse(const Proposal& proposal, bool unknown);
+
+  // ---- turns ----
+
+  // Answers what can be answered, and proposes what has gathered. Then call rotate().
+  void run(Instant now);
+  void rotate(Instant now) { take_step(rotation_.run(now), now); }
+  [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
+  void expire_overrides(std::int64_t wall_ms);
+  void follow_calendar(const WallClock& clock, Instant now) {
+    owned_.ahead().windows().follow(clock, now);
+  }
+  // The node's memory has room for so many more keys.
+  void make_room(std::size_t more_keys) { owned_.make_room(more_keys); }
+
+  // ---- state ----
+
+  [[nodiscard]] bool rotating() const { return rotation_.under_way(); }
+  [[nodiscard]] Rotation& rotation() { return rotation_; }
+  [[nodiscard]] const Rotation& rotation() const { return rotation_; }
+  [[nodiscard]] const OwnedBuckets& owned() const { return owned_; }
+  // The shard's time by this leader's clock.
+  [[nodiscard]] ShardTime stamp(Instant now) const { return sessions_.stamp(now.slow); }
+  // Ledgers led here, and limits whose tokens are all here.
+  [[nodiscard]] std::vector<PoolReport> pools(Instant now) const;
+
+ private:
+  void decide_or_hold(NodeId from, HeldRequest held, Instant now);
+  // These return false if the request must wait in held_.
+  bool decide_owned(NodeId from, HeldRequest& held, Instant now);
+  bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
+                     Instant now);
+  void answer_held(Instant now);
+  void answer_after_change(Instant now);
+  // Nothing was taken for them: they may ask again.
+  void refuse_held();
+
+  void propose(Command command, Proposal proposal, Instant now);
+  void answer(const Proposal& proposal, const Outcome& outcome);
+  void answer_not_here(const Proposal& proposal, bool unknown);
+  // The next one of its kind may follow.
+  void end(const Proposal& proposal);
+  void flush_strict(Instant now);
+  void flush_changes(Instant now);
+  void flush_ahead(Instant now);
+  void begin_read(Instant now);
+  void finish_read(Instant now);
+  void take_step(Rotation::Step step, Instant now);
+
+  template <class Reply>
+  [[nodiscard]] Reply not_here(Ticket ticket, bool unknown) const;
+  void send(NodeId to, PeerMessage message) {
+    context_.work.sends.push_back({.to = to, .message = std::move(message)});
+  }
+  void send(NodeId to, const DecisionReply& reply, base::TimePoint expires = base::kNever) {
+    send_in_batch(context_.work.sends, to, reply, expires);
+  }
+
+  LeaderContext context_;
+  SessionServer sessions_;
+  OwnedBuckets owned_;
+  StrictBatches strict_;
+  Rotation rotation_;
+  ReadRounds rounds_;
+  Proposals proposals_;
+  // Changes of limits, until nothing is under way of the keys that are led here.
+  std::deque<std::pair<std::optional<Requester>, Configure>> changes_;
+  base::TimePoint next_change_ = base::kNever;
+  HeldRequests held_;             // for authority, or for a chunk to be logged
+  HeldRequests held_for_change_;  // of their limit; nothing is logged for these meanwhile
+};
+
+}  // namespace brigade::node
