@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and let needed_version() (commands.h)
 // say which commands need it.
-constexpr ClusterVersion kNewestVersion = 6;
+constexpr ClusterVersion kNewestVersion = 7;
 // From this one on nodes pack what they send to each other.
 constexpr ClusterVersion kPackedVersion = 4;
 // From this one on nothing is owed in a new calendar window, also of a key that gets terms of its
@@ -24,5 +24,7 @@ constexpr ClusterVersion kFreshWindowVersion = 5;
 // From this one on a survey can ask for some limits only, and a change of limits sweeps the buckets
 // of a bounded number of limits, not of all.
 constexpr ClusterVersion kManyLimitsVersion = 6;
+// From this one on slow limits have allowances, and buckets are swept by elapsed shard time.
+constexpr ClusterVersion kAllowanceVersion = 7;
 
 }  // namespace brigade::node
