@@ -15,22 +15,30 @@ set_target_properties(raft-transcripts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMA
 brigade_room(sim_cluster
   SOURCES
     cluster/campaign.cc
+    cluster/checkers/admissions.cc
+    cluster/checkers/bound_checker.cc
+    cluster/checkers/checkers.cc
+    cluster/checkers/class_checker.cc
+    cluster/checkers/cluster_view.cc
+    cluster/checkers/decision_tracker.cc
+    cluster/checkers/known_limits.cc
+    cluster/checkers/lease_tracker.cc
+    cluster/checkers/loss_checker.cc
+    cluster/checkers/lowering_checker.cc
+    cluster/checkers/reservation_tracker.cc
+    cluster/checkers/spendable_tokens.cc
+    cluster/checkers/virtual_queue.cc
+    cluster/checkers/window_checker.cc
     cluster/few_tokens.cc
     cluster/loads.cc
     cluster/random_loads.cc
     cluster/recovery.cc
-    cluster/virtual_queue.cc
     cluster/world.cc
-    cluster/world_check.cc
-    cluster/world_classes.cc
+    cluster/world_changes.cc
     cluster/world_faults.cc
-    cluster/world_keys.cc
-    cluster/world_leases.cc
     cluster/world_members.cc
     cluster/world_quota.cc
     cluster/world_reserve.cc
-    cluster/world_bursts.cc
-    cluster/world_slow.cc
     cluster/world_throttle.cc
     cluster/world_windows.cc
     policies/policies.cc

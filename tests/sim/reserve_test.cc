@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/cluster/campaign.h"
-#include "sim/cluster/virtual_queue.h"
+#include "sim/cluster/checkers/virtual_queue.h"
 #include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
 

@@ -1,5 +1,4 @@
-// One machine of the world: what dies with its process and what its disk keeps. For this folder's
-// own sources.
+// One machine of the world: what dies with its process and what its disk keeps.
 #pragma once
 
 #include <algorithm>
@@ -12,12 +11,17 @@
 
 #include "base/check.h"
 #include "base/packed_pairs.h"
-#include "sim/cluster/world.h"
+#include "node/node.h"
+#include "node/types/records.h"
 
 namespace brigade::sim {
 
+using base::Duration;
+using base::Instant;
+using base::TimePoint;
+
 // What survives a crash, per group.
-struct World::Disk {
+struct Disk {
   struct Group {
     raft::HardState hard;
     raft::Snapshot snapshot;
@@ -78,30 +82,30 @@ struct World::Disk {
   }
 };
 
-// The process of a machine. It changes only through the pointer that is not const: what the checker
-// knows of all others is still so.
-class World::Process {
+// The process of a machine. It changes only through the pointer that is not const: what the
+// checkers know of all others is still so.
+class Process {
  public:
   explicit operator bool() const { return node_ != nullptr; }
   node::Node* operator->() {
-    touched_ = true;
+    ++revision_;
     return node_.get();
   }
   const node::Node* operator->() const { return node_.get(); }
   void begin(std::unique_ptr<node::Node> node) {
-    touched_ = true;
+    ++revision_;
     node_ = std::move(node);
   }
   void end() { begin(nullptr); }
-  // Whether it may have changed since this was asked last.
-  bool touched() { return std::exchange(touched_, false); }
+  // Rises whenever the process may have changed.
+  [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
  private:
   std::unique_ptr<node::Node> node_;
-  bool touched_ = true;
+  std::uint64_t revision_ = 1;
 };
 
-struct World::Machine {
+struct Machine {
   std::size_t number = 0;
   node::NodeId id;
   std::string name;
@@ -124,20 +128,14 @@ struct World::Machine {
   std::vector<node::GroupWrite> to_write;  // waits for the commit that is under way
   Duration takes{0};                       // the next commit
 
-  // What the checker saw of the process after its last change. By bucket that is watched:
-  struct ObservedBucket {
-    const node::SharedLimit* limit = nullptr;  // its share of a ledger
-    // What the applied ledgers have of its account, since they changed last.
-    bool looked_up = false;
-    bool has_session = false;
-    const node::Share* share = nullptr;
-  };
-  std::vector<ObservedBucket> observations;
-  std::vector<const node::Replica*> replicas;  // by shard
-  bool leads = false;                          // some shard
-  bool unproven = true;                        // since its invariants were checked
-  std::vector<std::pair<raft::ReplicaId, raft::Index>> applied;  // by shard
-  std::vector<Policy> policies;                                  // by limit, as of these entries
+  // What its clocks show at this true time. Fits for a hundred days.
+  [[nodiscard]] Instant clock(TimePoint truth) const {
+    const std::int64_t true_ns = truth.time_since_epoch().count();
+    const auto line = [&](std::int64_t ppm) {
+      return TimePoint(Duration(true_ns + true_ns * ppm / 1'000'000));
+    };
+    return {.slow = line(slow_ppm), .fast = line(fast_ppm)};
+  }
 };
 
 }  // namespace brigade::sim

@@ -1,5 +1,5 @@
 // A proxy that admits by itself what a node has assigned to it, as Envoy does with its quota
-// service. For this folder's own sources.
+// service.
 #pragma once
 
 #include <deque>
@@ -7,11 +7,15 @@
 
 #include "bucket/token_bucket.h"
 #include "node/types/assignment.h"
-#include "sim/cluster/world.h"
+#include "node/types/ledger.h"
 
 namespace brigade::sim {
 
-struct World::Proxy {
+using base::Duration;
+using base::TimePoint;
+using base::Tokens;
+
+struct Proxy {
   // On its way to it: in order, as on a connection.
   struct AssignmentInFlight {
     node::Assignment what;
@@ -44,6 +48,12 @@ struct World::Proxy {
     bucket::TokenBucket copy = bucket;
     copy.mint(clock(now));
     return now < ends ? copy.level() : Tokens{};
+  }
+  // The level of a bucket that had `level` of `has` and gets `next`: as in Envoy, the same fraction
+  // of it stays full.
+  [[nodiscard]] static Tokens refitted(const node::Assignment& has, Tokens level,
+                                       const node::Assignment& next) {
+    return has.size > Tokens{} ? next.size.scaled(level.micro(), has.size.micro()) : next.size;
   }
 };
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "sim/cluster/checkers/checkers.h"
 #include "sim/cluster/machine.h"
 #include "sim/cluster/proxy.h"
 #include "wire/peer_codec.h"
@@ -16,7 +17,6 @@ using node::NodeId;
 using node::ShardId;
 
 constexpr std::uint64_t kAtOnceMax = 100'000;  // events without time passing, beside gossip
-constexpr const char* kUntouched = "untouched";
 
 std::uint64_t mix(std::uint64_t hash, std::uint64_t value) {
   return (hash ^ value) * 0x100000001b3ULL;
@@ -42,6 +42,8 @@ World::World(const WorldConfig& config, const node::Codec& codec)
     found(*machine);
     machines_.push_back(std::move(machine));
   }
+  checkers_ =
+      std::make_unique<Checkers>(Scene(now_, machines_, proxies_, config_.shards, codec_, totals_));
   for (auto& machine : machines_) {
     boot(*machine);
   }
@@ -51,18 +53,21 @@ World::World(const WorldConfig& config, const node::Codec& codec)
 
 World::~World() = default;
 
+const std::string& World::broken() const {
+  return checkers_->broken();
+}
+
+Tokens World::tokens_of(const std::string& limit) {
+  return checkers_->tokens_of(limit);
+}
+
 void World::at(TimePoint when, std::function<void()> act) {
   events_.push_back({.at = when, .order = order_++, .act = std::move(act)});
   std::push_heap(events_.begin(), events_.end(), std::greater<>());
 }
 
 Instant World::clock(const Machine& machine) const {
-  // Fits for a hundred days of true time.
-  const std::int64_t true_ns = now_.time_since_epoch().count();
-  const auto line = [&](std::int64_t ppm) {
-    return TimePoint(Duration(true_ns + true_ns * ppm / 1'000'000));
-  };
-  return {.slow = line(machine.slow_ppm), .fast = line(machine.fast_ppm)};
+  return machine.clock(now_);
 }
 
 TimePoint World::truly(const Machine& machine, TimePoint local) const {
@@ -118,10 +123,8 @@ void World::crash(std::size_t number) {
   Machine& machine = *machines_[number];
   machine.node.end();
   ++machine.life;
-  const auto its = [&](const auto& one) { return one.first.first == machine.id; };
-  std::erase_if(leases_asked_, its);
-  std::erase_if(leases_coming_, its);
-  spend_reservations_of(machine);
+  std::erase_if(together_, [&](const auto& one) { return one.second.machine == machine.number; });
+  checkers_->crashed(machine);
 }
 
 void World::restart(std::size_t number) {
@@ -198,13 +201,12 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
       continue;
     }
     note_traffic(machine, send);
-    note_lease(machine.id, send);
-    note_decisions(machine.id, send);
+    checkers_->sent(machine, send);
     deliver(
         machine.id, send.to, Kind::kNode,
         [this, from = machine.id, message = std::move(send.message)](Machine& to, Instant when) {
           to.node->received(from, message, when);
-          note_forwarded(to, message);
+          checkers_->reservations().received(to, message);
         });
   }
   for (node::RaftSend& send : actions.raft) {
@@ -222,37 +224,14 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
     note_settled(answer.reply);
   }
   for (const node::Answer& answer : actions.answers) {
-    if (end_together(machine, answer)) {
-      continue;
+    if (!end_together(machine, answer)) {
+      answered(machine, answer);
     }
-    if (answer.ticket == look_ticket_) {
-      looked_ = answer.decision.remaining;
-    }
-    const auto parked = parked_.find(answer.ticket);
-    if (parked == parked_.end()) {
-      continue;
-    }
-    last_decision_ = answer.decision;
-    ++totals_.answers;
-    totals_.no_rights += answer.decision.verdict == node::Verdict::kNoRights ? 1 : 0;
-    if (parked->second.charge) {
-      if (answer.decision.overdraft && !answer.decision.decided_by) {
-        charged(parked->second.bucket, parked->second.cost - *answer.decision.overdraft);
-      }
-    } else if (answer.decision.admitted() && clock(machine).fast < answer.decision.valid_until) {
-      const Asked& asked = parked->second;
-      admitted(machine, asked.bucket, asked.cost);
-      // What another node decided was spent there and then.
-      if (!answer.decision.decided_by) {
-        spent_by(asked.priority, asked.bucket, asked.cost);
-      }
-    }
-    parked_.erase(parked);
   }
   for (const node::CopyProblem& problem : actions.problems) {
     if (!config_.repairs) {
-      fail(machine.name + "'s copy of shard " + std::to_string(problem.shard.value()) + ": " +
-           problem.what);
+      checkers_->fail(machine.name + "'s copy of shard " + std::to_string(problem.shard.value()) +
+                      ": " + problem.what);
     }
   }
   for (const base::TraceEvent& note : actions.notes) {
@@ -353,22 +332,12 @@ void World::gossip() {
 
 // ---- clients ----
 
-// What is decided in the log is known late.
-void World::know(const Demand& demand) {
-  const Bucket bucket{.limit = demand.limit, .key = demand.key};
-  keys_[node::KeySpace(demand.limit).hash(demand.key)] = bucket;
-  const bucket::LimitSpec* spec = spec_of(demand.limit);
-  if (spec != nullptr && spec->mode == bucket::Mode::kStrict) {
-    queues_.emplace(bucket, VirtualQueue(kLate));
-  }
-}
-
 void World::load(const Demand& demand) {
   if (!demand.key.empty()) {
-    know(demand);
+    checkers_->asks_for({.limit = demand.limit, .key = demand.key});
   }
   for (const Demand& part : demand.with) {
-    know(part);
+    checkers_->asks_for({.limit = part.limit, .key = part.key});
   }
   at(std::max(now_, demand.from), [this, &one = demands_.emplace_back(demand)] { arrive(one); });
 }
@@ -398,7 +367,7 @@ void World::arrive(Demand& demand) {
   totals_.limits[demand.limit].offered += cost;
   const Bucket bucket{.limit = demand.limit, .key = demand.key};
   if (!demand.charge) {
-    offer_central(bucket, cost, demand.wait);
+    offer_central(demand.limit, demand.key, cost, demand.wait);
   }
   if (!machine.node || now_ < machine.paused_until) {
     return;
@@ -422,13 +391,16 @@ void World::arrive(Demand& demand) {
   totals_.answers += decision ? 1 : 0;
   totals_.no_rights += decision && decision->verdict == node::Verdict::kNoRights ? 1 : 0;
   if (!decision) {
-    parked_[ticket] = {
-        .bucket = bucket, .cost = cost, .priority = demand.priority, .charge = demand.charge};
+    parked_[ticket] = {.limit = demand.limit,
+                       .key = demand.key,
+                       .cost = cost,
+                       .priority = demand.priority,
+                       .charge = demand.charge};
   } else if (demand.charge) {
-    charged(bucket, cost - decision->overdraft.value_or(cost));
+    checkers_->admissions().charged(bucket, cost - decision->overdraft.value_or(cost));
   } else if (decision->admitted() && now.fast < decision->valid_until) {
-    admitted(machine, bucket, cost);
-    spent_by(demand.priority, bucket, cost);
+    admitted(machine, demand.limit, cost);
+    checkers_->spent_by(demand.priority, bucket, cost);
     if (!bucket.key.empty() && decision->source == node::Source::kBorrowed) {
       totals_.in_advance += cost;
     }
@@ -436,127 +408,73 @@ void World::arrive(Demand& demand) {
   settle(machine);
 }
 
+void World::answered(Machine& machine, const node::Answer& answer) {
+  if (answer.ticket == look_ticket_) {
+    looked_ = answer.decision.remaining;
+  }
+  const auto parked = parked_.extract(answer.ticket);
+  if (!parked) {
+    return;
+  }
+  const Parked& asked = parked.mapped();
+  const Bucket bucket{.limit = asked.limit, .key = asked.key};
+  last_decision_ = answer.decision;
+  ++totals_.answers;
+  totals_.no_rights += answer.decision.verdict == node::Verdict::kNoRights ? 1 : 0;
+  if (asked.charge) {
+    if (answer.decision.overdraft && !answer.decision.decided_by) {
+      checkers_->admissions().charged(bucket, asked.cost - *answer.decision.overdraft);
+    }
+  } else if (answer.decision.admitted() && clock(machine).fast < answer.decision.valid_until) {
+    admitted(machine, asked.limit, asked.cost);
+    // What another node decided was spent there and then.
+    if (!answer.decision.decided_by) {
+      checkers_->spent_by(asked.priority, bucket, asked.cost);
+    }
+  }
+}
+
 // What one bucket without any delay would have admitted of the same requests. Who waits may have
 // what will be minted until then: it is as if the bucket held that much more for it alone.
-void World::offer_central(const Bucket& bucket, Tokens cost, Duration wait) {
-  const bucket::LimitSpec* spec = spec_of(bucket.limit);
+void World::offer_central(const std::string& limit, const std::string& key, Tokens cost,
+                          Duration wait) {
+  const bucket::LimitSpec* spec = checkers_->limits().find(limit);
   if (spec == nullptr) {
     return;
   }
   const Duration most = spec->queue.max_wait;
   const Tokens size = spec->burst + spec->rate.over(most);
   const auto [it, fresh] =
-      central_.try_emplace(bucket, bucket::TokenBucket(spec->rate, size, size, now_));
+      central_.try_emplace({limit, key}, bucket::TokenBucket(spec->rate, size, size, now_));
   it->second.mint(now_);
   if (it->second.take(cost, spec->rate.over(most - std::min(wait, most)))) {
     totals_.central += cost;
-    totals_.limits[bucket.limit].central += cost;
+    totals_.limits[limit].central += cost;
   }
 }
 
-const bucket::LimitSpec* World::spec_of(const std::string& limit) const {
-  const auto spec = std::find_if(specs_.begin(), specs_.end(),
-                                 [&](const auto& one) { return one.name == limit; });
-  return spec == specs_.end() ? nullptr : &*spec;
-}
-
-// A decision of a shard's leader counts when it is taken, which is when it leaves.
-void World::note_decisions(NodeId from, const node::Send& send) {
-  const auto ask = [&](const node::DecisionRequest& one) {
-    if (one.reserve || one.peek) {
-      return;  // counts by what its leader keeps
-    }
-    const auto known = keys_.find(one.ledger.key);
-    const std::string key = known == keys_.end() ? std::string() : known->second.key;
-    asked_.try_emplace({from, one.ticket}, Asked{.bucket = {.limit = one.ledger.limit, .key = key},
-                                                 .cost = one.cost,
-                                                 .charge = one.charge,
-                                                 .id = one.id});
-  };
-  const auto tell = [&](const node::DecisionReply& one) {
-    const auto asked = asked_.find({send.to, one.ticket});
-    if (asked == asked_.end() || one.elsewhere || one.unknown) {
-      return;
-    }
-    const Tokens cost = asked->second.cost;
-    // What was taken for a request that has been given up goes back.
-    const Process& requester = std::as_const(*machines_[send.to.value() - 1]).node;
-    const bool awaited = requester && requester->awaits(one.ticket);
-    const bool decides = asked->second.charge ? one.verdict == node::Verdict::kAdmitted ||
-                                                    one.verdict == node::Verdict::kRefused
-                                              : one.verdict == node::Verdict::kAdmitted && awaited;
-    if (decides && cost > Tokens{}) {
-      asked->second.cost = Tokens{};  // once
-      const Bucket& bucket = asked->second.bucket;
-      if (asked->second.charge) {
-        charged(bucket, cost - one.overdraft);
-      } else if (spec_of(bucket.limit)->mode == bucket::Mode::kStrict) {
-        if (one.remaining < Tokens{}) {
-          fail("a request of a known cost was admitted by " + bucket.limit + ", which is in debt");
-        }
-        note_told({asked->second.id, bucket, queues_[bucket].open(now_, cost)});
-      } else {
-        spent(bucket, cost);
-      }
-    }
-  };
-  if (const auto* asks = std::get_if<node::DecisionRequests>(&send.message)) {
-    std::for_each(asks->all.begin(), asks->all.end(), ask);
-  } else if (const auto* tolds = std::get_if<node::DecisionReplies>(&send.message)) {
-    std::for_each(tolds->all.begin(), tolds->all.end(), tell);
-  } else if (const auto* settles = std::get_if<node::SettlementRequest>(&send.message)) {
-    note_given_back(*settles);
-  }
-}
-
-// The answer of a strict limit may leave in time and arrive when nobody waits for it any more.
-void World::note_told(RefundableAnswer told) {
-  while (!told_.empty() && told_.front().entry.at + kGivenBackWithin < now_) {
-    queues_[told_.front().bucket].close(told_.front().entry);
-    told_.pop_front();
-  }
-  told_.push_back(std::move(told));
-}
-
-void World::note_given_back(const node::SettlementRequest& settles) {
-  const auto told = std::find_if(told_.begin(), told_.end(),
-                                 [&](const RefundableAnswer& one) { return one.id == settles.id; });
-  if (told != told_.end() && settles.cost > Tokens{}) {
-    queues_[told->bucket].set(told->entry, Tokens{});
-  }
-}
-
-void World::admitted(Machine& machine, const Bucket& bucket, Tokens cost) {
+void World::admitted(Machine& machine, const std::string& limit, Tokens cost) {
   ++totals_.admissions;
   totals_.admitted += cost;
   totals_.places.at(machine.number).admitted += cost;
-  totals_.limits[bucket.limit].admitted += cost;
+  totals_.limits[limit].admitted += cost;
   totals_.hash = mix(totals_.hash, machine.id.value() ^
                                        static_cast<std::uint64_t>(now_.time_since_epoch().count()));
 }
 
 void World::declare(bucket::LimitSpec spec) {
-  if (spec.mode == bucket::Mode::kStrict) {
-    strict_ = true;
-    queues_.emplace(Bucket{.limit = spec.name, .key = {}}, VirtualQueue(kLate));
-  }
-  if (spec.per_key) {
-    // What nobody asks for is nobody's either.
-    keys_[node::KeySpace(spec.name).hash(kUntouched)] = {.limit = spec.name, .key = kUntouched};
-  }
-  specs_.push_back(std::move(spec));
-  declared_limits_ = specs_.size();
+  checkers_->declare(std::move(spec));
 }
 
 // Again until somebody serves them: the first try may meet a crash.
 void World::declare_all() {
   Machine& machine = *machines_[rng_.below(machines_.size())];
   if (machine.node && now_ >= machine.paused_until) {
-    if (machine.node->limits().size() + throttles_.size() >= declared_limits_) {
+    const auto declared = checkers_->limits().declared();
+    if (machine.node->limits().size() + throttles_.size() >= declared.size()) {
       return;
     }
-    const auto end = specs_.begin() + static_cast<std::ptrdiff_t>(declared_limits_);
-    std::vector<bucket::LimitSpec> limits(specs_.begin(), end);
+    std::vector<bucket::LimitSpec> limits(declared.begin(), declared.end());
     std::erase_if(limits, [&](const auto& spec) { return throttles_.contains(spec.name); });
     machine.node->admin(node::PutLimits{.limits = std::move(limits), .prune = false},
                         (node::Ticket{1} << 40U) + next_ticket_++, clock(machine));
@@ -570,8 +488,8 @@ bool World::run(TimePoint until) {
     declared_ = true;
     declare_all();
   }
-  watch();
-  while (!events_.empty() && events_.front().at <= until && broken_.empty()) {
+  checkers_->watch();
+  while (!events_.empty() && events_.front().at <= until && broken().empty()) {
     std::pop_heap(events_.begin(), events_.end(), std::greater<>());
     const Event event = std::move(events_.back());
     events_.pop_back();
@@ -581,13 +499,13 @@ bool World::run(TimePoint until) {
     at_once_ = now_ - last_step_ > std::chrono::microseconds(1) ? 0 : at_once_ + 1;
     last_step_ = now_;
     if (at_once_ > kAtOnceMax + 2 * machines_.size() * machines_.size()) {
-      fail("time stands still: a deadline is always due");
+      checkers_->fail("time stands still: a deadline is always due");
     }
     if (totals_.events % config_.looks_every == 0) {
-      check();
+      checkers_->check();
     }
   }
-  return broken_.empty();
+  return broken().empty();
 }
 
 }  // namespace brigade::sim

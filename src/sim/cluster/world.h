@@ -1,11 +1,6 @@
 // A whole cluster in one deterministic world: machines with clocks that drift, disks that lose what
-// was not durable, a network that loses, doubles and delays; clients with demand; and one checker
-// of the guarantee after every event.
-//
-// W = V + Phi <= b (protocol 2.3): V is the virtual queue of everything admitted, Phi every token
-// that somebody could still spend. Beside it two rules that W shows only in bad luck: nobody spends
-// from an account that has ended (3.4), and one leader at a time decides a shard's keys (3.9). Same
-// seed, same hash.
+// was not durable, a network that loses, doubles and delays, and clients with demand. The world
+// reports what happens to its Checkers, and runs them after every event. Same seed, same hash.
 #pragma once
 
 #include <cstdint>
@@ -14,17 +9,13 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "base/prng.h"
 #include "node/node.h"
-#include "node/types/ledger.h"
-#include "node/types/records.h"
-#include "sim/cluster/virtual_queue.h"
+#include "sim/cluster/totals.h"
 
 namespace brigade::sim {
 
@@ -69,44 +60,9 @@ struct WorldConfig {
   node::Bug bug = node::Bug::kNone;
 };
 
-struct Counted {
-  Tokens offered;
-  Tokens admitted;
-  Tokens central;  // what one bucket without delay would have admitted
-};
-struct Totals {
-  std::uint64_t events = 0;
-  std::uint64_t settled = 0;  // reservations
-  Tokens refunded;            // by that
-  std::uint64_t requests = 0;
-  std::uint64_t answers = 0;  // to requests of one limit that reserved nothing
-  std::uint64_t admissions = 0;
-  std::uint64_t messages = 0;  // between nodes, without Raft's and gossip
-  Tokens offered;
-  Tokens admitted;
-  Tokens central;  // what one bucket without delay would have admitted
-  Tokens worst;    // the largest W - b seen; above zero: broken
-  Tokens worst_class{Tokens::micro(-Tokens::kMaxMicro)};  // the same of classes with a reserve
-  Tokens reserved_from;                                   // admitted in such classes
-  Tokens lent;                                            // between nodes, sent
-  Tokens in_advance;                                      // of keys, spent from leases
-  Tokens worst_loss;                                      // of a slow key, with its leader
-  std::uint64_t no_rights = 0;  // requests that a machine answered without deciding
-  struct Place {
-    Tokens offered;
-    Tokens admitted;
-    std::uint64_t bytes = 0;       // sent to other nodes, without Raft's and gossip
-    std::uint64_t raft_bytes = 0;  // sent
-  };
-  std::vector<Place> places;  // by machine
-  std::uint64_t hash = 0;
-  std::uint64_t elections = 0;    // how often a shard got a new leader
-  std::uint64_t assignments = 0;  // that proxies received
-  Tokens by_proxies;              // admitted
-  std::uint64_t resets = 0;       // of buckets, by hand
-  std::uint64_t windows = 0;      // that began, of all limits and shards
-  std::map<std::string, Counted> limits;
-};
+class Checkers;
+struct Machine;
+struct Proxy;
 
 class World {
  public:
@@ -152,11 +108,11 @@ class World {
   // Runs until this true time. False when an invariant broke; broken() says which.
   bool run(TimePoint until);
 
-  [[nodiscard]] const std::string& broken() const { return broken_; }
+  [[nodiscard]] const std::string& broken() const;
   [[nodiscard]] const Totals& totals() const { return totals_; }
   [[nodiscard]] TimePoint now() const { return now_; }
 
-  // Limits that change (world_slow.cc): asked of some living machine, a few times. Requires: a
+  // Limits that change (world_changes.cc): asked of some living machine, a few times. Requires: a
   // limit of this name is declared.
   void change(const bucket::LimitSpec& spec);
   void forget(const std::string& limit);
@@ -172,7 +128,6 @@ class World {
   };
   void look(const BucketProbe& probe, std::size_t machine);
 
-  // world_keys.cc
   // A key gets terms of its own; nothing: it has its limit's again. Asked of some living machine,
   // a few times. Requires: the key is asked for.
   void change_key(const BucketProbe& of, const std::optional<bucket::KeyTerms>& terms);
@@ -228,10 +183,6 @@ class World {
   [[nodiscard]] bool replicas_agree() const;
 
  private:
-  struct Disk;
-  class Process;
-  struct Machine;
-  struct Proxy;
   struct Event {
     TimePoint at;
     std::uint64_t order = 0;
@@ -239,13 +190,6 @@ class World {
     bool operator>(const Event& other) const {
       return at != other.at ? at > other.at : order > other.order;
     }
-  };
-  // A request for a token lease: its answer may be on its way.
-  struct LeaseInFlight {
-    node::LedgerId ledger;
-    bucket::Permille reserve = 0;  // what is kept from the class that asked
-    node::NodeId giver;            // zero: nobody has answered yet
-    node::LeaseReply reply;
   };
 
   void at(TimePoint when, std::function<void()> act);
@@ -275,59 +219,21 @@ class World {
   void every(Duration mean, const std::function<void()>& act);
   Duration some(Duration most);
   void declare_all();
-  void know(const Demand& demand);
   void arrive(Demand& demand);  // one of demands_
   std::optional<node::Decision> acquire(Machine& machine, const node::AcquireRequest& request,
                                         node::Ticket ticket);
   Tokens cost_of(const Demand& demand);
-  // Whose bucket: a limit's, or a key's of it.
-  struct Bucket {
+  void offer_central(const std::string& limit, const std::string& key, Tokens cost, Duration wait);
+  void answered(Machine& machine, const node::Answer& answer);
+  void admitted(Machine& machine, const std::string& limit, Tokens cost);
+  // A request for one limit that reserves nothing, until it is decided.
+  struct Parked {
     std::string limit;
     std::string key;
-    friend auto operator<=>(const Bucket&, const Bucket&) = default;
-  };
-  // A bucket that is checked after every event, and where what there is to know of it lies.
-  struct AppliedLedgers;
-  struct Watched {
-    std::size_t number = 0;
-    std::size_t spec = 0;  // its limit, in specs_
-    Bucket bucket;
-    node::LedgerId id;
-    node::LedgerId at_home;  // the same as its shard's leader has it
-    node::ShardId home;
-    VirtualQueue* queue = nullptr;
-    const AppliedLedgers* applied_ledgers = nullptr;
-    const node::Ledger* ledger = nullptr;  // on record
-    Tokens strictly;                       // as the applied ledgers have it
-  };
-  // What machines take a limit for: while it changes, the largest of what any goes by.
-  struct Policy {
-    base::Rate rate;
-    bool slow = false;
-  };
-  // A leader in authority over the keys of a shard.
-  struct Decider {
-    const Machine* machine = nullptr;
-    const node::Replica* replica = nullptr;
-    Instant now;
-  };
-  // An entry of the log is applied at most so long after it was decided.
-  static constexpr Duration kLate = base::seconds(20);
-  static constexpr Duration kPauseMax = base::seconds(6);
-  struct Asked {
-    Bucket bucket;
     Tokens cost;
-    std::string priority = {};
+    std::string priority;
     bool charge = false;
-    node::KeyHash id = {};
   };
-  // A strict limit's answer that its requester may still give back.
-  struct RefundableAnswer {
-    node::KeyHash id;
-    Bucket bucket;
-    VirtualQueue::Entry entry;
-  };
-  static constexpr Duration kGivenBackWithin = base::seconds(3);
 
   // world_reserve.cc
   // A request that reserves, or one for several limits, until it is decided.
@@ -335,96 +241,14 @@ class World {
     std::size_t machine = 0;
     std::uint64_t life = 0;
     std::vector<Demand> parts;
-    std::vector<node::ReservationId> kept;  // here, while it asks for the rest; by part
-  };
-  // Who keeps a reservation: a term of a process; none: the log of a shard.
-  struct ReservationOwner {
-    std::size_t machine = 0;
-    std::uint64_t life = 0;
-    std::uint64_t term = 0;
-    friend bool operator==(const ReservationOwner&, const ReservationOwner&) = default;
-  };
-  // A reservation at a shard's leader.
-  struct Kept {
-    Bucket bucket;
-    VirtualQueue::Entry entry = {};
-    Tokens reserved;
-    ReservationOwner reservation_owner;
-    bool known = false;  // by somebody in authority, in this event
-    bool settled = false;
-    TimePoint seen;
-  };
-  // A reservation in a bucket of a machine: which, in which of its lives, by sequence.
-  using Here = std::tuple<std::size_t, std::uint64_t, std::uint64_t>;
-  struct LocalReservation {
-    Bucket bucket;
-    VirtualQueue::Entry entry = {};
-    Tokens reserved;
   };
   void arrive_with_others(const Demand& demand, Machine& machine);
   void go_away(node::Ticket ticket);
   bool end_together(Machine& machine, const node::Answer& answer);
-  void keep_here(const Machine& machine, const Demand& part, const node::ReservationId& id);
-  bool end_kept_here(const Machine& machine, std::uint64_t sequence, Tokens actual);
   void use(Machine& machine, const Demand& part, const node::ReservationId& id);
   void settle_with(Machine& machine, const node::ReservationId& id, Tokens actual);
-  void note_forwarded(const Machine& machine, const node::PeerMessage& message);
   void note_settled(const node::SettleReply& reply);
-  void spend_reservations_of(const Machine& machine);
-  [[nodiscard]] bool elsewhere(const std::string& limit) const;
-  [[nodiscard]] std::uint64_t reservations_now();
-  void note_reservations();
-  void note_leaders_reservations();
-  void note_reservation(const ReservationOwner& reservation_owner, const node::Reservation& one,
-                        bool fresh, bool counts);
-  void note_together();
-  void note_kept_here();
 
-  void note_decisions(node::NodeId from, const node::Send& send);
-  void note_told(RefundableAnswer told);
-  void note_given_back(const node::SettlementRequest& settles);
-  void offer_central(const Bucket& bucket, Tokens cost, Duration wait);
-  void spent(const Bucket& bucket, Tokens cost);
-  // A cost that was known afterwards: what was taken of it.
-  void charged(const Bucket& bucket, Tokens cost);
-  void check_debt(const Bucket& bucket);
-  void admitted(Machine& machine, const Bucket& bucket, Tokens cost);
-  // world_check.cc
-  void check();
-  void watch();
-  void look_at(Machine& machine);
-  void note_policies(Machine& machine);
-  void note_applied(const Machine& machine);
-  void look_up(Watched& one) const;
-  static void note_strict(const Watched& one, const node::TokenStore& store,
-                          AppliedLedgers& applied_ledgers);
-  void note_stamps();
-  [[nodiscard]] TimePoint stamped(const node::LedgerId& bucket, node::ShardTime stamp) const;
-  void note_deciders();
-  void check_bucket(const Watched& one);
-  [[nodiscard]] base::Rate coming_rate(const Watched& one) const;
-  // world_bursts.cc
-  void note_bursts(const node::Replica& replica, raft::Index since);
-  void note_key(const node::KeyChange& change);
-  [[nodiscard]] static base::Rate rate_in(const node::TokenStore& store,
-                                          const bucket::LimitSpec& spec);
-  // As this shard has it; null: not at all, or it is a key's and another shard decides it.
-  [[nodiscard]] const node::ConfigRecord* policy_in(const node::TokenStore& store,
-                                                    std::size_t spec) const;
-  [[nodiscard]] std::optional<Tokens> burst_in_force(const Watched& one) const;
-  Tokens check_lowerings(const Watched& one, Tokens phi, base::Rate rate, Tokens slack);
-  void look_up_account(const Watched& one, Machine& machine) const;
-  // What could be spent of a ledger's pool and shares; of a key, by leaders in authority.
-  [[nodiscard]] Tokens spendable(const Watched& one);
-  [[nodiscard]] static Tokens room_of(const Watched& one, node::NodeId holder);
-  [[nodiscard]] Tokens spendable_at_home(const Watched& one) const;
-  // world_leases.cc
-  void note_lease(node::NodeId from, const node::Send& send);
-  void forget_leases();
-  // Every token lease of this limit that its holder could spend of now, or after the next message.
-  void each_lease(const Watched& one,
-                  const std::function<void(node::NodeId giver, Tokens left,
-                                           bucket::Permille reserve)>& see) const;
   // world_quota.cc
   void connect(Proxy& proxy);
   void disconnect(Proxy& proxy);
@@ -432,24 +256,8 @@ class World {
   void ask_assignment(Proxy& proxy, const std::optional<node::ProxyUsage>& usage);
   void assigned(Proxy& proxy);
   void arrive(Proxy& proxy);
-  static Tokens refitted(const node::Assignment& has, Tokens level, const node::Assignment& next);
-  // What a node could spend of a bucket, and what is on its way between that and the ledger.
-  static Tokens share_tokens(const node::ShareBucket& own, const node::Share* share, Instant now);
-  [[nodiscard]] Tokens spendable_by_proxies(const Watched& one);
-  // world_classes.cc
-  void spent_by(const std::string& priority, const Bucket& bucket, Tokens cost);
-  [[nodiscard]] Tokens free_for(const Watched& one, bucket::Permille reserved) const;
-  void check_classes(const Watched& one);
   // world_windows.cc
   void show_wall_clock(Machine& machine, std::int64_t wall_ms);
-  void check_window(const Bucket& bucket);
-  void note_windows(node::ShardId shard, const node::SpendAhead& entry);
-  // world_slow.cc
-  [[nodiscard]] std::optional<Tokens> logged_since(const node::Replica& replica, raft::Index index,
-                                                   const node::LedgerId& id) const;
-  void check_reign(const Watched& one);
-  [[nodiscard]] const bucket::LimitSpec* spec_of(const std::string& limit) const;
-  void fail(std::string why);
   Instant clock(const Machine& machine) const;
   TimePoint truly(const Machine& machine, TimePoint local) const;
   Duration exponential(Duration mean);
@@ -463,90 +271,21 @@ class World {
   std::uint64_t order_ = 0;
   std::vector<Event> events_;  // a heap, the next one first
   std::vector<std::unique_ptr<Machine>> machines_;
-  std::vector<bucket::LimitSpec> specs_;  // declared ones first, then those of single keys
-  std::size_t declared_limits_ = 0;
-  std::map<std::string, node::ThrottleRequest, std::less<>> throttles_;  // among these, by name
-  std::map<Bucket, std::size_t> own_specs_;  // of keys that had terms of their own, in specs_
-  std::vector<node::LedgerId> own_ids_;      // of the same, from the first one on
-  std::set<node::KeyHash> resets_;           // by request
-  std::map<std::pair<node::ShardId, std::string>, std::int64_t> windows_;  // the latest, by limit
-  std::deque<Demand> demands_;
   std::vector<std::unique_ptr<Proxy>> proxies_;
   node::ProxyId next_proxy_ = 0;
-  std::map<Bucket, VirtualQueue> queues_;  // V
-  // What was charged afterwards in this event: it may have been after an admission that is seen
-  // later.
-  std::map<Bucket, std::pair<TimePoint, Tokens>> charged_now_;
-  // The true times at which a leader's clock showed these stamps: what is in the log was decided
-  // then.
-  std::map<node::ShardId, std::map<node::ShardTime, TimePoint>> stamped_;
-  // What a slow key's last leader had of it.
-  struct LastLeaderView {
-    raft::Term term;
-    node::Version version;
-    node::ShardTime stamp;  // the shard's time by its clock
-    raft::Index applied;
-    Tokens left;
-  };
-  std::map<Bucket, LastLeaderView> last_leaders_;
-  // The ledgers of a shard after the last entry that any replica ever applied.
-  struct AppliedLedgers {
-    raft::Index applied;
-    std::map<node::Account, node::SessionRecord> sessions;
-    std::map<node::LedgerId, node::Ledger> ledgers;
-    struct Strict {
-      bucket::KeyBuckets::Balance balance;
-      Tokens level;
-      Tokens burst;
-    };
-    std::map<node::LedgerId, Strict> strict;  // of strict limits, the buckets that are watched
-    std::map<node::KeyHash, node::Reservation> reservations;
-  };
-  std::map<node::ShardId, AppliedLedgers> applied_ledgers_;
-  std::map<Bucket, bucket::TokenBucket> central_;
-  // By borrower and the number of its request.
-  std::map<std::pair<node::NodeId, std::uint64_t>, LeaseInFlight> leases_asked_;
-  std::map<std::pair<node::NodeId, std::uint64_t>, LeaseInFlight> leases_coming_;  // answered
-  std::map<std::pair<Bucket, std::string>, VirtualQueue> kept_from_;               // V by class
-  std::map<node::Ticket, Asked> parked_;
-  // Decisions asked of other nodes, by requester and its ticket.
-  std::map<std::pair<node::NodeId, node::Ticket>, Asked> asked_;
-  std::deque<RefundableAnswer> told_;  // the latest last
+  std::map<std::string, node::ThrottleRequest, std::less<>> throttles_;  // by their limit's name
+  std::deque<Demand> demands_;
+  std::map<std::pair<std::string, std::string>, bucket::TokenBucket> central_;  // by limit and key
+  std::map<node::Ticket, Parked> parked_;
   std::map<node::Ticket, PendingRequest> together_;
-  std::map<node::KeyHash, Kept> kept_;  // by id
-  std::map<Here, LocalReservation> kept_here_;
-  std::uint64_t reservations_seen_ = 0;
-  std::map<node::KeyHash, Bucket> keys_;
-  std::vector<Watched> watched_;
-  std::vector<Policy> policies_;  // by limit, of all machines
-  // Of limits whose burst changes: the first one, and of each bucket what became of it.
-  struct Lowering {
-    Tokens most;  // that was in force since
-    VirtualQueue queue;
-  };
-  struct Bursts {
-    Tokens in_force;
-    Tokens most;
-    std::vector<Lowering> lowerings;
-  };
-  std::map<std::string, Tokens> first_bursts_;
-  std::map<Bucket, Bursts> bursts_;
-  std::map<std::string, Tokens>
-      passing_;  // the largest of the changes applied since the last check
-  // The fastest that each limit which changes was ever declared with.
-  std::map<std::string, base::Rate> fastest_;
-  std::vector<const Machine*> leaders_;         // machines that lead a shard, in their order
-  std::vector<std::vector<Decider>> deciders_;  // by shard
-  std::map<node::ShardId, std::uint64_t> terms_;
   node::Ticket next_ticket_ = 1;
   node::Ticket look_ticket_ = 0;
   std::optional<Tokens> looked_;
   node::Decision last_decision_;
-  std::string broken_;
   Totals totals_;
+  std::unique_ptr<Checkers> checkers_;
   node::Actions actions_;
   bool declared_ = false;
-  bool strict_ = false;  // some limit is
   TimePoint last_step_{};
   std::uint64_t at_once_ = 0;
 };

@@ -10,6 +10,7 @@ namespace {
 
 constexpr Duration kDownMax = base::seconds(8);
 constexpr Duration kCutMax = base::seconds(10);
+constexpr Duration kPauseMax = base::seconds(6);
 
 }  // namespace
 

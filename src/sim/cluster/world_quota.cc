@@ -1,7 +1,8 @@
-// Proxies that admit by themselves (protocol 5.7), and what they could still spend.
+// Proxies that admit by themselves (protocol 5.7).
 #include <algorithm>
 #include <utility>
 
+#include "sim/cluster/checkers/checkers.h"
 #include "sim/cluster/machine.h"
 #include "sim/cluster/proxy.h"
 #include "sim/cluster/world.h"
@@ -87,17 +88,12 @@ void World::ask_assignment(Proxy& proxy, const std::optional<node::ProxyUsage>& 
   settle(machine);
 }
 
-// What becomes of a bucket that had `level` of `has`: as Envoy has it, the same part of it is full.
-Tokens World::refitted(const node::Assignment& has, Tokens level, const node::Assignment& next) {
-  return has.size > Tokens{} ? next.size.scaled(level.micro(), has.size.micro()) : next.size;
-}
-
 void World::assigned(Proxy& proxy) {
   const Proxy::AssignmentInFlight come = proxy.coming.front();
   proxy.coming.pop_front();
   const node::Assignment has = now_ < proxy.ends ? proxy.has : node::Assignment{};
   if (!(come.what == has)) {
-    const Tokens level = refitted(has, proxy.level(now_), come.what);
+    const Tokens level = Proxy::refitted(has, proxy.level(now_), come.what);
     proxy.bucket = bucket::TokenBucket(come.what.rate, come.what.size, level, proxy.clock(now_));
   }
   proxy.has = come.what;
@@ -117,67 +113,16 @@ void World::arrive(Proxy& proxy) {
   ++totals_.requests;
   totals_.offered += cost;
   totals_.limits[proxy.limit].offered += cost;
-  const Bucket bucket{.limit = proxy.limit, .key = {}};
-  offer_central(bucket, cost, Duration{0});
+  offer_central(proxy.limit, {}, cost, Duration{0});
   proxy.bucket.mint(proxy.clock(now_));
   if (now_ < proxy.ends && proxy.bucket.take(cost, Tokens{})) {
     proxy.usage.admitted += cost;
     totals_.by_proxies += cost;
-    admitted(*machines_[proxy.machine], bucket, cost);
-    spent(bucket, cost);
+    admitted(*machines_[proxy.machine], proxy.limit, cost);
+    checkers_->admissions().spent({.limit = proxy.limit, .key = {}}, cost);
   } else {
     proxy.usage.refused += cost;
   }
-}
-
-// ---- Phi ----
-
-Tokens World::share_tokens(const node::ShareBucket& own, const node::Share* share, Instant now) {
-  Tokens sum = own.level_at(now) + own.refundable_at(now);
-  if (share != nullptr) {
-    sum += std::max(Tokens{}, share->granted - own.granted_seen());
-    if (own.shrunk() && share->shrinking && share->epoch == own.shrunk()->epoch) {
-      sum += own.shrunk()->surplus;
-    }
-  }
-  return sum;
-}
-
-// In the nodes' shares for proxies, with proxies, and on the way there.
-Tokens World::spendable_by_proxies(const Watched& one) {
-  Tokens sum;
-  for (const auto& machine : machines_) {
-    const Process& node = std::as_const(*machine).node;
-    const node::QuotaShare* quota = node ? node->quota(one.id.limit) : nullptr;
-    if (quota == nullptr || !quota->share().valid(clock(*machine))) {
-      continue;
-    }
-    const node::Account account = quota->share().account();
-    const node::Share* share = nullptr;
-    if (one.ledger != nullptr && one.ledger->shares().contains(account)) {
-      share = &one.ledger->shares().at(account);
-    }
-    sum += share_tokens(quota->share(), share, clock(*machine));
-  }
-  for (const auto& proxy : proxies_) {
-    if (proxy->limit != one.id.limit) {
-      continue;
-    }
-    node::Assignment has = now_ < proxy->ends ? proxy->has : node::Assignment{};
-    Tokens level = proxy->level(now_);
-    sum += level;
-    if (has.size > Tokens{} && !one.applied_ledgers->sessions.contains(proxy->account)) {
-      fail("a proxy may spend of " + one.id.limit + " from account " +
-           std::to_string(proxy->account.value()) + ", which has ended");
-    }
-    for (const Proxy::AssignmentInFlight& coming : proxy->coming) {
-      const Tokens next = coming.what == has ? level : refitted(has, level, coming.what);
-      sum += std::max(Tokens{}, next - level);
-      level = next;
-      has = coming.what;
-    }
-  }
-  return sum;
 }
 
 }  // namespace brigade::sim

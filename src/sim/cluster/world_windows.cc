@@ -1,7 +1,4 @@
-// Calendar windows under wall clocks that jump: each is admitted one burst, however often a clock
-// shows that it begins (protocol 6.13).
-#include <utility>
-
+// Wall clocks, which calendar windows follow: they run fast and jump.
 #include "sim/cluster/machine.h"
 #include "sim/cluster/world.h"
 
@@ -41,55 +38,6 @@ void World::show_wall_clock(Machine& machine, std::int64_t wall_ms) {
   if (machine.node) {
     machine.node->wall_clock(wall_ms, clock(machine));
     settle(machine);
-  }
-}
-
-// What is spent of a window that has ended by its owner's clock comes on top of the next quota.
-void World::check_window(const Bucket& bucket) {
-  const bucket::LimitSpec* spec = spec_of(bucket.limit);
-  if (spec == nullptr || !spec->has_windows()) {
-    return;
-  }
-  const node::KeySpace keys(bucket.limit);
-  const node::KeyHash key = keys.hash(bucket.key);
-  for (const auto& machine : machines_) {
-    const Process& process = std::as_const(*machine).node;
-    if (!process || !machine->wall_clock.known()) {
-      continue;
-    }
-    const Instant now = clock(*machine);
-    const auto replica = process->replicas().find(keys.home(key, config_.shards));
-    if (replica == process->replicas().end() || replica->second->owned() == nullptr ||
-        !replica->second->owned()->in_authority(now)) {
-      continue;
-    }
-    const auto* logged = replica->second->store().buckets().find(bucket.limit, key);
-    const auto shown = bucket::window_at(spec->window, machine->wall_clock.ms_at(now));
-    if (logged != nullptr && logged->window < shown.begins_ms) {
-      fail(machine->name + " admitted of " + bucket.limit + " in a window that it has not logged");
-    }
-  }
-}
-
-// It is in the log, and was applied somewhere for the first time.
-void World::note_windows(node::ShardId shard, const node::SpendAhead& entry) {
-  for (const node::AheadSpend& one : entry.spends) {
-    const std::string& limit = one.ledger.limit;
-    if (one.window == 0) {
-      continue;
-    }
-    std::int64_t& last = windows_[{shard, limit}];
-    const bool later = last != 0 && one.window > last;
-    last = std::max(last, one.window);
-    if (!later) {
-      continue;
-    }
-    ++totals_.windows;
-    for (const Watched& watched : watched_) {
-      if (watched.home == shard && watched.bucket.limit == limit) {
-        watched.queue->restart(now_);
-      }
-    }
   }
 }
 

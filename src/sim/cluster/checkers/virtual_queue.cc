@@ -1,4 +1,4 @@
-#include "sim/cluster/virtual_queue.h"
+#include "sim/cluster/checkers/virtual_queue.h"
 
 #include <algorithm>
 #include <iterator>

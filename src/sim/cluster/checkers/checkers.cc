@@ -1,0 +1,129 @@
+#include "sim/cluster/checkers/checkers.h"
+
+#include <algorithm>
+
+#include "bucket/limit_kind.h"
+#include "node/store/key_limits.h"
+
+namespace brigade::sim {
+
+Checkers::Checkers(Scene scene)
+    : scene_(std::move(scene)),
+      limits_(scene_.shards()),
+      view_(scene_, limits_, [this](node::ShardId shard, const node::Command& command) {
+        note_applied(shard, command);
+      }) {}
+
+void Checkers::declare(bucket::LimitSpec spec) {
+  if (bucket::kind_of(spec) == bucket::LimitKind::kStrict) {
+    strict_ = true;
+    admissions_.expect_late({.limit = spec.name, .key = {}});
+  }
+  limits_.declare(std::move(spec));
+}
+
+void Checkers::asks_for(const Bucket& bucket) {
+  limits_.add_key(bucket);
+  const bucket::LimitSpec* spec = limits_.find(bucket.limit);
+  if (spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kStrict) {
+    admissions_.expect_late(bucket);
+  }
+}
+
+void Checkers::sent(const Machine& from, const node::Send& send) {
+  leases_.sent(from.id, send);
+  decisions_.sent(from.id, send);
+}
+
+void Checkers::crashed(const Machine& machine) {
+  leases_.crashed(machine);
+  reservations_.crashed(machine);
+}
+
+void Checkers::spent_by(const std::string& priority, const Bucket& bucket, Tokens cost) {
+  admissions_.spent(bucket, cost);
+  classes_.spent_by(priority, bucket, cost);
+}
+
+void Checkers::watch() {
+  view_.watch();
+  bound_.watch();
+}
+
+void Checkers::check() {
+  view_.update();
+  if (strict_) {
+    view_.note_stamps();  // a strict reservation counts from the stamp of its entry
+  }
+  reservations_.update();
+  for (const Watched& one : view_.watched()) {
+    bound_.check(one);
+    classes_.check(one);
+    if (view_.policy(one).slow) {
+      losses_.check(one);
+    }
+  }
+  lowerings_.end_event();
+  if (scene_.totals().events % 64 == 0) {
+    view_.check_nodes();
+    leases_.forget_ended();
+  }
+}
+
+Tokens Checkers::tokens_of(const std::string& limit) {
+  watch();
+  const std::vector<Watched>& watched = view_.watched();
+  const auto one = std::find_if(watched.begin(), watched.end(),
+                                [&](const auto& each) { return each.id.limit == limit; });
+  return one == watched.end() ? Tokens{} : spendable_.at_nodes(*one);
+}
+
+// ---- log entries that change what a bucket may admit ----
+
+void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
+  if (const auto* ahead = std::get_if<node::SpendAhead>(&command)) {
+    for (const node::AheadSpend& spend : ahead->spends) {
+      note_window(shard, spend);
+    }
+  } else if (const auto* change = std::get_if<node::Configure>(&command)) {
+    for (const bucket::LimitSpec& spec : change->limits) {
+      lowerings_.note_burst(spec.name, spec.burst);
+    }
+    for (const node::KeyChange& key : change->keys) {
+      note_key(key);
+    }
+  }
+}
+
+void Checkers::note_window(node::ShardId shard, const node::AheadSpend& spend) {
+  if (spend.window == 0 || !windows_.begin(shard, spend.ledger.limit, spend.window)) {
+    return;
+  }
+  for (const Watched& one : view_.watched()) {
+    if (one.home == shard && one.bucket.limit == spend.ledger.limit) {
+      admissions_.queue(one.bucket).restart(scene_.now());
+    }
+  }
+}
+
+void Checkers::note_key(const node::KeyChange& change) {
+  const auto found = limits_.keys().find(change.id.key);
+  if (found == limits_.keys().end()) {
+    return;
+  }
+  const Bucket& bucket = found->second;
+  losses_.forget(bucket);
+  if (change.act != node::KeyChange::Act::kReset) {
+    const auto& terms = change.rule.terms;
+    const Tokens burst =
+        terms && !terms->blocked() ? terms->burst : limits_.find(bucket.limit)->burst;
+    lowerings_.note_burst(node::KeyLimits::name_of(change.id), burst);
+  } else if (resets_.insert(change.request).second) {
+    // An operator's grant: the bucket starts anew. One that is repeated is none.
+    ++scene_.totals().resets;
+    admissions_.queue(bucket).restart(scene_.now());
+    lowerings_.restart(bucket);
+  }
+}
+
+}  // namespace brigade::sim

@@ -1,0 +1,98 @@
+// Counts reservations, and requests for several limits at once, in V. Such a request costs what was
+// used of it, which is known only at the end, and counts from when its tokens were taken. What may
+// still be refunded is in Phi as long as it is not in V.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "sim/cluster/checkers/admissions.h"
+#include "sim/cluster/checkers/cluster_view.h"
+
+namespace brigade::sim {
+
+class ReservationTracker {
+ public:
+  // One of the limits that a request asks for.
+  struct Part {
+    Bucket bucket;
+    Tokens cost;
+  };
+
+  ReservationTracker(Scene& scene, const KnownLimits& limits, const ClusterView& view,
+                     Admissions& admissions)
+      : scene_(scene), limits_(limits), view_(view), admissions_(admissions) {}
+
+  // A request ends with answered(), abandoned() or the crash of its machine.
+  void asked(const Machine& machine, node::Ticket ticket, std::vector<Part> parts);
+  void answered(const Machine& machine, const node::Answer& answer);
+  void abandoned(const Machine& machine, node::Ticket ticket);
+  // A client settled a reservation at the machine that gave it out.
+  void settled_here(const Machine& machine, const node::ReservationId& id, Tokens actual) {
+    end_kept_here(machine, id.sequence, actual);
+  }
+  // The machine has handled this message, which may be a settlement that another machine forwarded.
+  void received(const Machine& machine, const node::PeerMessage& message);
+  // Counts all that the machine had not settled as spent.
+  void crashed(const Machine& machine);
+  // Brings V up to date with what shares, leaders and logs can still refund.
+  void update();
+
+ private:
+  // A request that reserves, or one for several limits, until it is decided.
+  struct PendingRequest {
+    std::size_t machine = 0;
+    std::uint64_t life = 0;
+    std::vector<Part> parts;
+    std::vector<node::ReservationId> kept;  // here, while it asks for the rest; by part
+  };
+  // Who keeps a reservation: a term of a process; none: the log of a shard.
+  struct ReservationOwner {
+    std::size_t machine = 0;
+    std::uint64_t life = 0;
+    std::uint64_t term = 0;
+    friend bool operator==(const ReservationOwner&, const ReservationOwner&) = default;
+  };
+  // A reservation at a shard's leader.
+  struct Kept {
+    Bucket bucket;
+    VirtualQueue::Entry entry = {};
+    Tokens reserved;
+    ReservationOwner reservation_owner;
+    bool known = false;  // by somebody in authority, in this event
+    bool settled = false;
+    TimePoint seen;
+  };
+  // A reservation in a bucket of a machine: which, in which of its lives, by sequence.
+  using Here = std::tuple<std::size_t, std::uint64_t, std::uint64_t>;
+  struct LocalReservation {
+    Bucket bucket;
+    VirtualQueue::Entry entry = {};
+    Tokens reserved;
+  };
+
+  void keep_here(const Machine& machine, const Part& part, const node::ReservationId& id);
+  bool end_kept_here(const Machine& machine, std::uint64_t sequence, Tokens actual);
+  [[nodiscard]] bool elsewhere(const std::string& limit) const;
+  [[nodiscard]] std::uint64_t reservations_now();
+  void note_leaders_reservations();
+  void note_reservation(const ReservationOwner& reservation_owner, const node::Reservation& one,
+                        bool fresh, bool counts);
+  void note_together();
+  void note_kept_here();
+
+  Scene& scene_;
+  const KnownLimits& limits_;
+  const ClusterView& view_;
+  Admissions& admissions_;
+  std::map<node::Ticket, PendingRequest> together_;
+  std::map<node::KeyHash, Kept> kept_;  // by id
+  std::map<Here, LocalReservation> kept_here_;
+  std::uint64_t reservations_seen_ = 0;
+};
+
+}  // namespace brigade::sim

@@ -1,0 +1,31 @@
+// Checks calendar windows under wall clocks that jump: a leader admits nothing in a window that it
+// has not logged (protocol 6.13).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "sim/cluster/checkers/known_limits.h"
+#include "sim/cluster/checkers/scene.h"
+
+namespace brigade::sim {
+
+class WindowChecker {
+ public:
+  WindowChecker(Scene& scene, const KnownLimits& limits) : scene_(scene), limits_(limits) {}
+
+  // Checks an admission of this moment.
+  void check_admission(const Bucket& bucket);
+  // Notes that a shard logged this window. Returns whether a later window than the last one has
+  // begun: only that grants another burst.
+  bool begin(node::ShardId shard, const std::string& limit, std::int64_t window);
+
+ private:
+  Scene& scene_;
+  const KnownLimits& limits_;
+  std::map<std::pair<node::ShardId, std::string>, std::int64_t> windows_;  // the latest, by limit
+};
+
+}  // namespace brigade::sim
