@@ -87,6 +87,7 @@ type Request struct {
 // Client may be used by many goroutines at once.
 type Client struct {
 	nodes                           []*node
+	routes                          *routes // nil: every request goes to the first node that works
 	options                         Options
 	undecided, failovers, unsettled atomic.Int64
 }
@@ -107,7 +108,16 @@ func NewClient(nodes string, options Options) (*Client, error) {
 	}
 	dice := rand.New(rand.NewSource(time.Now().UnixNano()))
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
+	if len(c.nodes) > 1 {
+		c.routes = newRoutes(c.nodes)
+	}
 	return c, nil
+}
+
+// DisableKeyRouting makes the client send every request to the same node, not a key to the node that owns it.
+// Call it before the first request.
+func (c *Client) DisableKeyRouting() {
+	c.routes = nil
 }
 
 // Acquire takes tokens of the limit. The error is a *RequestError, or the context's.
@@ -136,13 +146,13 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, opt
 	if request.Charge && timeout < charging {
 		timeout = charging // whoever is asked second charges it as well
 	}
-	return c.decide(ctx, words, acquired, timeout, time.Duration(request.WaitMs)*time.Millisecond)
+	return c.decide(ctx, limit, request.Key, words, acquired, timeout, time.Duration(request.WaitMs)*time.Millisecond)
 }
 
 // Peek says what Acquire would say, and takes nothing. Of a spread limit it says whether the asked
 // node has enough without loans.
 func (c *Client) Peek(ctx context.Context, limit string, request Request) (Decision, error) {
-	return c.decide(ctx, append([]string{"BRIGADE.PEEK", limit}, request.options()...), acquired, c.timeout(), 0)
+	return c.decide(ctx, limit, request.Key, append([]string{"BRIGADE.PEEK", limit}, request.options()...), acquired, c.timeout(), 0)
 }
 
 // Throttle asks a bucket of maxBurst + 1 tokens for the key, count more in period seconds; nothing has to be declared.
@@ -151,7 +161,8 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 	for _, number := range []int{maxBurst, count, period, quantity} {
 		words = append(words, strconv.Itoa(number))
 	}
-	return c.decide(ctx, words, throttled, c.timeout(), 0)
+	limit := "cl.throttle/" + words[2] + "/" + words[3] + "/" + words[4]
+	return c.decide(ctx, limit, key, words, throttled, c.timeout(), 0)
 }
 
 // Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing.
@@ -171,7 +182,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, cost string) (Se
 	nodes := append([]*node(nil), c.nodes...)
 	sort.SliceStable(nodes, func(i, j int) bool { return nodes[i].address == decision.Node && nodes[j].address != decision.Node })
 	words := []string{"BRIGADE.SETTLE", decision.Reservation, cost}
-	_, answer, err := c.ask(ctx, nodes, words, settling, 0)
+	_, answer, err := c.ask(ctx, nodes, "", words, settling, 0)
 	if wrong, is := err.(*RequestError); is && wrong.Code == "CONFLICT" {
 		return Settlement{}, nil
 	} else if is && strings.Contains(wrong.Message, "no such reservation") {
@@ -207,13 +218,17 @@ func (c *Client) timeout() time.Duration {
 	return time.Duration(c.options.TimeoutMs) * time.Millisecond
 }
 
-func (c *Client) decide(ctx context.Context, words []string, read func([]any) Decision, timeout, wait time.Duration) (Decision, error) {
-	node, answer, err := c.ask(ctx, c.inOrder(), words, timeout, wait)
+func (c *Client) decide(ctx context.Context, limit, key string, words []string, read func([]any) Decision,
+	timeout, wait time.Duration) (Decision, error) {
+	node, answer, err := c.ask(ctx, c.inOrder(limit, key), limit, words, timeout, wait)
 	if err != nil {
 		return Decision{}, err
 	}
 	if answer == nil {
 		return c.NoDecision(), nil
+	}
+	if c.routes != nil {
+		c.routes.decided(limit)
 	}
 	decision := read(answer)
 	decision.Decided, decision.Node = true, node.address
@@ -221,8 +236,9 @@ func (c *Client) decide(ctx context.Context, words []string, read func([]any) De
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-// what the request may wait for tokens.
-func (c *Client) ask(ctx context.Context, nodes []*node, words []string, timeout, wait time.Duration) (*node, []any, error) {
+// what the request may wait for tokens. The route of the limit is fetched on the way when it is due.
+func (c *Client) ask(ctx context.Context, nodes []*node, limit string, words []string,
+	timeout, wait time.Duration) (*node, []any, error) {
 	ends := time.Now().Add(wait + timeout)
 	for i := 0; i < len(nodes); i++ {
 		node := nodes[i]
@@ -244,7 +260,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, words []string, timeout
 		}
 		var answer any = unsent{}
 		for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
-			answer = node.connection(c.options, patience, wait > 0).ask(ctx, try, waiting+patience)
+			connection := node.connection(c.options, patience, wait > 0)
+			c.fetchRoute(connection, node, limit, patience)
+			answer = connection.await(ctx, connection.send(try), waiting+patience)
 		}
 		if answer == nil && ctx.Err() != nil { // not the node's fault
 			break
@@ -272,9 +290,21 @@ func (c *Client) ask(ctx context.Context, nodes []*node, words []string, timeout
 	return nil, nil, ctx.Err()
 }
 
-// inOrder puts nodes that failed last, but for one request after leftAlone, which finds out how they are.
-func (c *Client) inOrder() []*node {
+func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {
+	if routes := c.routes; routes != nil && routes.beginQuery(limit, n, time.Now()) {
+		query := connection.send([]string{"CLIENT", "ROUTE", limit})
+		go func() { routes.learn(limit, n, connection.await(context.Background(), query, patience)) }()
+	}
+}
+
+// inOrder puts the key's owner first, and nodes that failed last, but for one request after leftAlone, which finds out how
+// they are.
+func (c *Client) inOrder(limit, key string) []*node {
 	now := time.Now()
+	var owner *node
+	if c.routes != nil {
+		owner = c.routes.owner(limit, key, now)
+	}
 	type ranked struct {
 		node   *node
 		failed time.Time
@@ -282,6 +312,11 @@ func (c *Client) inOrder() []*node {
 	ranks := make([]ranked, len(c.nodes))
 	for i, node := range c.nodes {
 		ranks[i] = ranked{node, node.failed()}
+		if node == owner {
+			first := ranks[i]
+			copy(ranks[1:], ranks[:i])
+			ranks[0] = first
+		}
 	}
 	rank := func(r ranked) time.Time {
 		if r.failed.After(now) {

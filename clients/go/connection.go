@@ -129,9 +129,8 @@ func (c *connection) send(words []string) *request {
 	return r
 }
 
-// ask returns the answer; nil: there was none in time.
-func (c *connection) ask(ctx context.Context, words []string, patience time.Duration) any {
-	r := c.send(words)
+// await returns the answer; nil: there was none in time.
+func (c *connection) await(ctx context.Context, r *request, patience time.Duration) any {
 	for {
 		due := time.Now().Add(patience)
 		timer := time.NewTimer(patience)

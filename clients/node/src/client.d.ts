@@ -5,6 +5,7 @@ export interface Options {
   undecided?: 'admit' | 'refuse';
   token?: string;
   tls?: ConnectionOptions;
+  routeKeys?: boolean;
 }
 
 export interface Decision {

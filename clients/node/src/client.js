@@ -3,6 +3,7 @@ const {Node} = require('./connection');
 const {costWord} = require('./costs');
 const {keyWord} = require('./keys');
 const {Failure, encode} = require('./resp');
+const {Routes} = require('./routes');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const SETTLING_MS = 2000; // for a settlement: it has to reach whoever decided
@@ -19,14 +20,18 @@ class RequestError extends Error {
 }
 
 class Client {
+  #routes; // undefined: every request goes to the first node that works
+
   // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
   // 'refuse' when no node decides. `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
-  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls} = {}) {
+  // `routeKeys`: whether a key is sent to the one of `nodes` that owns it.
+  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true} = {}) {
     if (!['admit', 'refuse'].includes(undecided)) {
       throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
     }
     this.nodes = shuffled((Array.isArray(nodes) ? nodes : nodes.split(',')).map((address) => new Node(address)));
+    if (routeKeys && this.nodes.length > 1) this.#routes = new Routes(this.nodes);
     this.timeoutMs = timeoutMs;
     this.admitUndecided = undecided === 'admit';
     this.connecting = {token, tls};
@@ -38,21 +43,26 @@ class Client {
   // Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were used
   // already, and are taken below zero, too.
   async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false} = {}) {
-    const words = ['BRIGADE.ACQUIRE', limit, ...options(key, cost, priority, id)];
+    const bucket = keyWord(key ?? '');
+    const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id)];
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     // Whoever is asked second charges it as well.
-    return this.#decide(words, acquired, waitMs, charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs);
+    const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
+    return this.#decide(limit, bucket, words, acquired, waitMs, timeoutMs);
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
   async peek(limit, {key, cost = 1, priority} = {}) {
-    return this.#decide(['BRIGADE.PEEK', limit, ...options(key, cost, priority)], acquired);
+    const bucket = keyWord(key ?? '');
+    return this.#decide(limit, bucket, ['BRIGADE.PEEK', limit, ...options(bucket, cost, priority)], acquired);
   }
 
   // A bucket of maxBurst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared.
   async throttle(key, maxBurst, count, period, quantity = 1) {
-    return this.#decide(['CL.THROTTLE', keyWord(key), maxBurst, count, period, quantity], throttled);
+    const bucket = keyWord(key);
+    const limit = `cl.throttle/${maxBurst}/${count}/${period}`;
+    return this.#decide(limit, bucket, ['CL.THROTTLE', bucket, maxBurst, count, period, quantity], throttled);
   }
 
   // Gives back what `cost` left of a reservation. Does nothing when the decision reserved nothing.
@@ -84,14 +94,18 @@ class Client {
     for (const node of this.nodes) node.close();
   }
 
-  async #decide(words, read, waitMs = 0, timeoutMs = this.timeoutMs) {
-    const found = await this.#ask(this.#inOrder(), words, timeoutMs, waitMs);
-    return found ? {decided: true, ...read(found.answer), node: found.node.address} : this.undecided();
+  async #decide(limit, key, words, read, waitMs = 0, timeoutMs = this.timeoutMs) {
+    const now = performance.now();
+    const owner = this.#routes?.owner(limit, key, now);
+    const found = await this.#ask(this.#inOrder(now, owner), words, timeoutMs, waitMs, limit, owner);
+    if (!found) return this.undecided();
+    this.#routes?.decided(limit);
+    return read(found.answer, found.node.address);
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
-  // the request may wait for tokens.
-  async #ask(nodes, words, timeoutMs, waitMs = 0) {
+  // the request may wait for tokens. The route of `limit` is fetched on the way when it is due.
+  async #ask(nodes, words, timeoutMs, waitMs = 0, limit = undefined, owner = undefined) {
     let left = waitMs + timeoutMs;
     for (const [i, node] of nodes.entries()) {
       const waiting = Math.max(0, left - timeoutMs);
@@ -101,6 +115,9 @@ class Client {
       const request = encode([...words, ...waits]); // may throw: then no connection waits for an answer
       const connection = node.connection(this.connecting, patience, waitMs > 0);
       const begun = performance.now();
+      if (this.#routes?.beginQuery(limit, node, begun)) {
+        connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience).then((reply) => this.#routes.learn(limit, node, reply));
+      }
       const answer = await connection.ask(request, waiting + patience);
       left -= Math.min(performance.now() - begun, waiting + patience); // more is the time of a program that was busy
       if (answer === undefined || answer.code === 'UNAVAILABLE') {
@@ -117,10 +134,10 @@ class Client {
     return undefined;
   }
 
-  // Nodes that failed come last, but for one request after LEFT_ALONE_MS, which finds out how they are.
-  #inOrder() {
-    const now = performance.now();
-    const rank = (node) => (node.failedUntil > now ? node.failedUntil : 0);
+  // The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE_MS, which finds out how
+  // they are.
+  #inOrder(now, owner) {
+    const rank = (node) => (node.failedUntil > now ? node.failedUntil : node === owner ? -1 : 0);
     const nodes = [...this.nodes].sort((a, b) => rank(a) - rank(b));
     if (nodes[0].failedUntil) nodes[0].failedUntil = now + LEFT_ALONE_MS;
     return nodes;
@@ -128,18 +145,24 @@ class Client {
 }
 
 function options(key, cost, priority, id) {
-  const named = {KEY: keyWord(key ?? ''), COST: costWord(cost), PRIORITY: priority, ID: keyWord(id ?? '')};
-  return Object.entries(named).filter(([, value]) => value !== undefined && value !== null && value.length !== 0).flat();
+  const words = [];
+  const add = (name, value) => value !== undefined && value !== null && value.length !== 0 && words.push(name, value);
+  add('KEY', key);
+  add('COST', costWord(cost));
+  add('PRIORITY', priority);
+  add('ID', keyWord(id ?? ''));
+  return words;
 }
 
-function acquired([admitted, remaining, retryAfterMs, source, reservation]) {
-  return {admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation};
+function acquired([admitted, remaining, retryAfterMs, source, reservation], node) {
+  return {decided: true, admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation, node};
 }
 
-function throttled([limited, , remaining, retryAfter, resetAfter]) {
+function throttled([limited, , remaining, retryAfter, resetAfter], node) {
   // -1 means both here: it was admitted, or it never can be.
   const retryAfterMs = retryAfter >= 0 ? 1000 * retryAfter : limited ? -2 : -1;
-  return {admitted: !limited, remaining, retryAfterMs, resetAfterMs: 1000 * resetAfter, source: 'home', reservation: null};
+  return {decided: true, admitted: !limited, remaining, retryAfterMs, resetAfterMs: 1000 * resetAfter, source: 'home',
+    reservation: null, node};
 }
 
 function shuffled(nodes) {

@@ -106,6 +106,8 @@ class Node {
     this.host = parts[1].replace(/^\[(.*)\]$/, '$1');
     this.port = Number(parts[2]);
     this.failedUntil = 0; // 0: it answered last time
+    this.id = ''; // this and idExpires are kept by Routes
+    this.idExpires = 0;
     this.connections = [];
   }
 

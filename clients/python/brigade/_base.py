@@ -9,6 +9,7 @@ import typing
 from ._costs import cost_word, whole_word
 from ._keys import key_bytes
 from ._resp import Failure
+from ._routes import Routes
 
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
@@ -58,6 +59,7 @@ class Node:
         self.address = address.strip()
         self.host, self.port = host.strip("[]"), int(port)
         self.failed_until = 0.0  # 0: it answered last time
+        self.id, self.id_expires = "", 0.0  # kept by Routes
         self.connections = []  # Client: those that wait for a request; AsyncClient: all
 
     def close(self):
@@ -73,20 +75,22 @@ class Ask(typing.NamedTuple):
     connecting: float
     answering: float
     alone: bool  # it may wait for long: no other request should wait behind it
+    route: object  # a limit for which CLIENT ROUTE is sent before the words; None: none
 
 
 class BaseClient:
     """`nodes`: the addresses that the nodes have for --redis, as a list or with commas; the order is each client's own,
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
     "refuse" when no node decides. `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
-    in the clear."""
+    in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it."""
 
-    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None):
+    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True):
         if undecided not in ("admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
         addresses = nodes.split(",") if isinstance(nodes, str) else nodes
         self._nodes = [Node(address) for address in addresses]
         random.shuffle(self._nodes)
+        self._routes = Routes(self._nodes) if route_keys and len(self._nodes) > 1 else None
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided == "admit"
         self._token = token
@@ -97,19 +101,24 @@ class BaseClient:
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
         used already, and are taken below zero, too."""
+        key = _optional_key(key)
         words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge
         # Whoever is asked second charges it as well.
-        return self._run(self._decide(words, _acquired, wait_ms / 1000, max(CHARGING, self._timeout) if charge else self._timeout))
+        timeout = max(CHARGING, self._timeout) if charge else self._timeout
+        return self._run(self._decide(limit, key, words, _acquired, wait_ms / 1000, timeout))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
-        return self._run(self._decide(["BRIGADE.PEEK", limit, *_options(key, cost, priority)], _acquired))
+        key = _optional_key(key)
+        return self._run(self._decide(limit, key, ["BRIGADE.PEEK", limit, *_options(key, cost, priority)], _acquired))
 
     def throttle(self, key, max_burst, count, period, quantity=1):
         """A bucket of max_burst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared."""
-        numbers = map(whole_word, (max_burst, count, period, quantity))
-        return self._run(self._decide(["CL.THROTTLE", key_bytes(key), *numbers], _throttled))
+        numbers = [whole_word(number) for number in (max_burst, count, period, quantity)]
+        key = key_bytes(key)
+        limit = f"cl.throttle/{numbers[0]}/{numbers[1]}/{numbers[2]}"
+        return self._run(self._decide(limit, key, ["CL.THROTTLE", key, *numbers], _throttled))
 
     def settle(self, decision, cost):
         """Gives back what `cost` left of a reservation. Does nothing when the decision reserved nothing."""
@@ -126,9 +135,15 @@ class BaseClient:
 
     # Generators: they yield an Ask and are sent the node's answer, None if there was none. _run() does what they ask.
 
-    def _decide(self, words, read, wait=0.0, timeout=None):
-        node, answer = yield from self._ask(self._in_order(), words, timeout or self._timeout, wait)
-        return self.undecided() if node is None else read(answer, node.address)
+    def _decide(self, limit, key, words, read, wait=0.0, timeout=None):
+        now = time.monotonic()
+        nodes = self._in_order(now, self._routes and self._routes.owner(limit, key, now))
+        node, answer = yield from self._ask(nodes, words, timeout or self._timeout, wait, limit if self._routes else None)
+        if node is None:
+            return self.undecided()
+        if self._routes:
+            self._routes.decided(limit)
+        return read(answer, node.address)
 
     def _settle(self, decision, cost):
         if decision.reservation is None:
@@ -147,9 +162,9 @@ class BaseClient:
             return Settlement(settled=False)
         return Settlement(True, *answer)
 
-    def _ask(self, nodes, words, timeout, wait=0.0):
+    def _ask(self, nodes, words, timeout, wait=0.0, limit=None):
         """The first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-        what the request may wait for tokens."""
+        what the request may wait for tokens. `limit`: whose route is fetched on the way when it is due."""
         left = wait + timeout
         nodes = list(nodes)
         for i, node in enumerate(nodes):
@@ -159,7 +174,8 @@ class BaseClient:
                 break
             waits = ["WAIT", int(waiting * 1000)] if wait else []
             begun = time.monotonic()
-            answer = yield Ask(node, words + waits, patience, waiting + patience, wait > 0)
+            route = limit if limit is not None and self._routes.begin_query(limit, node, begun) else None
+            answer = yield Ask(node, words + waits, patience, waiting + patience, wait > 0, route)
             left -= min(time.monotonic() - begun, waiting + patience)  # more is the time of a program that was busy
             code = answer.code if isinstance(answer, Failure) else None
             if answer is None or code == "UNAVAILABLE":
@@ -174,10 +190,14 @@ class BaseClient:
             self._count("failovers")
         return None, None
 
-    def _in_order(self):
-        """Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they are."""
-        now = time.monotonic()
-        nodes = sorted(self._nodes, key=lambda node: node.failed_until if node.failed_until > now else 0.0)
+    def _in_order(self, now, owner):
+        """The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they
+        are."""
+        nodes = self._nodes.copy()
+        if owner:
+            nodes.remove(owner)
+            nodes.insert(0, owner)
+        nodes.sort(key=lambda node: node.failed_until if node.failed_until > now else 0.0)
         if nodes[0].failed_until:
             nodes[0].failed_until = now + LEFT_ALONE
         return nodes
@@ -187,10 +207,16 @@ class BaseClient:
             self._counts[what] += 1
 
 
+def _optional_key(key):
+    return b"" if key is None else key_bytes(key)
+
+
 def _options(key, cost, priority, id=None):
-    key, id = (None if one is None else key_bytes(one) or None for one in (key, id))
-    options = {"KEY": key, "COST": cost_word(cost), "PRIORITY": priority, "ID": id}
-    return [word for name, value in options.items() if value is not None and value != "" for word in (name, value)]
+    words = ["KEY", key] if key else []
+    for name, value in (("COST", cost_word(cost)), ("PRIORITY", priority), ("ID", _optional_key(id) or None)):
+        if value is not None and value != "":
+            words += (name, value)
+    return words
 
 
 def forbids_key(error):

@@ -32,7 +32,14 @@ class AsyncClient(BaseClient):
             except StopIteration as end:
                 return end.value
             request = encode(ask.words)  # may raise: then no connection waits for an answer
-            answer = await self._connection(ask).ask(request, ask.answering)
+            connection = self._connection(ask)
+            if ask.route is not None:
+                self._fetch_route(connection, ask)
+            answer = await connection.ask(request, ask.answering)
+
+    def _fetch_route(self, connection, ask):
+        reply = connection.ask(encode(["CLIENT", "ROUTE", ask.route]), ask.connecting)
+        reply.add_done_callback(lambda _: self._routes.learn(ask.route, ask.node, reply.result()))
 
     def _connection(self, ask):
         connections = ask.node.connections = [c for c in ask.node.connections if not c.closed]

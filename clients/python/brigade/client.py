@@ -58,14 +58,18 @@ class Client(BaseClient):
             connection.settimeout(_left(begun, ask.connecting))
             connection = self._tls.wrap_socket(connection, server_hostname=ask.node.host)
         if self._token:
-            logged_in = _talk(connection, ["AUTH", self._token], _left(begun, ask.connecting))
+            [logged_in] = _talk(connection, [["AUTH", self._token]], _left(begun, ask.connecting))
             if isinstance(logged_in, Failure) and logged_in.code not in ("ERR", "UNAVAILABLE"):  # ERR: it has no users
                 connection.close()
                 raise RequestError(logged_in)
         return self._on(connection, ask, begun)
 
     def _on(self, connection, ask, begun):
-        answer = _talk(connection, ask.words, _left(begun, ask.answering))
+        if ask.route is None:
+            [answer] = _talk(connection, [ask.words], _left(begun, ask.answering))
+        else:
+            route, answer = _talk(connection, [["CLIENT", "ROUTE", ask.route], ask.words], _left(begun, ask.answering))
+            self._routes.learn(ask.route, ask.node, route)
         if isinstance(answer, Failure) and answer.moves:
             connection.close()
             ask.node.close()  # so may the others
@@ -80,22 +84,25 @@ def _left(begun, seconds):
     return max(0.001, begun + seconds - time.monotonic())
 
 
-def _talk(connection, words, seconds):
-    """A connection is used again only after a whole answer: what comes late must not answer the next request."""
+def _talk(connection, commands, seconds):
+    """A connection is used again only after all answers: what comes late must not answer the next request."""
     ends = time.monotonic() + seconds
     data = b""
-    found = None
+    answers = []
     try:
         connection.settimeout(seconds)
-        connection.sendall(encode(words))
-        while found is None:
+        connection.sendall(b"".join(map(encode, commands)))
+        while len(answers) < len(commands):
+            if found := data and decode(data):
+                answers.append(found[0])
+                data = data[found[1]:]
+                continue
             connection.settimeout(max(0.001, ends - time.monotonic()))
             part = connection.recv(4096)
             if not part:
                 raise ConnectionError("closed by the node")
             data += part
-            found = decode(data)
     except BaseException:
         connection.close()
         raise
-    return found[0]
+    return answers
