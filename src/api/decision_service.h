@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "access/access_control.h"
 #include "bucket/limit_spec.h"
@@ -23,6 +24,15 @@ enum class Protocol : std::uint8_t { kRedis, kHttp, kEnvoy };
 // Why a client may not do what it asked for: it showed no token, one of nobody, or one of a user
 // that may not.
 enum class Denial : std::uint8_t { kNoToken, kWrongToken, kNotAllowed };
+
+// What a client needs to send a limit's requests to their owners. See node::KeySpace.
+struct KeyRoute {
+  base::NodeId node;  // the one that answers
+  std::uint64_t seed = 0;
+  std::uint64_t placement = 0;
+  // By shard; zero where the leader is unknown. Empty: the limit is spread, or does not exist.
+  std::vector<base::NodeId> leaders = {};
+};
 
 // Somebody who waits for parked decisions: one connection.
 class DecisionReceiver {
@@ -82,6 +92,10 @@ class DecisionService {
   // The limit as this node knows it, valid until the next turn; null when there is none.
   [[nodiscard]] virtual const bucket::LimitSpec* declared_limit(const std::string& /*name*/) const {
     return nullptr;
+  }
+  // Returns the route of a declared limit or of one of CL.THROTTLE; nullopt before there is a node.
+  [[nodiscard]] virtual std::optional<KeyRoute> route(std::string_view /*limit*/) const {
+    return std::nullopt;
   }
   // A proxy at this address got no decision about its visitor.
   virtual void undecided(std::string_view /*address*/, std::string_view /*why*/) {}

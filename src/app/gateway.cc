@@ -5,6 +5,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::app {
 namespace {
 
@@ -261,6 +263,22 @@ const bucket::LimitSpec* Gateway::declared_limit(const std::string& name) const 
   }
   const auto found = node_->limits().find(name);
   return found == node_->limits().end() ? nullptr : &found->second.spec;
+}
+
+std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
+  if (node_ == nullptr) {
+    return std::nullopt;
+  }
+  const node::NodeConfig& config = node_->config();
+  const node::KeySpace keys(limit, config.key_seed);
+  api::KeyRoute route{.node = config.id, .seed = keys.seed(), .placement = keys.placement()};
+  const bucket::LimitSpec* const spec = declared_limit(std::string(limit));
+  const bool has_owner = spec != nullptr ? !bucket::has_shares(bucket::kind_of(*spec))
+                                         : limit.starts_with(bucket::kImplicitNames);
+  for (std::uint32_t shard = 0; has_owner && shard < config.shards; ++shard) {
+    route.leaders.push_back(node_->leader_of(base::ShardId(shard)));
+  }
+  return route;
 }
 
 void Gateway::undecided(std::string_view address, std::string_view why) {

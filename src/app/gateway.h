@@ -82,6 +82,7 @@ class Gateway final : public api::DecisionService {
                       std::string_view why) override;
   bool is_per_key(const std::string& limit) const override;
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
+  [[nodiscard]] std::optional<api::KeyRoute> route(std::string_view limit) const override;
   void undecided(std::string_view address, std::string_view why) override;
   bool ready() const override;
   std::string not_ready_because() const override;

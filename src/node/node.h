@@ -113,6 +113,8 @@ class Node {
   [[nodiscard]] ClusterVersion version() const;
   [[nodiscard]] const NodeConfig& config() const { return config_; }
   [[nodiscard]] const Replicas& replicas() const { return replicas_; }
+  // The leader that this node would forward a request to; zero when it knows none.
+  [[nodiscard]] NodeId leader_of(ShardId shard) const { return outbox_.leaders().leader(shard); }
   // Requests decided here as a shard's leader, for this node and for others, since it began.
   [[nodiscard]] std::uint64_t decided() const { return replica_host_.decided(); }
   [[nodiscard]] const ConfigsByName& limits() const { return limits_.configs(); }

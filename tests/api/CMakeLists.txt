@@ -18,6 +18,7 @@ brigade_test(api
     redis/redis_acquire_test.cc
     redis/redis_connection_test.cc
     redis/redis_http_test.cc
+    redis/redis_route_test.cc
     redis/redis_settle_test.cc
     redis/redis_throttle_test.cc
     redis/redis_users_test.cc

@@ -47,6 +47,7 @@ class ScriptedService final : public DecisionService, public AdminService {
   std::vector<std::string> refused;            // clients, "address: why"
   std::vector<std::string> unanswered_checks;  // likewise, proxies
   std::set<std::string> per_key;
+  std::optional<KeyRoute> key_route;
   std::vector<std::function<void(const node::AdminReply&)>> unanswered;
   std::vector<Denial> denials;
   const access::AccessControl* users = nullptr;  // before sessions begin
@@ -97,6 +98,7 @@ class ScriptedService final : public DecisionService, public AdminService {
   void refused_client(Protocol, std::string_view address, std::string_view why) override {
     refused.push_back(std::string(address) + ": " + std::string(why));
   }
+  std::optional<KeyRoute> route(std::string_view) const override { return key_route; }
   bool is_per_key(const std::string& limit) const override { return per_key.contains(limit); }
   void undecided(std::string_view address, std::string_view why) override {
     unanswered_checks.push_back(std::string(address) + ": " + std::string(why));

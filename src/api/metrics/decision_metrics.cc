@@ -76,6 +76,7 @@ void DecisionMetrics::decided(Protocol protocol, std::string_view limit,
         (cost - refused).as_double();
     counters.tokens.at(1) += refused.as_double();
   }
+  forwarded_ += decision.decided_by ? 1U : 0U;
   latency_.at(index(protocol)).record(took);
   recent_.at(index(protocol)).record(took);
 }
@@ -205,6 +206,9 @@ std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) con
   out.family("brigade_checks_undecided_total", "counter",
              "Questions of proxies that got no decision: most let their visitors through then.");
   out.sample({}, static_cast<double>(undecided_));
+  out.family("brigade_forwarded_decisions_total", "counter",
+             "Requests for one limit that this node forwarded to the owner of their bucket.");
+  out.sample({}, static_cast<double>(forwarded_));
   std::size_t dropped = 0;
   for (const SampledFamily& family : sampled) {
     out.family(family.name, family.counter ? "counter" : "gauge", family.help);

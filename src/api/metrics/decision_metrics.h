@@ -107,6 +107,7 @@ class DecisionMetrics {
   std::array<Histogram, kProtocols> recent_;
   std::array<std::array<std::uint64_t, kDenials>, kProtocols> denials_{};
   std::uint64_t undecided_ = 0;
+  std::uint64_t forwarded_ = 0;
 };
 
 }  // namespace brigade::api

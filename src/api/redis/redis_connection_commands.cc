@@ -7,6 +7,7 @@
 
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
+#include "base/hex.h"
 
 namespace brigade::api {
 namespace {
@@ -31,6 +32,13 @@ access::Permission needed_by(std::string_view name) {
   }
   return std::any_of(kForUsers.begin(), kForUsers.end(), is_name) ? access::Permission::kAny
                                                                   : access::Permission::kDecide;
+}
+
+// With the seed of the key hash, a user could make up a key that collides with somebody else's.
+// A user who may read knows it already: it follows from the cluster's id.
+bool may_know_seed(const access::User& user) {
+  return user.may.allow(access::Permission::kRead) ||
+         (user.may.allow(access::Permission::kDecide) && user.limits.empty() && user.keys.empty());
 }
 
 }  // namespace
@@ -168,6 +176,8 @@ void RedisSession::client() {
              " age=0 idle=0 flags=N db=0 sub=0 psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 "
              "oll=0 omem=0 tot-mem=0 resp=" +
              (resp3_ ? "3\n" : "2\n"));
+  } else if (is_what("ROUTE") && args_.size() == 3) {
+    route(args_[2]);
   } else if (is_what("GETREDIR")) {
     add_number(-1);
   } else if (std::any_of(kIdleSettings.begin(), kIdleSettings.end(), is_what) ||
@@ -175,8 +185,42 @@ void RedisSession::client() {
     add("+OK\r\n");
   } else {
     add_error("ERR unknown subcommand or wrong number of arguments for 'CLIENT " +
-              std::string(what.substr(0, 64)) + "'; expected ID, GETNAME, SETNAME name or INFO");
+              std::string(what.substr(0, 64)) +
+              "'; expected ID, GETNAME, SETNAME name, INFO or ROUTE limit");
   }
+}
+
+// A subcommand of CLIENT, because older nodes refuse those without a warning in their log.
+void RedisSession::route(std::string_view limit) {
+  // Clients ask by themselves, so a refusal does not count as a denied request.
+  if (caller_.restricted() && !may_know_seed(caller_.user())) {
+    add_error("NOPERM routes are told to users who may read, or decide on all limits and keys");
+    return;
+  }
+  if (caller_.restricted()) {
+    const bool implicit = limit.starts_with(bucket::kImplicitNames);
+    if (const auto refusal =
+            access::limit_refusal(caller_.user(), implicit ? access::kThrottleLimit : limit)) {
+      add_error("NOPERM " + *refusal);
+      return;
+    }
+  }
+  const auto route = service_.route(limit);
+  if (!route) {
+    add_error("UNAVAILABLE this node has not joined a cluster yet");
+    return;
+  }
+  std::string leaders;
+  for (std::size_t shard = 0; shard < route->leaders.size(); ++shard) {
+    leaders += shard > 0 ? "," : "";
+    leaders += route->leaders[shard] ? base::text(route->leaders[shard]) : "-";
+  }
+  constexpr int kDigits = 16;
+  add("*4\r\n");
+  add_bulk(base::text(route->node));
+  add_bulk(base::hex(route->seed, kDigits));
+  add_bulk(base::hex(route->placement, kDigits));
+  add_bulk(leaders);
 }
 
 // No command is described: none has keys that a client would have to route by.

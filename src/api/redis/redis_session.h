@@ -108,6 +108,7 @@ class RedisSession final : public DecisionReceiver {
   void auth();
   void execute_common(std::string_view name);
   void client();
+  void route(std::string_view limit);
   void command();
   void config();
   void info();

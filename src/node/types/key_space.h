@@ -55,6 +55,9 @@ class KeySpace {
   [[nodiscard]] ShardId home(const KeyHash& key, std::uint32_t shards) const {
     return ShardMap::home_of(placement_, key, shards);
   }
+  // Clients compute hash() and home() from these two, to send a key to its owner.
+  [[nodiscard]] std::uint64_t seed() const { return seed_; }
+  [[nodiscard]] std::uint64_t placement() const { return placement_; }
 
  private:
   static constexpr std::uint64_t kSeed = 0x6b65792d68617368;
