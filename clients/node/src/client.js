@@ -111,9 +111,11 @@ class Client {
       const waiting = Math.max(0, left - timeoutMs);
       const patience = (left - waiting) / (i + 1 < nodes.length ? 2 : 1);
       if (patience <= 0) break;
-      const waits = waitMs ? ['WAIT', Math.floor(waiting)] : [];
-      const request = encode([...words, ...waits]); // may throw: then no connection waits for an answer
-      const connection = node.connection(this.connecting, patience, waitMs > 0);
+      // May throw: then no connection waits for an answer.
+      const request = encode(waitMs ? [...words, 'WAIT', Math.floor(waiting)] : words);
+      // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
+      const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
+      const connection = node.connection(this.connecting, patience, waitMs > 0, batch);
       const begun = performance.now();
       if (this.#routes?.beginQuery(limit, node, begun)) {
         connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience).then((reply) => this.#routes.learn(limit, node, reply));

@@ -1,55 +1,46 @@
 'use strict';
 const net = require('node:net');
+const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const tls = require('node:tls');
 const {Failure, decode, encode} = require('./resp');
 
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
-const STEP_MS = 10; // that a timer counts at a time
-
-// Calls `end` after `ms`, and later when this program was busy itself, since it could not read the answer: a step counts as
-// one however late it comes. Returns what calls it off.
-function after(ms, end) {
-  let timer;
-  const step = (left) => {
-    if (left <= 0) return end();
-    timer = setTimeout(step, Math.min(left, STEP_MS), left - STEP_MS);
-  };
-  step(ms);
-  return () => clearTimeout(timer);
-}
+const STEP_MS = 10; // that a connection's clock counts at a time, see #tick()
 
 class Connection {
+  #unsent = []; // requests of this turn of the event loop
+  #timer; // undefined: the clock stands still, since nothing is awaited
+  #clock = 0; // milliseconds in which answers could be read
+  #tickedAt = 0;
+  #openUntil; // on that clock; Infinity once it is open
+
   constructor(node, {token, tls: trust}, connectingMs) {
     this.pending = []; // requests in the order of their answers
     this.alone = false; // one that may wait for long: answers keep their order, others would wait for it
+    this.batch = undefined; // what its unsent requests have in common, see Node.connection()
     this.closed = false;
     this.data = null;
     this.refused = null; // the answer to a wrong token
     this.leaves = false; // its node is drained or full
     const to = {host: node.host, port: node.port, noDelay: true};
     this.socket = trust ? tls.connect({...trust, ...to}) : net.connect(to);
-    const opened = after(connectingMs, () => this.close());
-    this.socket.on(trust ? 'secureConnect' : 'connect', opened);
+    this.#openUntil = this.#deadline(connectingMs);
+    this.socket.on(trust ? 'secureConnect' : 'connect', () => (this.#openUntil = Infinity));
     this.socket.on('data', (part) => this.#receive(part));
     this.socket.on('error', () => {});
-    this.socket.on('close', () => {
-      opened();
-      this.close();
-    });
+    this.socket.on('close', () => this.close());
     if (token) this.ask(encode(['AUTH', token]), connectingMs);
     this.login = this.pending[0];
   }
 
-  // The answer; undefined: there was none in time.
+  // The answer; undefined: there was none in time. All requests of one turn of the event loop are written together.
   ask(bytes, ms) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(undefined);
-      const request = {resolve, answered: false};
-      request.inTime = after(ms, () => this.#giveUp(request));
-      this.pending.push(request);
-      this.socket.ref();
-      this.socket.write(bytes);
+      if (this.pending.length === 0) this.socket.ref();
+      this.pending.push({resolve, answered: false, until: this.#deadline(ms)});
+      if (this.#unsent.push(bytes) === 1) setImmediate(() => this.#flush());
     });
   }
 
@@ -59,14 +50,46 @@ class Connection {
   }
 
   close() {
+    this.#flush(); // a caller who does not await a charge may close at once
     this.closed = true;
+    clearTimeout(this.#timer);
     this.socket.destroy();
     for (const request of this.pending.splice(0)) this.#end(request, undefined);
   }
 
-  #giveUp(request) {
-    this.#end(request, undefined);
-    if (this.pending.every(({answered}) => answered)) this.close(); // the node gives back what it took for them
+  #flush() {
+    const requests = this.#unsent.splice(0);
+    this.batch = undefined;
+    if (requests.length === 0 || this.socket.destroyed) return;
+    const binary = requests.some(Buffer.isBuffer);
+    this.socket.write(binary ? Buffer.concat(requests.map((one) => Buffer.from(one))) : requests.join(''));
+  }
+
+  // The clock's reading in `ms` from now. Starts the clock.
+  #deadline(ms) {
+    const now = performance.now();
+    if (this.#timer === undefined) {
+      this.#tickedAt = now;
+      this.#timer = setTimeout(() => this.#tick(), Math.min(ms, STEP_MS));
+    }
+    return this.#clock + Math.min(now - this.#tickedAt, STEP_MS) + ms;
+  }
+
+  // Ends the requests whose time is over. A step counts as one however late it comes: a program that is busy itself could
+  // not read the answers, and must not take its nodes for dead.
+  #tick() {
+    const now = performance.now();
+    this.#clock += Math.min(now - this.#tickedAt, STEP_MS);
+    this.#tickedAt = now;
+    let next = Infinity;
+    for (const request of this.pending) {
+      if (request.until <= this.#clock) this.#end(request, undefined);
+      else next = Math.min(next, request.until);
+    }
+    const abandoned = this.pending.length > 0 && this.pending.every(({answered}) => answered);
+    if (abandoned || this.#openUntil <= this.#clock) return this.close(); // the node gives back what it took for them
+    const wait = Math.min(next - this.#clock, this.#openUntil - this.#clock, STEP_MS);
+    this.#timer = this.pending.length > 0 ? setTimeout(() => this.#tick(), Math.ceil(wait)) : undefined;
   }
 
   #receive(part) {
@@ -92,7 +115,6 @@ class Connection {
   }
 
   #end(request, answer) {
-    request.inTime();
     request.answered = true;
     request.resolve(answer);
   }
@@ -111,8 +133,11 @@ class Node {
     this.connections = [];
   }
 
-  // `alone`: for a request that may wait for long.
-  connection(options, connectingMs, alone) {
+  // `alone`: for a request that may wait for long. Requests with the same `batch` in one turn of the event loop share a
+  // connection and a write. Answers keep their order, so these must be requests that take about equally long.
+  connection(options, connectingMs, alone, batch) {
+    const shared = batch !== undefined && !alone && this.connections.find((one) => one.batch === batch && one.isFree);
+    if (shared) return shared;
     this.connections = this.connections.filter(({closed}) => !closed);
     const free = this.connections.filter(({isFree}) => isFree);
     const idle = free.filter(({pending}) => pending.length === 0);
@@ -123,6 +148,7 @@ class Node {
       this.connections.push(best);
     }
     best.alone = alone;
+    best.batch = batch;
     return best;
   }
 
