@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"brigade"
@@ -41,6 +42,9 @@ type call struct {
 	Workers   int      `json:"workers"`
 	Limits    []string `json:"limits"`
 	Requests  int      `json:"requests"`
+	Keys      []string `json:"keys"`
+	Peek      bool     `json:"peek"`
+	RouteKeys *bool    `json:"route_keys"`
 }
 
 var (
@@ -72,6 +76,9 @@ func open(c call) (any, error) {
 	}
 	var err error
 	client, err = brigade.NewClient(nodes, options)
+	if err == nil && c.RouteKeys != nil && !*c.RouteKeys {
+		client.DisableKeyRouting()
+	}
 	return struct{}{}, err
 }
 
@@ -100,6 +107,8 @@ func do(c call) (any, error) {
 		return client.Counts(), nil
 	case "burst":
 		return burst(c), nil
+	case "each":
+		return each(c), nil
 	case "load":
 		return load(c), nil
 	}
@@ -120,6 +129,50 @@ func burst(c call) any {
 	}
 	requests.Wait()
 	return map[string]any{"decided": decided.Load()}
+}
+
+func cpuSeconds() float64 {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e9
+}
+
+// each asks once for each key; without a limit, by Throttle. It counts the decisions of each node.
+func each(c call) any {
+	ask := func(key string) (brigade.Decision, error) {
+		if c.Limit == "" {
+			return client.Throttle(background, key, 999, 1000, 1, 1)
+		} else if c.Peek {
+			return client.Peek(background, c.Limit, brigade.Request{Key: key})
+		}
+		return client.Acquire(background, c.Limit, brigade.Request{Key: key})
+	}
+	var workers sync.WaitGroup
+	var next atomic.Int64
+	decidedBy := make([]string, len(c.Keys))
+	begun := cpuSeconds()
+	for worker := 0; worker == 0 || worker < c.Workers; worker++ {
+		workers.Add(1)
+		go func() {
+			defer workers.Done()
+			for i := int(next.Add(1)) - 1; i < len(c.Keys); i = int(next.Add(1)) - 1 {
+				decision, err := ask(c.Keys[i])
+				if err != nil {
+					panic(err)
+				}
+				decidedBy[i] = decision.Node
+			}
+		}()
+	}
+	workers.Wait()
+	cpu, nodes := cpuSeconds()-begun, map[string]int{}
+	for _, node := range decidedBy {
+		if node == "" {
+			node = "none"
+		}
+		nodes[node]++
+	}
+	return map[string]any{"cpu_s": cpu, "nodes": nodes}
 }
 
 // load has each worker ask one limit after the other, those that begin with "key" with its own number.
@@ -162,6 +215,7 @@ func load(c call) any {
 
 func main() {
 	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 64<<20)
 	out := json.NewEncoder(os.Stdout)
 	for lines.Scan() {
 		var c call

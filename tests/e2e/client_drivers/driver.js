@@ -11,8 +11,8 @@ const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
 
 const calls = {
-  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca}) {
-    client = new Client(nodes, {timeoutMs, undecided, token, tls: ca && {ca: fs.readFileSync(ca)}});
+  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys}) {
+    client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, tls: ca && {ca: fs.readFileSync(ca)}});
     return {};
   },
   async acquire({limit, wait_ms: waitMs, ...options}) {
@@ -29,6 +29,23 @@ const calls = {
   async burst({limit, requests}) {
     const decisions = await Promise.all(Array.from({length: requests}, () => client.acquire(limit)));
     return {decided: decisions.filter(({decided}) => decided).length};
+  },
+
+  // Asks once for each key; without a limit, by throttle(). Counts the decisions of each node.
+  async each({keys, limit, peek, workers = 1}) {
+    const ask = (key) => (limit ? client[peek ? 'peek' : 'acquire'](limit, {key}) : client.throttle(key, 999, 1000, 1));
+    const rest = keys.values();
+    const nodes = {};
+    const work = async () => {
+      for (const key of rest) {
+        const node = (await ask(key)).node ?? 'none';
+        nodes[node] = (nodes[node] ?? 0) + 1;
+      }
+    };
+    const begun = process.cpuUsage();
+    await Promise.all(Array.from({length: workers}, work));
+    const {user, system} = process.cpuUsage(begun);
+    return {cpu_s: (user + system) / 1e6, nodes};
   },
 
   // Each worker asks one limit after the other, those that begin with "key" with its own number.

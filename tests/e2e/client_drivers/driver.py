@@ -2,6 +2,7 @@
 driver.py sync|asyncio"""
 
 import asyncio
+import collections
 import concurrent.futures
 import json
 import ssl
@@ -56,6 +57,27 @@ class Calls:
             with concurrent.futures.ThreadPoolExecutor(requests) as pool:
                 decisions = list(pool.map(self.client.acquire, [limit] * requests))
         return {"decided": sum(decision.decided for decision in decisions)}
+
+    def each(self, keys, limit=None, peek=False, workers=1):
+        """Asks once for each key; without a limit, by throttle(). Counts the decisions of each node."""
+        call = (self.client.peek if peek else self.client.acquire) if limit else self.client.throttle
+        requests = iter([(limit, key) if limit else (key, 999, 1000, 1) for key in keys])
+        nodes = []
+
+        async def work():
+            for request in requests:
+                nodes.append((await call(*request)).node)
+
+        async def all_workers():
+            await asyncio.gather(*(work() for _ in range(workers)))
+
+        begun = time.process_time()
+        if self.loop:
+            asyncio.run_coroutine_threadsafe(all_workers(), self.loop).result()
+        else:
+            with concurrent.futures.ThreadPoolExecutor(workers) as pool:
+                nodes = sum(pool.map(lambda _: [call(*request).node for request in requests], range(workers)), [])
+        return {"cpu_s": time.process_time() - begun, "nodes": collections.Counter(node or "none" for node in nodes)}
 
     def load(self, seconds, workers, limits):
         """Each worker asks one limit after the other, those that begin with "key" with its own number."""

@@ -1,0 +1,64 @@
+"""Builds and starts the programs of client_drivers/, which let a test use the client package of each language."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+from skips import skip_part
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+HERE = pathlib.Path(__file__).resolve().parent / "client_drivers"
+GO_DRIVER = ROOT / "build/go_client_driver"
+
+
+class Driver:
+    """A program that does with one language's client what it is told, a JSON object a line."""
+
+    def __init__(self, name, command, **environment):
+        self.name = name
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                        env={**os.environ, **environment})
+
+    def do(self, call, **words):
+        self.process.stdin.write(json.dumps({"do": call, **words}) + "\n")
+        self.process.stdin.flush()
+        line = self.process.stdout.readline()
+        assert line, f"{self.name}: ended with {self.process.wait()} at {call} {words}"
+        return json.loads(line)
+
+    def end(self):
+        self.process.stdin.close()
+        self.process.wait(timeout=60)
+
+
+DRIVERS = {
+    "python": [sys.executable, HERE / "driver.py", "sync"],
+    "asyncio": [sys.executable, HERE / "driver.py", "asyncio"],
+    "node": ["node", HERE / "driver.js"],
+    "go": [GO_DRIVER],
+}
+
+
+def build(all_packages=False):
+    """Asks no proxy for modules or compilers. False: there is no Go."""
+    if not shutil.which("go"):
+        GO_DRIVER.unlink(missing_ok=True)
+        return False
+    environment = {**os.environ, "GOPROXY": "off", "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false"}
+    subprocess.run(["go", "build", "-o", GO_DRIVER, "."], cwd=HERE, check=True, env=environment)
+    if all_packages:
+        subprocess.run(["go", "build", "./..."], cwd=ROOT / "clients/go", check=True, env=environment)
+    return True
+
+
+def drivers():
+    found = []
+    for name, command in DRIVERS.items():
+        if shutil.which(command[0]):
+            found.append(Driver(name, command, PYTHONPATH=str(ROOT / "clients/python")))
+        else:
+            skip_part(f"the {name} client", f"{name} is not installed")
+    return found
