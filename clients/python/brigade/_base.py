@@ -76,6 +76,7 @@ class Ask(typing.NamedTuple):
     answering: float
     alone: bool  # it may wait for long: no other request should wait behind it
     route: object  # a limit for which CLIENT ROUTE is sent before the words; None: none
+    batch: object  # requests with equal values take about equally long, and may share a write; None: with no other
 
 
 class BaseClient:
@@ -137,8 +138,8 @@ class BaseClient:
 
     def _decide(self, limit, key, words, read, wait=0.0, timeout=None):
         now = time.monotonic()
-        nodes = self._in_order(now, self._routes and self._routes.owner(limit, key, now))
-        node, answer = yield from self._ask(nodes, words, timeout or self._timeout, wait, limit if self._routes else None)
+        owner = self._routes and self._routes.owner(limit, key, now)
+        node, answer = yield from self._ask(self._in_order(now, owner), words, timeout or self._timeout, wait, limit, owner)
         if node is None:
             return self.undecided()
         if self._routes:
@@ -162,7 +163,7 @@ class BaseClient:
             return Settlement(settled=False)
         return Settlement(True, *answer)
 
-    def _ask(self, nodes, words, timeout, wait=0.0, limit=None):
+    def _ask(self, nodes, words, timeout, wait=0.0, limit=None, owner=None):
         """The first node that answers, and its answer. Each but the last may take half of the time that is left, beside
         what the request may wait for tokens. `limit`: whose route is fetched on the way when it is due."""
         left = wait + timeout
@@ -174,8 +175,10 @@ class BaseClient:
                 break
             waits = ["WAIT", int(waiting * 1000)] if wait else []
             begun = time.monotonic()
-            route = limit if limit is not None and self._routes.begin_query(limit, node, begun) else None
-            answer = yield Ask(node, words + waits, patience, waiting + patience, wait > 0, route)
+            route = limit if self._routes and self._routes.begin_query(limit, node, begun) else None
+            # A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
+            batch = None if i or wait or limit is None else (limit, node is owner)
+            answer = yield Ask(node, words + waits, patience, waiting + patience, wait > 0, route, batch)
             left -= min(time.monotonic() - begun, waiting + patience)  # more is the time of a program that was busy
             code = answer.code if isinstance(answer, Failure) else None
             if answer is None or code == "UNAVAILABLE":

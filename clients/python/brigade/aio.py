@@ -13,6 +13,7 @@ STEP = 0.005  # seconds after which a connection looks who has waited for too lo
 
 class AsyncClient(BaseClient):
     __doc__ = BaseClient.__doc__
+    _in_flight = 0  # requests
 
     async def close(self):
         for node in self._nodes:
@@ -33,15 +34,25 @@ class AsyncClient(BaseClient):
                 return end.value
             request = encode(ask.words)  # may raise: then no connection waits for an answer
             connection = self._connection(ask)
+            if self._in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
+                connection.gather(ask.batch)
             if ask.route is not None:
                 self._fetch_route(connection, ask)
-            answer = await connection.ask(request, ask.answering)
+            self._in_flight += 1
+            try:
+                answer = await connection.ask(request, ask.answering)
+            finally:
+                self._in_flight -= 1
 
     def _fetch_route(self, connection, ask):
         reply = connection.ask(encode(["CLIENT", "ROUTE", ask.route]), ask.connecting)
         reply.add_done_callback(lambda _: self._routes.learn(ask.route, ask.node, reply.result()))
 
     def _connection(self, ask):
+        if ask.batch is not None:
+            for connection in ask.node.connections:
+                if connection.batch == ask.batch and connection.is_free():
+                    return connection
         connections = ask.node.connections = [c for c in ask.node.connections if not c.closed]
         free = [c for c in connections if c.is_free()]
         for surplus in [c for c in free if not c.pending][CONNECTIONS_MAX:]:  # left by requests that waited
@@ -60,6 +71,7 @@ class _Connection(asyncio.Protocol):
         self.alone = self.closed = False
         self.transport = None
         self.unsent = self.unread = b""
+        self.batch = None  # not None: requests are collected until the end of this turn of the loop
         self.refused = None  # the answer to a wrong token
         self.leaves = False  # its node is drained or full
         self.loop = asyncio.get_running_loop()
@@ -86,17 +98,29 @@ class _Connection(asyncio.Protocol):
         else:
             self.ticking = self.loop.call_later(STEP, self._tick)
         self.pending.append((answer, self.clock + seconds))
-        if self.transport:
-            self.transport.write(request)
-        else:
-            self.unsent += request
+        self.unsent += request
+        if self.batch is None:
+            self._write()
         return answer
+
+    def gather(self, batch):
+        """Collects the requests of this turn of the loop for one write."""
+        if self.batch is None:
+            self.batch = batch
+            self.loop.call_soon(self._write)
+
+    def _write(self):
+        self.batch = None
+        if self.transport and self.unsent and not self.closed:
+            self.transport.write(self.unsent)
+            self.unsent = b""
 
     def is_free(self):
         """Whether it may be asked more: an answer that is late holds up those behind it."""
         return not (self.closed or self.alone or self.refused or self.leaves or self.pending and self.pending[0][0].done())
 
     def close(self):
+        self._write()
         self.closed = True
         self.opening.cancel()
         if self.transport:
@@ -125,9 +149,10 @@ class _Connection(asyncio.Protocol):
         if self.closed:
             transport.abort()
         else:
-            transport.write(self.unsent)
+            self._write()
 
     def connection_lost(self, _):
+        self.unsent = b""
         self.close()
 
     def data_received(self, data):
