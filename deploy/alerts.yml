@@ -17,7 +17,7 @@ groups:
         expr: sum without (state) (brigade_gossip_members{state=~"suspect|dead"}) > 0
         for: 2m
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} misses {{ $value }} members"}
+        annotations: {summary: "{{ $labels.instance }} cannot reach {{ $value }} members"}
       - alert: BrigadeNoLeader
         expr: max by (job, namespace, service, cluster, shard) (brigade_raft_leader) == 0
         for: 30s
@@ -27,7 +27,7 @@ groups:
         expr: brigade_raft_copy_broken > 0
         for: 1m
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }}'s copy of shard {{ $labels.shard }} stands still or differs: brigade shards says why"}
+        annotations: {summary: "{{ $labels.instance }}'s replica of shard {{ $labels.shard }} has halted or diverged: brigade shards says why"}
       - alert: BrigadeStoreBehind
         expr: brigade_raft_commit_index - brigade_raft_applied_index > 1000
         for: 1m
@@ -37,7 +37,7 @@ groups:
         expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result=~"no_rights|uncertain"}[1m])) > 0
         for: 3m
         labels: {severity: page}
-        annotations: {summary: "nodes without rights in limit {{ $labels.limit }}"}
+        annotations: {summary: "requests for limit {{ $labels.limit }} get no decision"}
       - alert: BrigadeChecksUndecided
         expr: rate(brigade_checks_undecided_total[5m]) > 0
         for: 5m
@@ -51,7 +51,7 @@ groups:
         expr: histogram_quantile(0.99, sum by (job, namespace, service, cluster, door, le) (rate(brigade_decision_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "1 % of the {{ $labels.door }} door's decisions take longer than {{ $value }} s"}
+        annotations: {summary: "1 % of decisions on the {{ $labels.door }} port take longer than {{ $value }} s"}
       - alert: BrigadeManyRefusals
         expr: >-
           sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="refused"}[5m]))
@@ -71,21 +71,21 @@ groups:
           increase(brigade_peer_malformed_total[10m])
           + increase(brigade_gossip_datagrams_refused_total[10m]) > 100
         labels: {severity: ticket}
-        annotations: {summary: "something that is no node talks to the peer port of {{ $labels.instance }}"}
+        annotations: {summary: "something that is not a member sends traffic to the peer port of {{ $labels.instance }}"}
       - alert: BrigadeFileNotRead
         expr: brigade_secrets_reload_failed == 1
         for: 10m
         labels: {severity: ticket}
-        annotations: {summary: "{{ $labels.instance }} cannot use what is in its {{ $labels.file }} file now"}
+        annotations: {summary: "{{ $labels.instance }} cannot reload its {{ $labels.file }} file"}
       - alert: BrigadeCertificateEnds
         expr: brigade_tls_certificate_expires_seconds < 14 * 86400
         labels: {severity: ticket}
-        annotations: {summary: "the certificate that {{ $labels.instance }} shows clients ends in {{ $value | humanizeDuration }}"}
+        annotations: {summary: "the TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"}
       - alert: BrigadeNodesInTheClear
         expr: brigade_peer_plain_connections > 0
         for: 1h
         labels: {severity: ticket}
-        annotations: {summary: "{{ $labels.instance }} has keys, and talks with {{ $value }} others in the clear"}
+        annotations: {summary: "{{ $labels.instance }} has keys, but {{ $value }} of its peer connections are plaintext"}
       - alert: BrigadeNodeSlow
         expr: brigade_gossip_health > 2
         for: 5m
@@ -95,8 +95,8 @@ groups:
         expr: brigade_load_pressed == 1
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "{{ $labels.instance }} is too busy to be given more"}
+        annotations: {summary: "{{ $labels.instance }} is overloaded"}
       - alert: BrigadeConnections
         expr: brigade_door_connections > 9000
         labels: {severity: ticket}
-        annotations: {summary: "{{ $labels.instance }} has {{ $value }} clients at its {{ $labels.door }} door"}
+        annotations: {summary: "{{ $labels.instance }} has {{ $value }} connections on its {{ $labels.door }} port"}

@@ -8,7 +8,7 @@ std::optional<std::string> Caller::login(std::string_view token) {
   const TokenHash secret = hash_of(token);
   auto user = control_->users().find(secret);
   if (user == nullptr) {
-    return fault_of(token).value_or("nobody has this token: it may have been replaced");
+    return fault_of(token).value_or("unknown access token: it may have been replaced");
   }
   user_ = std::move(user);
   secret_ = secret;

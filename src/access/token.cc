@@ -33,7 +33,7 @@ std::string make_token(const std::array<std::uint8_t, 32>& random) {
 
 std::optional<std::string> fault_of(std::string_view token) {
   if (!token.starts_with(kPrefix)) {
-    return "this is no token of Brigade: they begin with " + std::string(kPrefix);
+    return "this is not a Brigade access token: they begin with " + std::string(kPrefix);
   }
   if (token.size() != kTokenSize) {
     return std::string("this token is ") + (token.size() < kTokenSize ? "incomplete" : "too long") +

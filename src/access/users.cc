@@ -18,7 +18,7 @@ base::Result<Users> Users::make(const std::vector<User>& users, Permissions anon
                          "one that it replaces"};
     }
     if (!user.may.allow(Permission::kAny)) {
-      return base::Error{user.name + " may do nothing: give it a permission, or leave it out"};
+      return base::Error{user.name + " has no permission: give it one, or remove the user"};
     }
     made.users_.push_back(std::make_shared<const User>(user));
     for (const TokenHash& secret : user.secrets) {

@@ -71,8 +71,7 @@ void ClientCertificate::use_keys(const secure::KeyRing& keys) {
   }
   authority_ = keys.authority;
   if (const auto status = make(); !status) {
-    spdlog::error("{}; the certificate that clients were shown is good for some weeks",
-                  status.error().message);
+    spdlog::error("{}; the current certificate stays valid for some weeks", status.error().message);
   }
 }
 
@@ -138,7 +137,7 @@ void ClientCertificate::warn_of_end() const {
 
 std::vector<api::SampledFamily> sample(const ClientCertificate* certificate) {
   api::SampledFamily ends{.name = "brigade_tls_certificate_expires_seconds",
-                          .help = "Until the certificate that clients are shown ends.",
+                          .help = "Time until the certificate for clients expires.",
                           .counter = false,
                           .samples = {}};
   if (certificate != nullptr) {

@@ -41,15 +41,15 @@ void warn(const NodeOptions& options, const secure::KeyRing& keys) {
   const std::string clients = reachable(client_ports(options));
   if (!clients.empty() && !options.users.empty() && !options.tls.enabled()) {
     spdlog::warn(
-        "{}: in the clear, so that whoever can listen on that network can read tokens; --tls auto "
-        "encrypts, or --tls-cert",
+        "{}: in the clear, so anyone on that network can read tokens; encrypt with --tls auto or "
+        "--tls-cert",
         clients);
   }
   for (const std::string& address : options.envoy.listen) {
     if (is_reachable(address) && options.users.empty()) {
       spdlog::warn(
-          "--envoy {}: whoever reaches it can use up the limits of its rules; --users has it ask "
-          "for tokens",
+          "--envoy {}: whoever reaches it can use up the limits of its rules; pass --users to "
+          "require access tokens",
           address);
     }
   }
@@ -78,7 +78,7 @@ base::Status check_exposure(const NodeOptions& options, const secure::KeyRing& k
       "`brigade user new` and give every node --users FILE";
   return base::Error{(peers.empty() ? "" : peers + for_peers) + both +
                      (clients.empty() ? "" : clients + for_clients) +
-                     "; or say --insecure if that network is trusted"};
+                     "; or pass --insecure if that network is trusted"};
 }
 
 }  // namespace brigade::app

@@ -48,7 +48,7 @@ api::SampledFamily tokens(const BucketReports& buckets) {
 // What is declared.
 void add_limits(const node::Node& node, std::vector<api::SampledFamily>& families) {
   api::SampledFamily rate = gauge("brigade_limit_rate", "Tokens per second, as declared.", {});
-  api::SampledFamily burst = gauge("brigade_limit_burst", "Tokens at once, as declared.", {});
+  api::SampledFamily burst = gauge("brigade_limit_burst", "Burst in tokens, as declared.", {});
   api::SampledFamily shadow =
       gauge("brigade_limit_shadow", "1 for limits in shadow, which refuse nothing.", {});
   for (const auto& [name, config] : node.limits()) {
@@ -117,8 +117,7 @@ api::SampledFamily borrows(const node::Node& node) {
 api::SampledFamily hot_keys(const node::Node& node) {
   return gauge(
       "brigade_hot_keys",
-      "Busy keys of other leaders that this node decides by itself, as far as their limits allow "
-      "it.",
+      "Busy keys that this node decides locally with tokens leased from their owner.",
       {{.labels = {{"kind", "lease"}}, .value = static_cast<double>(node.key_borrower().count())}});
 }
 
@@ -187,10 +186,10 @@ void add_load(const node::LoadReport& load, std::vector<api::SampledFamily>& fam
   families.push_back(gauge("brigade_load_queue_seconds",
                            "How long work waited for the node's loop in the last second, at worst.",
                            {{.labels = {}, .value = load.queue_ms / 1000}}));
-  families.push_back(gauge("brigade_load_pressed",
-                           "1 while the node is too busy to be given more: its shares do not grow "
-                           "and others borrow from it first.",
-                           {{.labels = {}, .value = load.pressed ? 1.0 : 0.0}}));
+  families.push_back(gauge(
+      "brigade_load_pressed",
+      "1 while the node is overloaded: its shares do not grow and others borrow from it first.",
+      {{.labels = {}, .value = load.pressed ? 1.0 : 0.0}}));
 }
 
 }  // namespace

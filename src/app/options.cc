@@ -259,7 +259,7 @@ void add_identity_flags(CLI::App& node, NodeOptions& options) {
 
 void add_listener_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--peer", options.peer, "address for peers, TCP and UDP")->capture_default_str();
-  node.add_option("--advertise", options.advertise, "peer address that others are told");
+  node.add_option("--advertise", options.advertise, "address at which other nodes reach this one");
   node.add_option("--redis", options.redis, "Redis protocol address, or off")
       ->capture_default_str();
   node.add_option("--http", options.http, "HTTP address, or off")->capture_default_str();
@@ -278,7 +278,8 @@ void add_listener_flags(CLI::App& node, NodeOptions& options) {
       ->delimiter(',');
   node.add_option("--envoy-xds", options.envoy.xds.server,
                   "HOST:PORT of a server that sends such configuration by xDS");
-  node.add_option("--envoy-xds-node", options.envoy.xds.node, "node id that this server knows")
+  node.add_option("--envoy-xds-node", options.envoy.xds.node,
+                  "node id to present to the xDS server")
       ->capture_default_str();
   node.add_option_function<std::string>(
       "--envoy-xds-ca",
@@ -286,19 +287,22 @@ void add_listener_flags(CLI::App& node, NodeOptions& options) {
         options.envoy.xds.tls = true;
         options.envoy.xds.authority = file;
       },
-      "TLS with this server: file with the certificates to trust; it is shown that of --tls-cert");
+      "use TLS with the xDS server and trust the certificates in this file; --tls-cert is the "
+      "client certificate");
 }
 
 void add_protection_flags(CLI::App& node, NodeOptions& options) {
   using Mode = ClientTlsOptions::Mode;
   static const std::map<std::string, Mode> kModes{
       {"required", Mode::kRequired}, {"optional", Mode::kOptional}, {"auto", Mode::kAuto}};
-  node.add_option("--keys", options.keys,
-                  "file with the keys that all nodes have: protects what they say to each other");
-  node.add_option("--users", options.users,
-                  "users file: who may do what over --redis and --http (default: everybody all)");
+  node.add_option(
+      "--keys", options.keys,
+      "keys file, the same on every node: encrypts and authenticates traffic between nodes");
+  node.add_option(
+      "--users", options.users,
+      "users file: access tokens and permissions of clients (default: no authentication)");
   node.add_option("--tls-cert", options.tls.certificate,
-                  "file with the certificate that clients are shown, and its chain");
+                  "PEM file with the certificate chain for the client ports");
   node.add_option("--tls-key", options.tls.key, "file with its private key");
   node.add_option_function<std::string>(
           "--tls", [&](const std::string& text) { options.tls.mode = kModes.at(text); },
@@ -306,7 +310,7 @@ void add_protection_flags(CLI::App& node, NodeOptions& options) {
           "made from --keys)")
       ->check(CLI::IsMember(std::vector{"required", "optional", "auto"}));
   node.add_flag("--insecure", options.insecure,
-                "allow ports beyond this machine that nothing protects");
+                "allow unprotected ports that other machines can reach");
 }
 
 void add_cluster_flags(CLI::App& node, NodeOptions& options) {
@@ -319,18 +323,18 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--limits", options.limits, "limits file, applied if the cluster has none");
   node.add_option_function<std::string>(
           "--bms-term", [&](const std::string& text) { options.bms_term = *parse_duration(text); },
-          "how long one leader runs the bucket management of a shard; 0s: for ever")
+          "how long a node leads a shard before it hands over; 0s: never rotate")
       ->check(duration_validator())
       ->default_str("60s");
   node.add_option_function<std::string>(
           "--replace-after",
           [&](const std::string& text) { options.replace_after = *parse_duration(text); },
-          "how long a member may be missed before another takes over what it votes in")
+          "how long a member may be absent before other nodes take over its replicas")
       ->check(duration_validator())
       ->default_str("10m");
   node.add_option_function<std::string>(
           "--grace", [&](const std::string& text) { options.grace = *parse_duration(text); },
-          "how long this node still decides after SIGTERM, while /readyz says no")
+          "how long to keep deciding after SIGTERM while /readyz returns 503")
       ->check(duration_validator())
       ->default_str("0s");
   node.add_option_function<std::string>(
@@ -338,8 +342,8 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
           [&](const std::string& text) {
             options.on_stop = text == "leave" ? OnStop::kLeave : OnStop::kKeep;
           },
-          "keep this node's data for its next start, or leave: move it to other nodes first, where "
-          "the disk does not outlive the process")
+          "on SIGTERM, keep the data for the next start, or leave: move it to other nodes first "
+          "(for nodes without a persistent disk)")
       ->check(CLI::IsMember(std::vector{"keep", "leave"}))
       ->default_str(options.on_stop == OnStop::kLeave ? "leave" : "keep");
   node.add_option_function<std::string>(

@@ -206,7 +206,7 @@ void Runtime::tell_drain() {
     return;
   }
   if (drain == Drain::kNo) {
-    spdlog::info("drained no longer: this node takes part again");
+    spdlog::info("drain ended: this node is back in service");
   } else if (drain == Drain::kDone) {
     spdlog::info("drained: until `brigade drain --undo` or a restart this node admits nothing");
   } else {

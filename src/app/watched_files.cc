@@ -84,7 +84,7 @@ void WatchedFiles::look(bool at_once) {
 void WatchedFiles::complain(const std::string& problem) {
   if (problem != complaint_) {
     complaint_ = problem;
-    spdlog::error("{}; what it held before stays in force", problem);
+    spdlog::error("{}; the previous content stays in force", problem);
   }
 }
 
@@ -97,7 +97,7 @@ std::vector<api::SampledFamily> sample(
                             .counter = false,
                             .samples = {}};
   api::SampledFamily age{.name = "brigade_secrets_age_seconds",
-                         .help = "Since such a file was written.",
+                         .help = "Time since the keys, users or certificate file was written.",
                          .counter = false,
                          .samples = {}};
   const std::int64_t now = host::Clock::wall_ms() / 1000;

@@ -56,7 +56,7 @@ Outcome acquire_outcome(const json& answer) {
   if (admitted) {
     outcome.out = "admitted";
   } else if (number_at(answer, "retry_after_ms") <= -2) {
-    outcome.out = "refused for good: it is blocked, or the cost is more than it can ever hold";
+    outcome.out = "refused for good: the limit or key is blocked, or the cost exceeds the burst";
   } else {
     const bool charged = at(answer, "overdraft").is_number();
     outcome.out =

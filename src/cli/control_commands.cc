@@ -42,12 +42,12 @@ void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
   command.add_option("LIMIT", subject.limit, "name of the limit")->required();
   command
       .add_option("--node", subject.nodes,
-                  "the member whose bucket it is; given as HOST:PORT besides, the node to talk to")
+                  "the member to override; a value of the form HOST:PORT is the node to contact")
       ->allow_extra_args(false)
       ->each([&subject, &flags](const std::string& text) {
         (text.find(':') == std::string::npos ? subject.member : flags.node) = text;
       });
-  command.add_option("--key", subject.key, "the key that it is about, in place of a member");
+  command.add_option("--key", subject.key, "the key to override, instead of a member");
 }
 
 std::string target_of(const Subject& subject) {
@@ -64,7 +64,7 @@ std::string text_of(const Subject& subject) {
 // Nothing: it is one or the other.
 std::optional<Outcome> mistake_in(const Subject& subject) {
   if (subject.member.empty() == subject.key.empty()) {
-    return failed("expected --node with the name of the member whose bucket it is, or --key");
+    return failed("expected --node with the name of the member to override, or --key");
   }
   return std::nullopt;
 }
@@ -130,7 +130,7 @@ int set_override(const NodeFlags& flags, const Override& wanted) {
 
 void add_override_set(CLI::App& parent, int& exit_code) {
   CLI::App* command =
-      parent.add_subcommand("set", "set what one key, or one node's bucket of a limit, may have");
+      parent.add_subcommand("set", "override the rate of one key, or one node's share of a limit");
   const auto wanted = std::make_shared<Override>();
   const auto flags = add_reply_flags(*command);
   add_subject(*command, wanted->subject, *flags);
@@ -140,19 +140,19 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   settings->add_option("--max", wanted->max, "size, at most")->check(amount());
   settings->add_flag("--freeze", wanted->freeze, "keep the size as it is");
   settings->add_flag("--no-lend", wanted->no_lend, "lend nothing to other nodes");
-  settings->add_option("--rate", wanted->rate, "of a key: its rate, such as 1000/s")
+  settings->add_option("--rate", wanted->rate, "with --key: the key's rate, such as 1000/s")
       ->check(CLI::Validator(
           [](const std::string& text) {
             const auto rate = api::read_rate(text);
             return rate ? std::string() : rate.error().message;
           },
           "RATE"));
-  settings->add_option("--burst", wanted->burst, "of a key: its burst")->check(amount());
-  settings->add_flag("--block", wanted->block, "of a key: refuse everything");
+  settings->add_option("--burst", wanted->burst, "with --key: the key's burst")->check(amount());
+  settings->add_flag("--block", wanted->block, "with --key: refuse every request");
   settings->require_option(1, 0);
   command->add_option("--for", wanted->lasting, "how long it lasts (default: until cleared)")
       ->check(duration_validator());
-  command->add_option("--reason", wanted->reason, "why, for those who look later")->required();
+  command->add_option("--reason", wanted->reason, "the reason, for the audit log")->required();
   command->add_option("--author", wanted->author, "who (default: USER)");
   command->callback([flags, wanted, &exit_code] { exit_code = set_override(*flags, *wanted); });
 }
@@ -191,10 +191,10 @@ void add_override(CLI::App& app, int& exit_code) {
 
 void add_reset(CLI::App& app, int& exit_code) {
   CLI::App* command =
-      app.add_subcommand("reset", "make a bucket whole again: at most one burst more");
+      app.add_subcommand("reset", "refill a bucket, which grants up to one extra burst");
   const auto subject = std::make_shared<Subject>();
   command->add_option("LIMIT", subject->limit, "name of the limit")->required();
-  command->add_option("--key", subject->key, "whose bucket, where each key has one");
+  command->add_option("--key", subject->key, "the key to reset, for a per-key limit");
   const auto flags = add_node_flags(*command);
   command->callback([flags, subject, &exit_code] {
     json body = {{"limit", subject->limit}};
@@ -244,10 +244,10 @@ ApiCall post(const char* target, const json& body, std::string what) {
 }
 
 void add_leaving(CLI::App& app, int& exit_code) {
-  CLI::App* drain =
-      app.add_subcommand("drain", "have a node hand its rights back and admit nothing");
+  CLI::App* drain = app.add_subcommand(
+      "drain", "take a node out of service: it returns its tokens and admits nothing");
   const auto undo = std::make_shared<bool>(false);
-  drain->add_flag("--undo", *undo, "have a drained node take part again");
+  drain->add_flag("--undo", *undo, "put a drained node back in service");
   const auto drain_flags = add_node_flags(*drain);
   drain->callback([drain_flags, undo, &exit_code] {
     const char* const what =
@@ -256,40 +256,43 @@ void add_leaving(CLI::App& app, int& exit_code) {
     exit_code =
         run(*drain_flags, post("/v1/drain", json{{"undo", *undo}}, what), base::seconds(10));
   });
-  CLI::App* leave = app.add_subcommand("leave", "have a node leave the cluster for good");
+  CLI::App* leave =
+      app.add_subcommand("leave", "remove a running node from the cluster permanently");
   const auto leave_flags = add_node_flags(*leave);
   leave->callback([leave_flags, &exit_code] {
     exit_code =
         run(*leave_flags, post("/v1/leave", json::object(), "left the cluster"), base::seconds(30));
   });
 
-  CLI::App* recover =
-      app.add_subcommand("recover", "bring a shard back that has lost most of its voters for good");
+  CLI::App* recover = app.add_subcommand(
+      "recover", "recover a shard that has permanently lost a majority of its voters");
   const auto shard = std::make_shared<std::uint32_t>(0);
   const auto confirmed = std::make_shared<bool>(false);
   recover->add_option("SHARD", *shard, "its number, as in `brigade shards`")->required();
-  recover->add_flag("--yes", *confirmed, "the lost voters' disks are lost, and never come back");
+  recover->add_flag("--yes", *confirmed,
+                    "confirm that the missing voters and their disks are gone permanently");
   const auto recover_flags = add_node_flags(*recover);
   recover->callback([recover_flags, shard, confirmed, &exit_code] {
-    exit_code = run(*recover_flags,
-                    post("/v1/recover", {{"shard", *shard}, {"confirmed", *confirmed}},
-                         "shard " + std::to_string(*shard) +
-                             " is back: apply the file with the limits again, if they may have "
-                             "changed lately"),
-                    base::seconds(15));
+    exit_code =
+        run(*recover_flags,
+            post("/v1/recover", {{"shard", *shard}, {"confirmed", *confirmed}},
+                 "shard " + std::to_string(*shard) +
+                     " is back: apply the limits file again in case a recent change was lost"),
+            base::seconds(15));
   });
 
-  CLI::App* remove = app.add_subcommand("remove", "have the cluster forget a dead node");
+  CLI::App* remove =
+      app.add_subcommand("remove", "remove a dead node from the cluster permanently");
   const auto name = std::make_shared<std::string>();
   remove->add_option("NODE", *name, "name of the member")->required();
   const auto remove_flags = add_node_flags(*remove);
   remove->callback([remove_flags, name, &exit_code] {
     const json body = {{"node", *name}};
-    exit_code = run(*remove_flags, post("/v1/remove", body,
-                                        "removed " + *name +
-                                            "; it still has the cluster's keys file, if there is "
-                                            "one: `brigade keys new --add` begins to change the "
-                                            "key, if others may have it"));
+    exit_code =
+        run(*remove_flags, post("/v1/remove", body,
+                                "removed " + *name +
+                                    "; if it had the cluster's keys file and is no longer trusted, "
+                                    "rotate the key with `brigade keys new --add`"));
   });
 }
 

@@ -73,7 +73,7 @@ void add_acquire(CLI::App& app, int& exit_code) {
   command->add_option("--id", wanted->id, "strict limits only: the same id is charged once");
   command->add_flag("--reserve", wanted->reserve, "reserve: settle the actual cost afterwards");
   command->add_flag("--charge", wanted->charge,
-                    "the cost was used already: take it below zero, too");
+                    "the cost is already spent: take it even if the bucket goes negative");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] { exit_code = acquire(*flags, *wanted); });
 }

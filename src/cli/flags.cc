@@ -47,15 +47,15 @@ std::optional<double> read_amount(const std::string& text) {
 }  // namespace
 
 void add_token_flag(CLI::App& command, std::string& file) {
-  command.add_option("--token-file", file,
-                     "file with the token to show (or BRIGADE_TOKEN; default "
-                     "~/.config/brigade/token)");
+  command.add_option(
+      "--token-file", file,
+      "file with the access token (or BRIGADE_TOKEN; default ~/.config/brigade/token)");
 }
 
 std::shared_ptr<NodeFlags> add_reply_flags(CLI::App& command) {
   auto flags = std::make_shared<NodeFlags>();
   add_token_flag(command, flags->token_file);
-  command.add_flag("--tls", flags->tls, "speak TLS with the node");
+  command.add_flag("--tls", flags->tls, "connect with TLS");
   command.add_option("--tls-ca", flags->tls_ca,
                      "file with the certificates to trust; implies --tls (or BRIGADE_TLS_CA)");
   command.add_flag("--json", flags->as_json, "print the node's JSON answer");

@@ -59,7 +59,7 @@ class Exchange {
                                   ? "no connection within " + in_seconds(patience)
                                   : error.message();
       return Error{"cannot reach a node at " + address_.text() + ": " + why +
-                   ". Is `brigade node` running there? Else " + kOtherNode};
+                   ". Is `brigade node` running there? If not, " + kOtherNode};
     }
     return base::ok();
   }

@@ -117,10 +117,10 @@ void add_new(CLI::App& parent, int& exit_code) {
   const auto wanted = std::make_shared<Wanted>();
   command->add_option("FILE", wanted->path, "the file")->capture_default_str();
   CLI::Option* const add =
-      command->add_flag("--add", wanted->add, "put a new key on top of those that are there");
+      command->add_flag("--add", wanted->add, "add a new key to an existing file");
   command
       ->add_flag("--allow-plain", wanted->allow_plain,
-                 "for a cluster that runs without keys: nodes talk with those that have none yet")
+                 "to add keys to a running cluster: also accept nodes that have none yet")
       ->excludes(add);
   command->callback([wanted, &exit_code] {
     exit_code =
@@ -131,7 +131,8 @@ void add_new(CLI::App& parent, int& exit_code) {
 }  // namespace
 
 void add_key_commands(CLI::App& app, int& exit_code) {
-  CLI::App* parent = app.add_subcommand("keys", "keys that protect what nodes say to each other");
+  CLI::App* parent =
+      app.add_subcommand("keys", "manage the keys that encrypt traffic between nodes");
   parent->require_subcommand(1);
   add_new(*parent, exit_code);
 

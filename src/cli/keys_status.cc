@@ -95,7 +95,7 @@ Outcome keys_outcome(const json& answer) {
     return !texts_at(one, "keys").empty() && flag_at(one, "accepts_plain");
   });
   if (left.empty() && !plain.empty()) {
-    outcome.out += "still talking in the clear with whoever does: " + plain +
+    outcome.out += "still accepting connections in the clear: " + plain +
                    "; delete \"allow plain\" from the file, and copy it to every node\n";
   }
   return outcome;

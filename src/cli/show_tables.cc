@@ -214,8 +214,8 @@ std::string members_text(const std::vector<json>& members) {
     const bool gone = text_at(member, "state") == "left" && number_at(member, "votes") == 0;
     if (!gone && number_at(member, "cluster_version") < newest) {
       text += printable(text_at(member, "name") +
-                        " has an older program: the cluster goes on as that knows it until the "
-                        "node is upgraded or removed") +
+                        " has an older program: the cluster version cannot rise until that node is "
+                        "upgraded or removed") +
               '\n';
     }
   }

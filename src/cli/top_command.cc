@@ -191,12 +191,12 @@ void follow(ClusterReader& reader) {
 }  // namespace
 
 void add_top_command(CLI::App& app, int& exit_code) {
-  CLI::App* command = app.add_subcommand(
-      "top", "the cluster as it is now, again and again: health, pressed limits, nodes, events");
+  CLI::App* command =
+      app.add_subcommand("top", "live view of the cluster: health, busiest limits, nodes, events");
   const auto flags = add_node_flags(*command);
   command->get_option("--json")->description("print the figures once, as JSON");
   const auto once = std::make_shared<bool>(false);
-  command->add_flag("--once", *once, "print it once, as it does where there is no terminal");
+  command->add_flag("--once", *once, "print once and exit (the default without a terminal)");
   command->callback([flags, once, &exit_code] {
     auto access = access_by(*flags);
     if (!access) {

@@ -109,7 +109,7 @@ int make_user(const NewUser& wanted) {
 }  // namespace
 
 void add_user_commands(CLI::App& app, int& exit_code) {
-  CLI::App* parent = app.add_subcommand("user", "who may use the nodes");
+  CLI::App* parent = app.add_subcommand("user", "manage users and their access tokens");
   parent->require_subcommand(1);
   CLI::App* command = parent->add_subcommand(
       "new", "print a token for a new user, or another one for a user of the file");
@@ -122,10 +122,12 @@ void add_user_commands(CLI::App& app, int& exit_code) {
       ->check(CLI::IsMember(std::vector{"decide", "read", "metrics", "operate"}));
   command
       ->add_option("--limits", wanted->limits,
-                   "names of limits, or their beginnings with a * behind (default: all)")
+                   "limits that the user may use; a final * matches any suffix (default: all)")
       ->delimiter(',')
       ->allow_extra_args(false);
-  command->add_option("--keys", wanted->keys, "likewise of keys (default: all)")
+  command
+      ->add_option("--keys", wanted->keys,
+                   "keys that the user may use; a final * matches any suffix (default: all)")
       ->delimiter(',')
       ->allow_extra_args(false);
   command->callback([wanted, &exit_code] { exit_code = make_user(*wanted); });

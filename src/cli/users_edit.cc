@@ -139,7 +139,7 @@ base::Result<std::string> with_user(const std::string& text, const User& user,
       return way;
     }
   }
-  return base::Error{source + " is laid out in another way than this command can add to: run it " +
+  return base::Error{source + " has a layout that this command cannot edit: run it " +
                      "without the file, and add what it prints"};
 }
 

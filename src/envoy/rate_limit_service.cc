@@ -68,7 +68,7 @@ const char* why_undecided(node::Verdict verdict) {
     case node::Verdict::kUncertain:
       return "may have been charged, no answer came in time";
     default:
-      return "this node has no rights and no way to get any now";
+      return "this node has no rights to this limit's tokens right now (see `brigade shards`)";
   }
 }
 

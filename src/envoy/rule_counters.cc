@@ -30,7 +30,8 @@ std::vector<api::SampledFamily> RuleCounters::metrics() const {
        {"over_limit", "Hits above a rule's limit.", &Hits::over_limit},
        {"near_limit", "Hits that were admitted when little was left.", &Hits::near_limit},
        {"within_limit", "Hits that were admitted.", &Hits::within_limit},
-       {"shadow_mode", "Above a limit that only counts.", &Hits::shadow_mode}}};
+       {"shadow_mode", "Hits over a limit that were admitted because of shadow mode.",
+        &Hits::shadow_mode}}};
   // Different rules may have the same labels, as in the reference.
   std::map<std::array<std::string_view, 3>, Hits> sums;
   for (const auto& limit : rules_->limits()) {

@@ -36,10 +36,10 @@ bool may_pass(const base::Error& error) {
 }
 
 base::Error damaged_error(const std::string& path, const std::string& what) {
-  return {path + " is damaged (" + what +
-          "): this node cannot prove that it kept what it promised. Keep the directory for "
-          "diagnosis, start the node with an empty one, so that it joins as a new node, and forget "
-          "the old one with `brigade remove`"};
+  return {
+      path + " is damaged (" + what +
+      "): acknowledged data may be missing. Keep the directory for diagnosis, start the node with "
+      "an empty one, so that it joins as a new node, and forget the old one with `brigade remove`"};
 }
 
 base::Error error_with_hint(int code, const std::string& path) {

@@ -35,7 +35,7 @@ TEST_CASE("a caller is whose token it showed last") {
   CHECK_FALSE(caller.user().may.allow(Permission::kAny));
   CHECK_FALSE(caller.login(token(1)).has_value());
   CHECK(caller.user().name == "a");
-  CHECK(caller.login(token(3)) == "nobody has this token: it may have been replaced");
+  CHECK(caller.login(token(3)) == "unknown access token: it may have been replaced");
   CHECK(caller.login(token(2).substr(1)).has_value());
   CHECK(caller.user().name == "a");
   CHECK_FALSE(caller.login(token(2)).has_value());

@@ -21,7 +21,7 @@ TEST_CASE("a copy that lacks something, or was changed, is recognised") {
   const std::string whole = token(7);
   CHECK(fault_of(whole.substr(0, 31)) == "this token is incomplete: 31 of 53 characters");
   CHECK(fault_of(whole + "\n") == "this token is too long: 54 of 53 characters");
-  CHECK(fault_of("secret") == "this is no token of Brigade: they begin with brg_");
+  CHECK(fault_of("secret") == "this is not a Brigade access token: they begin with brg_");
   for (std::size_t i = 4; i < whole.size(); ++i) {
     std::string changed = whole;
     changed[i] = changed[i] == 'x' ? 'y' : 'x';

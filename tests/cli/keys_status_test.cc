@@ -59,7 +59,7 @@ TEST_CASE("a cluster that moves over hears who is missing, and at the end what t
   CHECK(moved.exit_code == kOk);
   CHECK(last_line(moved) ==
         "all have the newest key c94bd5a8\n"
-        "still talking in the clear with whoever does: n1, n2; delete \"allow plain\" from the "
+        "still accepting connections in the clear: n1, n2; delete \"allow plain\" from the "
         "file, and copy it to every node\n");
 }
 

@@ -39,7 +39,8 @@ TEST_CASE("a new user stands behind the others, as they are indented") {
   const std::string flat = "users:\n- {name: a, may: [read], secrets: [" + hash(1) + "]}  # first";
   CHECK(added(flat, user("b", 2)) ==
         flat + "\n- name: b\n  secrets: [\"" + hash(2) + "\"]\n  may: [decide]\n");
-  CHECK(added("users: []\n", user("b", 2)).find("laid out in another way") != std::string::npos);
+  CHECK(added("users: []\n", user("b", 2)).find("a layout that this command cannot edit") !=
+        std::string::npos);
   CHECK(added("users: [", user("b", 2)).starts_with("error: f:"));
 }
 

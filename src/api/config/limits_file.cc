@@ -168,7 +168,7 @@ Reader::Field window(Reader& reader, LimitSpec& spec) {
 // Of a limit with windows, which has no rate of its own.
 void read_quota(Reader& reader, const YAML::Node& node, bool alone, LimitSpec& spec) {
   if (!alone) {
-    reader.fail(node, "rate: expected none with `window`: the burst is there again in the next");
+    reader.fail(node, "rate: expected none with `window`: the burst is the quota of each window");
   }
   spec.set_quota(spec.burst);
 }

@@ -36,8 +36,8 @@ YamlFields::Field permissions(YamlFields& fields, access::Permissions& out) {
 YamlFields::Field patterns(YamlFields& fields, std::vector<std::string>& out) {
   const auto read = fields.texts("names", [&out](const std::string& text) {
     if (text.empty() || text.find('*') < text.size() - 1) {
-      return std::optional<std::string>("expected a name, or its beginning with a * behind, got '" +
-                                        text + "'");
+      return std::optional<std::string>("expected a name, or a prefix followed by *, got '" + text +
+                                        "'");
     }
     out.push_back(text);
     return std::optional<std::string>();
@@ -45,7 +45,7 @@ YamlFields::Field patterns(YamlFields& fields, std::vector<std::string>& out) {
   return [&fields, &out, read](const YAML::Node& node) {
     read(node);
     if (out.empty()) {
-      fields.fail(node, "expected one at least; leave the field out for all");
+      fields.fail(node, "expected at least one; leave the field out to allow all");
     }
   };
 }

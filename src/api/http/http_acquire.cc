@@ -155,7 +155,7 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
       return {.code = "draining",
               .message =
                   "this node is drained and admits nothing: ask another one (`brigade drain "
-                  "--undo` has it take part again)"};
+                  "--undo` puts it back in service)"};
     case Verdict::kUncertain:
       return {.code = "uncertain",
               .message = limit +
@@ -164,8 +164,8 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
     default:
       return {.code = "no_rights",
               .message = limit +
-                         ": this node has no rights and no way to get any now: this is not "
-                         "charged, ask another node"};
+                         ": this node has no rights to this limit's tokens right now (see `brigade "
+                         "shards`): this is not charged, ask another node"};
   }
 }
 
@@ -212,7 +212,9 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
       return Error{"all[" + std::to_string(acquire.items.size()) + "]: " + item.error().message};
     }
     if (item->charge) {
-      return Error{"charge: expected alone: it is taken whatever other limits say"};
+      return Error{
+          "charge: expected alone, not inside `all`: a charge is taken even if another limit "
+          "refuses"};
     }
     acquire.items.push_back(std::move(*item));
   }
@@ -316,11 +318,11 @@ HttpResponse settle_response(const node::SettleReply& reply) {
     case node::SettleVerdict::kUnknown:
       return error_response(
           404, "unknown_reservation",
-          "no such reservation: the id is not whole, or the node that gave it out has restarted");
+          "no such reservation: the id is wrong, or the node that issued it has restarted");
     case node::SettleVerdict::kNoWay:
-      return error_response(
-          503, "no_leader",
-          "no leader, or not the node that gave it out, answered in time: it may be settled again");
+      return error_response(503, "no_leader",
+                            "the shard's leader or the node that issued the reservation did not "
+                            "answer in time: settle it again");
     case node::SettleVerdict::kBadRequest:
       return bad_request("settle: expected a cost of at least 0");
   }

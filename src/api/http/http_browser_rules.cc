@@ -47,8 +47,8 @@ std::optional<BrowserRefusal> refuse_without_proxy(const HttpRequest& request) {
   }
   return BrowserRefusal{.code = "foreign_page",
                         .message =
-                            "a browser sent this, and no proxy says for whom: have the proxy set "
-                            "X-Forwarded-For to its visitor's address"};
+                            "a browser sent this without X-Forwarded-For: configure the proxy to "
+                            "set it to the visitor's address"};
 }
 
 }  // namespace

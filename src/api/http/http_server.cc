@@ -233,9 +233,9 @@ class HttpServer::Connection final : public ClientConnection,
       framing_.keep_alive = false;
       // A proxy would show the error to its visitor.
       if (!HttpSession::checks_health(request) && !is_check(request.path)) {
-        answered(error_response(503, "too_many_connections",
-                                "this node has as many connections as it takes: use fewer, or ask "
-                                "another one"));
+        answered(error_response(
+            503, "too_many_connections",
+            "this node is at its connection limit: use fewer connections, or ask another node"));
         return;
       }
     }

@@ -153,8 +153,7 @@ void DecisionMetrics::write_decisions(MetricsText& out) const {
 
 void DecisionMetrics::write_tokens(MetricsText& out) const {
   out.family("brigade_tokens_total", "counter",
-             "Tokens that clients asked this node for, by what became of them; what settlements "
-             "give back is not taken off.");
+             "Tokens requested at this node, by result; refunds are not subtracted.");
   constexpr std::array<std::string_view, kOutcomes> kOutcomeNames{"admitted", "refused",
                                                                   kWouldRefuse};
   for (const std::string_view limit : limits()) {
@@ -188,7 +187,7 @@ void DecisionMetrics::write_latency(MetricsText& out) const {
 
 void DecisionMetrics::write_denials(MetricsText& out) const {
   out.family("brigade_auth_failures_total", "counter",
-             "Requests that were not carried out for want of a token or of a permission.");
+             "Requests rejected for a missing or wrong access token, or a missing permission.");
   for (std::size_t protocol = 0; protocol < kProtocols; ++protocol) {
     for (std::size_t reason = 0; reason < kDenials; ++reason) {
       out.sample({{"door", kProtocolNames.at(protocol)}, {"reason", kDenialNames.at(reason)}},
@@ -204,7 +203,7 @@ std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) con
   write_latency(out);
   write_denials(out);
   out.family("brigade_checks_undecided_total", "counter",
-             "Questions of proxies that got no decision: most let their visitors through then.");
+             "Requests to /v1/check that got no decision; by default the visitor is let through.");
   out.sample({}, static_cast<double>(undecided_));
   out.family("brigade_forwarded_decisions_total", "counter",
              "Requests for one limit that this node forwarded to the owner of their bucket.");

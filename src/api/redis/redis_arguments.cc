@@ -125,12 +125,13 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
     }
     seen |= bit;
     if (request.peek && *option >= kTakes) {
-      return name + " means nothing where nothing is taken; expected " + acquire_form(request.peek);
+      return name + " is not valid for a peek, which takes nothing; expected " +
+             acquire_form(request.peek);
     }
     std::string_view value;
     if (*option != Option::kReserve && *option != Option::kCharge) {
       if (++i == words.size()) {
-        return name + ": expected a value behind it";
+        return name + ": expected a value after it";
       }
       value = words[i];
     }

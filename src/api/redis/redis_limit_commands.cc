@@ -35,10 +35,10 @@ const char* refusal_text(node::Verdict verdict) {
       return "ERR expected no CHARGE: only a limit with `overdraft: charge` takes more than it has";
     case node::Verdict::kDraining:
       return "UNAVAILABLE this node is drained and admits nothing: ask another one (`brigade drain "
-             "--undo` has it take part again)";
+             "--undo` puts it back in service)";
     case node::Verdict::kNoRights:
-      return "UNAVAILABLE no rights and no way to get any now: this is not charged, ask another "
-             "node";
+      return "UNAVAILABLE no rights to this limit's tokens right now (see `brigade shards`): this "
+             "is not charged, ask another node";
     case node::Verdict::kUncertain:
       return "UNCERTAIN may have been charged, no answer came in time: repeat it with the same ID "
              "if it has one";
@@ -147,13 +147,12 @@ void RedisSession::reply_settle(const node::SettleReply& settled) {
       return;
     case node::SettleVerdict::kNoWay:
       add_error(
-          "TRYAGAIN no leader, or not the node that gave it out, answered: it may be settled "
-          "again");
+          "TRYAGAIN the shard's leader or the node that issued the reservation did not answer: "
+          "settle it again");
       return;
     default:
       add_error(
-          "ERR no such reservation: its id is not whole, or the node that gave it out has "
-          "restarted");
+          "ERR no such reservation: the id is wrong, or the node that issued it has restarted");
   }
 }
 

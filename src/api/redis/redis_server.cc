@@ -177,12 +177,11 @@ class RedisServer::Connection final : public ClientConnection,
           "it speaks HTTP here: a web page that somebody has open, or a client that means the "
           "port of --http";
     } else if (session_.take_failed_login()) {
-      why = "it shows a token that nobody has";
+      why = "it sent an unknown access token";
     } else if (session_.take_met_unknown()) {
       why =
-          "it sends commands that Brigade does not have: caches, and limiters that keep counters "
-          "in "
-          "Redis, do not work here, and some limit nothing then";
+          "it sends commands that Brigade does not have: caches and limiters that keep counters in "
+          "Redis do not work with Brigade, and some of them then limit nothing";
     }
     if (why != nullptr) {
       server_.service_.refused_client(Protocol::kRedis, socket_.remote().address.to_string(), why);

@@ -81,7 +81,7 @@ class ConnectionLimiter {
 };
 
 // What the log says of a client that found no place.
-constexpr const char* kAllBusy = "every connection that this port has for it is busy";
+constexpr const char* kAllBusy = "the port is at its connection limit and all connections are busy";
 
 // The address itself; an IPv4 one that came through an IPv6 socket as IPv4.
 asio::ip::address plain_address(const asio::ip::address& address);

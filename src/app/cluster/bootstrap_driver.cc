@@ -225,10 +225,10 @@ std::string BootstrapDriver::waiting_to_join(const gossip::BootstrapProgress& pr
   for (const auto& [seed, stage] : progress.present) {
     if (stage != gossip::BootstrapStage::kInitialised) {
       const bool founds = stage == gossip::BootstrapStage::kFounder;
-      seeds.push_back(seed.name + " at " + seed.address +
-                      (founds ? " (waits for the other founders)"
-                              : " (is not in its own seed list either: who founds the cluster "
-                                "must be)"));
+      seeds.push_back(
+          seed.name + " at " + seed.address +
+          (founds ? " (waits for the other founders)"
+                  : " (is not in its own seed list either, so it cannot found the cluster)"));
     }
   }
   const bool listed = std::find(config_.seeds.begin(), config_.seeds.end(), config_.self.address) !=

@@ -46,12 +46,14 @@ std::vector<api::SampledFamily> sample(const Membership& membership) {
                        "0: this node answers probes in time; more: it finds itself slow.", false);
   add(health, {}, membership.core().health());
   const gossip::Stats& stats = membership.core().stats();
-  return {std::move(members), std::move(health),
-          counter("brigade_gossip_probes_total", "Members asked whether they live.", stats.probes),
-          counter("brigade_gossip_probes_failed_total", "Those that did not answer in time.",
-                  stats.probes_failed),
-          counter("brigade_gossip_dropped_total",
-                  "Messages of other clusters, and those that made no sense.", stats.dropped)};
+  return {
+      std::move(members), std::move(health),
+      counter("brigade_gossip_probes_total", "Liveness probes sent to other members.",
+              stats.probes),
+      counter("brigade_gossip_probes_failed_total", "Liveness probes that timed out.",
+              stats.probes_failed),
+      counter("brigade_gossip_dropped_total",
+              "Gossip messages that were invalid or came from another cluster.", stats.dropped)};
 }
 
 std::vector<api::SampledFamily> sample(const Peers& peers) {
@@ -76,15 +78,15 @@ std::vector<api::SampledFamily> sample(const Peers& peers) {
                     gossip.bytes_out),
           both_ways("brigade_peer_frames_total", "Messages between nodes over TCP.", mesh.frames_in,
                     mesh.frames_out),
-          both_ways("brigade_peer_bytes_total", "Their bytes.", mesh.bytes_in, mesh.bytes_out),
+          both_ways("brigade_peer_bytes_total", "Bytes of messages between nodes over TCP.",
+                    mesh.bytes_in, mesh.bytes_out),
           std::move(dropped),
           std::move(refused),
           std::move(plain),
           counter("brigade_gossip_datagrams_refused_total",
                   "Datagrams without a key that this node has, changed on their way, or repeated.",
                   gossip.refused),
-          counter("brigade_peer_malformed_total",
-                  "Connections and messages dropped because they made no sense.",
+          counter("brigade_peer_malformed_total", "Connections and messages dropped as malformed.",
                   mesh.broken + peers.counters().malformed)};
 }
 

@@ -281,8 +281,8 @@ std::vector<api::SampledFamily> EnvoyPort::metrics() const {
                         .counter = true,
                         .samples = {{.labels = {}, .value = static_cast<double>(count)}}});
   };
-  add("ratelimit_service_config_load_success", "How often rules were read.", loads_);
-  add("ratelimit_service_config_load_error", "How often they could not be.", errors_);
+  add("ratelimit_service_config_load_success", "Successful loads of the rules.", loads_);
+  add("ratelimit_service_config_load_error", "Failed loads of the rules.", errors_);
   return families;
 }
 

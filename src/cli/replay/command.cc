@@ -259,7 +259,8 @@ void add_replay_command(CLI::App& app, int& exit_code) {
           "which node gets a request: round-robin, skew:Z (Zipf over the nodes in their "
           "order), hash (by key), one or one:NODE, moving:5s (one, the next one after each 5 s)")
       ->capture_default_str();
-  command->add_option("--seed", flags->seed, "of skew and hash")->capture_default_str();
+  command->add_option("--seed", flags->seed, "random seed for skew and hash")
+      ->capture_default_str();
   command->add_option("--connections", flags->connections, "per node")
       ->check(CLI::Range(1, 256))
       ->capture_default_str();

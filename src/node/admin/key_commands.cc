@@ -80,10 +80,9 @@ std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitS
                                 " has a bucket for each key: expected one of them (--key)");
   }
   if (bucket::has_shares(bucket::kind_of(*spec))) {
-    return Refusal::bad_request(
-        reset.limit +
-        " is spread: its tokens are in the nodes' shares, which nobody can fill "
-        "at once; only limits that their shard's leader decides can be reset");
+    return Refusal::bad_request(reset.limit +
+                                " is spread over the nodes and cannot be reset; only limits that "
+                                "their shard's leader decides can be reset");
   }
   return std::nullopt;
 }

@@ -150,7 +150,7 @@ Refusal Lifecycle::not_drained_yet() const {
                               (shards.empty()
                                    ? "some shard has no leader that takes its rights back"
                                    : "it still leads the shards " + shards) +
-                              "; it goes on trying (see `brigade shards`)");
+                              "; it keeps trying (see `brigade shards`)");
 }
 
 Refusal Lifecycle::not_left_yet() const {
@@ -159,11 +159,12 @@ Refusal Lifecycle::not_left_yet() const {
     shards += (shards.empty() ? "" : ", ") + std::to_string(shard.value());
   }
   return Refusal::unavailable(
-      shards.empty() ? "this node's farewell is not on record yet: a shard has no leader "
-                       "that commits; it goes on trying and leaves then"
-                     : "this node still has replicas of the shards " + shards +
-                           ": they move as soon as these have a leader and another member has "
-                           "caught up; it goes on trying and leaves then (see `brigade shards`)");
+      shards.empty()
+          ? "this node's removal is not committed yet: a shard has no working leader; the node "
+            "keeps trying and will then leave"
+          : "this node still has replicas of the shards " + shards +
+                ": they move once those shards have a leader and another member has caught up; the "
+                "node keeps trying and will then leave (see `brigade shards`)");
 }
 
 }  // namespace brigade::node

@@ -96,10 +96,9 @@ class RemoveCommand final : public ProposingCommand {
       return Refusal::conflict(name_ + " is the node that you ask: use `brigade leave`");
     }
     if (living) {
-      return Refusal::conflict(
-          name_ +
-          " is alive: have it leave (`brigade leave --node` its HTTP address), or "
-          "stop it and wait until `brigade members` says that it is dead or left");
+      return Refusal::conflict(name_ +
+                               " is alive: run `brigade leave --node` with its HTTP address, or "
+                               "stop it and wait until `brigade members` shows it as dead or left");
     }
     return Refusal::not_found("no member is named " + name_ +
                               "; a voter without a name in `brigade shards` is removed by its id");

@@ -68,7 +68,7 @@ std::optional<Refusal> mistake_in(const Transfer& move, const bucket::LimitSpec*
     return no_member(from ? move.to : move.from);
   }
   if (from == to) {
-    return Refusal::bad_request(move.from + " is giver and receiver: expected two members");
+    return Refusal::bad_request(move.from + " is both --from and --to: expected two members");
   }
   return without_buckets(*spec, " to move tokens from or to");
 }

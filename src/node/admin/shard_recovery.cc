@@ -10,13 +10,13 @@ namespace brigade::node {
 namespace {
 
 constexpr const char* kGoesOn =
-    ". If one of their disks is intact, start that node, or connect it again, instead. Else this "
-    "node can go on alone: changes of limits that only they had are lost, what they have is void "
-    "for ever, and buckets begin empty. Confirm that with --yes";
+    ". If one of them still has its disk, start or reconnect that node instead. Otherwise this "
+    "node can continue alone: their replicas are discarded, changes to limits that only they had "
+    "are lost, and buckets start empty. Confirm that with --yes";
 constexpr const char* kBeginsAnew =
-    ". If a disk with one is intact, start that node instead. Else this node can begin it anew "
-    "with the limits that it knows: overrides and keys with terms of their own are lost, and "
-    "buckets begin empty. Confirm that with --yes";
+    ". If a stopped node still has a copy, start that node instead. Otherwise this node can "
+    "recreate the shard with the limits that it knows: overrides and per-key rates are lost, and "
+    "buckets start empty. Confirm that with --yes";
 
 }  // namespace
 
@@ -59,7 +59,7 @@ std::optional<Refusal> ShardRecovery::begin(const RecoverShard& recover, const S
   }
   if (!silent.empty()) {
     return Refusal::unavailable(node_.members.name_of(*silent.begin()) +
-                                " is alive and does not say what it has of " + name +
+                                " is alive but has not reported its copy of " + name +
                                 ": try again");
   }
   std::set<NodeId> there;
@@ -76,7 +76,7 @@ std::optional<Refusal> ShardRecovery::begin(const RecoverShard& recover, const S
   }
   if (const NodeId best = chosen(shard, surveys); best != node_.config.id) {
     return Refusal::conflict("ask " + node_.members.name_of(best) + " (--node " + address_of(best) +
-                             "): it knows most of " + name);
+                             "): it has the most recent copy of " + name);
   }
   const auto mine = node_.replicas.find(shard);
   const Replica* const copy = mine == node_.replicas.end() ? nullptr : mine->second.get();

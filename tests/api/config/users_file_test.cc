@@ -48,8 +48,8 @@ TEST_CASE("what is wrong is told with its line") {
   CHECK(wrong("users:\n - {name: b, may: [write]}") ==
         "users.yaml:2: b: may: expected decide, read, metrics or operate, got 'write'");
   CHECK(wrong("users:\n - " + user + ", limits: []}") ==
-        "users.yaml:2: a: limits: expected one at least; leave the field out for all");
-  CHECK(wrong("users: [" + user + ", limits: ['a*b']}]").find("with a * behind") !=
+        "users.yaml:2: a: limits: expected at least one; leave the field out to allow all");
+  CHECK(wrong("users: [" + user + ", limits: ['a*b']}]").find("a prefix followed by *") !=
         std::string::npos);
   CHECK(wrong("users: [" + user + ", limit: x}]").find("did you mean `limits`") !=
         std::string::npos);

@@ -68,12 +68,13 @@ TEST_CASE("each wrong option is told, with what was expected, and nobody is aske
   CHECK(wrong("COST 0.1234567").starts_with("-ERR COST: expected tokens"));
   CHECK(wrong("WAIT 5s") == "-ERR WAIT: expected milliseconds from 0 to 3600000\r\n");
   CHECK(wrong("CSOT 1").starts_with("-ERR unknown option 'CSOT'; expected BRIGADE.ACQUIRE limit"));
-  CHECK(wrong("COST 1 KEY") == "-ERR KEY: expected a value behind it\r\n");
+  CHECK(wrong("COST 1 KEY") == "-ERR KEY: expected a value after it\r\n");
   CHECK(wrong("COST 1 cost 2") == "-ERR COST is given twice\r\n");
   CHECK(wrong("RESERVE RESERVE") == "-ERR RESERVE is given twice\r\n");
   CHECK(wrong("KEY cost KEY key") == "-ERR KEY is given twice\r\n");
   CHECK(asking.say("BRIGADE.PEEK api COST 1 RESERVE") ==
-        "-ERR RESERVE means nothing where nothing is taken; expected BRIGADE.PEEK limit [KEY k] "
+        "-ERR RESERVE is not valid for a peek, which takes nothing; expected BRIGADE.PEEK limit "
+        "[KEY k] "
         "[COST n] [PRIORITY c]\r\n");
   CHECK(asking.say("BRIGADE.PEEK api WAIT 5").starts_with("-ERR WAIT means nothing"));
   CHECK(asking.say("BRIGADE.PEEK").starts_with("-ERR expected BRIGADE.PEEK limit [KEY k]"));
