@@ -1,4 +1,4 @@
-// What the parts of a node know of themselves, as metrics (docs/operations.md, Metrics).
+// What the parts of a node know of themselves, as metrics (docs/reference/metrics.md).
 #pragma once
 
 #include <vector>

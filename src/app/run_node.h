@@ -5,7 +5,7 @@
 
 namespace brigade::app {
 
-// Until a signal stops it; the process's exit code (docs/operations.md). Prints what is wrong.
+// Until a signal stops it; the process's exit code (docs/reference/node.md). Prints what is wrong.
 int run_node(const NodeOptions& options);
 
 }  // namespace brigade::app

@@ -43,8 +43,8 @@ class Runtime final : public PeerInbox {
   Runtime(const Runtime&) = delete;
   Runtime& operator=(const Runtime&) = delete;
 
-  // Runs until stopped by a signal; the process's exit code (docs/operations.md). Prints what is
-  // wrong with a start.
+  // Runs until stopped by a signal; the process's exit code (docs/reference/node.md). Prints what
+  // is wrong with a start.
   int run();
 
  private:

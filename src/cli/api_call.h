@@ -10,7 +10,7 @@
 
 namespace brigade::cli {
 
-// Exit codes of client commands (docs/clients.md).
+// Exit codes of client commands (docs/reference/cli.md).
 constexpr int kOk = 0;
 constexpr int kNegative = 1;  // refused, no such thing, not done everywhere
 constexpr int kFailed = 2;    // usage, an unreachable node, a node that cannot answer

@@ -1,4 +1,4 @@
-// The client commands of `brigade` (docs/clients.md): each asks one node over HTTP.
+// The client commands of `brigade` (docs/reference/cli.md): each asks one node over HTTP.
 #pragma once
 
 #include <CLI/CLI.hpp>

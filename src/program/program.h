@@ -5,7 +5,7 @@
 
 namespace brigade::program {
 
-// Does what the arguments say; the process's exit code (docs/operations.md). `version`: what
+// Does what the arguments say; the process's exit code (docs/reference/node.md). `version`: what
 // --version prints.
 int run_program(int argc, char** argv, const std::string& version);
 

@@ -1,4 +1,4 @@
-// Which route a method and a path mean (docs/clients.md, HTTP).
+// Which route a method and a path mean (docs/reference/http.md).
 #pragma once
 
 #include <cstdint>

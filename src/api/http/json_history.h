@@ -1,4 +1,4 @@
-// What a node saw of its cluster, as JSON (docs/clients.md, HTTP).
+// What a node saw of its cluster, as JSON (docs/reference/http.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// What operators are shown, as JSON (docs/clients.md, HTTP).
+// What operators are shown, as JSON (docs/reference/http.md).
 #pragma once
 
 #include <cstdint>

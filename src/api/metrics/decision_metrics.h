@@ -1,4 +1,4 @@
-// What a node counts for Prometheus (docs/operations.md, Metrics). Counters of decisions
+// What a node counts for Prometheus (docs/reference/metrics.md). Counters of decisions
 // live here; what cores know already is sampled when somebody asks.
 //
 // Threads: single-threaded. Label cardinality is capped: limits beyond `limits_max` are counted

@@ -1,4 +1,4 @@
-// CL.THROTTLE, BRIGADE.ACQUIRE, BRIGADE.PEEK and BRIGADE.SETTLE (docs/clients.md).
+// CL.THROTTLE, BRIGADE.ACQUIRE, BRIGADE.PEEK and BRIGADE.SETTLE (docs/reference/redis.md).
 #include <algorithm>
 #include <span>
 #include <string>

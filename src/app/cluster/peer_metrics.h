@@ -1,5 +1,5 @@
 // What a node knows of its members, peers and clients, as metrics
-// (docs/operations.md, Metrics).
+// (docs/reference/metrics.md).
 #pragma once
 
 #include <vector>

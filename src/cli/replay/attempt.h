@@ -24,7 +24,7 @@ enum class Outcome : std::uint8_t {
   kOverflow,    // not sent: too many requests wait for answers of its node
 };
 
-// Where a decision came from (docs/clients.md, HTTP: `source`).
+// Where a decision came from (docs/reference/http.md, `source`).
 enum class Source : std::uint8_t { kLocal, kBorrowed, kHome, kStrict, kShadow, kOther };
 constexpr std::array<const char*, 6> kSourceNames{"local",  "borrowed", "home",
                                                   "strict", "shadow",   "other"};

@@ -1,5 +1,5 @@
 // What a replay says and hears in the Redis protocol: BRIGADE.ACQUIRE and its answers. No socket.
-// Source: docs/clients.md, Redis protocol; the Redis serialization protocol specification, RESP2.
+// Source: docs/reference/redis.md; the Redis serialization protocol specification, RESP2.
 #pragma once
 
 #include <cstddef>

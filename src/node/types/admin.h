@@ -42,7 +42,7 @@ struct MemberInfo {
   std::string program = {};                 // "0.1.0"; empty: not known
 };
 
-// ---- status (docs/operations.md, Reading `brigade status`) ----
+// ---- status (docs/monitoring.md) ----
 struct MemberView {
   MemberInfo info;
   LoadReport load;
