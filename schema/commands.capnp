@@ -215,6 +215,18 @@ struct Handover {
 struct SpendAhead {
   stamp @0 :Int64;
   spends @1 :List(Spend);
+  spent @2 :List(LimitCredits);
+  allowances @3 :List(Allowance);
+
+  struct Allowance {
+    limit @0 :Text;
+    perKey @1 :Bool;
+    deduct @2 :Bool;
+    amount @3 :Int64;
+    implicitRate @4 :Int64;
+    implicitRateParts @5 :UInt64;
+    implicitSize @6 :Int64;
+  }
 
   struct Spend {
     ledger @0 :Common.LedgerId;

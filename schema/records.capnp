@@ -50,6 +50,7 @@ struct BucketsRecord {
   mostSpent @12 :Int64;
   unseenOwed @13 :Int64;
   window @14 :Int64;
+  allowance @15 :Int64;
 }
 
 struct BucketRecord {

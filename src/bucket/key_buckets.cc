@@ -12,6 +12,8 @@ namespace {
 // The meter starts over before readings could overflow: after 53 days at a million tokens per
 // second and key.
 constexpr std::int64_t kMeterMax = std::int64_t{1} << 62;
+// It also starts over when deductions have turned it back this far.
+constexpr std::int64_t kMeterMin = -Tokens::kMaxMicro;
 // Nobody has spent more, with all that is owed.
 constexpr std::int64_t kSpentMax = 2 * Tokens::kMaxMicro;
 
@@ -42,10 +44,13 @@ bool KeyBuckets::consistent(const Base& base) {
   const auto within = [](std::int64_t value, std::int64_t most) {
     return value >= 0 && value <= most;
   };
+  const auto is_reading = [](std::int64_t value, std::int64_t most) {
+    return value >= kMeterMin && value <= most;
+  };
   return base.terms.rate >= Rate{} && within(base.terms.size.micro(), Tokens::kMaxMicro) &&
-         within(base.meter.whole, kMeterMax + kSpentMax) &&
+         is_reading(base.meter.whole, kMeterMax + kSpentMax) &&
          within(base.meter.fraction, base::Minted::kFractions - 1) &&
-         within(base.fresh.full_at, base.meter.whole + kSpentMax) &&
+         is_reading(base.fresh.full_at, base.meter.whole + kSpentMax) &&
          within(base.fresh.owed, kSpentMax) && within(base.most_spent, kSpentMax);
 }
 
@@ -276,6 +281,38 @@ void KeyBuckets::refill(TimePoint now) {
   }
 }
 
+std::vector<KeyHash> KeyBuckets::deduct(Tokens amount, TimePoint now) {
+  advance(now);
+  if (base_.meter.whole - amount.micro() < kMeterMin) {
+    restart();
+  }
+  const std::int64_t size = base_.terms.size.micro();
+  const auto deducted = [&](const Balance& before) {
+    Balance after = settled(before, base_.meter);
+    const std::int64_t level = size - (after.full_at - base_.meter.whole);
+    after.full_at -= amount.micro() - std::clamp<std::int64_t>(level, 0, amount.micro());
+    return after;
+  };
+  std::vector<KeyHash> touched;
+  const std::int64_t runs_empty = base_.meter.whole + size - amount.micro();
+  buckets_.for_each([&](const KeyHash& key, const Bucket& bucket) {
+    if (bucket.full_at < base_.meter.whole || bucket.full_at > runs_empty) {
+      touched.push_back(key);
+    }
+  });
+  for (const KeyHash& key : touched) {
+    write(key, deducted(balance(key)));
+  }
+  base_.fresh = deducted(base_.fresh);
+  base_.meter.whole -= amount.micro();
+  return touched;
+}
+
+void KeyBuckets::erase(const KeyHash& key) {
+  buckets_.erase(key);
+  owed_.erase(key);
+}
+
 std::vector<KeyHash> KeyBuckets::change(const BucketTerms& terms, TimePoint now, Tokens debt) {
   advance(now);
   const Tokens before = std::exchange(base_.terms, terms).size;
@@ -381,7 +418,7 @@ void KeyBuckets::forget_prepaid() const {
 }
 
 bool KeyBuckets::restore(const KeyHash& key, const Balance& balance) {
-  if (buckets_.contains(key) || balance.full_at < 0 ||
+  if (buckets_.contains(key) || balance.full_at < kMeterMin ||
       balance.full_at > base_.meter.whole + kSpentMax || balance.owed < 0 ||
       balance.owed > kSpentMax) {
     return false;

@@ -98,7 +98,7 @@ class KeyBuckets {
 
   // What a bucket was minted so far, in micro-tokens and units of 1e-12 of one.
   struct Meter {
-    std::int64_t whole = 0;
+    std::int64_t whole = 0;     // below zero only after deduct()
     std::int64_t fraction = 0;  // in [0, 1e12)
     TimePoint at;
     friend bool operator==(const Meter&, const Meter&) = default;
@@ -146,6 +146,12 @@ class KeyBuckets {
 
   // Mints a whole bucket for every key at once: what was spent is there again, less debt.
   void refill(TimePoint now);
+  // Takes `amount` from every key, absent ones too, but from none below zero. It turns the meter
+  // back, so only keys that are full or run empty get another balance. Returns those.
+  // Requires: 0 <= amount <= size.
+  std::vector<KeyHash> deduct(Tokens amount, TimePoint now);
+  // Forgets the key: it has what the fresh bucket has.
+  void erase(const KeyHash& key);
   // Changes the terms for all keys: what was spent stays spent. A level may be `debt` below zero
   // afterwards. Returns the keys whose balance is another than before.
   std::vector<KeyHash> change(const BucketTerms& terms, TimePoint now, Tokens debt = {});
@@ -162,6 +168,9 @@ class KeyBuckets {
   [[nodiscard]] Spent fresh(TimePoint now) const;
   // Nothing was spent that could still matter.
   [[nodiscard]] bool as_new(TimePoint now) const { return empty() && fresh(now) == Spent{}; }
+  [[nodiscard]] bool owes(const KeyHash& key, TimePoint now) const {
+    return (base_.fresh.owed > 0 || !owed_.empty()) && spent(key, now).owed > Tokens{};
+  }
   // The most that any key owes.
   [[nodiscard]] Tokens most_owed(TimePoint now) const;
   // At most `most` keys: where more have spent more than the fresh bucket, a fresh one that is low

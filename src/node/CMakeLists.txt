@@ -71,6 +71,9 @@ brigade_room(node
     lease/share_bucket.cc
     lease/shared_limit.cc
     node.cc
+    owner/allowance.cc
+    owner/allowances.cc
+    owner/chunk_sizes.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
     owner/prepaid_buckets.cc

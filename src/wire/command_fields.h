@@ -444,14 +444,38 @@ void get(Reader from, node::AheadSpend& spend, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions, Builder to, const node::AllowanceChange& change) {
+  to.setLimit(text(change.limit));
+  to.setPerKey(change.per_key);
+  to.setDeduct(change.deduct);
+  to.setAmount(change.amount.micro());
+  to.setImplicitRate(change.implicit.rate.nano_per_second());
+  to.setImplicitRateParts(change.implicit.rate.parts());
+  to.setImplicitSize(change.implicit.size.micro());
+}
+template <class Reader>
+void get(Reader from, node::AllowanceChange& change, Checks& checks) {
+  change.limit = to_text(from.getLimit());
+  change.per_key = from.getPerKey();
+  change.deduct = from.getDeduct();
+  change.amount = checks.held(from.getAmount());
+  change.implicit.rate = checks.rate(from.getImplicitRate(), from.getImplicitRateParts());
+  change.implicit.size = checks.held(from.getImplicitSize());
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::SpendAhead& command) {
   to.setStamp(command.stamp.count());
   put_each(options, to.initSpends(size_of(command.spends)), command.spends);
+  put_each(options, to.initSpent(size_of(command.spent)), command.spent);
+  put_each(options, to.initAllowances(size_of(command.allowances)), command.allowances);
 }
 template <class Reader>
 void get(Reader from, node::SpendAhead& command, Checks& checks) {
   command.stamp = checks.span(from.getStamp());
   get_each(from.getSpends(), command.spends, checks);
+  get_each(from.getSpent(), command.spent, checks);
+  get_each(from.getAllowances(), command.allowances, checks);
 }
 
 // ---- planned rotation ----

@@ -176,6 +176,7 @@ void put(EncodeOptions, Builder to, const node::BucketsRecord& record) {
   to.setAhead(record.ahead);
   to.setUnseenOwed(record.unseen_owed.micro());
   to.setWindow(record.window);
+  to.setAllowance(record.allowance.micro());
   to.setRate(base.terms.rate.nano_per_second());
   to.setRateParts(base.terms.rate.parts());
   to.setSize(base.terms.size.micro());
@@ -196,6 +197,7 @@ void get(Reader from, node::BucketsRecord& record, Checks& checks) {
   record.ahead = from.getAhead();
   record.unseen_owed = checks.held(from.getUnseenOwed());
   record.window = from.getWindow();
+  record.allowance = checks.held(from.getAllowance());
   base.terms = {.rate = checks.rate(from.getRate(), from.getRateParts()),
                 .size = checks.held(from.getSize())};
   base.meter = {.whole = from.getMeter(),

@@ -468,7 +468,7 @@ TEST_SUITE("bucket/key_buckets") {
     base.fresh.full_at = INT64_MAX;
     CHECK_FALSE(KeyBuckets::consistent(base));
     KeyBuckets next(table.base());
-    CHECK_FALSE(next.restore(key(1), {.full_at = -1, .owed = 0}));
+    CHECK_FALSE(next.restore(key(1), {.full_at = INT64_MIN, .owed = 0}));
     CHECK_FALSE(next.restore(key(1), {.full_at = INT64_MAX, .owed = 0}));
     CHECK_FALSE(next.restore(key(1), {.full_at = 0, .owed = -1}));
     CHECK(next.restore(key(1), {.full_at = 1, .owed = 1}));
@@ -505,6 +505,36 @@ TEST_SUITE("bucket/key_buckets") {
       now += i % 10 == 9 ? seconds(3'000'000) : seconds(300);
     }
     CHECK(table.fresh(now) == Spent{});
+  }
+
+  TEST_CASE(
+      "a deduction takes from every key, stops at zero, and rewrites only full and low keys") {
+    KeyBuckets table = table_of(Rate::per_second(1), 100);
+    const TimePoint now = kStart + seconds(2);
+    table.spend(key(1), Tokens::whole(1), kStart);  // full again by now
+    table.spend(key(2), Tokens::whole(50), now);
+    table.spend(key(3), Tokens::whole(97), now);
+    table.spend(key(4), Tokens::whole(110), now);
+    CHECK(table.deduct(Tokens::whole(5), now).size() == 3);
+    for (const KeyBuckets& one : {table, restored(table)}) {
+      CHECK(one.level(key(1), now) == Tokens::whole(95));
+      CHECK(one.level(key(2), now) == Tokens::whole(45));
+      CHECK(one.level(key(3), now) == Tokens{});
+      CHECK(one.level(key(4), now) == Tokens::whole(-10));
+      CHECK(one.level(key(5), now) == Tokens::whole(95));
+      CHECK(one.level(key(5), now + seconds(9)) == Tokens::whole(100));
+    }
+  }
+
+  TEST_CASE("deductions of the largest size without end leave a table that can be stored") {
+    const Tokens size = Tokens::micro(Tokens::kMaxMicro);
+    KeyBuckets table({Rate{}, size}, Spent{}, kStart);
+    table.spend(key(1), Tokens::whole(1), kStart);
+    for (int i = 0; i < 50; ++i) {
+      table.deduct(size, kStart);
+      table.check_invariants();
+      CHECK(restored(table).level(key(1), kStart) == Tokens{});
+    }
   }
 
   TEST_CASE("an idle key costs less than 50 bytes") {

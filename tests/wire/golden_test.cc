@@ -172,22 +172,44 @@ TEST_SUITE("wire/golden") {
     const node::BucketTerms terms{.rate = base::Rate::nano_per_second(3),
                                   .size = base::Tokens::micro(4)};
     const node::LedgerId id{.limit = "api", .key = {.high = 1, .low = 2}};
-    CHECK(base::hex(StoreCodec().encode(node::Command(node::SpendAhead{
-              .stamp = base::Duration(5),
-              .spends = {{.ledger = id, .implicit = terms, .amount = base::Tokens::micro(6)}}}))) ==
-          "1010500101010b50010101051101375104050101030104010600015002010101010211012207617069");
-    CHECK(
-        base::hex(StoreCodec().encode(node::StateRecord(node::BucketsRecord{
-            .limit = "api",
-            .per_key = true,
-            .implicit = true,
-            .ahead = true,
-            .unseen_owed = base::Tokens::micro(1),
-            .base = {.terms = terms,
-                     .meter = {.whole = 2, .fraction = 5, .at = base::TimePoint(base::Duration(6))},
-                     .fresh = {.full_at = 7, .owed = 8},
-                     .most_spent = 9}}))) ==
-        "1011500101010a500c0101030104010201060107000001050107010801090101000011012207617069");
+    node::SpendAhead entry{
+        .stamp = base::Duration(5),
+        .spends = {{.ledger = id, .implicit = terms, .amount = base::Tokens::micro(6)}}};
+    node::BucketsRecord record{
+        .limit = "api",
+        .per_key = true,
+        .implicit = true,
+        .ahead = true,
+        .unseen_owed = base::Tokens::micro(1),
+        .base = {.terms = terms,
+                 .meter = {.whole = 2, .fraction = 5, .at = base::TimePoint(base::Duration(6))},
+                 .fresh = {.full_at = 7, .owed = 8},
+                 .most_spent = 9}};
+    // As versions up to 6 wrote them.
+    node::Command old_entry;
+    REQUIRE(StoreCodec().decode(
+        unhex("1010500101010b50010101051101375104050101030104010600015002010101010211012207617069"),
+        old_entry));
+    CHECK(same(old_entry, node::Command(entry)));
+    node::StateRecord old_record;
+    REQUIRE(StoreCodec().decode(
+        unhex("1011500101010a500c0101030104010201060107000001050107010801090101000011012207617069"),
+        old_record));
+    CHECK(old_record == node::StateRecord(record));
+
+    entry.spent = {{.limit = "api", .keys = {{.key = id.key, .amount = base::Tokens::micro(7)}}}};
+    entry.allowances = {{.limit = "api",
+                         .per_key = true,
+                         .implicit = terms,
+                         .amount = base::Tokens::micro(8),
+                         .deduct = true}};
+    record.allowance = base::Tokens::micro(10);
+    CHECK(base::hex(StoreCodec().encode(node::Command(entry))) ==
+          "1022500101010b5001030105110937113117114d37510405010103010401060001500201010101"
+          "021101220761706941040211052211051f07617069110403010101020107510405010103010801"
+          "030000010411012207617069");
+    CHECK(base::hex(StoreCodec().encode(node::StateRecord(record))) ==
+          "1012500101010a500d01010301040102010601070000010501070108010901010000010a11012207617069");
     CHECK(base::hex(StoreCodec().encode(node::StateRecord(
               node::BucketRecord{.id = id, .balance = {.full_at = 2, .owed = 3}}))) ==
           "100a500101010b500201010201035002010101010211012207617069");

@@ -67,8 +67,9 @@ Rotation::Step Rotation::run(Instant now) {
   const bool last = context_.step_down.process_ends && !context_.successors.has_successor();
   const bool possible =
       (last || context_.successors.successor(false)) && !context_.core.changing_conf();
-  if (possible && (!owned_.stop_lending(now) || (last && returns_are_due(now)))) {
-    // The next leader would know nothing of the leases that are out; decisions go on meanwhile.
+  if (possible && (!owned_.wind_down_for_handover(now) || (last && returns_are_due(now)))) {
+    // The next leader would know nothing of leases, and would deduct allowances. Decisions go on
+    // meanwhile.
     due_ = now.slow + kLookAgain;
     return Step::kNone;
   }

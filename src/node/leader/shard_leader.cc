@@ -391,9 +391,9 @@ void ShardLeader::flush_strict(Instant now) {
 }
 
 // One after the other, since each says what is in memory here. What is under way of limits comes
-// first: chunks and windows on their way to the log, and leases of keys, beside which the log's
-// buckets would mint. A Handover that is due goes before them: changes without end would put it off
-// for ever.
+// first: chunks and windows on their way to the log, allowances, and leases of keys, beside which
+// the log's buckets would mint. A Handover that is due goes before them: changes without end would
+// put it off for ever.
 void ShardLeader::flush_changes(Instant now) {
   while (!changes_.empty() && !owned_.change_under_way()) {
     if (!rotating()) {
@@ -401,7 +401,8 @@ void ShardLeader::flush_changes(Instant now) {
         next_change_ = now.slow;
         return;
       }
-      next_change_ = owned_.stop_lending(now) ? base::kNever : now.slow + Rotation::kLookAgain;
+      next_change_ =
+          owned_.wind_down_for_change(now) ? base::kNever : now.slow + Rotation::kLookAgain;
       if (next_change_ != base::kNever || owned_.ahead().in_flight() ||
           owned_.ahead().windows().has_due()) {
         return;

@@ -74,9 +74,16 @@ class OwnedBuckets {
   void hear(NodeId holder, const LeaseReturn& back, Instant now) {
     in_memory_.hear(holder, back, now);
   }
-  // Before a handover or a change of limits: nothing is lent for a while. True when no lease is
-  // out; asked again until then.
-  bool stop_lending(Instant now) { return in_memory_.stop_lending(now); }
+  // Before a handover or a change of limits: lends nothing and opens no allowance for a while.
+  // Returns whether all leases have ended and all allowances are closed; call again until then.
+  bool wind_down_for_handover(Instant now) {
+    const bool closed = ahead_.allowances().close_all(now);
+    return in_memory_.stop_lending(now) && closed;
+  }
+  bool wind_down_for_change(Instant now) {
+    return bug_ == Bug::kAllowanceBesideChange ? in_memory_.stop_lending(now)
+                                               : wind_down_for_handover(now);
+  }
   // What other nodes may still spend of this key.
   [[nodiscard]] Tokens lent(const KeyHash& key) const { return in_memory_.lent(key); }
 
@@ -88,6 +95,7 @@ class OwnedBuckets {
     changed_.reset();
     changed_keys_.clear();
     ahead_.windows().end_change();
+    ahead_.allowances().set_changing(false);
   }
   [[nodiscard]] bool change_under_way() const { return changed_.has_value(); }
   // Chunks or a change are on their way to the log: a Handover would speak of buckets as they were
@@ -121,7 +129,7 @@ class OwnedBuckets {
   // ---- state ----
 
   [[nodiscard]] std::size_t keys() const {
-    return store_.buckets().keys_ahead() + in_memory_.keys();
+    return store_.buckets().keys_ahead() + ahead_.allowances().keys() + in_memory_.keys();
   }
   [[nodiscard]] PrepaidBuckets& ahead() { return ahead_; }
   [[nodiscard]] const PrepaidBuckets& ahead() const { return ahead_; }

@@ -25,6 +25,7 @@ OwnedBuckets::Names OwnedBuckets::changed_by(const Configure& entry) const {
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   changed_ = changed_by(entry);
   ahead_.windows().begin_change();
+  ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
     changed_keys_.emplace(change.id.key, change.id.limit);
   }

@@ -9,15 +9,9 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::int64_t kChunkPermille = 50;
 constexpr int kLookedAtForReturns = 8192;  // keys, in one turn
 // Finds the buckets of a `per: key` limit.
 constexpr KeyHash kSomeKey{.high = 1, .low = 0};
-
-// What is logged ahead of a key at a time.
-Tokens chunk_of(Tokens size) {
-  return std::max(Tokens::whole(1), size.scaled(kChunkPermille, 1000));
-}
 
 BucketTerms implicit_terms(const bucket::LimitSpec* spec) {
   return spec == nullptr ? BucketTerms{} : BucketTerms{.rate = spec->rate, .size = spec->burst};
@@ -31,6 +25,7 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       bug_(bug),
       clock_(store.meta().stamp, drift, now),
       windows_(store, bug, now),
+      allowances_(store, bug, now),
       next_stamp_(now.slow + kStampEvery) {
   store_.buckets().forget_prepaid();  // of an earlier term
 }
@@ -74,6 +69,11 @@ Tokens PrepaidBuckets::cut(Tokens credit, const TokenStore::AheadView& view) con
   return bug_ == Bug::kCreditUncut ? credit : std::min(credit, view.terms.size - view.level);
 }
 
+Tokens PrepaidBuckets::largest_chunk(std::string_view limit, const BucketTerms& terms) const {
+  const Allowance* allowance = allowances_.find(limit);
+  return largest_loss(terms.size) - (allowance != nullptr ? allowance->amount() : Tokens{});
+}
+
 // Spends from the credit, if it suffices, and asks for the next chunk before it is gone.
 bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::AheadView& view) {
   bucket::Prepaid* const credit = view.credit;
@@ -84,8 +84,8 @@ bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::
   bool next = credit == nullptr;
   if (credit != nullptr) {
     credit->set_left(credit->left() - cost);
-    const bool low = credit->left() < chunk_of(view.terms.size).scaled(1, 2);
-    const bool ahead = credit->chunks() >= kSteady && low && view.level > Tokens{};
+    const bool ahead = credit->chunks() >= kSteady && view.level > Tokens{} &&
+                       credit->left() < chunks_.last(take.key).scaled(1, 2);
     next = (ahead || !logged) && !credit->wanted();
     credit->set_wanted(credit->wanted() || next);
   }
@@ -96,12 +96,75 @@ bool PrepaidBuckets::pay(const KeyRequest& take, Tokens cost, const TokenStore::
   return true;
 }
 
+bool PrepaidBuckets::pay_from_allowance(const KeyRequest& take, Tokens cost, const Holding& key,
+                                        const TokenStore::AheadView& view, Instant now) {
+  // A return raises the level in the log, perhaps only after this leader has gone (A3).
+  if (key.allowance == nullptr || key.returning) {
+    return false;
+  }
+  const bool is_new = !key.listed && view.credit == nullptr;
+  // What the log mints into a full bucket pays what the key owes. It cannot refill a spend as well.
+  if ((!key.listed && view.owes) ||
+      (is_new && !allowances_.fits_new_key(*key.allowance, asked_.size()))) {
+    return false;
+  }
+  const Tokens after = key.total - cost;
+  if (!key.allowance->spend(take.key, view.level, after, stamp(now))) {
+    return false;
+  }
+  unlogged_keys_ += is_new ? 1 : 0;
+  if (view.credit != nullptr) {
+    view.credit->set_left(Tokens{});
+  }
+  if (key.listed && view.level - after > key.allowance->amount().scaled(1, 2)) {
+    log_soon({.limit = std::string(take.limit), .key = take.key}, implicit_terms(take.implicit),
+             now);
+  }
+  return true;
+}
+
+void PrepaidBuckets::log_soon(LedgerId id, const BucketTerms& implicit, Instant now) {
+  soon_.try_emplace(std::move(id), implicit);
+  soon_at_ = std::min(soon_at_, next_on_grid(now.slow, kGatherFor));
+}
+
 // ---- decisions ----
+
+PrepaidBuckets::Holding PrepaidBuckets::holding(const KeyRequest& take,
+                                                const TokenStore::AheadView& view, Instant now) {
+  Holding key{.total = view.level, .allowance = allowances_.find(take.limit.text)};
+  if (const auto own =
+          key.allowance != nullptr ? key.allowance->level(take.key, stamp(now)) : std::nullopt) {
+    key.total = *own;
+    key.listed = true;
+  } else if (bucket::Prepaid* const credit = view.credit) {
+    // What is on its way back has its place in the bucket.
+    const Tokens back = returning(take.limit, take.key, *credit);
+    Tokens left = cut(credit->left() + back, view) - back;
+    if (bug_ != Bug::kSpendBeforeLogged) {
+      left = std::max(left, Tokens{});
+    }
+    credit->set_left(left);
+    key.total = std::min(view.terms.size, view.level + left + back);
+    key.returning = back > Tokens{};
+  }
+  return key;
+}
+
+bool PrepaidBuckets::has_room(const Holding& key, const TokenStore::AheadView& view,
+                              const bucket::LimitSpec& spec) const {
+  const bool fits_memory = !spec.per_key || view.credit != nullptr ||
+                           store_.buckets().keys() + unlogged_keys_ < keys_max_;
+  return key.listed || (view.room && fits_memory);
+}
 
 bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
                             DecisionReply& reply) {
   if (spec.has_windows() && !windows_.is_logged(spec, now)) {
     return false;  // what is left of the last window ends with it, however long it takes
+  }
+  if (allowances_.inherited(take.limit.text) > Tokens{}) {
+    return false;
   }
   const auto view = look(take.limit, take.key, implicit_terms(take.implicit), now);
   if (!view) {
@@ -112,18 +175,8 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     limits_.emplace(take.limit.text);
   }
   const Tokens size = view->terms.size;
-  Tokens ours;
-  if (bucket::Prepaid* const credit = view->credit) {
-    // What is on its way back has its place in the bucket.
-    const Tokens back = returning(take.limit, take.key, *credit);
-    Tokens left = cut(credit->left() + back, *view) - back;
-    if (bug_ != Bug::kSpendBeforeLogged) {
-      left = std::max(left, Tokens{});
-    }
-    credit->set_left(left);
-    ours = left + back;
-  }
-  const Tokens total = std::min(size, view->level + ours);
+  const Holding key = holding(take, *view, now);
+  const Tokens total = key.total;
   const Tokens floor = spec.kept_from(take.priority, size);
   const auto wait_for = [&](Tokens tokens) {
     return spec.has_windows() ? windows_.wait_for(spec, tokens, now)
@@ -140,11 +193,11 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.retry_after =
         take.cost + floor > size ? Duration::max() : wait_for(take.cost + floor - total);
     after = total;
-  } else if (!view->room ||
-             (spec.per_key && view->credit == nullptr && store_.buckets().keys() >= keys_max_)) {
+  } else if (!has_room(key, *view, spec)) {
     reply.verdict = Verdict::kTooManyKeys;
     after = total;
-  } else if (!looks && !pay(take, cost, *view)) {
+  } else if (!looks && (key.listed || !pay(take, cost, *view)) &&
+             !pay_from_allowance(take, cost, key, *view, now)) {
     return false;
   } else if (over) {
     reply.overdraft = take.cost - cost;
@@ -162,85 +215,149 @@ void PrepaidBuckets::refund(const LedgerId& id, Tokens amount, Instant now) {
   if (!view || amount <= Tokens{}) {
     return;
   }
-  bucket::Prepaid* const credit = view->credit;
-  if (credit == nullptr) {
-    COVERED("a refund of a slow key that is full is of no use");
-    return;
+  Allowance* const allowance = allowances_.find(id.limit);
+  if (allowance == nullptr || !allowance->refund(id.key, amount, stamp(now))) {
+    bucket::Prepaid* const credit = view->credit;
+    if (credit == nullptr) {
+      COVERED("a refund of a slow key that is full is of no use");
+      return;
+    }
+    const Tokens back = returning(id.limit, id.key, *credit);
+    const Tokens left = std::max(Tokens{}, cut(credit->left() + back, *view) - back);
+    credit->set_left(std::max(Tokens{}, cut(left + back + amount, *view) - back));
   }
-  const Tokens back = returning(id.limit, id.key, *credit);
-  const Tokens left = std::max(Tokens{}, cut(credit->left() + back, *view) - back);
-  credit->set_left(std::max(Tokens{}, cut(left + back + amount, *view) - back));
-  if (credit->left() > chunk_of(view->terms.size).scaled(2, 1)) {
+  const Tokens beyond_log = total(id.limit, id.key, *view, now) - view->level;
+  if (beyond_log > Tokens{}) {
+    chunks_.note_credit(id, now.slow);
+  }
+  if (beyond_log > largest_loss(view->terms.size)) {
     COVERED("a refund goes back into a slow key's bucket");
-    credit->set_wanted(true);
     wanted_.emplace(id, BucketTerms{});
+  } else if (beyond_log >
+             largest_chunk(id.limit, view->terms) + LoggedBuckets::overdraft(view->terms)) {
+    log_soon(id, {}, now);
   }
 }
 
 // ---- the log ----
 
-Tokens PrepaidBuckets::chunk_for(const AheadSpend& need, Tokens missing, Tokens debt, Instant now) {
-  const auto view = look(need.ledger.limit, need.ledger.key, need.implicit, now);
+Tokens PrepaidBuckets::chunk_for(const LedgerId& id, const Need& need, Tokens unlogged,
+                                 Instant now) {
+  const auto view = look(id.limit, id.key, need.implicit, now);
   if (!view) {
     return Tokens{};
   }
   const Tokens left = view->credit == nullptr ? Tokens{} : cut(view->credit->left(), *view);
-  if (missing == Tokens{} && left > chunk_of(view->terms.size).scaled(2, 1)) {
-    return chunk_of(view->terms.size) - left;
+  const Tokens most = largest_chunk(id.limit, view->terms);
+  const Tokens chunk = chunks_.next(id,
+                                    {.size = view->terms.size,
+                                     .most = most,
+                                     .credit = left,
+                                     .unlogged = unlogged,
+                                     .waiting = need.missing},
+                                    now.slow);
+  const Tokens overdraft = LoggedBuckets::overdraft(view->terms);
+  if (need.missing == Tokens{} && left > most + overdraft) {
+    return chunk - left;
   }
   // Whoever waits must find the whole of it, though the bucket mints meanwhile (logged_buckets.h).
-  const Tokens over = missing > Tokens{} ? LoggedBuckets::overdraft(view->terms) : Tokens{};
-  const Tokens target = std::max(chunk_of(view->terms.size), missing + over);
-  return std::clamp(target - left, Tokens{}, std::max(Tokens{}, view->level + over + debt));
+  const Tokens over = need.missing > Tokens{} ? overdraft : Tokens{};
+  const Tokens target = need.missing + std::max(chunk, over);
+  return std::clamp(target - left, Tokens{},
+                    std::max(Tokens{}, view->level - unlogged + over + need.debt));
+}
+
+std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequests& waiting,
+                                                               Instant now) {
+  std::map<LedgerId, Need> all;
+  for (const auto& [who, one] : waiting) {
+    const LedgerId id = store_.bucket_of(one.request.ledger);
+    Need& need = all[id];
+    if (const ConfigRecord* config = one.request.charge ? store_.limit(id.limit) : nullptr) {
+      need.debt = config->spec.debt();
+    }
+    need.missing = std::min(need.missing + one.request.cost, Tokens::micro(Tokens::kMaxMicro));
+    need.cheapest = std::min(need.cheapest.value_or(one.request.cost), one.request.cost);
+    need.implicit = implicit_terms(one.request.implicit.get());
+  }
+  if (!all.empty() || !wanted_.empty() || now.slow >= soon_at_) {
+    wanted_.merge(std::exchange(soon_, {}));
+    soon_at_ = base::kNever;
+  }
+  for (const auto& [id, implicit] : wanted_) {
+    all.try_emplace(id, Need{.implicit = implicit});
+  }
+  return all;
+}
+
+void PrepaidBuckets::add_chunk(const LedgerId& id, const Need& need, SpendAhead& command,
+                               Instant now) {
+  wanted_.erase(id);
+  Allowance* const allowance = allowances_.find(id.limit);
+  if (allowance != nullptr && credit_of(id) == nullptr &&
+      !allowance->level(id.key, command.stamp) &&
+      !allowances_.fits_new_key(*allowance, asked_.size()) && allowance->keys() > 0) {
+    return;  // the keys that were admitted already get their places first
+  }
+  AheadSpend spend{.ledger = id, .implicit = need.implicit, .amount = {}};
+  spend.amount = chunk_for(id, need, allowances_.add_unlogged(id, command), now);
+  asked_.push_back(id);
+  if (bucket::Prepaid* const credit = credit_of(id)) {
+    credit->set_wanted(true);
+    if (spend.amount < Tokens{}) {
+      credit->set_left(credit->left() + spend.amount);  // not ours any more, come what may
+      returning_[id] = -spend.amount;
+    }
+  }
+  // Also a chunk of nothing: who waits for it is decided again, and refused.
+  command.spends.push_back(std::move(spend));
 }
 
 std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Instant now) {
   if (in_flight_) {
     return std::nullopt;
   }
-  struct Need {
-    BucketTerms implicit;
-    Tokens missing;
-    Tokens debt = {};
-  };
-  std::map<LedgerId, Need> needs;
-  for (const auto& [who, one] : waiting) {
-    const LedgerId id = store_.bucket_of(one.request.ledger);
-    Need& need = needs[id];
-    if (const ConfigRecord* config = one.request.charge ? store_.limit(id.limit) : nullptr) {
-      need.debt = config->spec.debt();
-    }
-    need.missing = std::min(need.missing + one.request.cost, Tokens::micro(Tokens::kMaxMicro));
-    need.implicit = implicit_terms(one.request.implicit.get());
-  }
-  for (const auto& [id, implicit] : wanted_) {
-    needs.try_emplace(id, Need{.implicit = implicit, .missing = {}});
-  }
   SpendAhead command{.stamp = stamp(now), .spends = {}};
-  windows_.add_due(command.spends, kSpendsMax, now);
-  for (auto it = needs.begin(); it != needs.end() && command.spends.size() < kSpendsMax; ++it) {
-    AheadSpend spend{.ledger = it->first, .implicit = it->second.implicit, .amount = {}};
-    spend.amount = chunk_for(spend, it->second.missing, it->second.debt, now);
-    wanted_.erase(spend.ledger);
-    asked_.push_back(spend.ledger);
-    if (bucket::Prepaid* const credit = credit_of(spend.ledger)) {
-      credit->set_wanted(true);
-      if (spend.amount < Tokens{}) {
-        credit->set_left(credit->left() + spend.amount);  // not ours any more, come what may
-        returning_[spend.ledger] = -spend.amount;
+  if (!allowances_.add_deductions(command)) {
+    windows_.add_due(command.spends, kSpendsMax, now);
+    const std::map<LedgerId, Need> all = needs(waiting, now);
+    for (const auto& [id, need] : all) {
+      if (need.cheapest) {
+        allowances_.note_wait(id, need.implicit, *need.cheapest, command, now);
       }
     }
-    // Also a chunk of nothing: who waits for it is decided again, and refused.
-    command.spends.push_back(std::move(spend));
+    for (auto it = all.begin(); it != all.end() && command.spends.size() < kSpendsMax; ++it) {
+      add_chunk(it->first, it->second, command, now);
+    }
+    // Chunks from before an allowance may be too large beside it.
+    for (const AllowanceChange& opening : command.allowances) {
+      chunks_.list(opening.limit, idle_);
+    }
+    add_returns(command, now);
+    add_idle_returns(command, now);
+    allowances_.add_batch(command, now);
   }
-  add_returns(command, now);
-  const bool stamp_due = store_.buckets().keys() > 0 && now.slow >= next_stamp_;
-  if (command.spends.empty() && !stamp_due) {
+  const bool stamp_due = keeps_time() && now.slow >= next_stamp_;
+  if (command.spends.empty() && command.spent.empty() && command.allowances.empty() && !stamp_due) {
     return std::nullopt;
   }
   in_flight_ = true;
-  next_stamp_ = now.slow + kStampEvery;
+  next_stamp_ = next_on_grid(now.slow, kStampEvery);
   return command;
+}
+
+void PrepaidBuckets::add_idle_returns(SpendAhead& command, Instant now) {
+  chunks_.take_idle(now.slow, idle_);
+  for (; !idle_.empty() && command.spends.size() < kSpendsMax; idle_.pop_back()) {
+    const LedgerId& id = idle_.back();
+    const LoggedBuckets::Limit* limit = store_.buckets().find(id.limit, id.key);
+    const bucket::Prepaid* credit = credit_of(id);
+    if (credit != nullptr && limit->ahead && !credit->wanted() &&
+        credit->left() > LoggedBuckets::overdraft(limit->keys.terms())) {
+      COVERED("an idle key's credit goes back into its bucket");
+      add_return(id, *limit, command, now);
+    }
+  }
 }
 
 void PrepaidBuckets::return_credits() {
@@ -309,6 +426,7 @@ void PrepaidBuckets::answered() {
 
 void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
   answered();
+  allowances_.applied(command, outcome, stamp(now));
   if (limits_.size() > store_.buckets().limits()) {
     std::erase_if(limits_, [&](const std::string& name) {
       return store_.limit(name) == nullptr && store_.buckets().find(name, kSomeKey) == nullptr;
@@ -319,6 +437,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
     if (spend.window != 0) {
       windows_.applied(spend.ledger.limit);
     }
+    const bool listed = spend.window == 0 && allowances_.settle(spend.ledger, stamp(now));
     if (outcome.changes[i] != Applied::kDone) {
       continue;
     }
@@ -329,16 +448,23 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
     limits_.insert(spend.ledger.limit);
     // The bucket may have filled up since: what no longer fits beside it was never there.
     bucket::Prepaid& credit = *view->credit;
-    credit.set_left(cut(credit.left() + std::max(Tokens{}, spend.amount), *view));
+    if (!listed) {
+      credit.set_left(cut(credit.left() + std::max(Tokens{}, spend.amount), *view));
+    }
     if (spend.amount > Tokens{}) {
       credit.count_chunk();
     }
+  }
+  // Last, or a key with a chunk in this entry would be credited twice.
+  for (const LimitCredits& spent : command.spent) {
+    allowances_.settle(spent, stamp(now));
   }
 }
 
 void PrepaidBuckets::failed() {
   answered();
   windows_.failed();
+  allowances_.failed();
   for (const auto& [id, implicit] : wanted_) {
     if (bucket::Prepaid* credit = credit_of(id)) {
       credit->set_wanted(false);
@@ -370,6 +496,7 @@ Tokens PrepaidBuckets::take_back(const bucket::KeyBuckets& keys, const KeyHash& 
 Tokens PrepaidBuckets::give_up(const LedgerId& id, Instant now) {
   const LoggedBuckets::Limit* limit = store_.buckets().find(id.limit, id.key);
   wanted_.erase(id);
+  soon_.erase(id);
   return limit != nullptr && limit->ahead && limit->keys.contains(id.key)
              ? take_back(limit->keys, id.key, now)
              : Tokens{};
@@ -400,6 +527,7 @@ std::vector<LimitCredits> PrepaidBuckets::give_up(const Limits& limits, std::siz
       all.push_back(std::move(credits));
     }
     std::erase_if(wanted_, [&](const auto& one) { return one.first.limit == name; });
+    std::erase_if(soon_, [&](const auto& one) { return one.first.limit == name; });
   }
   return all;
 }
@@ -408,20 +536,28 @@ base::TimePoint PrepaidBuckets::next_deadline(Instant now) const {
   if (in_flight_) {
     return base::kNever;
   }
-  if (!wanted_.empty() || windows_.has_due() || next_return_) {
+  if (!wanted_.empty() || windows_.has_due() || next_return_ || !idle_.empty()) {
     return now.slow;
   }
-  return store_.buckets().keys() > 0 ? next_stamp_ : base::kNever;
+  return std::min(
+      {keeps_time() ? next_stamp_ : base::kNever, soon_at_, allowances_.next_deadline(now)});
 }
 
 // ---- state ----
 
 Tokens PrepaidBuckets::room(std::string_view limit, const KeyHash& key, Instant now) const {
   const auto view = look(limit, key, {}, now);
-  if (!view) {
-    return Tokens{};
+  return view ? std::max(Tokens{}, view->terms.size - total(limit, key, *view, now)) : Tokens{};
+}
+
+Tokens PrepaidBuckets::total(std::string_view limit, const KeyHash& key,
+                             const TokenStore::AheadView& view, Instant now) const {
+  const Allowance* allowance = allowances_.find(limit);
+  if (const auto own = allowance != nullptr ? allowance->level(key, stamp(now)) : std::nullopt) {
+    return *own;
   }
-  return std::max(Tokens{}, view->terms.size - view->level - besides(limit, key, *view));
+  const Tokens deducted = std::clamp(view.level, Tokens{}, allowances_.inherited(limit));
+  return view.level - deducted + besides(limit, key, view);
 }
 
 Tokens PrepaidBuckets::credit(const LedgerId& id, Instant now) const {
@@ -431,7 +567,7 @@ Tokens PrepaidBuckets::credit(const LedgerId& id, Instant now) const {
 
 Tokens PrepaidBuckets::spendable(const LedgerId& id, Instant now) const {
   const auto view = look(id.limit, id.key, {}, now);
-  return view ? view->level + besides(id.limit, id.key, *view) : Tokens{};
+  return view ? total(id.limit, id.key, *view, now) : Tokens{};
 }
 
 }  // namespace brigade::node

@@ -1,11 +1,10 @@
-// Slow keys at their shard's leader: spends in memory what it has logged as spent before
-// (protocol 6.3; the buckets themselves are in logged_buckets.h).
+// The owner of LimitKind::kPrepaid: slow keys, of which the log accounts for every token before it
+// is spent (protocol 6.3; the buckets themselves are in logged_buckets.h).
 //
-// A key's *credit* is what was logged and not spent yet. A take that the credit covers is decided
-// at once. Where only credit and bucket together cover it, it waits for a chunk of
-// max(1 token, 5 % of b, what is missing and a second's minting) to be applied; the next chunk is
-// asked for before the credit is gone. So a leader that fails takes at most a chunk of a key with
-// it, besides the one that is on its way, and nothing comes twice: the log says that it is spent.
+// A request is decided at once if the key's *credit* covers it, which is what was logged as spent
+// and is not spent yet, or if its limit's *allowance* does (allowances.h). Otherwise it waits until
+// a *chunk* is logged: its own cost, or more for a key in steady use (chunk_sizes.h). A crash loses
+// the credit and the allowance, and no token comes twice.
 //
 // level + credit <= b: the bucket goes on minting for what its leader has not spent yet, so the
 // credit is cut as the bucket fills up. Otherwise b + credit could be spent at once.
@@ -13,9 +12,8 @@
 // A cost that is charged below zero (protocol 6.12) is a chunk, too: the log has the debt before
 // the answer leaves.
 //
-// A planned handover gives credits back, and so does a change of their limit. An entry has room for
-// so many, and all voters write it while nobody decides: most go back before, with the last entries
-// of the term.
+// The credit of a key that falls idle goes back into its bucket. So do all credits before a planned
+// handover or a change of their limit.
 //
 // Threads: single-threaded (owner: OwnedBuckets). Limits: kSpendsMax chunks in one entry, one entry
 // on its way. A credit lives in its bucket and no longer: memory has room for one place for both.
@@ -31,7 +29,9 @@
 #include <vector>
 
 #include "base/time.h"
+#include "node/owner/allowances.h"
 #include "node/owner/calendar_windows.h"
+#include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/shard_clock.h"
 #include "node/store/token_store.h"
@@ -49,6 +49,9 @@ class PrepaidBuckets {
   // the leader.
   static constexpr base::Duration kStampEvery = base::seconds(1);
 
+  // A key that has used half of the allowance is logged within this time, together with others.
+  static constexpr base::Duration kGatherFor = base::milliseconds(100);
+
   // Those of which a key was decided here or has a credit.
   using Limits = std::set<std::string, std::less<>>;
 
@@ -61,7 +64,7 @@ class PrepaidBuckets {
   // limit's, declared or implicit, and is logged ahead.
   bool decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
               DecisionReply& reply);
-  // A settled reservation gives this back; what is far more than a chunk goes into the bucket.
+  // A settled reservation gives this back; what is more than a chunk goes into the bucket.
   void refund(const LedgerId& id, Tokens amount, Instant now);
 
   // ---- the log ----
@@ -72,6 +75,8 @@ class PrepaidBuckets {
   [[nodiscard]] bool in_flight() const { return in_flight_; }
   // Windows that have begun are logged with the next entry.
   [[nodiscard]] CalendarWindows& windows() { return windows_; }
+  [[nodiscard]] Allowances& allowances() { return allowances_; }
+  [[nodiscard]] const Allowances& allowances() const { return allowances_; }
   // Credits what was taken: the requests that waited for it can be decided.
   void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
   // It is in no log.
@@ -91,7 +96,10 @@ class PrepaidBuckets {
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
 
   // At most so many more keys than now.
-  void allow(std::size_t more_keys) { keys_max_ = store_.buckets().keys() + more_keys; }
+  void allow(std::size_t more_keys) {
+    keys_max_ = store_.buckets().keys() + more_keys;
+    unlogged_keys_ = 0;
+  }
   // The shard's time by this leader's clock.
   [[nodiscard]] ShardTime stamp(Instant now) const { return clock_.stamp(now); }
 
@@ -99,11 +107,26 @@ class PrepaidBuckets {
   // What a key of a declared limit may still be refunded: b - level - credit.
   [[nodiscard]] Tokens room(std::string_view limit, const KeyHash& key, Instant now) const;
   [[nodiscard]] const Limits& limits() const { return limits_; }
-  // For checkers, of a declared limit's key: level and credit, and the credit alone.
+  // For checkers, of a declared limit's key: all that it has, and the credit alone.
   [[nodiscard]] Tokens spendable(const LedgerId& id, Instant now) const;
   [[nodiscard]] Tokens credit(const LedgerId& id, Instant now) const;
 
  private:
+  // What a key has at the moment of a decision.
+  struct Holding {
+    Tokens total;                    // all that it may spend
+    Allowance* allowance = nullptr;  // its limit's
+    bool listed = false;             // in the allowance, which then knows its level
+    bool returning = false;          // some of its credit is on its way back into the bucket
+  };
+  // Why a key is in an entry.
+  struct Need {
+    BucketTerms implicit;
+    Tokens missing = {};                  // the cost of the requests that wait
+    Tokens debt = {};                     // how far below zero the bucket may be for them
+    std::optional<Tokens> cheapest = {};  // of those requests
+  };
+
   [[nodiscard]] std::optional<TokenStore::AheadView> look(std::string_view limit,
                                                           const KeyHash& key,
                                                           const BucketTerms& implicit,
@@ -116,12 +139,31 @@ class PrepaidBuckets {
   [[nodiscard]] Tokens besides(std::string_view limit, const KeyHash& key,
                                const TokenStore::AheadView& view) const;
   [[nodiscard]] Tokens cut(Tokens credit, const TokenStore::AheadView& view) const;
+  [[nodiscard]] Tokens total(std::string_view limit, const KeyHash& key,
+                             const TokenStore::AheadView& view, Instant now) const;
+  // The largest chunk, which leaves room for the limit's allowance within largest_loss().
+  [[nodiscard]] Tokens largest_chunk(std::string_view limit, const BucketTerms& terms) const;
+  [[nodiscard]] Holding holding(const KeyRequest& take, const TokenStore::AheadView& view,
+                                Instant now);
+  [[nodiscard]] bool has_room(const Holding& key, const TokenStore::AheadView& view,
+                              const bucket::LimitSpec& spec) const;
+  // These return false if the request must wait for the log.
   bool pay(const KeyRequest& take, Tokens cost, const TokenStore::AheadView& view);
-  // `debt`: how far below zero the bucket may be for it.
-  [[nodiscard]] Tokens chunk_for(const AheadSpend& need, Tokens missing, Tokens debt, Instant now);
+  bool pay_from_allowance(const KeyRequest& take, Tokens cost, const Holding& key,
+                          const TokenStore::AheadView& view, Instant now);
+  void log_soon(LedgerId id, const BucketTerms& implicit, Instant now);
+  [[nodiscard]] std::map<LedgerId, Need> needs(const HeldRequests& waiting, Instant now);
+  void add_chunk(const LedgerId& id, const Need& need, SpendAhead& command, Instant now);
+  [[nodiscard]] Tokens chunk_for(const LedgerId& id, const Need& need, Tokens unlogged,
+                                 Instant now);
+  void add_idle_returns(SpendAhead& command, Instant now);
   void add_returns(SpendAhead& command, Instant now);
   void add_return(const LedgerId& id, const LoggedBuckets::Limit& limit, SpendAhead& command,
                   Instant now);
+  // Whether a crash would lose minting that matters, unless shard time is logged.
+  [[nodiscard]] bool keeps_time() const {
+    return store_.buckets().keys() > 0 || !allowances_.empty();
+  }
   void answered();
   [[nodiscard]] Tokens take_back(const bucket::KeyBuckets& keys, const KeyHash& key, Instant now);
 
@@ -130,7 +172,12 @@ class PrepaidBuckets {
   Bug bug_;
   ShardClock clock_;
   CalendarWindows windows_;
+  Allowances allowances_;
+  ChunkSizes chunks_;
   Limits limits_;
+  std::map<LedgerId, BucketTerms> soon_;  // for an entry at soon_at_
+  base::TimePoint soon_at_ = base::kNever;
+  std::vector<LedgerId> idle_;              // whose credit goes back
   std::map<LedgerId, BucketTerms> wanted_;  // chunks ahead of their need
   std::vector<LedgerId> asked_;             // by the entry on its way
   std::map<LedgerId, Tokens> returning_;    // with it, into their buckets
@@ -139,6 +186,7 @@ class PrepaidBuckets {
   bool in_flight_ = false;
   base::TimePoint next_stamp_;
   std::size_t keys_max_ = SIZE_MAX;
+  std::size_t unlogged_keys_ = 0;  // new since allow(), and admitted on an allowance
 };
 
 }  // namespace brigade::node

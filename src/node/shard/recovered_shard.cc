@@ -25,6 +25,7 @@ BucketsRecord emptied(const BucketsRecord& record, const TokenStore& store) {
   const BucketTerms& terms = record.base.terms;
   const Tokens spent = terms.size > Tokens{} ? terms.size : Tokens::micro(record.base.most_spent);
   BucketsRecord empty = record;
+  empty.allowance = {};
   empty.base =
       bucket::KeyBuckets(terms, bucket::Spent{.spent = spent + debt, .owed = record.unseen_owed},
                          base::TimePoint(store.meta().stamp))

@@ -251,7 +251,9 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, S
               .key = following->first.second ? kFirstKey : KeyHash{}};
     }
     const bool over = limit->second.implicit || limit->second.keys.terms().size == Tokens{};
-    if (over && limit->second.keys.as_new(at(now))) {
+    // Keys without a record may have spent from an open allowance (A7).
+    const bool open = limit->second.allowance > Tokens{} && bug_ != Bug::kAllowanceSwept;
+    if (over && !open && limit->second.keys.as_new(at(now))) {
       erase(limit);
     }
   }
@@ -283,7 +285,8 @@ std::optional<LoggedBuckets::AheadView> LoggedBuckets::ahead(std::string_view li
   return AheadView{.terms = terms,
                    .level = known->keys.level(key, base::TimePoint(now)),
                    .credit = credit,
-                   .room = credit != nullptr || has_room(*known, catalog.max_keys(limit))};
+                   .room = credit != nullptr || has_room(*known, catalog.max_keys(limit)),
+                   .owes = known->keys.owes(key, at(now))};
 }
 
 bool LoggedBuckets::begin_window(const AheadSpend& spend, const LimitCatalog& catalog,
@@ -329,6 +332,62 @@ bool LoggedBuckets::spend_ahead(const AheadSpend& spend, const LimitCatalog& cat
                      catalog.max_keys(spend.ledger.limit), meta.stamp);
 }
 
+void LoggedBuckets::change_allowance(const AllowanceChange& change, const LimitCatalog& catalog,
+                                     ShardTime now) {
+  if (change.amount > Tokens{}) {
+    const KeyHash any{.high = change.per_key ? 1U : 0U, .low = 0};
+    const auto view = ahead(change.limit, any, change.implicit, catalog, now);
+    if (!view || change.amount > view->terms.size) {
+      return;
+    }
+    if (find(change.limit, any) == nullptr && change.per_key && view->room) {
+      declare(change.limit,
+              {.per_key = true, .implicit = true, .ahead = true, .bucket = change.implicit}, now);
+    }
+  }
+  const auto found = limits_.find(View(change.limit, change.per_key));
+  if (found == limits_.end()) {
+    return;
+  }
+  const Tokens open = std::exchange(found->second.allowance, change.amount);
+  touch(*found, [&](bucket::KeyBuckets& keys) {
+    if (change.deduct) {
+      for (const KeyHash& key : keys.deduct(std::min(open, keys.terms().size), at(now))) {
+        write(*found, key);
+      }
+    }
+  });
+}
+
+void LoggedBuckets::log_spent(const LimitCredits& spent, ShardTime now) {
+  const bool per_key = !spent.keys.empty() && !KeySpace::is_whole(spent.keys.front().key);
+  const auto found = limits_.find(View(spent.limit, per_key));
+  if (found == limits_.end() || found->second.allowance == Tokens{}) {
+    return;
+  }
+  touch(*found, [&](bucket::KeyBuckets& keys) {
+    for (const KeyCredit& one : spent.keys) {
+      // An entry can say anything: no level may fall so far that it cannot be stored.
+      const Tokens amount = std::min(one.amount, keys.level(one.key, at(now)) + keys.terms().size);
+      if (amount > Tokens{} && KeySpace::is_whole(one.key) != per_key) {
+        keys.spend(one.key, amount, at(now));
+        write(*found, one.key);
+      }
+    }
+  });
+}
+
+std::vector<AllowanceChange> LoggedBuckets::allowances() const {
+  std::vector<AllowanceChange> open;
+  for (const auto& [name, limit] : limits_) {
+    if (limit.allowance > Tokens{}) {
+      open.push_back(
+          {.limit = name.first, .per_key = name.second, .implicit = {}, .amount = limit.allowance});
+    }
+  }
+  return open;
+}
+
 void LoggedBuckets::put_back(const std::vector<LimitCredits>& credits, ShardTime now) {
   for (const LimitCredits& limit : credits) {
     for (const KeyCredit& one : limit.keys) {
@@ -352,7 +411,8 @@ BucketsRecord LoggedBuckets::record_of(const Limits::value_type& named) {
           .ahead = named.second.ahead,
           .unseen_owed = named.second.unseen_owed,
           .window = named.second.window,
-          .base = named.second.keys.base()};
+          .base = named.second.keys.base(),
+          .allowance = named.second.allowance};
 }
 
 void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& writes) {
@@ -413,7 +473,8 @@ bool LoggedBuckets::restore(const BucketsRecord& record) {
                               .ahead = record.ahead,
                               .unseen_owed = record.unseen_owed,
                               .window = record.window,
-                              .keys = bucket::KeyBuckets(record.base)})
+                              .keys = bucket::KeyBuckets(record.base),
+                              .allowance = record.allowance})
            .second) {
     return false;
   }

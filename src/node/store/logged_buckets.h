@@ -66,6 +66,7 @@ class LoggedBuckets {
     Tokens unseen_owed;
     std::int64_t window = 0;  // which one has begun; 0: not known
     bucket::KeyBuckets keys;
+    Tokens allowance = {};  // what any key may have spent beyond its level here
   };
 
   // A key's bucket as of some time, whether or not it was ever spent from.
@@ -74,7 +75,8 @@ class LoggedBuckets {
     Tokens level;  // may be below zero, by the overdraft
     // Null: it was never spent from, or is as good as that. Valid until a command is applied.
     bucket::Prepaid* credit = nullptr;
-    bool room = true;  // a chunk of it would find its place
+    bool room = true;   // a chunk of it would find its place
+    bool owes = false;  // since its limit was lowered (protocol 4.4)
   };
 
   explicit LoggedBuckets(Bug bug = Bug::kNone) : bug_(bug) {}
@@ -126,6 +128,14 @@ class LoggedBuckets {
                                                const LimitCatalog& catalog, ShardTime now) const;
   // Applies one item of a SpendAhead entry: a chunk, a return, or a new window. False: refused.
   bool spend_ahead(const AheadSpend& spend, const LimitCatalog& catalog, const MetaRecord& meta);
+  // Opens, closes or deducts an allowance (protocol 6.15). Does nothing to a limit that is not
+  // logged ahead.
+  void change_allowance(const AllowanceChange& change, const LimitCatalog& catalog, ShardTime now);
+  // Logs what was spent from an open allowance. The requests are answered already, so max_keys
+  // cannot refuse them.
+  void log_spent(const LimitCredits& spent, ShardTime now);
+  // The allowances that are open.
+  [[nodiscard]] std::vector<AllowanceChange> allowances() const;
   // Returns the credits that an owner did not spend.
   void put_back(const std::vector<LimitCredits>& credits, ShardTime now);
 

@@ -146,7 +146,17 @@ void TokenStore::sweep_buckets(std::size_t spends) {
 
 Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   advance(command.stamp);
-  sweep_buckets(command.spends.size());
+  std::size_t spends = command.spends.size();
+  for (const LimitCredits& spent : command.spent) {
+    spends += spent.keys.size();
+  }
+  sweep_buckets(spends);
+  for (const AllowanceChange& change : command.allowances) {
+    buckets_.change_allowance(change, catalog_, meta_.stamp);
+  }
+  for (const LimitCredits& spent : command.spent) {
+    buckets_.log_spent(spent, meta_.stamp);
+  }
   Outcome outcome;
   outcome.changes.reserve(command.spends.size());
   for (const AheadSpend& spend : command.spends) {

@@ -93,7 +93,8 @@ struct LimitBuckets {
   bucket::KeyListing buckets;
   bool part = false;  // only these keys: the others are as they were
 };
-// What was logged ahead of a limit's keys and not spent: it goes back into their buckets.
+// Amounts by key. In a Handover or a Configure: logged ahead and not spent, so they go back into
+// their buckets.
 struct KeyCredit {
   KeyHash key;
   Tokens amount;
@@ -169,11 +170,21 @@ struct AheadSpend {
   // Not 0: nothing is spent, but all buckets of the limit are in this window from now on.
   std::int64_t window = 0;
 };
+// Opens or closes a limit's allowance (protocol 6.15).
+struct AllowanceChange {
+  std::string limit;
+  bool per_key = false;
+  BucketTerms implicit;  // as in AheadSpend
+  Tokens amount;         // what any key may spend unlogged from now on; zero closes it
+  bool deduct = false;   // first takes the open allowance from every key
+};
 // One log entry for all keys of a turn; without any, it moves shard time on, so that what was
-// minted until now survives this leader.
+// minted until now survives this leader. Applied in the order: allowances, spent, spends.
 struct SpendAhead {
   ShardTime stamp{0};
   std::vector<AheadSpend> spends;
+  std::vector<LimitCredits> spent = {};  // from open allowances
+  std::vector<AllowanceChange> allowances = {};
 };
 
 // Also what is stored of it.
@@ -252,6 +263,10 @@ using Command = std::variant<OpenSession, ReturnSession, ReclaimSession, ChangeS
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
+  const auto* ahead = std::get_if<SpendAhead>(&command);
+  if (ahead != nullptr && (!ahead->spent.empty() || !ahead->allowances.empty())) {
+    return kAllowanceVersion;
+  }
   const auto* change = std::get_if<Configure>(&command);
   const bool charges =
       change != nullptr &&

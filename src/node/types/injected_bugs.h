@@ -77,6 +77,13 @@ enum class Bug : std::uint8_t {
   kAssignedUncharged,      // a proxy's bucket starts full of tokens that nobody gave up
   kAssignedAgain,          // a proxy whose assignment may have ended begins again for nothing
   kAssignmentsCutShort,    // a share shrinks to less than proxies have of it
+  kAllowanceUncommitted,   // A1: an allowance is used while its entry is on its way to the log
+  kAllowanceExceeded,      // A2: a key spends more than the allowance before that is logged
+  kAllowanceNotDeducted,   // A4: a new leader closes an open allowance without deducting it
+  kAllowanceClosedEarly,   // A5: an allowance is closed while spends are unlogged
+  kAllowanceBesideChange,  // A6: a limit is changed while its allowance is open
+  kAllowanceSwept,         // A7: a sweep drops an implicit limit whose allowance is open
+  kDebtUnlogged,           // A8: a key goes into debt on the allowance
 };
 
 // What a lease table has to do about it, on either side.

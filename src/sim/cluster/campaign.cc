@@ -106,6 +106,13 @@ constexpr std::array kBugs{
     std::pair{"assigned-uncharged", node::Bug::kAssignedUncharged},
     std::pair{"assigned-again", node::Bug::kAssignedAgain},
     std::pair{"assignments-cut-short", node::Bug::kAssignmentsCutShort},
+    std::pair{"allowance-uncommitted", node::Bug::kAllowanceUncommitted},
+    std::pair{"allowance-exceeded", node::Bug::kAllowanceExceeded},
+    std::pair{"allowance-not-deducted", node::Bug::kAllowanceNotDeducted},
+    std::pair{"allowance-closed-early", node::Bug::kAllowanceClosedEarly},
+    std::pair{"allowance-beside-change", node::Bug::kAllowanceBesideChange},
+    std::pair{"allowance-swept", node::Bug::kAllowanceSwept},
+    std::pair{"debt-unlogged", node::Bug::kDebtUnlogged},
 };
 
 // Zipf over the machines: the first has the most clients.

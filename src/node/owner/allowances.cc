@@ -1,0 +1,287 @@
+#include "node/owner/allowances.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coverage.h"
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+using Phase = Allowance::Phase;
+
+// Longer than the pause between two calls of close_all().
+constexpr base::Duration kStaysClosed = base::milliseconds(250);
+// Keys that a pass looks at in one turn.
+constexpr std::size_t kLooksMax = 8192;
+// Limits whose waits are counted at a time.
+constexpr std::size_t kWaitsMax = 4096;
+
+}  // namespace
+
+Allowances::Allowances(const TokenStore& store, Bug bug, Instant now)
+    : store_(store), bug_(bug), next_pass_(now.slow), next_review_(now.slow + kReviewEvery) {
+  for (AllowanceChange& left_open : store.buckets().allowances()) {
+    COVERED("a leader finds an allowance open");
+    std::string limit = left_open.limit;
+    inherited_.emplace(std::move(limit), std::move(left_open));
+  }
+}
+
+const LoggedBuckets::Limit* Allowances::logged(const AllowanceChange& of) const {
+  return store_.buckets().find(of.limit, {.high = of.per_key ? 1U : 0U, .low = 0});
+}
+
+Tokens Allowances::inherited(std::string_view limit) const {
+  const auto found = inherited_.find(limit);
+  return found == inherited_.end() ? Tokens{} : found->second.amount;
+}
+
+bool Allowances::fits_new_key(Allowance& allowance, std::size_t coming) {
+  const AllowanceChange& of = allowance.opening();
+  const LoggedBuckets::Limit* log = logged(of);
+  const std::size_t keys = allowance.keys() + (log != nullptr ? log->keys.size() : 0);
+  if (!of.per_key || keys + coming < store_.max_keys(of.limit)) {
+    return true;
+  }
+  COVERED("an allowance is closed because its limit is close to max_keys");
+  close(allowance);
+  return false;
+}
+
+// ---- opening and closing ----
+
+bool Allowances::add_deductions(SpendAhead& command) const {
+  for (auto it = inherited_.begin();
+       it != inherited_.end() && command.allowances.size() < kChangesMax; ++it) {
+    command.allowances.push_back({.limit = it->first,
+                                  .per_key = it->second.per_key,
+                                  .implicit = {},
+                                  .amount = {},
+                                  .deduct = bug_ != Bug::kAllowanceNotDeducted});
+  }
+  return !inherited_.empty();
+}
+
+void Allowances::note_wait(const LedgerId& id, const BucketTerms& implicit, Tokens cost,
+                           SpendAhead& command, Instant now) {
+  const std::string& limit = id.limit;
+  if (store_.meta().version < kAllowanceVersion || open_.find(limit) != open_.end()) {
+    return;
+  }
+  const auto view = store_.ahead(limit, id.key, implicit, command.stamp);
+  if (!view || cost > Allowance::amount_for(view->terms)) {
+    return;
+  }
+  if (waits_.size() >= kWaitsMax) {
+    waits_.clear();
+  }
+  Waits& waits = waits_[limit];
+  if (waits.count == 0 || now.slow - waits.since > kBusyWithin) {
+    waits = {.count = 0, .since = now.slow};
+  }
+  if (++waits.count >= kBusy && !changing_ && now.slow >= opens_from_ &&
+      command.allowances.size() < kChangesMax) {
+    waits_.erase(limit);
+    open(id, implicit, view->terms, command);
+  }
+}
+
+void Allowances::open(const LedgerId& id, const BucketTerms& implicit, const BucketTerms& terms,
+                      SpendAhead& command) {
+  const AllowanceChange opening{.limit = id.limit,
+                                .per_key = !KeySpace::is_whole(id.key),
+                                .implicit = implicit,
+                                .amount = Allowance::amount_for(terms),
+                                .deduct = false};
+  const LoggedBuckets::Limit* log = logged(opening);
+  const std::size_t max_keys = store_.max_keys(opening.limit);
+  if (opening.per_key && log != nullptr && log->keys.size() >= max_keys - max_keys / 4) {
+    return;  // fits_new_key() would soon close it again
+  }
+  // An implicit limit without a table gets one from this entry.
+  const bucket::KeyBuckets fresh(terms, bucket::Spent{}, base::TimePoint(command.stamp));
+  open_.edit().try_emplace(opening.limit, opening, log != nullptr ? log->keys.base() : fresh.base(),
+                           bug_);
+  command.allowances.push_back(opening);
+}
+
+void Allowances::close(Allowance& allowance) {
+  if (allowance.phase() == Phase::kOpen) {
+    allowance.set_phase(allowance.keys() > kSpendsMax ? Phase::kDraining : Phase::kStopped);
+    closes_ = true;
+  }
+}
+
+bool Allowances::close_all(Instant now) {
+  opens_from_ = now.slow + kStaysClosed;
+  for (auto& [limit, allowance] : open_) {
+    close(allowance);
+  }
+  return empty();
+}
+
+// ---- logging spends ----
+
+Tokens Allowances::add_unlogged(const LedgerId& id, SpendAhead& command) {
+  Allowance* const allowance = find(id.limit);
+  const LoggedBuckets::Limit* log = allowance != nullptr ? logged(allowance->opening()) : nullptr;
+  const Tokens unlogged =
+      log != nullptr ? allowance->take_unlogged(id.key, log->keys, command.stamp) : Tokens{};
+  if (unlogged > Tokens{}) {
+    if (command.spent.empty() || command.spent.back().limit != id.limit) {
+      command.spent.push_back({.limit = id.limit, .keys = {}});
+    }
+    command.spent.back().keys.push_back({.key = id.key, .amount = unlogged});
+  }
+  return unlogged;
+}
+
+void Allowances::begin_pass(Instant now) {
+  if (now.slow >= next_review_) {
+    // A review that is late follows a time without allowances: these have just been opened.
+    const bool on_time = now.slow < next_review_ + 2 * kPassEvery;
+    next_review_ = now.slow + kReviewEvery;
+    for (auto& [limit, allowance] : open_) {
+      if (allowance.take_uses() < kBusy && on_time) {
+        COVERED("a quiet limit's allowance is closed");
+        close(allowance);
+      }
+    }
+  }
+  pass_ = LedgerId{};
+  closes_ = false;
+  next_pass_ = next_on_grid(now.slow, kPassEvery);
+}
+
+void Allowances::add_batch(SpendAhead& command, Instant now) {
+  if (open_.map().empty()) {
+    pass_.reset();
+    closes_ = false;
+    return;
+  }
+  if (!pass_ && (closes_ || now.slow >= next_pass_)) {
+    begin_pass(now);
+  }
+  Allowance::Budget budget{.looks = kLooksMax, .spends = kSpendsMax};
+  while (pass_) {
+    const auto next = open_.edit().lower_bound(pass_->limit);
+    if (next == open_.end()) {
+      pass_.reset();
+      return;
+    }
+    if (next->first != pass_->limit) {
+      pass_ = LedgerId{.limit = next->first, .key = {}};
+    }
+    if (!pass(next->second, pass_->key, budget, command)) {
+      return;
+    }
+    pass_ = LedgerId{.limit = next->first + '\0', .key = {}};
+  }
+}
+
+bool Allowances::pass(Allowance& allowance, KeyHash& from, Allowance::Budget& budget,
+                      SpendAhead& command) {
+  if (allowance.phase() == Phase::kOpening) {
+    return true;
+  }
+  const AllowanceChange& of = allowance.opening();
+  const LoggedBuckets::Limit* log = logged(of);
+  const bool early = bug_ == Bug::kAllowanceClosedEarly && allowance.phase() != Phase::kOpen;
+  if (log != nullptr && !early) {
+    LimitCredits spent{.limit = of.limit, .keys = {}};
+    const bool finished = allowance.pass(from, budget, log->keys, command.stamp, spent.keys);
+    if (!spent.keys.empty()) {
+      command.spent.push_back(std::move(spent));
+    }
+    if (!finished) {
+      return false;
+    }
+  }
+  if (allowance.phase() == Phase::kOpen && log != nullptr) {
+    return true;
+  }
+  // A key stays listed until its spend is applied, so nothing is unlogged when this closes (A5).
+  const bool all_logged = allowance.keys() == 0 || log == nullptr || early;
+  if (all_logged && command.allowances.size() < kChangesMax) {
+    allowance.set_phase(Phase::kClosing);
+    command.allowances.push_back(
+        {.limit = of.limit, .per_key = of.per_key, .implicit = {}, .amount = {}, .deduct = false});
+  } else {
+    allowance.set_phase(Phase::kStopped);
+    closes_ = true;
+  }
+  return true;
+}
+
+void Allowances::applied(const SpendAhead& command, const Outcome& outcome, ShardTime now) {
+  for (const AllowanceChange& change : command.allowances) {
+    inherited_.erase(change.limit);
+    const auto found = open_.find(change.limit);
+    if (found == open_.end()) {
+      continue;
+    }
+    const LoggedBuckets::Limit* log = logged(change);
+    if (change.amount > Tokens{} && log != nullptr && log->allowance == change.amount) {
+      found->second.set_phase(Phase::kOpen);
+    } else {
+      open_.erase(found);
+    }
+  }
+  for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
+    const AheadSpend& spend = command.spends[i];
+    const bool begun = spend.window != 0 && outcome.changes[i] == Applied::kDone;
+    if (Allowance* const allowance = begun ? find(spend.ledger.limit) : nullptr) {
+      allowance->refill(now);
+    }
+  }
+}
+
+void Allowances::settle(const LimitCredits& spent, ShardTime now) {
+  Allowance* const allowance = find(spent.limit);
+  const LoggedBuckets::Limit* log = allowance != nullptr ? logged(allowance->opening()) : nullptr;
+  if (log != nullptr) {
+    allowance->entry_ended();
+    for (const KeyCredit& one : spent.keys) {
+      allowance->settle(one.key, log->keys, now);
+    }
+  }
+}
+
+bool Allowances::settle(const LedgerId& id, ShardTime now) {
+  Allowance* const allowance = find(id.limit);
+  const LoggedBuckets::Limit* log = allowance != nullptr ? logged(allowance->opening()) : nullptr;
+  return log != nullptr && allowance->settle(id.key, log->keys, now);
+}
+
+void Allowances::failed() {
+  std::erase_if(open_.edit(),
+                [](const auto& one) { return one.second.phase() == Phase::kOpening; });
+  for (auto& [limit, allowance] : open_) {
+    allowance.entry_ended();
+    if (allowance.phase() == Phase::kClosing) {
+      allowance.set_phase(Phase::kStopped);
+      closes_ = true;
+    }
+  }
+}
+
+// ---- state ----
+
+base::TimePoint Allowances::next_deadline(Instant now) const {
+  if (!inherited_.empty() || pass_ || closes_) {
+    return now.slow;
+  }
+  return open_.map().empty() ? base::kNever : next_pass_;
+}
+
+std::size_t Allowances::keys() const {
+  std::size_t sum = 0;
+  for (const auto& [limit, allowance] : open_) {
+    sum += allowance.keys();
+  }
+  return sum;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,117 @@
+// A leader's allowances (protocol 6.15). An open allowance is the log's statement that any key of a
+// limit may have spent so many tokens that are not logged yet. This class decides when to open and
+// close them, logs their spends in batches, and deducts those that an earlier leader left open.
+//
+// Threads: single-threaded (owner: PrepaidBuckets). Limits: kSpendsMax spends and kChangesMax
+// changes in one entry.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/cached_map.h"
+#include "node/owner/allowance.h"
+#include "node/store/token_store.h"
+
+namespace brigade::node {
+
+// The next multiple of `step`. Entries that all shards of a node propose at the same moment share
+// one sync and one write to each peer.
+[[nodiscard]] inline base::TimePoint next_on_grid(base::TimePoint now, base::Duration step) {
+  return base::grid_before(now, step) + step;
+}
+
+class Allowances {
+ public:
+  static constexpr std::size_t kSpendsMax = 1024;
+  static constexpr std::size_t kChangesMax = 256;
+  // A limit gets an allowance when this many keys have waited for the log within kBusyWithin. It
+  // loses it when it has saved fewer waits than that in kReviewEvery.
+  static constexpr std::size_t kBusy = 8;
+  static constexpr base::Duration kBusyWithin = base::seconds(8);
+  static constexpr base::Duration kReviewEvery = base::seconds(30);
+  static constexpr base::Duration kPassEvery = base::seconds(1);
+
+  // Starts leading: this term's first entry is applied.
+  Allowances(const TokenStore& store, Bug bug, Instant now);
+
+  // ---- decisions ----
+
+  // Null if the limit has none.
+  [[nodiscard]] Allowance* find(std::string_view limit) {
+    const auto found = open_.find(limit);
+    return found == open_.end() ? nullptr : &found->second;
+  }
+  [[nodiscard]] const Allowance* find(std::string_view limit) const {
+    const auto found = open_.find(limit);
+    return found == open_.end() ? nullptr : &found->second;
+  }
+  // What an earlier leader left open of this limit. Nothing of it is decided until that is
+  // deducted (A4).
+  [[nodiscard]] Tokens inherited(std::string_view limit) const;
+  // Whether one more key fits the limit's max_keys, beside `coming` others that are on their way to
+  // the log. If not, the allowance is closed, so that the log alone counts the keys.
+  bool fits_new_key(Allowance& allowance, std::size_t coming);
+
+  // ---- the log ----
+
+  // Adds the deductions that are due. Returns false if there are none.
+  bool add_deductions(SpendAhead& command) const;
+  // A request of this cost waits for the log. Adds an opening to the entry if its limit is busy.
+  void note_wait(const LedgerId& id, const BucketTerms& implicit, Tokens cost, SpendAhead& command,
+                 Instant now);
+  // Adds what is unlogged of one key, and returns it.
+  Tokens add_unlogged(const LedgerId& id, SpendAhead& command);
+  // Goes on with the pass over all unlogged spends, and adds the closings that are due.
+  void add_batch(SpendAhead& command, Instant now);
+  void applied(const SpendAhead& command, const Outcome& outcome, ShardTime now);
+  // Returns whether the key was listed, in which case its credit is up to date now.
+  bool settle(const LedgerId& id, ShardTime now);
+  void settle(const LimitCredits& spent, ShardTime now);
+  // The entry is in no log.
+  void failed();
+
+  // Closes every allowance, and opens none for a while. Returns whether all are closed; call again
+  // until then. Goes before a handover and before a change of limits (A5, A6).
+  bool close_all(Instant now);
+  // None is opened while a change of limits is on its way to the log.
+  void set_changing(bool changing) { changing_ = changing; }
+  [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
+
+  [[nodiscard]] bool empty() const { return open_.map().empty() && inherited_.empty(); }
+  // Keys with unlogged spends.
+  [[nodiscard]] std::size_t keys() const;
+
+ private:
+  struct Waits {
+    std::size_t count = 0;
+    base::TimePoint since;
+  };
+
+  // Null if the log has no table of the limit.
+  [[nodiscard]] const LoggedBuckets::Limit* logged(const AllowanceChange& of) const;
+  void open(const LedgerId& id, const BucketTerms& implicit, const BucketTerms& terms,
+            SpendAhead& command);
+  void close(Allowance& allowance);
+  void begin_pass(Instant now);
+  // Returns false if the entry is full.
+  bool pass(Allowance& allowance, KeyHash& from, Allowance::Budget& budget, SpendAhead& command);
+
+  const TokenStore& store_;
+  Bug bug_;
+  base::CachedMap<std::map<std::string, Allowance, std::less<>>> open_;
+  std::map<std::string, AllowanceChange, std::less<>> inherited_;
+  std::map<std::string, Waits, std::less<>> waits_;  // of limits without an allowance
+  std::optional<LedgerId> pass_;                     // where the pass goes on
+  bool closes_ = false;                              // some allowance needs another pass at once
+  bool changing_ = false;
+  base::TimePoint opens_from_{};
+  base::TimePoint next_pass_;
+  base::TimePoint next_review_;
+};
+
+}  // namespace brigade::node
