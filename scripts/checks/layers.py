@@ -55,6 +55,17 @@ LIBRARIES = {
     "thread": {"storage", "app", "cli", "net"},
     "mutex": {"storage", "app", "net"},
 }
+# What an include cannot show: (pattern, where it is forbidden, exceptions, the rule).
+# The exceptions to the first validate, print or make up the declared fields.
+FORBIDDEN = [
+    (re.compile(r"\bmode [!=]= (bucket::)?Mode::k(Strict|Shared)|\bspread [!=]= (bucket::)?Spread::"), "",
+     ("bucket/limit_kind.cc", "bucket/limit_spec.cc", "api/http/json_", "sim/cluster/campaign.cc", "sim/cluster/loads.cc"),
+     "only bucket::kind_of derives a limit's kind"),
+    (re.compile(r"LimitKind|kind_of\(|StrictBatch|SpendAhead"), "node/shard/replica", (),
+     "kinds of limit belong in ShardLeader"),
+    (re.compile(r"\.replicas\b|\b(Replica|ShardLeader|OwnedBuckets)\b"), "node/decide/", (),
+     "the path of a request reaches a leader only through LocalOwner"),
+]
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")
 
@@ -75,6 +86,9 @@ def violations(root=ROOT):
         room = here[0]
         for number, line in enumerate(path.read_text().splitlines(), 1):
             place = f"{path.relative_to(root)}:{number}"
+            name, code = "/".join(here), line.split("//")[0]
+            found += [f"{place}: {rule}" for pattern, where, exceptions, rule in FORBIDDEN
+                      if name.startswith(where) and not name.startswith(exceptions) and pattern.search(code)]
             quoted, angled = QUOTED.match(line), ANGLED.match(line)
             if quoted:
                 if not allowed(here, quoted.group(1).split("/")):

@@ -15,8 +15,8 @@ using base::Tokens;
 
 constexpr std::size_t kMaxName = 128;
 constexpr std::size_t kMaxPriorities = 16;
-// What fills within this is quick (protocol 6.3).
-constexpr std::int64_t kQuickFillSeconds = 10;
+// No window is this short, so a rate that fills the quota within it was declared by mistake.
+constexpr std::int64_t kTooShortSeconds = 10;
 
 bool is_name_char(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
@@ -42,7 +42,9 @@ Status validate_burst(Tokens burst) {
 }
 
 Status validate_amounts(const LimitSpec& spec) {
-  if (spec.has_windows() && !spec.fills_slowly()) {
+  if (spec.has_windows() &&
+      static_cast<base::Wide>(spec.burst.micro()) * 1000 <=
+          static_cast<base::Wide>(spec.rate.nano_per_second()) * kTooShortSeconds) {
     return Error{"rate: expected none with `window`, which is a quota"};
   }
   if (auto status = validate_rate(spec.rate); !status) {
@@ -123,15 +125,6 @@ Status validate_shares(const LimitSpec& spec) {
 
 // In a second a rate of n nano-tokens per second mints n/1000 micro-tokens. No division: this is
 // asked with every decision about a key.
-bool LimitSpec::fills_slowly() const {
-  return static_cast<base::Wide>(burst.micro()) * 1000 >
-         static_cast<base::Wide>(rate.nano_per_second()) * kQuickFillSeconds;
-}
-
-bool LimitSpec::is_spread() const {
-  return has_shares(kind_of(*this));
-}
-
 bool reserves(const LimitSpec& spec) {
   return std::any_of(spec.priorities.begin(), spec.priorities.end(),
                      [](const PrioritySpec& one) { return one.reserved > 0; });
@@ -204,7 +197,7 @@ Status meaningful(const LimitSpec& spec) {
         "bucket, lend and fairness: expected only without `mode: strict` and `overdraft: charge`: "
         "no node has a share of that"};
   }
-  if (spec.is_owned() && !spec.per_key && !spec.blocked() && shares) {
+  if (is_owned(kind_of(spec)) && !spec.per_key && !spec.blocked() && shares) {
     return Error{
         "bucket, lend and fairness: expected only where nodes have shares: with `spread: true`, or "
         "a "

@@ -152,16 +152,6 @@ struct LimitSpec {
 
   // `rate: 0`: it refuses everything.
   [[nodiscard]] bool blocked() const { return rate == base::Rate{}; }
-  // It takes more than 10 s to fill up.
-  [[nodiscard]] bool fills_slowly() const;
-
-  // Every node has a share of it, a rate and a size (protocol 6.2). Not of keys, of what is strict,
-  // has windows or may be in debt. A small burst is not spread: a share of it is soon full and
-  // mints nothing, and requests would find their tokens in pieces.
-  [[nodiscard]] bool is_spread() const;
-  // In home mode (protocol 6.1): a bucket for each key, or the only one of a limit that is not
-  // spread, at its shard's leader.
-  [[nodiscard]] bool is_owned() const { return mode == Mode::kShared && !is_spread(); }
 };
 
 // Whether a part of it is kept from some class.

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::bucket::limit_spec_test {
 
 LimitSpec of(std::int64_t burst, std::int64_t per_second = 10) {
@@ -10,42 +12,42 @@ LimitSpec of(std::int64_t burst, std::int64_t per_second = 10) {
 }
 
 TEST_CASE("100 tokens that fill within two minutes are spread, unless the limit says otherwise") {
-  CHECK(of(100).is_spread());
-  CHECK_FALSE(of(99).is_spread());
-  CHECK(of(99).is_owned());
-  CHECK(of(1200).is_spread());
-  CHECK_FALSE(of(1201).is_spread());
+  CHECK(has_shares(kind_of(of(100))));
+  CHECK_FALSE(has_shares(kind_of(of(99))));
+  CHECK(is_owned(kind_of(of(99))));
+  CHECK(has_shares(kind_of(of(1200))));
+  CHECK_FALSE(has_shares(kind_of(of(1201))));
   LimitSpec small = of(15);
   small.spread = Spread::kYes;
-  CHECK(small.is_spread());
+  CHECK(has_shares(kind_of(small)));
   LimitSpec large = of(1000);
   large.spread = Spread::kNo;
-  CHECK_FALSE(large.is_spread());
-  CHECK(large.is_owned());
+  CHECK_FALSE(has_shares(kind_of(large)));
+  CHECK(is_owned(kind_of(large)));
 }
 
 TEST_CASE("keys and what is strict are never spread") {
   LimitSpec keyed = of(100);
   keyed.per_key = true;
-  CHECK_FALSE(keyed.is_spread());
-  CHECK(keyed.is_owned());
+  CHECK_FALSE(has_shares(kind_of(keyed)));
+  CHECK(is_owned(kind_of(keyed)));
   CHECK(meaningful(keyed));
   keyed.spread = Spread::kYes;
-  CHECK_FALSE(keyed.is_spread());
+  CHECK_FALSE(has_shares(kind_of(keyed)));
   CHECK_FALSE(meaningful(keyed));
   LimitSpec strict = of(1);
   strict.mode = Mode::kStrict;
-  CHECK_FALSE(strict.is_spread());
-  CHECK_FALSE(strict.is_owned());
+  CHECK_FALSE(has_shares(kind_of(strict)));
+  CHECK_FALSE(is_owned(kind_of(strict)));
 }
 
 TEST_CASE("a limit that may be in debt has an owner, whatever its size") {
   LimitSpec limit = of(1000);
-  CHECK(limit.is_spread());
+  CHECK(has_shares(kind_of(limit)));
   CHECK(limit.debt() == base::Tokens{});
   limit.charges = true;
-  CHECK_FALSE(limit.is_spread());
-  CHECK(limit.is_owned());
+  CHECK_FALSE(has_shares(kind_of(limit)));
+  CHECK(is_owned(kind_of(limit)));
   CHECK(limit.debt() == limit.burst);
   CHECK(limit.needed({}) == base::Tokens::micro(1));
   CHECK(meaningful(limit));

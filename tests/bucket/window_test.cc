@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_kind.h"
 #include "bucket/limit_spec.h"
 
 namespace brigade::bucket::window_test {
@@ -40,8 +41,8 @@ TEST_CASE("a limit with windows has an owner that mints nothing in between") {
   spec.window = Window::kDay;
   spec.set_quota(base::Tokens::whole(1'000'000));
   CHECK(validate(spec));
-  CHECK(spec.is_owned());
-  CHECK(spec.fills_slowly());
+  CHECK(is_owned(kind_of(spec)));
+  CHECK(kind_of(spec) == LimitKind::kPrepaid);
   CHECK(spec.steady_rate() == base::Rate{});
   spec.rate = base::Rate::per_second(1'000'000);
   CHECK_FALSE(validate(spec));

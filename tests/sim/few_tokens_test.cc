@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_kind.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
@@ -37,8 +38,8 @@ bool holds_when_it_changes(std::uint64_t seed, base::Rate rate, node::Bug bug, c
   together.rate = rate;
   bucket::LimitSpec spread = together;
   spread.spread = bucket::Spread::kYes;
-  CHECK(spread.is_spread());
-  CHECK_FALSE(together.is_spread());
+  CHECK(bucket::has_shares(bucket::kind_of(spread)));
+  CHECK_FALSE(bucket::has_shares(bucket::kind_of(together)));
   world.declare(spread);
   const TimePoint begin = world.now() + base::seconds(4);
   const TimePoint end = begin + base::seconds(40);

@@ -25,22 +25,10 @@ bool sound(std::string_view name, const BucketTerms& terms) {
   spec.per_key = true;
   spec.burst = terms.size;
   spec.rate = terms.rate;
-  return logs_ahead(spec) && bucket::validate(spec).has_value();
+  return bucket::kind_of(spec) == bucket::LimitKind::kPrepaid && bucket::validate(spec).has_value();
 }
 
 }  // namespace
-
-bool logs_ahead(const bucket::LimitSpec& spec) {
-  switch (bucket::kind_of(spec)) {
-    case bucket::LimitKind::kPrepaid:
-      return true;
-    case bucket::LimitKind::kSpread:
-    case bucket::LimitKind::kInMemory:
-    case bucket::LimitKind::kStrict:
-      break;
-  }
-  return false;
-}
 
 // ---- limits ----
 

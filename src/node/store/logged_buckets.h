@@ -38,9 +38,6 @@
 
 namespace brigade::node {
 
-// Its buckets are logged ahead: an owner decides it, and it takes more than 10 s to fill up.
-[[nodiscard]] bool logs_ahead(const bucket::LimitSpec& spec);
-
 class LoggedBuckets {
  public:
   static constexpr std::size_t kMaxKeys = 4'000'000;

@@ -2,6 +2,7 @@
 // (protocol 4.9, 4.10).
 #include <doctest/doctest.h>
 
+#include "bucket/limit_kind.h"
 #include "node/store/token_store.h"
 #include "tests/node/alone.h"
 
@@ -225,8 +226,8 @@ TEST_CASE("a bucket that is reset is full, and a limit without keys has one as w
     const char* const key = one.per_key ? "acme" : "";
     REQUIRE(alone.acquire(of_key(one.name.c_str(), key, 5)).admitted());
     const AdminReply reply = alone.admin(ResetBucket{.limit = one.name, .key = key});
-    CHECK(done(reply) == !one.is_spread());
-    if (!one.is_spread()) {
+    CHECK(done(reply) == !bucket::has_shares(bucket::kind_of(one)));
+    if (!bucket::has_shares(bucket::kind_of(one))) {
       CHECK(left(alone, one.name, key) == one.burst.floor());
     }
   }

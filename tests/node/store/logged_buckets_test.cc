@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include "bucket/limit_kind.h"
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
 #include "wire/store_codec.h"
@@ -79,19 +80,19 @@ const LedgerId kSlowBob{.limit = "slow", .key = kBob};
 
 TEST_SUITE("node/logged_buckets") {
   TEST_CASE("slow is what takes more than ten seconds to fill up") {
-    CHECK_FALSE(logs_ahead(spec("a", 10, 100)));
-    CHECK(logs_ahead(spec("a", 10, 101)));
+    CHECK_FALSE(bucket::kind_of(spec("a", 10, 100)) == bucket::LimitKind::kPrepaid);
+    CHECK(bucket::kind_of(spec("a", 10, 101)) == bucket::LimitKind::kPrepaid);
     bucket::LimitSpec largest = spec("a", 1, 1);
     largest.burst = Tokens::micro(Tokens::kMaxMicro);
-    CHECK(logs_ahead(largest));
+    CHECK(bucket::kind_of(largest) == bucket::LimitKind::kPrepaid);
     bucket::LimitSpec shared = spec("a", 1, 99);
     shared.per_key = false;
-    CHECK(logs_ahead(shared));
+    CHECK(bucket::kind_of(shared) == bucket::LimitKind::kPrepaid);
     shared.spread = bucket::Spread::kYes;
-    CHECK_FALSE(logs_ahead(shared));
+    CHECK_FALSE(bucket::kind_of(shared) == bucket::LimitKind::kPrepaid);
     bucket::LimitSpec strict = spec("a", 1, 100);
     strict.mode = bucket::Mode::kStrict;
-    CHECK_FALSE(logs_ahead(strict));
+    CHECK_FALSE(bucket::kind_of(strict) == bucket::LimitKind::kPrepaid);
   }
 
   TEST_CASE("a key that was never spent from is full, and refills with shard time") {
