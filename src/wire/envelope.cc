@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <cstring>
 #include <optional>
+#include <utility>
 
 #include <capnp/serialize-packed.h>
 #include <capnp/serialize.h>
@@ -112,9 +113,7 @@ bool is_packed(std::string_view bytes) {
   return bytes.size() > 1 && bytes[1] != 0;
 }
 
-}  // namespace
-
-std::string to_bytes(capnp::MessageBuilder& message, Packing packing) {
+std::string serialize(capnp::MessageBuilder& message, Packing packing) {
   std::string bytes;
   StringStream stream(bytes);
   if (packing == Packing::kPacked) {
@@ -124,6 +123,27 @@ std::string to_bytes(capnp::MessageBuilder& message, Packing packing) {
     bytes.reserve(capnp::computeSerializedSizeInWords(message) * kWordBytes);
     capnp::writeMessage(stream, message);
   }
+  return bytes;
+}
+
+}  // namespace
+
+// A builder on its own allocates and zeroes 8 KiB for each message. Given a first segment, it only
+// zeroes what it used. The segment has the library's default size, so the bytes are the same.
+std::string to_bytes(const std::function<void(capnp::MessageBuilder&)>& fill, Packing packing) {
+  thread_local kj::Array<capnp::word> spare;
+  kj::Array<capnp::word> segment = std::move(spare);  // `fill` may encode another message
+  if (segment == nullptr) {
+    segment = kj::heapArray<capnp::word>(capnp::SUGGESTED_FIRST_SEGMENT_WORDS);
+    std::memset(segment.asBytes().begin(), 0, segment.asBytes().size());
+  }
+  std::string bytes;
+  {
+    capnp::MallocMessageBuilder message(segment);
+    fill(message);
+    bytes = serialize(message, packing);
+  }
+  spare = std::move(segment);
   return bytes;
 }
 

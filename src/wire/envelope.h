@@ -22,7 +22,8 @@ namespace brigade::wire {
 constexpr int kNestingMax = 16;
 constexpr std::size_t kUnpackedMax = std::size_t{8} << 20U;  // words
 
-std::string to_bytes(capnp::MessageBuilder& message, Packing packing);
+// Lets `fill` build a message, and returns its bytes.
+std::string to_bytes(const std::function<void(capnp::MessageBuilder&)>& fill, Packing packing);
 
 // Reads a message with `read`, which reports to the Checks. An error says what is wrong with the
 // bytes; nothing that `read` yielded may be used then.
@@ -107,9 +108,11 @@ unsigned size_of(const Items& items) {
 
 template <class Root, class Value>
 std::string encode_root(const Value& value, Packing packing) {
-  capnp::MallocMessageBuilder message;
-  put(EncodeOptions(), message.initRoot<Root>(), value);
-  return to_bytes(message, packing);
+  return to_bytes(
+      [&value](capnp::MessageBuilder& message) {
+        put(EncodeOptions(), message.initRoot<Root>(), value);
+      },
+      packing);
 }
 
 template <class Root, class Value>

@@ -136,15 +136,19 @@ void get(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
 }  // namespace
 
 std::string encode(const node::PeerMessage& message, Packing packing) {
-  capnp::MallocMessageBuilder builder;
-  put(EncodeOptions(), builder.initRoot<schema::Frame>(), message);
-  return to_bytes(builder, packing);
+  return to_bytes(
+      [&message](capnp::MessageBuilder& builder) {
+        put(EncodeOptions(), builder.initRoot<schema::Frame>(), message);
+      },
+      packing);
 }
 
 std::string encode(const ShardMessage& message, Packing packing) {
-  capnp::MallocMessageBuilder builder;
-  put(EncodeOptions(), builder.initRoot<schema::Frame>(), message);
-  return to_bytes(builder, packing);
+  return to_bytes(
+      [&message](capnp::MessageBuilder& builder) {
+        put(EncodeOptions(), builder.initRoot<schema::Frame>(), message);
+      },
+      packing);
 }
 
 base::Result<PeerFrame> decode_frame(std::string_view bytes) {
