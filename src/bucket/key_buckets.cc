@@ -21,6 +21,11 @@ std::int64_t rounded_up(const KeyBuckets::Meter& meter) {
   return meter.whole + (meter.fraction > 0 ? 1 : 0);
 }
 
+std::int64_t owed_by(const KeyMap<std::int64_t>& owed, const KeyHash& key) {
+  const std::int64_t* found = owed.empty() ? nullptr : owed.find(key);
+  return found == nullptr ? 0 : *found;
+}
+
 }  // namespace
 
 KeyBuckets::KeyBuckets(const BucketTerms& terms, const Spent& fresh, TimePoint now)
@@ -131,17 +136,17 @@ KeyBuckets::Balance KeyBuckets::balance(const KeyHash& key) const {
   if (bucket == nullptr) {
     return base_.fresh;
   }
-  const std::int64_t* owed = owed_.empty() ? nullptr : owed_.find(key);
-  return {.full_at = bucket->full_at, .owed = owed == nullptr ? 0 : *owed};
+  return {.full_at = bucket->full_at, .owed = owed_by(owed_, key)};
 }
 
 void KeyBuckets::write(Bucket& bucket, const KeyHash& key, const Balance& balance) {
   bucket.full_at = balance.full_at;
-  if (!owed_.empty()) {
-    owed_.erase(key);
-  }
-  if (balance.owed > 0) {
-    owed_.insert(key, balance.owed);
+  if (balance.owed <= 0) {
+    if (!owed_.empty()) {
+      owed_.erase(key);
+    }
+  } else if (!owed_.insert(key, balance.owed)) {
+    *owed_.find(key) = balance.owed;
   }
 }
 
@@ -329,10 +334,13 @@ std::vector<KeyHash> KeyBuckets::change(const BucketTerms& terms, TimePoint now,
     owed_.for_each([&](const KeyHash& key, std::int64_t) { touched.push_back(key); });
   }
   base_.most_spent = terms.size > Tokens{} ? terms.size.micro() : base_.most_spent;
+  const bool some_owe = !owed_.empty();
   for (const KeyHash& key : touched) {
-    const Balance after = changed(settled(balance(key), base_.meter), before, debt);
+    Bucket& bucket = *buckets_.find(key);
+    const Balance own{.full_at = bucket.full_at, .owed = some_owe ? owed_by(owed_, key) : 0};
+    const Balance after = changed(settled(own, base_.meter), before, debt);
     base_.most_spent = std::max(base_.most_spent, after.full_at - base_.meter.whole);
-    write(*buckets_.find(key), key, after);
+    write(bucket, key, after);
   }
   base_.fresh = changed(settled(base_.fresh, base_.meter), before, debt);
   base_.most_spent = std::max(base_.most_spent, base_.fresh.full_at - base_.meter.whole);
@@ -344,14 +352,15 @@ std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoi
   const Spent fresh = spent(base_.fresh, meter);
   std::vector<KeyHash> dropped;
   KeyHash next;
-  buckets_.walk(from, [&](const KeyHash& key, const Bucket&) {
+  buckets_.walk(from, [&](const KeyHash& key, const Bucket& bucket) {
     if (most == 0) {
       next = key;
       return false;
     }
     --most;
-    const Spent own = spent(balance(key), meter);
-    if (own.spent <= fresh.spent && own.owed <= fresh.owed) {
+    const bool as_full = bucket.full_at - meter.whole <= fresh.spent.micro();
+    if (as_full &&
+        spent({.full_at = bucket.full_at, .owed = owed_by(owed_, key)}, meter).owed <= fresh.owed) {
       dropped.push_back(key);
     }
     return true;
@@ -379,9 +388,13 @@ Spent KeyBuckets::fresh(TimePoint now) const {
 }
 
 Tokens KeyBuckets::most_owed(TimePoint now) const {
-  Tokens most = fresh(now).owed;
-  owed_.for_each(
-      [&](const KeyHash& key, std::int64_t) { most = std::max(most, spent(key, now).owed); });
+  const Meter meter = meter_at(now);
+  Tokens most = spent(base_.fresh, meter).owed;
+  owed_.for_each([&](const KeyHash& key, std::int64_t owed) {
+    if (owed > most.micro()) {  // time only lowers what is owed
+      most = std::max(most, spent(balance(key), meter).owed);
+    }
+  });
   return most;
 }
 
