@@ -18,6 +18,17 @@ base::TimePoint at(ShardTime stamp) {
 // Where the keys of a `per: key` limit begin: a limit's only bucket comes before them.
 constexpr KeyHash kFirstKey{.high = 0, .low = 1};
 
+// A walk over a table notes its keys in order, so they often come as one or two sorted runs. On two
+// runs std::sort is at its slowest.
+void sort_unique(std::vector<KeyHash>& keys) {
+  const auto rest = std::is_sorted_until(keys.begin(), keys.end());
+  if (!std::is_sorted(rest, keys.end())) {
+    std::sort(rest, keys.end());
+  }
+  std::inplace_merge(keys.begin(), rest, keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+}
+
 // What an implicit limit's name stands for, as others say.
 bool sound(std::string_view name, const BucketTerms& terms) {
   bucket::LimitSpec spec;
@@ -64,9 +75,9 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTim
   known.ahead = terms.ahead;
   keys_ahead_ += known.ahead ? known.keys.size() : 0;
   touch(*found, [&](bucket::KeyBuckets& keys) {
-    for (const KeyHash& key : keys.change(terms.bucket, at(now), terms.debt)) {
-      write(*found, key);
-    }
+    const std::vector<KeyHash> others = keys.change(terms.bucket, at(now), terms.debt);
+    std::vector<KeyHash>& changed = changed_[found->first];
+    changed.insert(changed.end(), others.begin(), others.end());
     known.unseen_owed = keys.most_owed(at(now));
   });
   return true;
@@ -412,13 +423,17 @@ void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& wr
     const bool known = found != limits_.end();
     add(known ? record_of(*found) : BucketsRecord{.limit = name.first, .per_key = name.second},
         known);
-    std::sort(keys.begin(), keys.end());
-    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+    sort_unique(keys);
+    if (keys.size() > writes.size()) {
+      writes.reserve(writes.size() + keys.size());
+    }
+    StateRecord record = BucketRecord{.id = {.limit = name.first, .key = {}}, .balance = {}};
+    auto& one = std::get<BucketRecord>(record);
     for (const KeyHash& key : keys) {
-      BucketRecord record{.id = {.limit = name.first, .key = key}, .balance = {}};
       const bool there = known && found->second.keys.contains(key);
-      record.balance = there ? found->second.keys.balance(key) : record.balance;
-      add(std::move(record), there);
+      one.id.key = key;
+      one.balance = there ? found->second.keys.balance(key) : one.balance;
+      add(record, there);
     }
   }
 }

@@ -1,16 +1,20 @@
 #include "node/types/records.h"
 
+#include <array>
 #include <set>
 #include <string_view>
 
-#include "base/endian.h"
 #include "base/packed_pairs.h"
 
 namespace brigade::node {
 namespace {
 
 void append(std::string& out, std::uint64_t value) {
-  base::append_be(out, value);
+  std::array<char, sizeof(value)> big_endian{};
+  for (auto byte = big_endian.rbegin(); byte != big_endian.rend(); ++byte, value >>= 8U) {
+    *byte = static_cast<char>(value);
+  }
+  out.append(big_endian.data(), big_endian.size());
 }
 void append(std::string& out, base::Duration since) {
   append(out, static_cast<std::uint64_t>(since.count()));
@@ -30,7 +34,10 @@ void append(std::string& out, const LedgerId& id) {
 
 template <class... Parts>
 std::string key_of(char kind, const Parts&... parts) {
-  std::string key(1, kind);
+  constexpr std::size_t kUsualBytes = 39;  // a key's hash and a short name, in one allocation
+  std::string key;
+  key.reserve(kUsualBytes);
+  key += kind;
   (append(key, parts), ...);
   return key;
 }
