@@ -1,5 +1,6 @@
 #include "wire/envelope.h"
 
+#include <array>
 #include <bit>
 #include <cstdint>
 #include <cstring>
@@ -18,6 +19,7 @@ namespace {
 
 constexpr std::size_t kWordBytes = sizeof(capnp::word);
 constexpr std::size_t kSegmentsMax = 256;
+constexpr std::size_t kSmallWords = 128;     // such messages are packed on the stack
 constexpr std::size_t kTraversalFloor = 64;  // words
 
 class StringStream final : public kj::OutputStream {
@@ -113,7 +115,17 @@ bool is_packed(std::string_view bytes) {
   return bytes.size() > 1 && bytes[1] != 0;
 }
 
-std::string serialize(capnp::MessageBuilder& message, Packing packing) {
+}  // namespace
+
+std::string to_bytes(capnp::MessageBuilder& message, Packing packing) {
+  const auto segments = message.getSegmentsForOutput();
+  if (packing == Packing::kPacked && segments.size() == 1 && segments[0].size() <= kSmallWords) {
+    // Packing makes at most 10 bytes of a word. The segment table is one more word.
+    std::array<kj::byte, 10 * (kSmallWords + 2)> buffer;
+    kj::ArrayOutputStream small(kj::arrayPtr(buffer.data(), buffer.size()));
+    capnp::writePackedMessage(small, segments);
+    return to_blob(small.getArray());
+  }
   std::string bytes;
   StringStream stream(bytes);
   if (packing == Packing::kPacked) {
@@ -125,8 +137,6 @@ std::string serialize(capnp::MessageBuilder& message, Packing packing) {
   }
   return bytes;
 }
-
-}  // namespace
 
 // A builder on its own allocates and zeroes 8 KiB for each message. Given a first segment, it only
 // zeroes what it used. The segment has the library's default size, so the bytes are the same.
@@ -141,7 +151,7 @@ std::string to_bytes(const std::function<void(capnp::MessageBuilder&)>& fill, Pa
   {
     capnp::MallocMessageBuilder message(segment);
     fill(message);
-    bytes = serialize(message, packing);
+    bytes = to_bytes(message, packing);
   }
   spare = std::move(segment);
   return bytes;

@@ -22,6 +22,7 @@ namespace brigade::wire {
 constexpr int kNestingMax = 16;
 constexpr std::size_t kUnpackedMax = std::size_t{8} << 20U;  // words
 
+std::string to_bytes(capnp::MessageBuilder& message, Packing packing);
 // Lets `fill` build a message, and returns its bytes.
 std::string to_bytes(const std::function<void(capnp::MessageBuilder&)>& fill, Packing packing);
 

@@ -208,10 +208,14 @@ void get(Reader from, node::BucketsRecord& record, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions options, Builder to, const node::BucketRecord& record) {
-  put(options, to.initId(), record.id);
+void put_balance(Builder to, const node::BucketRecord& record) {
   to.setFullAt(record.balance.full_at);
   to.setOwed(record.balance.owed);
+}
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::BucketRecord& record) {
+  put(options, to.initId(), record.id);
+  put_balance(to, record);
 }
 template <class Reader>
 void get(Reader from, node::BucketRecord& record, Checks& checks) {

@@ -1,18 +1,58 @@
 #include "wire/store_codec.h"
 
+#include <optional>
 #include <utility>
+#include <variant>
 
 #include "schema/commands.capnp.h"
 #include "schema/records.capnp.h"
 #include "wire/record_fields.h"
 
 namespace brigade::wire {
+namespace {
+
+// The message of a limit's bucket records. They come by the thousand and differ only in numbers, so
+// the message is built once and the numbers are overwritten.
+class BucketMessage {
+ public:
+  explicit BucketMessage(const node::BucketRecord& first)
+      : limit_(first.id.limit), record_(message_.initRoot<schema::StateRecord>().initBucket()) {
+    put(EncodeOptions(), record_, first);
+    id_ = record_.getId();
+  }
+
+  [[nodiscard]] const std::string& limit() const { return limit_; }
+  // Requires: the record is of this limit.
+  std::string encode(const node::BucketRecord& record) {
+    id_.setKeyHigh(record.id.key.high);
+    id_.setKeyLow(record.id.key.low);
+    put_balance(record_, record);
+    return to_bytes(message_, Packing::kPacked);
+  }
+
+ private:
+  static constexpr unsigned kWords = 64;  // enough for the longest name of a limit
+
+  std::string limit_;
+  capnp::MallocMessageBuilder message_{kWords};
+  schema::BucketRecord::Builder record_;
+  schema::LedgerId::Builder id_{nullptr};
+};
+
+}  // namespace
 
 std::string StoreCodec::encode(const node::Command& command) const {
   return encode_root<schema::Command>(command, Packing::kPacked);
 }
 
 std::string StoreCodec::encode(const node::StateRecord& record) const {
+  if (const auto* bucket = std::get_if<node::BucketRecord>(&record)) {
+    thread_local std::optional<BucketMessage> last;
+    if (!last || last->limit() != bucket->id.limit) {
+      last.emplace(*bucket);
+    }
+    return last->encode(*bucket);
+  }
   return encode_root<schema::StateRecord>(record, Packing::kPacked);
 }
 

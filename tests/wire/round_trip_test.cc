@@ -49,6 +49,23 @@ TEST_SUITE("wire/round_trip") {
     CHECK(kFields<raft::TimeoutNow> == 1);
   }
 
+  TEST_CASE("the bytes of a bucket record do not depend on what was encoded before") {
+    Sampler sampler(2);
+    const StoreCodec codec;
+    for (std::uint64_t round = 0; round < kRounds; ++round) {
+      auto before = sampler.make<node::BucketRecord>();
+      auto record = sampler.make<node::BucketRecord>();
+      record.id.limit = std::string(1 + round % 161, 'a');
+      const std::string alone = codec.encode(record);
+      before.id.limit = record.id.limit;
+      CHECK(codec.encode(before) != alone);
+      CHECK(codec.encode(record) == alone);
+      const auto back = decode_record(alone);
+      REQUIRE(back.has_value());
+      CHECK(*back == node::StateRecord(record));
+    }
+  }
+
   TEST_CASE("sameness sees every field") {
     Sampler sampler(1);
     const auto request = sampler.make<node::LeaseRequest>();
