@@ -83,6 +83,7 @@ brigade_room(node
     store/request_ids.cc
     store/share_ledgers.cc
     store/strict_limits.cc
+    store/sweep_pace.cc
     store/token_store.cc
     types/records.cc
   DEPS brigade_base brigade_bucket brigade_forecast brigade_raft brigade_gossip)

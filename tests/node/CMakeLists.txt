@@ -49,6 +49,7 @@ brigade_test(node
     store/logged_buckets_test.cc
     store/request_ids_test.cc
     store/strict_keys_test.cc
+    store/sweep_pace_test.cc
     store/token_store_commands_test.cc
     store/token_store_reserve_test.cc
     store/token_store_test.cc

@@ -51,6 +51,9 @@ void LoggedBuckets::touch(Limits::value_type& named, const Act& act) {
   keys_ += limit.keys.size() - before;
   keys_ahead_ += limit.ahead ? limit.keys.size() - before : 0;
   changed_.try_emplace(named.first);
+  if (limit.keys.size() != before) {
+    resized_.insert(named.first);
+  }
   if (limit.keys.take_restarted()) {
     limit.keys.for_each([&](const KeyHash& key) { write(named, key); });
   }
@@ -67,6 +70,7 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTim
                              Limit{.keys = bucket::KeyBuckets(terms.bucket, {}, at(now))})
                 .first;
   }
+  resized_.insert(found->first);
   Limit& known = found->second;
   implicit_ += terms.implicit && !known.implicit ? 1 : 0;
   implicit_ -= !terms.implicit && known.implicit ? 1 : 0;
@@ -120,6 +124,7 @@ void LoggedBuckets::erase(Limits::iterator limit) {
   keys_ahead_ -= limit->second.ahead ? limit->second.keys.size() : 0;
   implicit_ -= limit->second.implicit ? 1 : 0;
   changed_.try_emplace(limit->first);
+  resized_.insert(limit->first);
   limit->second.keys.for_each([&](const KeyHash& key) { write(*limit, key); });
   limits_.erase(limit);
 }
@@ -221,11 +226,12 @@ void LoggedBuckets::set(const LedgerId& id, const bucket::Spent& spent, ShardTim
   }
 }
 
-std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, ShardTime now) {
+std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& budget,
+                                           ShardTime now) {
   std::vector<LedgerId> dropped;
-  std::size_t most = std::min(kLookedAt + kLookedAtPerSpend * spends, keys_ + limits_.size());
-  for (std::size_t visits = std::min(limits_.size(), kLimitsLookedAt + spends);
-       visits > 0 && most > 0; --visits) {
+  std::size_t most = std::min(budget.keys, keys_ + limits_.size());
+  for (std::size_t visits = std::min(limits_.size(), budget.limits); visits > 0 && most > 0;
+       --visits) {
     auto limit = limits_.edit().lower_bound(View(next.limit, next.key != KeyHash{}));
     if (limit == limits_.end()) {
       next = {};
@@ -239,6 +245,7 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, std::size_t spends, S
       keys_ahead_ -= limit->second.ahead ? 1 : 0;
       dropped.push_back({.limit = name, .key = key});
       write(*limit, key);
+      resized_.insert(limit->first);
     }
     const auto following = std::next(limit);
     if (from != KeyHash{}) {
@@ -482,6 +489,7 @@ bool LoggedBuckets::restore(const BucketsRecord& record) {
     return false;
   }
   implicit_ += record.implicit ? 1 : 0;
+  resized_.emplace(record.limit, record.per_key);
   return true;
 }
 

@@ -15,7 +15,7 @@
 //
 // A sweep drops keys that are full again, and ended limits with their last key. It looks at some
 // keys per command, and the next one goes on behind them; it depends on nothing but the records and
-// shard time, so every replica does alike. It looks at more keys than a command adds.
+// shard time, so every replica does alike. SweepPace decides how many.
 //
 // Threads: single-threaded (owner: token store). Time: shard time, which runs derated already.
 // Limits: kMaxKeys, kMaxImplicit; refused beyond, except a limit's first key.
@@ -25,6 +25,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,12 +43,20 @@ class LoggedBuckets {
  public:
   static constexpr std::size_t kMaxKeys = 4'000'000;
   static constexpr std::size_t kMaxImplicit = 10'000;
-  // What a sweep looks at: so many keys, and so many more for each that its command may add.
+  // The most that a sweep looks at: so many keys, and so many more for each that its command may
+  // add.
   static constexpr std::size_t kLookedAt = 1024;
   static constexpr std::size_t kLookedAtPerSpend = 8;
   static constexpr std::size_t kLimitsLookedAt = 256;
   // The longest way to the log after which a chunk still covers what it was taken for.
   static constexpr base::Duration kOverdraft = base::seconds(1);
+
+  using Name = std::pair<std::string, bool>;  // and whether it is `per: key`
+  // How many keys and limits a sweep may look at.
+  struct SweepBudget {
+    std::size_t keys = 0;
+    std::size_t limits = 0;
+  };
 
   // How a limit is declared here.
   struct Terms {
@@ -112,9 +121,10 @@ class LoggedBuckets {
   // Of what was spent; a key that is full again gets nothing.
   void put_back(const LedgerId& id, Tokens amount, ShardTime now);
   void set(const LedgerId& id, const bucket::Spent& spent, ShardTime now);
-  // Before a command with so many spends. `next` is where to begin, and where to go on. Returns the
-  // keys that were dropped.
-  std::vector<LedgerId> sweep(LedgerId& next, std::size_t spends, ShardTime now);
+  // `next` is where to begin, and where to go on. Returns the keys that were dropped.
+  std::vector<LedgerId> sweep(LedgerId& next, const SweepBudget& budget, ShardTime now);
+  // The limits that were declared or erased, or gained or lost keys, since the last call.
+  std::set<Name> take_resized() { return std::exchange(resized_, {}); }
 
   // ---- what is logged ahead ----
 
@@ -152,6 +162,7 @@ class LoggedBuckets {
   // Keys that are logged ahead.
   [[nodiscard]] std::size_t keys_ahead() const { return keys_ahead_; }
   [[nodiscard]] std::size_t limits() const { return limits_.size(); }
+  [[nodiscard]] std::size_t implicit_limits() const { return implicit_; }
 
   // What was logged of keys and not spent: known to whoever leads, who begins without any.
   void forget_prepaid() const;
@@ -170,7 +181,6 @@ class LoggedBuckets {
   void check_invariants() const;
 
  private:
-  using Name = std::pair<std::string, bool>;  // and whether it is `per: key`
   using View = std::pair<std::string_view, bool>;
   struct ByName {
     using is_transparent = void;
@@ -201,6 +211,7 @@ class LoggedBuckets {
   std::size_t keys_ahead_ = 0;
   std::size_t implicit_ = 0;
   std::map<Name, std::vector<KeyHash>> changed_;  // limits, and their keys
+  std::set<Name> resized_;
 };
 
 }  // namespace brigade::node

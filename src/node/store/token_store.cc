@@ -36,6 +36,7 @@ bool TokenStore::shares_outstanding(const std::string& limit) const {
 Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
   Outcome outcome = std::visit([&](const auto& one) { return apply_one(index, one); }, command);
   strict_.keep_reservations();
+  pace_.count_room(buckets_, catalog_);  // else a shard without spends would collect names
   return outcome;
 }
 
@@ -51,7 +52,10 @@ std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
 
 void TokenStore::advance(ShardTime stamp) {
   if (stamp > meta_.stamp) {
-    meta_.stamp = stamp;
+    const ShardTime before = std::exchange(meta_.stamp, stamp);
+    if (meta_.version >= kAllowanceVersion) {
+      sweep(SweepPace::for_time(before, stamp));
+    }
     writes_.touch(meta_);
   }
 }
@@ -117,8 +121,9 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   }
   LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_);
   Outcome outcome = transitions.apply(index, command);
-  sweep_buckets(meta_.version >= kManyLimitsVersion ? command.limits.size() + transitions.deleted()
-                                                    : buckets_.limits());
+  sweep(SweepPace::full(meta_.version >= kManyLimitsVersion
+                            ? command.limits.size() + transitions.deleted()
+                            : buckets_.limits()));
   writes_.touch(meta_);
   return outcome;
 }
@@ -137,10 +142,16 @@ Outcome TokenStore::apply_one(std::uint64_t, const ClearOverride& command) {
 
 // ---- buckets ----
 
-void TokenStore::sweep_buckets(std::size_t spends) {
-  for (const LedgerId& key : buckets_.sweep(meta_.swept, spends, meta_.stamp)) {
+void TokenStore::sweep(const SweepPace::Budget& budget) {
+  for (const LedgerId& key : buckets_.sweep(meta_.swept, budget, meta_.stamp)) {
     strict_.forget_refunds(key);
   }
+}
+
+void TokenStore::sweep_buckets(std::size_t spends) {
+  pace_.count_room(buckets_, catalog_);
+  sweep(meta_.version >= kAllowanceVersion ? pace_.for_spends(spends, buckets_)
+                                           : SweepPace::full(spends));
   writes_.touch(meta_);
 }
 

@@ -22,6 +22,7 @@
 #include "node/store/session_table.h"
 #include "node/store/share_ledgers.h"
 #include "node/store/strict_limits.h"
+#include "node/store/sweep_pace.h"
 #include "node/types/commands.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
@@ -137,9 +138,12 @@ class TokenStore {
   static Outcome apply_one(std::uint64_t, const CheckState&) { return {}; }
   static Outcome apply_one(std::uint64_t, const StateChecked&) { return {}; }
 
+  // Moves shard time forward, and sweeps for the time that has passed.
   void advance(ShardTime stamp);
   void end_session(Account account, const std::vector<ReturnedTokens>& returned);
+  // Sweeps before a command that can add so many keys.
   void sweep_buckets(std::size_t spends);
+  void sweep(const SweepPace::Budget& budget);
   void visit_others(const RecordVisit& visit) const;
 
   ShardId shard_;
@@ -150,6 +154,7 @@ class TokenStore {
   SessionTable sessions_;
   ShareLedgers ledgers_;
   LoggedBuckets buckets_;
+  SweepPace pace_;
   StrictLimits strict_;
   OverrideTable overrides_;
   NodeTable nodes_;
