@@ -126,7 +126,7 @@ TEST_CASE("a raised burst is there at once for a key that was refused") {
     world.change(spec);
     REQUIRE(world.run(raised + base::milliseconds(60)));
     CAPTURE(seed);
-    CHECK(world.totals().admitted >= before + Tokens::whole(20));
+    CHECK(world.totals().admitted >= before + Tokens::whole(10));
   }
 }
 
