@@ -56,5 +56,6 @@ brigade_test(node
     types/batches_test.cc
     types/key_space_test.cc
     types/ledger_test.cc
+    types/recent_answers_test.cc
     types/reservations_test.cc
   DEPS brigade_node brigade_wire)
