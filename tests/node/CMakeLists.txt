@@ -17,6 +17,7 @@ brigade_test(node
     decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
+    decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/session_end_test.cc
     decide/several_limits_test.cc

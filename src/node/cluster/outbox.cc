@@ -22,6 +22,32 @@ void Outbox::propose(ShardId shard, Ticket& ticket, Command command) {
                  ProposeRequest{.shard = shard, .ticket = ticket, .command = std::move(command)});
 }
 
+void Outbox::defer_to_leader(ShardId shard, PeerMessage message) {
+  deferred_[leader_or_any(shard)].push_back(std::move(message));
+}
+
+void Outbox::send_all(NodeId to, std::vector<PeerMessage>& messages) {
+  for (PeerMessage& message : messages) {
+    send(to, std::move(message));
+  }
+}
+
+void Outbox::send_deferred() {
+  for (auto& [to, messages] : deferred_) {
+    send_all(to, messages);
+  }
+  deferred_.clear();
+}
+
+std::vector<Send> Outbox::take_sends() {
+  for (std::size_t i = 0, count = sends_.size(); i < count && !deferred_.empty(); ++i) {
+    if (auto along = deferred_.extract(sends_[i].to)) {
+      send_all(along.key(), along.mapped());
+    }
+  }
+  return std::exchange(sends_, {});
+}
+
 NodeId Outbox::leader_or_any(ShardId shard) const {
   const NodeId self = members_.self().id;
   NodeId leader = leaders_.leader(shard);

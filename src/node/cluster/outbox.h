@@ -35,6 +35,9 @@ class Outbox {
   void send_to_leader(ShardId shard, Message message) {
     send(leader_or_any(shard), std::move(message));
   }
+  // The same, but the message stays here until another one goes to its node, or send_deferred().
+  void defer_to_leader(ShardId shard, PeerMessage message);
+  void send_deferred();
   // Draws the ticket if it is 0. Who asks again keeps it, so that the answer to any of them will
   // do: a log may take longer than the pause in between.
   void propose(ShardId shard, Ticket& ticket, Command command);
@@ -48,12 +51,13 @@ class Outbox {
   [[nodiscard]] const LeaderCache& leaders() const { return leaders_; }
 
   // Messages since the last call.
-  std::vector<Send> take_sends() { return std::exchange(sends_, {}); }
+  std::vector<Send> take_sends();
   // Everything else goes to `out`.
   void flush(Actions& out);
 
  private:
   [[nodiscard]] NodeId leader_or_any(ShardId shard) const;
+  void send_all(NodeId to, std::vector<PeerMessage>& messages);
 
   const Members& members_;
   const Replicas& replicas_;
@@ -61,6 +65,7 @@ class Outbox {
   LeaderCache leaders_;
   Ticket next_ticket_ = Ticket{1} << 62U;
   std::vector<Send> sends_;
+  std::map<NodeId, std::vector<PeerMessage>> deferred_;  // by receiver
   std::vector<RaftSend> raft_;
   std::vector<Answer> answers_;
   std::vector<SettleAnswer> settled_;

@@ -158,23 +158,18 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
 }
 
 std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
-                                                     const AcquireRequest& request, Ticket multi,
-                                                     Instant now) {
+                                                     const AcquireRequest& request,
+                                                     const PartId& part, Instant now) {
   const bucket::LimitSpec& spec = served.config.spec;
   if (auto refusal = never(spec, request)) {
     return refusal;
   }
-  PendingDecision pending =
-      pending_for({.spec = spec, .keys = served.keys, .request = request}, now);
-  pending.multi = multi;
-  return begin(std::move(pending), now)
-             ? std::nullopt
-             : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
+  return begin_part({.spec = spec, .keys = served.keys, .request = request}, part, now);
 }
 
 std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
-                                                     const AcquireRequest& request, Ticket multi,
-                                                     std::size_t part, Instant now) {
+                                                     const AcquireRequest& request,
+                                                     const PartId& part, Instant now) {
   const bucket::LimitSpec& spec = served.config.spec;
   if (auto refusal = never(spec, request)) {
     return refusal;
@@ -184,25 +179,32 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                             .cost = request.cost,
                             .priority = request.priority,
                             .peek = true};
-  const Question question{
-      .spec = spec, .keys = served.keys, .request = look, .patience = kAskAgain};
+  const Question question{.spec = spec, .keys = served.keys, .request = look};
   if (Decision decision; decide_as_owner(question, now, decision)) {
     return decision;
   }
+  return begin_part(question, part, now);
+}
+
+std::optional<Decision> DecisionClient::begin_part(const Question& question, const PartId& part,
+                                                   Instant now) {
   PendingDecision pending = pending_for(question, now);
-  pending.multi = multi;
-  pending.looks_at = part;
+  pending.multi = part.multi;
+  pending.part = part.index;
+  pending.request.ticket = part.ticket;
   return begin(std::move(pending), now)
              ? std::nullopt
              : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
 }
 
 void DecisionClient::abandon(Ticket ticket, Instant now) {
-  const auto found = pending_of_.find(ticket);
-  if (found == pending_of_.end()) {
-    return;
+  if (const auto found = pending_of_.find(ticket); found != pending_of_.end()) {
+    cancel(found->second, now);
   }
-  const PendingDecision& pending = pending_.at(found->second);
+}
+
+void DecisionClient::cancel(Ticket request, Instant now) {
+  const PendingDecision& pending = pending_.at(request);
   if (pending.request.charge) {
     return;  // it was used, whoever waits for the answer
   }
@@ -211,9 +213,9 @@ void DecisionClient::abandon(Ticket ticket, Instant now) {
     reservations_.call_off(pending.settlement(), false, now);
   }
   end_wait(pending);
-  due_.erase(found->second);
-  pending_.erase(found->second);
-  pending_of_.erase(found);
+  due_.erase(request);
+  pending_of_.erase(pending.client);
+  pending_.erase(request);
 }
 
 DecisionTerms DecisionClient::terms_of(const Question& question) {
@@ -354,16 +356,18 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
   return pending;
 }
 
-bool DecisionClient::begin(PendingDecision pending, Instant now) {
+bool DecisionClient::begin(PendingDecision&& pending, Instant now) {
   // What may have to be called off needs room to remember that.
   const bool full = refundable(pending) && reservations_.full();
   if (pending_.size() >= kPendingMax || full) {
     return false;
   }
-  const Ticket ticket = node_.outbox.new_ticket();
-  pending.request.ticket = ticket;
+  if (pending.multi == 0) {
+    pending.request.ticket = node_.outbox.new_ticket();
+    pending_of_[pending.client] = pending.request.ticket;
+  }
+  const Ticket ticket = pending.request.ticket;
   pending.asked = now.fast;
-  pending_of_[pending.client != 0 ? pending.client : pending.multi] = ticket;
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
   return true;
 }
@@ -514,11 +518,11 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
     served->count(decision, pending.request.cost);
     note_refused(*served, decision, pending.key, now);
   }
-  pending_of_.erase(pending.client != 0 ? pending.client : pending.multi);
   if (pending.multi != 0) {
     part_done_(pending, std::move(decision), ours, now);
     return;
   }
+  pending_of_.erase(pending.client);
   if (pending.settles) {
     SettleReply reply = pending.settles->reply;
     reply.overdraft = decision.overdraft.value_or(reply.overdraft);
@@ -547,6 +551,7 @@ void DecisionClient::end_waits(Instant now) {
     }
     pending.wait_until = std::min(pending.wait_until, now.slow);  // the next refusal is the last
   }
+  std::sort(over.begin(), over.end());
   for (const Ticket ticket : over) {
     const DecisionTerms& terms = pending_.at(ticket).terms;
     finish(ticket,

@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 
 #include "node/decide/owner_decision.h"
 #include "node/decide/reservation_client.h"
@@ -35,7 +36,7 @@ struct PendingDecision {
   bool waits = false;            // counted among those that wait for its limit
   std::string key;               // as the client wrote it
   DecisionTerms terms;
-  std::optional<std::size_t> looks_at;                  // the part of `multi` that it only looks at
+  std::size_t part = 0;                                 // its position in `multi`
   std::optional<ReservationClient::Overdraft> settles;  // charges it: nobody else waits
 
   // What settles it, or calls it off.
@@ -58,13 +59,21 @@ class DecisionClient {
   bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
                Decision& out);
   bool throttle(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
-  // For an acquire of several limits: a part that can be called off. Nullopt: it ends at on_part().
+  // One limit of an acquire of several.
+  struct PartId {
+    Ticket multi = 0;
+    std::size_t index = 0;
+    Ticket ticket = 0;  // a new one from the outbox, for cancel()
+  };
+  // Takes the part as a reservation, so that it can be called off. Nullopt: it ends at on_part().
   std::optional<Decision> acquire_part(ServedLimit& served, const AcquireRequest& request,
-                                       Ticket multi, Instant now);
-  // For one that is refused already: what this part would be told. It takes nothing, and an owner
-  // that does not answer soon is not waited for. Nullopt: it ends at on_part().
+                                       const PartId& part, Instant now);
+  // For one that is refused already: what this part would be told. It takes nothing.
+  // Nullopt: it ends at on_part().
   std::optional<Decision> look_at_part(const ServedLimit& served, const AcquireRequest& request,
-                                       Ticket multi, std::size_t part, Instant now);
+                                       const PartId& part, Instant now);
+  // Stops waiting for a request in flight, and calls off what it may have taken.
+  void cancel(Ticket request, Instant now);
   // `ours`: it was charged for this acquire, not for another one with the same id.
   using PartDone = std::function<void(const PendingDecision&, Decision, bool ours, Instant)>;
   void on_part(PartDone done) { part_done_ = std::move(done); }
@@ -115,7 +124,8 @@ class DecisionClient {
   bool decide_from_leases(const Question& question, Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
   // Asks the leader. False: too many wait already.
-  bool begin(PendingDecision pending, Instant now);
+  bool begin(PendingDecision&& pending, Instant now);
+  std::optional<Decision> begin_part(const Question& question, const PartId& part, Instant now);
   void ask(PendingDecision& pending, Instant now);
   void ask_at(PendingDecision& pending, TimePoint at);
   void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now);
@@ -136,9 +146,9 @@ class DecisionClient {
   PartDone part_done_;
   ThrottleLimits implicit_;
   bucket::DemandMeter throttled_;
-  std::map<Ticket, PendingDecision> pending_;  // by our ticket
+  std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
   base::Schedule<Ticket> due_;
-  std::map<Ticket, Ticket> pending_of_;  // by the client's, also of several limits
+  std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's; without parts
   // Pending decisions that wait for tokens still to be minted, by limit.
   std::map<std::string, std::uint32_t> waiting_;
   bool draining_ = false;

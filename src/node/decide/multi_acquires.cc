@@ -9,6 +9,8 @@ namespace brigade::node {
 namespace {
 
 constexpr std::size_t kTexts = 4;  // limit, key, priority, id of each request
+// How long a refusal waits for the other limits, which only refine its retry time.
+constexpr Duration kOtherPartsTimeout = base::milliseconds(200);
 
 // The limit said no, as opposed to nobody deciding.
 bool is_refusal(const Decision& decision) {
@@ -26,6 +28,12 @@ void keep_look(Decision& part, Decision look) {
   }
 }
 
+// Reports the level of an admitted part as it is once its tokens are back.
+void undo_remaining(Decision& part, const AcquireRequest& request) {
+  const bool taken = part.source != Source::kShadow && !request.peek;
+  part.remaining = std::min(part.burst, part.remaining + (taken ? request.cost : Tokens{}));
+}
+
 }  // namespace
 
 MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
@@ -41,6 +49,9 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
     return Decision{.verdict = Verdict::kBadRequest};
   }
   multi.texts.reserve(requests.size() * kTexts);
+  multi.requests.reserve(requests.size());
+  multi.ledgers.reserve(requests.size());
+  multi.remote.reserve(requests.size());
   for (std::size_t i = 0; i < requests.size(); ++i) {
     const ServedLimit* const served = limits_.find(requests[i].limit);
     if (const auto refusal = limits_.refusal(served, requests[i])) {
@@ -52,7 +63,7 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
     copy.priority = multi.texts.emplace_back(copy.priority);
     copy.id = multi.texts.emplace_back(copy.id);
     const bool here = !served->has_owner;
-    multi.ledgers.push_back({.limit = std::string(copy.limit), .key = {}});
+    multi.ledgers.push_back({.limit = std::string(here ? copy.limit : ""), .key = {}});
     (here ? multi.local : multi.remote).push_back(i);
     copy.wait = std::min(copy.wait, served->config.spec.queue.max_wait);
     multi.requests.push_back(copy);
@@ -62,6 +73,7 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   });
   multi.decisions.resize(requests.size());
   multi.accounts.resize(requests.size());
+  multi.tickets.resize(requests.size());
   multi.begun = now.slow;
   return std::nullopt;
 }
@@ -113,7 +125,7 @@ void MultiAcquires::give_back(Acquire& multi, Instant now) {
     }
     multi.accounts[i] = Account{};
   }
-  for (const auto& [i, part] : multi.parts) {
+  for (const Acquire::Part& part : multi.parts) {
     if (part.ours) {
       COVERED("an acquire of several limits gives back what it took elsewhere");
       reservations_.call_off(part.settle, true, now);
@@ -128,14 +140,15 @@ Decision MultiAcquires::admit(Acquire& multi, Instant now) {
       settle_here(multi, i, multi.requests[i].cost);
     }
   }
-  for (auto& [i, part] : multi.parts) {
+  for (Acquire::Part& part : multi.parts) {
+    const std::size_t i = part.index;
     const Tokens cost = multi.requests[i].cost;
     if (multi.requests[i].reserve) {
       part.settle.holder = 0;
       multi.decisions[i].reservation = reservations_.give_out(
           {.bucket = {}, .request = std::move(part.settle), .reserved = cost}, now);
     } else if (part.ours) {
-      reservations_.close(std::move(part.settle), cost);
+      reservations_.close(std::move(part.settle), cost, part.asked_once, now);
     }
   }
   for (const std::size_t i : multi.remote) {
@@ -147,7 +160,7 @@ Decision MultiAcquires::admit(Acquire& multi, Instant now) {
   return sum_up(multi);
 }
 
-Decision MultiAcquires::sum_up(const Acquire& multi) {
+Decision MultiAcquires::sum_up(Acquire& multi) {
   Decision sum = multi.decisions.front();
   for (const Decision& one : multi.decisions) {
     sum.remaining = std::min(sum.remaining, one.remaining);
@@ -157,42 +170,54 @@ Decision MultiAcquires::sum_up(const Acquire& multi) {
     }
   }
   sum.verdict = Verdict::kAdmitted;
-  sum.each = multi.decisions;
+  sum.each = std::move(multi.decisions);
   return sum;
 }
 
 std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std::size_t at,
                                               Instant now) {
   multi.refused_by = at;
-  for (std::size_t i = 0; i < multi.decisions.size() && is_refusal(multi.decisions[at]); ++i) {
-    Decision& part = multi.decisions[i];
-    if (part.admitted()) {
-      const bool taken = part.source != Source::kShadow && !multi.requests[i].peek;
-      part.remaining =
-          std::min(part.burst, part.remaining + (taken ? multi.requests[i].cost : Tokens{}));
-    } else if (i != at) {
-      auto look = look_at(ticket, multi, i, now);
-      multi.looks += look ? 0 : 1;
-      keep_look(part, std::move(look).value_or(Decision{}));
+  if (!is_refusal(multi.decisions[at])) {
+    cancel_in_flight(multi, now);
+    return sum_up_refusal(multi);
+  }
+  multi.answer_by = now.slow + kOtherPartsTimeout;
+  for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
+    if (multi.decisions[i].admitted()) {
+      undo_remaining(multi.decisions[i], multi.requests[i]);
+    } else if (i != at && multi.tickets[i] == 0) {
+      look_at(ticket, multi, i, now);
     }
   }
-  return multi.looks == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
+  return multi.in_flight == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
 }
 
-std::optional<Decision> MultiAcquires::look_at(Ticket ticket, const Acquire& multi, std::size_t at,
-                                               Instant now) {
+void MultiAcquires::look_at(Ticket ticket, Acquire& multi, std::size_t at, Instant now) {
   AcquireRequest request = multi.requests[at];
   const ServedLimit* const served = limits_.find(request.limit);
   Decision look;
-  if (limits_.refusal(served, request) || served->config.spec.shadow) {
-    return look;
+  if (!limits_.refusal(served, request) && !served->config.spec.shadow) {
+    if (served->has_owner) {
+      const DecisionClient::PartId id{.multi = ticket, .index = at, .ticket = outbox_.new_ticket()};
+      auto decided = decisions_.look_at_part(*served, request, id, now);
+      multi.tickets[at] = decided ? 0 : id.ticket;
+      multi.in_flight += decided ? 0 : 1;
+      look = std::move(decided).value_or(Decision{});
+    } else {
+      request.peek = true;
+      (void)served->shared->acquire(request, now, look);
+    }
   }
-  if (served->has_owner) {
-    return decisions_.look_at_part(*served, request, ticket, at, now);
+  keep_look(multi.decisions[at], std::move(look));
+}
+
+void MultiAcquires::cancel_in_flight(Acquire& multi, Instant now) {
+  for (Ticket& ticket : multi.tickets) {
+    if (ticket != 0) {
+      decisions_.cancel(std::exchange(ticket, 0), now);
+    }
   }
-  request.peek = true;
-  (void)served->shared->acquire(request, now, look);
-  return look;
+  multi.in_flight = 0;
 }
 
 Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
@@ -245,7 +270,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
           reservations_.reserve(multi.ledgers[i], multi.decisions[i], multi.requests[i].cost, now);
     }
   }
-  multi.next = 0;
+  plan_asking(multi, now);
   multi.asking = true;
   multi.taken = now.fast;
   return ask_next(ticket, multi, now);
@@ -262,30 +287,59 @@ std::vector<ReservationId> MultiAcquires::keeping(Ticket ticket) const {
   return kept;
 }
 
-std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, Instant now) {
-  for (; multi.next < multi.remote.size(); ++multi.next) {
-    const std::size_t at = multi.remote[multi.next];
-    AcquireRequest request = multi.requests[at];
-    request.reserve = true;  // so that it can be given back
-    ServedLimit* const served = limits_.find(request.limit);
-    if (served == nullptr) {
-      COVERED("one of several limits is deleted while the others are asked");
-      multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
-      give_back(multi, now);
-      return refuse(ticket, multi, at, now);
-    }
-    auto refusal = decisions_.acquire_part(*served, request, ticket, now);
-    if (!refusal) {
-      return std::nullopt;
-    }
-    multi.decisions[at] = *std::move(refusal);
-    if (!served->config.spec.shadow || !cast_shadow(multi.decisions[at])) {
-      give_back(multi, now);
-      return refuse(ticket, multi, at, now);
-    }
-    served->count(multi.decisions[at], request.cost);
+// A caller that one limit keeps refusing must not hold tokens of the others, so buckets that
+// refused recently go first. A request that may wait asks in the order of the names, like every
+// other such request, so that no two of them wait for each other's tokens.
+void MultiAcquires::plan_asking(Acquire& multi, Instant now) const {
+  std::vector<std::size_t>& remote = multi.remote;
+  multi.parts.reserve(remote.size());
+  if (std::any_of(remote.begin(), remote.end(),
+                  [&](std::size_t i) { return multi.requests[i].wait > Duration::zero(); })) {
+    multi.one_by_one = remote.size();
+  } else if (!refusals_.empty(now.slow)) {
+    const auto others = std::stable_partition(remote.begin(), remote.end(), [&](std::size_t i) {
+      const ServedLimit* const served = limits_.find(multi.requests[i].limit);
+      return served != nullptr &&
+             refusals_.contains(served->keys.hash(multi.requests[i].key), now.slow);
+    });
+    multi.one_by_one = static_cast<std::size_t>(others - remote.begin());
   }
-  return admit(multi, now);
+}
+
+std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, Instant now) {
+  while (multi.next < multi.remote.size() &&
+         (multi.in_flight == 0 || multi.next > multi.one_by_one)) {
+    const std::size_t at = multi.remote[multi.next++];
+    if (!ask(ticket, multi, at, now)) {
+      give_back(multi, now);
+      return refuse(ticket, multi, at, now);
+    }
+  }
+  return multi.in_flight == 0 ? std::optional(admit(multi, now)) : std::nullopt;
+}
+
+bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now) {
+  AcquireRequest request = multi.requests[at];
+  request.reserve = true;  // so that it can be given back
+  ServedLimit* const served = limits_.find(request.limit);
+  if (served == nullptr) {
+    COVERED("one of several limits is deleted while the others are asked");
+    multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
+    return false;
+  }
+  const DecisionClient::PartId id{.multi = ticket, .index = at, .ticket = outbox_.new_ticket()};
+  auto refusal = decisions_.acquire_part(*served, request, id, now);
+  if (!refusal) {
+    multi.tickets[at] = id.ticket;
+    ++multi.in_flight;
+    return true;
+  }
+  multi.decisions[at] = *std::move(refusal);
+  if (!served->config.spec.shadow || !cast_shadow(multi.decisions[at])) {
+    return false;
+  }
+  served->count(multi.decisions[at], request.cost);
+  return true;
 }
 
 std::optional<Decision> MultiAcquires::acquire(std::span<const AcquireRequest> requests,
@@ -309,18 +363,29 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
     return;
   }
   Acquire& multi = found->second;
+  const std::size_t at = pending.part;
+  multi.tickets[at] = 0;
+  --multi.in_flight;
+  if (is_refusal(decision)) {
+    refusals_.add(pending.request.ledger.key, now.slow);
+  }
+  if (decision.admitted() && decision.source != Source::kShadow && pending.request.reserve) {
+    multi.parts.push_back({.index = at,
+                           .settle = pending.settlement(),
+                           .ours = ours,
+                           .asked_once = pending.unanswered == 0});
+  }
   std::optional<Decision> decided;
-  if (pending.looks_at) {
-    keep_look(multi.decisions[*pending.looks_at], std::move(decision));
-    if (--multi.looks == 0) {
-      decided = sum_up_refusal(multi);
+  if (multi.refused_by) {
+    if (!multi.parts.empty()) {
+      COVERED("one of several limits admits after another has refused");
+      undo_remaining(decision, multi.requests[at]);
+      give_back(multi, now);
     }
-  } else if (const std::size_t at = multi.remote[multi.next]; decision.admitted()) {
-    if (decision.source != Source::kShadow) {
-      multi.parts[at] = {.settle = pending.settlement(), .ours = ours};
-    }
+    keep_look(multi.decisions[at], std::move(decision));
+    decided = multi.in_flight == 0 ? std::optional(sum_up_refusal(multi)) : std::nullopt;
+  } else if (decision.admitted()) {
     multi.decisions[at] = std::move(decision);
-    ++multi.next;
     decided = ask_next(found->first, multi, now);
   } else {
     COVERED("an acquire of several limits gives back what it took here");
@@ -336,6 +401,7 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
 
 void MultiAcquires::abandon(Ticket ticket, Instant now) {
   if (const auto found = acquires_.find(ticket); found != acquires_.end()) {
+    cancel_in_flight(found->second, now);
     give_back(found->second, now);
     acquires_.erase(found);
   }
@@ -352,12 +418,17 @@ void MultiAcquires::prove(Acquire& multi, Instant now) {
 
 void MultiAcquires::run(Instant now) {
   for (auto it = acquires_.begin(); it != acquires_.end();) {
-    if (it->second.asking || it->second.refused_by) {
-      prove(it->second, now);
+    Acquire& multi = it->second;
+    const bool timed_out = now.slow >= multi.answer_by;
+    if (!timed_out && (multi.asking || multi.refused_by)) {
+      prove(multi, now);
       ++it;
       continue;
     }
-    auto decided = advance(it->first, it->second, now);
+    if (timed_out) {
+      cancel_in_flight(multi, now);
+    }
+    auto decided = timed_out ? sum_up_refusal(multi) : advance(it->first, multi, now);
     if (decided) {
       outbox_.answer(Answer{.ticket = it->first, .decision = std::move(*decided)});
       it = acquires_.erase(it);
@@ -368,10 +439,12 @@ void MultiAcquires::run(Instant now) {
 }
 
 TimePoint MultiAcquires::next_deadline(Instant now) const {
-  const bool taking = std::any_of(acquires_.begin(), acquires_.end(), [](const auto& one) {
-    return !one.second.asking && !one.second.refused_by;
-  });
-  return taking ? now.slow + base::milliseconds(2) : base::kNever;
+  TimePoint next = base::kNever;
+  for (const auto& [ticket, multi] : acquires_) {
+    const bool taking = !multi.asking && !multi.refused_by;
+    next = std::min(next, taking ? now.slow + base::milliseconds(2) : multi.answer_by);
+  }
+  return next;
 }
 
 }  // namespace brigade::node

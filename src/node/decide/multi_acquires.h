@@ -1,7 +1,9 @@
-// Several limits in one acquire, all or nothing (protocol 6.10): nothing local is held while it is
-// parked; limits with an owner are asked last, one after the other, each as a reservation. What was
-// charged is kept refundable meanwhile, and settled with nothing used on a refusal.
-// A refusal then looks at the limits that were not asked, all at once, to tell the longest wait.
+// Several limits in one acquire, all or nothing (protocol 6.10).
+//
+// Spread limits are taken first, and none of them is held while the request is parked. Limits with
+// an owner follow, each as a reservation. They are asked at once, so each owner node gets one
+// message. If any refuses, the reservations are called off, and the limits that were not asked are
+// queried to report the longest wait.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
 #pragma once
@@ -14,6 +16,7 @@
 #include <vector>
 
 #include "node/decide/decision_client.h"
+#include "node/decide/recent_refusals.h"
 
 namespace brigade::node {
 
@@ -42,18 +45,23 @@ class MultiAcquires {
     std::vector<LedgerId> ledgers;         // whose buckets are charged, where it is done here
     std::vector<Decision> decisions;
     std::vector<std::size_t> local;
-    std::vector<std::size_t> remote;  // with an owner, in limit order
+    std::vector<std::size_t> remote;  // with an owner, in the order of asking
     bool asking = false;              // locals are taken, remotes being asked
     std::size_t offered = 0;          // so many of the locals were asked, and count as demand
-    std::size_t next = 0;             // position in `remote` of the one asked now
+    std::size_t next = 0;             // position in `remote` of the first that was not asked
+    std::size_t one_by_one = 0;       // so many at the start of `remote` are asked one at a time
     std::vector<Account> accounts;    // by request: where it was charged
+    std::vector<Ticket> tickets;      // by request: of its message in flight, or 0
+    std::size_t in_flight = 0;
     struct Part {
+      std::size_t index = 0;
       SettlementRequest settle;
-      bool ours = true;  // charged by this acquire, not by another one with the same id
+      bool ours = true;        // charged by this acquire, not by another one with the same id
+      bool asked_once = true;  // no copy of its request is still in flight
     };
-    std::map<std::size_t, Part> parts;      // by request: charged at shards' leaders
+    std::vector<Part> parts;                // charged at shards' leaders
     std::optional<std::size_t> refused_by;  // the first part that refused
-    std::size_t looks = 0;                  // at other parts after that, not answered yet
+    TimePoint answer_by = base::kNever;     // after that, silent owners are left out
     TimePoint begun;
     TimePoint taken;  // fast line: when the locals were, at the latest
   };
@@ -66,18 +74,24 @@ class MultiAcquires {
   void give_back(Acquire& multi, Instant now);
   // A clock that was read after the take, and before its rights ended, proves it.
   static void prove(Acquire& multi, Instant now);
-  // Asks for the next part elsewhere; the decision when there is none left, or no way to ask.
+  // Decides which parts with an owner are asked one at a time, and moves them to the front.
+  void plan_asking(Acquire& multi, Instant now) const;
+  // Asks for the next parts elsewhere; the decision when there is none left, or no way to ask.
   std::optional<Decision> ask_next(Ticket ticket, Acquire& multi, Instant now);
+  // Returns false if the part is refused without a message.
+  bool ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
+  void cancel_in_flight(Acquire& multi, Instant now);
   // Ends what is kept in a bucket here.
   void settle_here(Acquire& multi, std::size_t at, Tokens actual);
   // What was charged is now either a reservation of the client's or used.
   Decision admit(Acquire& multi, Instant now);
-  [[nodiscard]] static Decision sum_up(const Acquire& multi);
+  // Moves the decisions of the parts into the result.
+  [[nodiscard]] static Decision sum_up(Acquire& multi);
   // The part that no wait can help, if there is one. It gets its refusal.
   std::optional<std::size_t> find_hopeless(Acquire& multi);
-  // Part `at` was not admitted, and nothing is held. Nullopt: owners are asked about other parts.
+  // Part `at` was not admitted, and nothing is held. Nullopt: replies about other parts are due.
   std::optional<Decision> refuse(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
-  std::optional<Decision> look_at(Ticket ticket, const Acquire& multi, std::size_t at, Instant now);
+  void look_at(Ticket ticket, Acquire& multi, std::size_t at, Instant now);
   [[nodiscard]] static Decision sum_up_refusal(const Acquire& multi);
   void on_part(const PendingDecision& pending, Decision decision, bool ours, Instant now);
 
@@ -85,6 +99,7 @@ class MultiAcquires {
   DecisionClient& decisions_;
   ReservationClient& reservations_;
   Outbox& outbox_;
+  RecentRefusals refusals_;
   std::map<Ticket, Acquire> acquires_;  // under way
 };
 

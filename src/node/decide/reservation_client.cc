@@ -24,6 +24,8 @@ constexpr Duration kSettleAgain = base::milliseconds(200);
 constexpr Duration kFirstPause = base::milliseconds(20);
 constexpr Duration kClientPause = base::milliseconds(160);
 constexpr Duration kLongestPause = base::milliseconds(2560);
+// A close waits so long for another message to its node, to save a write and a wake-up.
+constexpr Duration kCloseDelay = base::milliseconds(20);
 
 }  // namespace
 
@@ -230,11 +232,14 @@ void ReservationClient::call_off(SettlementRequest request, bool counted, Instan
         now);
 }
 
-void ReservationClient::close(SettlementRequest request, Tokens cost) {
+void ReservationClient::close(SettlementRequest request, Tokens cost, bool asked_once,
+                              Instant now) {
+  request.ticket = asked_once ? SettlementRequest::kClose : node_.outbox.new_ticket();
   request.actual = cost;
   request.holder = 0;
   const ShardId shard = request.shard;
-  node_.outbox.send_to_leader(shard, std::move(request));
+  node_.outbox.defer_to_leader(shard, std::move(request));
+  closes_due_ = std::min(closes_due_, now.slow + kCloseDelay);
 }
 
 void ReservationClient::on(NodeId from, const SettlementReply& reply, Instant now) {
@@ -292,6 +297,10 @@ void ReservationClient::charged(const Overdraft& used, const SettleReply& reply,
 }
 
 void ReservationClient::run(Instant now) {
+  if (now.slow >= closes_due_) {
+    closes_due_ = base::kNever;
+    node_.outbox.send_deferred();
+  }
   while (!reserved_.empty() && reserved_.begin()->second.since + Reservations::kWindow < now.slow) {
     spend_oldest();
   }

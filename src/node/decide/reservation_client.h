@@ -6,6 +6,7 @@
 // beyond.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -65,13 +66,14 @@ class ReservationClient {
   // answers. `counted`: as admitted, by its limit.
   void call_off(SettlementRequest request, bool counted, Instant now);
   // It was used as it was charged: nobody will settle it, and nothing depends on the answer.
-  void close(SettlementRequest request, Tokens cost);
+  // `asked_once`: no copy of the acquire is in flight, so the owner need not remember it.
+  void close(SettlementRequest request, Tokens cost, bool asked_once, Instant now);
   void on(NodeId from, const SettlementReply& reply, Instant now);
   [[nodiscard]] bool full() const { return settlements_.size() - forwarded_ >= kSettlementsMax; }
   [[nodiscard]] bool idle() const { return settlements_.size() == forwarded_; }
 
   void run(Instant now);
-  [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
+  [[nodiscard]] TimePoint next_deadline() const { return std::min(due_.next(), closes_due_); }
 
  private:
   struct Reserved {
@@ -112,6 +114,7 @@ class ReservationClient {
   std::map<Ticket, Settlement> settlements_;  // by our ticket
   std::size_t forwarded_ = 0;                 // of them: clients' nonsense must not refuse acquires
   base::Schedule<Ticket> due_;
+  TimePoint closes_due_ = base::kNever;  // when deferred closes leave at the latest
   RecentAnswers<ForwardedSettleReply> told_to_others_;
   Charge charge_;
 };

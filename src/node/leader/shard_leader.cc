@@ -159,6 +159,11 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
     case bucket::LimitKind::kInMemory:
     case bucket::LimitKind::kPrepaid:
     case bucket::LimitKind::kSpread:
+      // A client may repeat its own id, so that reservation is settled and kept.
+      if (request.ticket == SettlementRequest::kClose && !is_clients(request.id)) {
+        owned_.close(request.id);
+        return;
+      }
       owned_.want(now);
       if (!rotating() && owned_.in_authority(now) &&
           !owned_.changing(request.ledger.limit, request.ledger.key)) {

@@ -66,6 +66,8 @@ class OwnedBuckets {
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
   // will be. Requires: in_authority(now).
   SettlementReply settle(const SettlementRequest& request, Instant now);
+  // Forgets a reservation that was used in full. It refunds nothing, so it needs no authority.
+  void close(const KeyHash& id) { reservations_.forget(id); }
 
   // ---- token leases ----
 

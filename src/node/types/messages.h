@@ -211,6 +211,10 @@ using DecisionReplies = Batch<DecisionReply>;
 // Ends a reservation on a home key or a strict limit: with what was used, or with nothing when the
 // acquire that it belongs to came to nothing. Repeated until it is answered.
 struct SettlementRequest {
+  // The ticket of one that is sent once and needs no reply: the whole reservation was used, and
+  // its owner may forget it (protocol 6.10).
+  static constexpr Ticket kClose = 0;
+
   ShardId shard;
   Ticket ticket = 0;
   LedgerId ledger;
