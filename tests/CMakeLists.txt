@@ -33,7 +33,8 @@ add_executable(test_sockets
   e2e/http_server_test.cc
   e2e/mesh_test.cc
   e2e/redis_server_test.cc
-  e2e/sealed_mesh_test.cc)
+  e2e/sealed_mesh_test.cc
+  e2e/tcp_reader_test.cc)
 target_include_directories(test_sockets PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(test_sockets PRIVATE brigade_cli brigade_test_main brigade_warnings)
 brigade_together(test_sockets)

@@ -104,17 +104,16 @@ void FrameStream::read() {
       return;
     }
   }
-  socket_.tcp.async_read_some(
-      asio::buffer(room.data(), room.size()),
-      [self = shared_from_this(), room](const asio::error_code& error, std::size_t n) {
-        if (error) {
-          self->fail(error == asio::error::eof ? kClosedThere : error.message());
-        } else if (self->socket_.tls) {
-          self->open_sealed(room, n);
-        } else {
-          self->on_read(n);
-        }
-      });
+  reader_.read(socket_.tcp, room,
+               [self = shared_from_this(), room](const asio::error_code& error, std::size_t n) {
+                 if (error) {
+                   self->fail(error == asio::error::eof ? kClosedThere : error.message());
+                 } else if (self->socket_.tls) {
+                   self->open_sealed(room, n);
+                 } else {
+                   self->on_read(n);
+                 }
+               });
 }
 
 // `taken` bytes of `room` came from the socket.

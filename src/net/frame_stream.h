@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "net/frame.h"
 #include "net/peer_socket.h"
+#include "transport/tcp_reader.h"
 
 namespace brigade::net {
 
@@ -80,6 +81,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void shut();
 
   PeerSocket socket_;
+  transport::TcpReader reader_;
   asio::steady_timer timer_;
   Listener* listener_;  // nullptr once closed
   FrameCutter cutter_;

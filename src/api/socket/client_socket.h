@@ -23,6 +23,7 @@
 #include "api/socket/client_tls.h"
 #include "api/socket/listener.h"
 #include "secure/tls_session.h"
+#include "transport/tcp_reader.h"
 
 namespace brigade::api {
 
@@ -41,10 +42,10 @@ class ClientSocket {
   template <class Handler>
   void read(std::span<char> room, Handler done) {
     if (stage_ == Stage::kPlain) {
-      socket_.async_read_some(asio::buffer(room.data(), room.size()), std::move(done));
+      reader_.read(socket_, room, std::move(done));
     } else if (stage_ == Stage::kSealed && !tls_->has_pending()) {
-      socket_.async_read_some(
-          asio::buffer(room.data(), room.size()),
+      reader_.read(
+          socket_, room,
           [this, room, done = std::move(done)](std::error_code error, std::size_t size) mutable {
             if (error) {
               done(error, 0);
@@ -130,6 +131,7 @@ class ClientSocket {
   void write_sealed(std::string_view rest, Done done);
 
   Listener::Socket socket_;
+  transport::TcpReader reader_;
   std::unique_ptr<secure::TlsSession> tls_;  // null: in the clear
   DecisionService& service_;
   ClientTls* port_;
