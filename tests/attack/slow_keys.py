@@ -57,15 +57,17 @@ class SlowKeyClient:
             connection.close()
 
     async def empty(self, key, connections, load):
-        refusals = 0
+        """Stays with a node while it answers, so that the key is as busy during faults as it can be."""
+        refusals, connection = 0, self.dice.choice(connections)
         while refusals < REFUSALS and not load.over():
             sent = time.monotonic_ns()
-            answer = await self.dice.choice(connections).ask("BRIGADE.ACQUIRE", self.limit.name, "KEY", key, within=0.3)
-            if not isinstance(answer, Failure):
-                if answer[0] == 1:
-                    self.admissions[key].append(Admission(sent, time.monotonic_ns(), 1))
-                else:
-                    refusals += 1
+            answer = await connection.ask("BRIGADE.ACQUIRE", self.limit.name, "KEY", key, within=0.3)
+            if isinstance(answer, Failure):
+                connection = self.dice.choice(connections)
+            elif answer[0] == 1:
+                self.admissions[key].append(Admission(sent, time.monotonic_ns(), 1))
+            else:
+                refusals += 1
             await asyncio.sleep(2 * PAUSE * self.dice.random())
         self.emptied += refusals == REFUSALS
 
