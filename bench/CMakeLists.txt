@@ -5,6 +5,6 @@ target_link_libraries(brigade-bench PRIVATE brigade_app brigade_warnings)
 brigade_together(brigade-bench)
 
 # The load generator of the rows with many keys. It includes nothing of src/.
-add_executable(brigade-load load/connection.cc load/generator.cc load/keys.cc load/main.cc)
+add_executable(brigade-load load/connection.cc load/generator.cc load/keys.cc load/main.cc load/owners.cc)
 target_link_libraries(brigade-load PRIVATE brigade_warnings)
 brigade_together(brigade-load)

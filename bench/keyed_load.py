@@ -125,12 +125,29 @@ class Cluster:
         cost.undecided = self.undecided() - before
         return cost
 
+    def tells_owners(self) -> bool:
+        """False for a program from before CLIENT ROUTE."""
+        try:
+            Client(self.nodes[0].redis).ask("CLIENT", "ROUTE", "second")
+        except CannotRun:
+            return False
+        return True
+
     def undecided(self) -> int:
         return int(sum(metric(node, r'brigade_decisions_total\{.*result="(?!admitted"|refused").*\}') for node in self.nodes))
 
     def fill(self, name: str, keys: int) -> None:
         """Asks once for each key."""
         self.measure(name, keys=keys, requests=keys, spread="in-order", pipeline=64, seconds=3600)
+
+
+@dataclass
+class AtOwners:
+    """The same cluster, with each key sent to its owner as Brigade's client packages do."""
+    cluster: Cluster
+
+    def measure(self, name: str, settle_s: float = 0, **flags: object) -> Cost:
+        return self.cluster.measure(name, settle_s, **flags, **{"owners-of": name})
 
 
 class ScriptedRedis:

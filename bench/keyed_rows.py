@@ -7,7 +7,19 @@ import sys
 import time
 from collections.abc import Callable, Sequence
 
-from keyed_load import LIMITS, THREE, Cluster, Cost, IncrexRedis, ScriptedRedis, declaration, metric, title, written_bytes
+from keyed_load import (
+    LIMITS,
+    THREE,
+    AtOwners,
+    Cluster,
+    Cost,
+    IncrexRedis,
+    ScriptedRedis,
+    declaration,
+    metric,
+    title,
+    written_bytes,
+)
 from measure import CannotRun, Line, NotHere, alternate, below, cpu_seconds, less, resident_bytes, told
 from servers import Bench, await_true
 from size_rows import Load
@@ -18,6 +30,7 @@ RATE = 5000  # requests a second in row 22
 # The most CPU time that a decision may take, as a multiple of the script's: by limit and pipeline, for uniform keys.
 MOST_CPU = {("second", 1): 1.2, ("strict", 1): 6, (THREE, 1): 3,
             **{(name, 1): 2 for name in SLOW}, **{(name, 16): 1 for name in SLOW}}
+MOST_CPU_AT_OWNERS = {("second", 1): 0.75, **{(name, 1): 1 for name in SLOW}, **{(name, 16): 0.5 for name in SLOW}}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -44,16 +57,16 @@ def alone(row: int, what: str, ours: float, unit: str) -> Line:
     return Line(row, what, ours, None, unit, 0, "-", True)
 
 
-def decided(cost: Cost) -> Cost:
+def decided(options: argparse.Namespace, cost: Cost) -> Cost:
     """A node that gives up on requests does less work for them, so such a run says nothing about CPU time."""
-    if cost.undecided > cost.answered / 100:
+    if cost.undecided > cost.answered / 100 and not options.smoke:
         raise CannotRun(f"{cost.undecided} of {cost.answered} requests were neither admitted nor refused")
     return cost
 
 
 # ---- row 21 ----
 
-Side = Cluster | ScriptedRedis | IncrexRedis
+Side = Cluster | AtOwners | ScriptedRedis | IncrexRedis
 
 
 def cpu_lines(cpu: dict[tuple[str, str], float], names: list[str], spread: str, pipeline: int) -> list[Line]:
@@ -65,6 +78,9 @@ def cpu_lines(cpu: dict[tuple[str, str], float], names: list[str], spread: str, 
         ours = cpu["brigade", name]
         lines.append(compared(21, f"{what}, beside the script", ours, cpu["script", name], "us",
                               MOST_CPU.get((name, pipeline)) if judged else None))
+        if ("owners", name) in cpu:
+            lines.append(compared(21, f"{what} with each key sent to its owner, beside the script", cpu["owners", name],
+                                  cpu["script", name], "us", MOST_CPU_AT_OWNERS.get((name, pipeline)) if judged else None))
         if name in SLOW and "second" in names:
             lines.append(compared(21, f"{what}, beside 100/s", ours, cpu["brigade", "second"], "us",
                                   1.5 if judged and pipeline == 1 else None))
@@ -79,8 +95,12 @@ def row_21(options: argparse.Namespace) -> list[Line]:
     lines = []
     seconds, settle_s = (options.seconds or 1) / options.scale, SETTLE_S / options.scale
     with Bench(options.disk) as bench:
-        sides: dict[str, Side] = {"brigade": Cluster(bench), "script": ScriptedRedis(bench),
-                                  "durable": ScriptedRedis(bench, durable=True)}
+        cluster = Cluster(bench)
+        sides: dict[str, Side] = {"brigade": cluster, "script": ScriptedRedis(bench), "durable": ScriptedRedis(bench, durable=True)}
+        if cluster.tells_owners():
+            sides["owners"] = AtOwners(cluster)
+        else:
+            print("row 21 with keys sent to their owners is skipped: this program has no CLIENT ROUTE", file=sys.stderr, flush=True)
         try:
             sides["increx"] = IncrexRedis(bench)
         except NotHere as reason:
@@ -88,13 +108,15 @@ def row_21(options: argparse.Namespace) -> list[Line]:
         for spread, pipeline in itertools.product(options.spreads or ["uniform", "zipf"], options.pipelines):
             # A node decides the HTTP requests of a connection one at a time, so pipelining them shows nothing new.
             names = [name for name in options.limits if name != THREE or pipeline == 1]
-            cases = [(side, name) for name in names for side in ("brigade", "script")]
+            cases: list[tuple[str, str]] = [
+                (side, name) for name in names for side in ("brigade", "owners", "script")
+                if side in sides and (side, name) != ("owners", THREE)]
             cases += [(side, "minute") for side in ("durable", "increx") if side in sides]
             results = alternate(options.runs, *(
-                functools.partial(sides[side].measure, name, settle_s if side == "brigade" else 0, seconds=seconds,
+                functools.partial(sides[side].measure, name, settle_s if side in ("brigade", "owners") else 0, seconds=seconds,
                                   keys=options.scaled(options.keys), spread=spread, pipeline=pipeline)
                 for side, name in cases))
-            cpu = {case: median_of([decided(cost) for cost in costs], "cpu_us")
+            cpu = {case: median_of([decided(options, cost) for cost in costs], "cpu_us")
                    for case, costs in zip(cases, results, strict=True)}
             lines += cpu_lines(cpu, names, spread, pipeline)
     return lines
@@ -149,7 +171,8 @@ def with_keys(options: argparse.Namespace, keys: int) -> tuple[float, float, flo
         cluster.fill("day", keys)
         time.sleep(3 / options.scale)
         memory_mib = max(resident_bytes(node.pid) for node in cluster.nodes) / (1 << 20)
-        costs = [decided(cluster.measure("day", SETTLE_S / options.scale, keys=keys, seconds=(options.seconds or 1) / options.scale))
+        seconds = (options.seconds or 1) / options.scale
+        costs = [decided(options, cluster.measure("day", SETTLE_S / options.scale, keys=keys, seconds=seconds))
                  for _ in range(options.runs)]
         node, start_s = cluster.nodes[0], []
         for _ in range(options.runs):

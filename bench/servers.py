@@ -149,12 +149,13 @@ class Bench:
 
     def cluster(self, count, *flags, own=lambda number: ()):
         """Nodes that found one cluster; all are ready. `own`: further flags of each."""
-        ports = [free_ports(3) for _ in range(count)]
+        free = free_ports(3 * count)
+        ports = [free[i::count] for i in range(count)]
         seeds = ",".join(f"{HOST}:{peer}" for peer, _, _ in ports) if count > 1 else ""
         nodes = [self.start(Node(self.folder, f"n{i + 1}", seeds, ports[i], *flags, *own(i)))
                  for i in range(count)]
         for node in nodes:
-            await_true(node.ready, f"{node.name} was not ready")
+            await_true(lambda: all(each.alive() for each in nodes) and node.ready(), f"{node.name} was not ready")
         return nodes
 
     def redis(self, *flags, binary=None):

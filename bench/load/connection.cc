@@ -6,6 +6,7 @@
 #include <optional>
 #include <stdexcept>
 #include <system_error>
+#include <utility>
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -31,7 +32,9 @@ std::optional<std::size_t> redis_reply_size(std::string_view bytes) {
     }
     const std::string_view line = bytes.substr(size, line_end - size);
     size = line_end + 2;
-    if (line.empty() || line[0] == '-') {
+    const bool undecided = line.starts_with("-UNAVAILABLE") || line.starts_with("-UNCERTAIN") ||
+                           line.starts_with("-TRYAGAIN");
+    if (line.empty() || (line[0] == '-' && !undecided)) {
       throw std::runtime_error("the server answered " + std::string(line));
     }
     const long count = leading_number(line.substr(1));
@@ -101,13 +104,26 @@ void Connection::flush() {
   out_.clear();
 }
 
-void Connection::receive(std::vector<Clock::duration>& latencies) {
+void Connection::read_more() {
   std::array<char, 16384> buffer;
   const ssize_t size = recv(socket_, buffer.data(), buffer.size(), 0);
   if (size <= 0) {
     throw std::runtime_error("the server closed a connection");
   }
   in_.append(buffer.data(), static_cast<std::size_t>(size));
+}
+
+std::string Connection::ask(std::string_view request) {
+  out_ = request;
+  flush();
+  while (!reply_size(in_)) {
+    read_more();
+  }
+  return std::exchange(in_, {});
+}
+
+void Connection::receive(std::vector<Clock::duration>& latencies) {
+  read_more();
   const Clock::time_point now = Clock::now();
   std::string_view rest = in_;
   while (const auto reply = reply_size(rest)) {

@@ -1,5 +1,6 @@
 // One connection to a server on loopback that speaks the Redis protocol (RESP2) or HTTP/1.1.
-// Throws std::runtime_error when the connection ends or the server answers with an error.
+// Throws std::runtime_error when the connection ends or the server answers with an error. Brigade's
+// replies for a request that it could not decide count as answers: its metrics say how many.
 #pragma once
 
 #include <chrono>
@@ -26,11 +27,15 @@ class Connection {
   void flush();
   // Reads once, and appends the latency of each request that is answered now.
   void receive(std::vector<Clock::duration>& latencies);
+  // Sends one request and waits for its reply. Requires: nothing is unanswered.
+  std::string ask(std::string_view request);
 
   [[nodiscard]] std::size_t unanswered() const { return due_.size(); }
   [[nodiscard]] int descriptor() const { return socket_; }
 
  private:
+  void read_more();
+
   int socket_;
   std::string out_;
   std::string in_;

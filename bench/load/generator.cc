@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 #include <stdexcept>
+#include <utility>
 
 #include <sys/prctl.h>
 
@@ -11,7 +12,7 @@ namespace {
 
 constexpr auto kPatience = std::chrono::seconds(30);
 // Keeps a server that gets few keys from piling up the keys of the others without bound.
-constexpr std::uint64_t kMostDrawnAhead = 4096;
+constexpr std::uint64_t kMostDrawnAhead = 1024;
 
 Clock::duration from_seconds(double seconds) {
   return std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(seconds));
@@ -28,6 +29,9 @@ Generator::Generator(const Settings& settings)
     : settings_(settings),
       keys_(settings.keys, settings.spread, settings.seed),
       servers_(settings.ports.size()) {
+  if (!settings.owners_of.empty()) {
+    owners_.emplace(settings.ports, settings.owners_of);
+  }
   const std::size_t each = std::max<std::size_t>(1, settings.connections / servers_.size());
   for (std::size_t server = 0; server < servers_.size(); ++server) {
     for (std::size_t i = 0; i < each; ++i) {
@@ -56,8 +60,10 @@ std::vector<Clock::duration> Generator::run() {
 
 // Returns the server that will be asked for the key.
 Generator::Server& Generator::draw_key() {
-  Server& server = servers_[drawn_++ % servers_.size()];
-  server.keys.push_back(key_name(keys_.next()));
+  std::string key = key_name(keys_.next());
+  const std::size_t next = drawn_++ % servers_.size();
+  Server& server = servers_[owners_ ? owners_->of(key).value_or(next) : next];
+  server.keys.push_back(std::move(key));
   return server;
 }
 
@@ -123,6 +129,9 @@ void Generator::keep_rate(Clock::time_point end) {
 
 // Waits for replies, at the longest `until`, and reads those that have arrived.
 void Generator::receive(Clock::time_point until) {
+  if (owners_) {
+    owners_->follow(Clock::now());
+  }
   const std::int64_t wait_ns =
       std::max<std::int64_t>(0, std::chrono::nanoseconds(until - Clock::now()).count());
   const timespec wait{.tv_sec = wait_ns / 1'000'000'000, .tv_nsec = wait_ns % 1'000'000'000};

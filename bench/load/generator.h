@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,12 +12,14 @@
 
 #include "connection.h"
 #include "keys.h"
+#include "owners.h"
 
 namespace brigade::load {
 
 struct Settings {
   std::vector<std::uint16_t> ports;
-  std::string request;           // each {key} in it is replaced by a key
+  std::string request;    // each {key} in it is replaced by a key
+  std::string owners_of;  // a limit: each key goes to its owner. Empty: to the servers in turn
   std::size_t connections = 48;  // to all servers together
   std::size_t pipeline = 1;
   std::uint64_t keys = 1'000'000;
@@ -54,6 +57,7 @@ class Generator {
 
   Settings settings_;
   Keys keys_;
+  std::optional<Owners> owners_;
   std::vector<Server> servers_;
   std::vector<pollfd> polled_;  // every connection, in the order of servers_
   std::uint64_t drawn_ = 0;
