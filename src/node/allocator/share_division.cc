@@ -482,6 +482,21 @@ void add_grows(const LedgerId& id, const Ledger& ledger, std::vector<Step> poor,
   }
 }
 
+// A share that shrank while its tokens were on leases gave up its rate but kept room (L11). Nobody
+// would ever fill that room, so it follows the rate.
+void match_rooms(const LedgerId& id, const Ledger& ledger, const std::vector<Step>& others,
+                 Capacity& left, std::vector<ShareChange>& steps) {
+  for (const Step& one : others) {
+    const Tokens due = size_of(one.share.rate, ledger);
+    if (one.share.size > due.scaled(1100, 1000) + ledger.burst().scaled(1, 100'000)) {
+      steps.emplace_back(
+          ShrinkShare{.ledger = id, .account = one.account, .rate = one.share.rate, .size = due});
+    } else if (left.rate == Rate{} && one.share.size < due) {
+      add_grow(id, one.account, Rate{}, due - one.share.size, left, steps);
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, ShardTime now,
@@ -489,6 +504,7 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Sh
   std::vector<ShareChange> steps;
   std::vector<Step> rich;
   std::vector<Step> poor;
+  std::vector<Step> settled;
   // What is on its way back already is not asked for again.
   Rate lacking = -in_pool(ledger);
   for (const auto& [account, share] : ledger.shares()) {
@@ -507,11 +523,17 @@ std::vector<ShareChange> plan_steps(const LedgerId& id, const Ledger& ledger, Sh
     } else if (moves && target.lacks) {
       poor.push_back(one);
     }
+    if (moves && !target.exact) {
+      settled.push_back(one);
+    }
   }
   add_shrinks(id, ledger, plan, rich, lacking, steps);
   Capacity left{
       .rate = ledger.pool().rate, .size = ledger.pool().size, .level = ledger.level_at(now)};
   add_grows(id, ledger, poor, left, steps);
+  if (steps.empty() && busy.empty() && in_pool(ledger) >= Rate{}) {
+    match_rooms(id, ledger, settled, left, steps);
+  }
   const bool free = std::find(busy.begin(), busy.end(), plan.rest) == busy.end();
   if (steps.empty() && plan.rest && free) {
     // Nobody needs it: it is lent from where everybody asks.

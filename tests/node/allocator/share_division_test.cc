@@ -170,6 +170,16 @@ TEST_CASE("room that came back too late for its rate follows, also in silence") 
   CHECK(after(ledger, steps, kB) == Tokens::whole(100));
 }
 
+TEST_CASE("room without a rate to fill it goes to the share that has the rate, however little") {
+  const Reports reports{{kA, asks(2000)}, {kB, asks(0)}, {kC, asks(0)}};
+  const Ledger kept = ledger_of({{kA, 995, 975}, {kB, 0, 20}, {kC, 5, 5}});
+  auto steps = plan_steps({}, kept, ShardTime(0), plan(kept, reports, kC), {});
+  CHECK(after(kept, steps, kB) == Tokens{});
+  const Ledger freed = ledger_of({{kA, 995, 975}, {kC, 5, 5}});
+  steps = plan_steps({}, freed, ShardTime(0), plan(freed, reports, kC), {});
+  CHECK(after(freed, steps, kA) == Tokens::whole(995));
+}
+
 TEST_CASE("a share shrinks only when somebody lacks it") {
   const Ledger ledger = ledger_of({{kA, 500, 500}, {kB, 500, 500}});
   CHECK(plan_steps({}, ledger, ShardTime(0), plan(ledger, {{kA, asks(300)}, {kB, asks(20)}}), {})
