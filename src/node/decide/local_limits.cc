@@ -295,7 +295,14 @@ void LocalLimits::run(Instant now, Actions& out) {
   std::sort(awake_.begin(), awake_.end());
   for (const std::size_t number : awake_) {
     const Bucket& one = buckets_[number];
-    one.limit->turn(peers_, node_.outbox.leaders().leader(one.shard), now, out);
+    const NodeId leader = node_.outbox.leaders().leader(one.shard);
+    one.limit->turn(peers_, leader, now, out);
+    const ShareBucket& share = one.limit->share();
+    if (const Rights* rights = share.shrink_due(); rights != nullptr && leader) {
+      // As if the leader had repeated its notice. The share lends nothing until it has shrunk.
+      on(leader, RightsNotice{.shard = one.shard, .account = share.account(), .rights = {*rights}},
+         now);
+    }
   }
   for (Send& send : out.sends) {
     if (auto* load = std::get_if<LoadNotice>(&send.message)) {

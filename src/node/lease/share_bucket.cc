@@ -29,7 +29,7 @@ void ShareBucket::lapse() {
   shrunk_.reset();
   // Their holders' time is over: none outlives the session (L5).
   given_.clear();
-  waits_ = false;
+  postponed_.reset();
   cut_refundable();  // what was taken is gone, too
 }
 
@@ -44,11 +44,12 @@ void ShareBucket::adopt(Account account, const Rights& rights, Instant now, Drif
   mint(now);
   const bool shrinks = rights.size < bucket_.size() || rights.rate < rate_;
   const bool divides = evenly_ && rights.size < bucket_.size();
-  waits_ = divides && bucket_.held() > Tokens{} && bug_ != Bug::kDividedAroundLeases;
-  if (waits_) {
+  if (divides && bucket_.held() > Tokens{} && bug_ != Bug::kDividedAroundLeases) {
     COVERED("a bucket that is divided by classes shrinks when its leases are over");
+    postponed_ = rights;
     return;
   }
+  postponed_.reset();
   const Tokens size =
       bug_ == Bug::kShrunkBelowLeases ? rights.size : std::max(rights.size, bucket_.held());
   free_room(std::max(Tokens{}, bucket_.held() - size));  // of nothing, but for an injected bug
@@ -159,7 +160,7 @@ const bucket::GivenLeases::Lease* ShareBucket::lend(const LeaseOffer& offer, Ins
   const bool drifts = bug_ != Bug::kLeaseWithoutDrift;
   const base::Duration counted = drifts ? drift_.outlast(offer.lasts) : offer.lasts;
   const bool outlives = now.fast + counted > valid_until() && bug_ != Bug::kLeaseOutlivesSession;
-  if (!valid(now) || outlives || waits_ || given_.full() || offer.amount <= Tokens{}) {
+  if (!valid(now) || outlives || postponed_ || given_.full() || offer.amount <= Tokens{}) {
     return nullptr;
   }
   if (bug_ != Bug::kLeaseNotDeducted && !bucket_.take(offer.amount, Tokens{})) {

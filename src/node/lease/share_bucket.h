@@ -56,6 +56,10 @@ class ShareBucket {
   // What a shrink cut since it was adopted, to be reported with its epoch; cleared by the caller's
   // knowledge that the ledger moved on (a later epoch arrives).
   [[nodiscard]] const std::optional<AckShrink>& shrunk() const { return shrunk_; }
+  // The shrink that had to wait for leases, once they have ended: it is to be adopted again.
+  [[nodiscard]] const Rights* shrink_due() const {
+    return postponed_ && bucket_.held() == Tokens{} ? &*postponed_ : nullptr;
+  }
 
   // ---- spending: take, then the caller reads its clock again and undoes past valid_until ----
 
@@ -143,7 +147,7 @@ class ShareBucket {
   Drift drift_;
   Bug bug_;
   bucket::GivenLeases given_;
-  bool waits_ = false;  // to shrink, for its leases to end
+  std::optional<Rights> postponed_;  // a shrink that waits for its leases to end
   Reservations reservations_;
   BucketTotals totals_;
 };

@@ -278,7 +278,11 @@ TEST_CASE("where a part is kept from some class a bucket shrinks when its leases
   CHECK_FALSE(giver.own.shrunk());
   CHECK(giver.own.epoch() == Epoch(10));
   CHECK_FALSE(giver.lend(1, at(1), 2));  // it would never end
-  giver.own.adopt(kAccount, rights(20, 50, 11), at(245), kExact);
+  CHECK(giver.own.shrink_due() == nullptr);
+  giver.own.mint(at(245));
+  REQUIRE(giver.own.shrink_due() != nullptr);
+  giver.own.adopt(kAccount, Rights(*giver.own.shrink_due()), at(245), kExact);
+  CHECK(giver.own.shrink_due() == nullptr);
   REQUIRE(giver.own.shrunk());
   CHECK(giver.own.shrunk()->size == whole(20));
   CHECK(giver.lend(1, at(245), 2));
