@@ -14,6 +14,10 @@ using base::Tokens;
 constexpr Duration kKept = milliseconds(2);
 // Told so lately, others' demand is true even when load moves.
 constexpr Duration kJustNow = milliseconds(1);
+constexpr Duration kQuietLeast = milliseconds(10);
+constexpr Duration kQuietPerPeer = milliseconds(2);
+// For a quiet node to return its leases.
+constexpr Duration kReturning = milliseconds(8);
 
 // More is asked for than is minted, beyond noise.
 bool exceeds(Rate demand, Rate rate) {
@@ -105,6 +109,24 @@ std::vector<LenderChoice> collect_from(std::span<const Candidate> candidates, To
     chosen.push_back({.id = order[i].id, .want = want, .part = true});
   }
   return chosen;
+}
+
+Duration quiet_time(std::size_t peers) {
+  return kQuietLeast + kQuietPerPeer * static_cast<std::int64_t>(peers);
+}
+
+Duration collectable_after(const RetryInput& request) {
+  Tokens lacks = request.cost - request.has;
+  if (lacks > Tokens{} && request.cost <= request.usable) {
+    // At worst, the tokens that are there fill some buckets completely, and those refill nothing.
+    lacks = lacks.scaled(request.usable.micro(), (request.usable - request.has).micro());
+  }
+  const Duration refill = request.rate.time_for(lacks + request.before);
+  if (refill > Duration::max() / 4) {
+    return refill;
+  }
+  // Nobody refills a share while it moves.
+  return refill + refill / 8 + quiet_time(request.peers) + kReturning;
 }
 
 Tokens lendable(const LendInput& lender, const LendRequest& request) {

@@ -76,6 +76,22 @@ std::vector<LenderChoice> whom_to_ask(std::span<const Candidate> candidates, con
 // expected to have. What they lend too much goes back.
 std::vector<LenderChoice> collect_from(std::span<const Candidate> candidates, base::Tokens want);
 
+// A node is quiet when it has admitted nothing for so long. Only a quiet node collects from all its
+// peers, and at most once in this time, so it grows with their number.
+base::Duration quiet_time(std::size_t peers);
+
+// A refused request, as far as its node knows the limit.
+struct RetryInput {
+  base::Tokens cost;
+  base::Tokens has;     // what its class can spend at this node
+  base::Tokens before;  // must be refilled first: for waiting requests, and up to reserves
+  base::Tokens usable;  // the part of the burst that its class may spend
+  base::Rate rate;      // of the limit
+  std::size_t peers = 0;
+};
+// After this time any node can collect the cost, if no other request takes tokens (protocol 6.6).
+base::Duration collectable_after(const RetryInput& request);
+
 // A lender's bucket when it is asked.
 struct LendInput {
   base::Tokens level;

@@ -148,6 +148,13 @@ class HeldLeases {
   // The same of all givers that lack room, or to whom tokens go back.
   std::vector<Reports> take_urgent();
   [[nodiscard]] bool has_urgent() const { return !urgent_.empty(); }
+  [[nodiscard]] bool has_unreported() const { return !finished_.empty(); }
+  // From now on take_urgent() has all that givers have not been told.
+  void make_urgent() {
+    for (const auto& [giver, leases] : finished_) {
+      urgent_.insert(giver);
+    }
+  }
 
   [[nodiscard]] bool empty() const { return leases_.empty(); }
   [[nodiscard]] const std::vector<Lease>& leases() const { return leases_; }

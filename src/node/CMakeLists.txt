@@ -39,6 +39,7 @@ brigade_room(node
     lease/session_client.cc
     lease/shared_limit_leases.cc
     lease/token_borrower.cc
+    lease/token_collection.cc
     owner/calendar_windows.cc
     owner/key_lender.cc
     owner/owned_buckets_changes.cc

@@ -83,6 +83,16 @@ std::optional<bucket::Candidate> PeerTable::candidate(NodeId peer, base::TimePoi
                            .overloaded = found->second.pressed};
 }
 
+std::vector<bucket::Candidate> PeerTable::candidates(base::TimePoint now) const {
+  std::vector<bucket::Candidate> all;
+  for (const auto& [id, peer] : peers_) {
+    if (const auto one = candidate(id, now)) {
+      all.push_back(*one);
+    }
+  }
+  return all;
+}
+
 void PeerTable::update_rtt_p99() {
   base::Duration most = kRttMin;
   for (const auto& [id, peer] : peers_) {

@@ -4,9 +4,11 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/circuit_breaker.h"
 #include "base/time.h"
@@ -37,11 +39,13 @@ class PeerTable {
   // ---- what is asked ----
   // This peer as a lender, without what it may have. nullopt: it is not there, or fails too often.
   [[nodiscard]] std::optional<bucket::Candidate> candidate(NodeId peer, base::TimePoint now) const;
+  [[nodiscard]] std::vector<bucket::Candidate> candidates(base::TimePoint now) const;
   // The slowest believable round trip to any live peer; at least 200 us.
   [[nodiscard]] base::Duration rtt_p99() const { return rtt_p99_; }
   // Call before a request leaves: the breaker of this peer counts a probe.
   bool admit(NodeId peer, base::TimePoint now);
   [[nodiscard]] bool empty() const { return peers_.empty(); }
+  [[nodiscard]] std::size_t size() const { return peers_.size(); }
 
   // What changed hands between this node and each peer since it came to know it, of all limits.
   struct LeaseTotals {

@@ -58,28 +58,67 @@ void SharedLimit::fill(Decision& out, Tokens cost, std::size_t index, Instant no
   out.rate = config_.spec.rate;
   out.own_burst = share_.bucket().size();
   if (out.verdict == Verdict::kRefused) {
-    // At the limit's rate, not at this node's share of it: tokens come from the other nodes too.
-    // Before that come who waits already, and what is kept from this class: others keep as much of
-    // theirs.
-    const Tokens level = share_.valid(now) ? share_.bucket().level() : Tokens{};
-    const Tokens size = std::max(share_.bucket().size(), Tokens::micro(1));
-    const Tokens reserved = config_.spec.burst.scaled(
-        std::max(Tokens{}, floor_of(index) - level).micro(), size.micro());
-    const Tokens missing = cost + reserved + queue_.cost() - available(index, now);
-    base::Duration minting = config_.spec.rate.time_for(missing);
-    if (!config_.spec.lend.enabled) {
+    out.retry_after = retry_after(cost, index, now);
+  }
+}
+
+Tokens SharedLimit::comes_first(std::size_t index, Instant now) const {
+  const Tokens level = share_.valid(now) ? share_.bucket().level() : Tokens{};
+  const Tokens size = std::max(share_.bucket().size(), Tokens::micro(1));
+  const Tokens below = std::max(Tokens{}, floor_of(index) - level);
+  return queue_.cost() + config_.spec.burst.scaled(below.micro(), size.micro());
+}
+
+base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant now) const {
+  return config_.spec.rate.time_for(cost + comes_first(index, now) - available(index, now));
+}
+
+base::Duration SharedLimit::retry_after(Tokens cost, std::size_t index, Instant now) const {
+  const bucket::LimitSpec& spec = config_.spec;
+  if (!spec.lend.enabled || peer_count_ == 0) {
+    base::Duration minting = refill_time(cost, index, now);
+    if (!spec.lend.enabled) {
       // Nothing comes from other nodes. A share that is too small for the cost must grow first.
       const base::Duration here = share_.bucket().wait_for(cost, floor_of(index));
       minting = here == base::Duration::max() ? minting : std::max(minting, here);
     }
-    out.retry_after = wait_to_tell(minting, rules_.drift);
+    return wait_to_tell(minting, rules_.drift);
   }
+  Tokens before = comes_first(index, now);
+  if (reserve_of(index) > 0 || spec.lend.reserve > Tokens{}) {
+    const Tokens here = std::max(Tokens{}, floor_of(index) - share_.bucket().level());
+    Tokens elsewhere = borrower_.below_reserves(reserve_of(index), spec.lend.reserve);
+    if (here > floor_of(index).scaled(1, 8)) {
+      // A higher class is spending the reserve. It may have emptied peers since they were heard.
+      const Tokens theirs = spec.burst.scaled(reserve_of(index), 1000) - floor_of(index);
+      elsewhere = std::max(elsewhere, theirs);
+    }
+    before = std::max(before, queue_.cost() + std::min(spec.burst, here + elsewhere));
+  }
+  const base::Duration wait =
+      bucket::collectable_after({.cost = cost,
+                                 .has = available(index, now),
+                                 .before = before,
+                                 .usable = spec.burst - spec.burst.scaled(reserve_of(index), 1000),
+                                 .rate = spec.rate,
+                                 .peers = peer_count_});
+  return wait_to_tell(borrower_.collection().round_up(wait, now.slow), rules_.drift);
+}
+
+TokenCollection::Shortage SharedLimit::shortage(Tokens cost, std::size_t index, Instant now) const {
+  return {.cost = cost,
+          .has = available(index, now),
+          .reserve = reserve_of(index),
+          .rate = config_.spec.rate,
+          .quiet = bucket::quiet_time(peer_count_),
+          .admitted_at = admitted_at_};
 }
 
 // ---- requests ----
 
 void SharedLimit::wanted(const AcquireRequest& request, Instant now) {
   wake();
+  asked_at_ = now.slow;
   meter_.offer(request.cost, now.slow);
   recent_.offer(request.cost, now.slow);
   unit_ += Tokens::micro((request.cost - unit_).micro() / 8);
@@ -110,6 +149,7 @@ bool SharedLimit::take(Tokens cost, std::size_t index, Instant now, Decision& ou
     out.source = Source::kLocal;
     out.valid_until = share_.valid_until();
   }
+  admitted_at_ = now.slow;
   share_.totals().admitted += cost;
   out.verdict = Verdict::kAdmitted;
   return true;
@@ -166,20 +206,32 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
   }
   out.verdict = share_.valid(now) ? Verdict::kRefused : Verdict::kNoRights;
   fill(out, request.cost, index, now);
-  borrower_.request_is_short(now.slow);
-  borrower_.told_to_wait(out.retry_after, now.slow);
+  if (!again) {
+    borrower_.collection().note_short(admitted_at_, now.slow);
+  }
+  borrower_.collection().told(out.retry_after, now.slow);
   return Status::kShort;
 }
 
 bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
                           Instant now) const {
-  const Tokens lacks = request.cost - available(config_.spec.class_of(request.priority), now);
-  return awaits_share(now) || (config_.spec.lend.enabled && !peers.empty() && !stopped_ &&
-                               borrower_.hopeful(lacks, recent_.rate(now.slow), now.slow));
+  if (awaits_share(now)) {
+    return true;
+  }
+  if (!config_.spec.lend.enabled || peers.empty() || stopped_) {
+    return false;
+  }
+  const auto lacking = shortage(request.cost, config_.spec.class_of(request.priority), now);
+  return borrower_.hopeful(request.cost - lacking.has, recent_.rate(now.slow), now.slow) ||
+         now.slow >= borrower_.collection().due(lacking);
 }
 
 [[gnu::noinline]] bool SharedLimit::park(const AcquireRequest& request, Ticket ticket,
                                          const PeerTable& peers, Instant now, Decision& out) {
+  const std::size_t index = config_.spec.class_of(request.priority);
+  if (std::exchange(peer_count_, peers.size()) != peers.size()) {
+    fill(out, request.cost, index, now);  // peers came or left while the limit was asleep
+  }
   const base::Duration wait =
       std::clamp(request.wait, base::Duration::zero(), config_.spec.queue.max_wait);
   // What peers mint is lent to who waits: it comes at the limit's rate, not at this node's share.
@@ -189,10 +241,12 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
     first_share_by_ = now.slow + 4 * kBorrowTimeout;
   }
   const bool first = awaits_share(now);
-  const base::Duration mint = first   ? base::Duration::max()
-                              : lends ? out.retry_after
-                                      : minted_after(request);
-  const bool minted_in_time = wait > base::Duration::zero() && mint <= wait;
+  // Without the margin of `retry_after`: a request that waits here is served as soon as it can be.
+  const auto minted = [&] {
+    return lends ? wait_to_tell(refill_time(request.cost, index, now), rules_.drift)
+                 : minted_after(request);
+  };
+  const bool minted_in_time = !first && wait > base::Duration::zero() && minted() <= wait;
   const bool lent = hopeful(request, peers, now);
   if (!minted_in_time && !lent) {
     share_.totals().refused += request.cost;
@@ -204,7 +258,7 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
   }
   const bucket::Waiting waiting{.ticket = bucket::Ticket(ticket),
                                 .cost = request.cost,
-                                .priority = config_.spec.class_of(request.priority),
+                                .priority = index,
                                 .deadline = deadline,
                                 .for_loan = !first && !minted_in_time};
   if (!queue_.push(waiting)) {
@@ -253,7 +307,7 @@ void SharedLimit::wake() {
 
 bool SharedLimit::stays_awake(Instant now) {
   awake_ = busy() || reported_ != Rate{} || meter_.surge(now.slow) != Rate{} ||
-           now.slow < wished_until_ || !held_.empty() || held_.has_urgent() ||
+           now.slow < wished_until_ || !held_.empty() || held_.has_urgent() || owes_reports() ||
            !share_.given().empty();
   return awake_;
 }
@@ -296,7 +350,7 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
                                                   : Verdict::kNoRights;
     share_.totals().refused += one.cost;
     fill(answer.decision, one.cost, one.priority, now);
-    borrower_.told_to_wait(answer.decision.retry_after, now.slow);
+    borrower_.collection().told(answer.decision.retry_after, now.slow);
     if (config_.spec.shadow && cast_shadow(answer.decision)) {
       shadowed_ += one.cost;
     }
@@ -342,7 +396,9 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
           .leader = leader,
           .account = share_.account(),
           .version = config_.version,
-          .ahead = bucket::borrow_ahead(config_.spec.rate, config_.spec.burst)};
+          .ahead = bucket::borrow_ahead(config_.spec.rate, config_.spec.burst),
+          .idle = idle(now),
+          .shortage = shortage(first, index, now)};
 }
 
 std::vector<const bucket::Waiting*> SharedLimit::next_served() const {
@@ -358,7 +414,8 @@ std::vector<const bucket::Waiting*> SharedLimit::next_served() const {
 void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& out) {
   turned_at_ = now.slow;
   borrower_.expire(peers, now);
-  heard_ = heard_ || queue_.next_deadline() <= now.slow;
+  peer_count_ = peers.size();
+  heard_ = heard_ || borrower_.collection().active() || queue_.next_deadline() <= now.slow;
   serve(now, out);
   expired_.clear();
   queue_.expire(stopped_ ? base::kNever : now.slow, expired_);
@@ -369,6 +426,8 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   }
   if (config_.spec.lend.enabled && !stopped_ && !peers.empty()) {
     borrower_.consider(needs(leader, now), held_, peers, now, out.sends);
+  } else {
+    borrower_.stop_collecting();
   }
   if (borrower_.take_gave_up() && queue_.for_loan() > 0) {
     COVERED("nobody has enough to lend: who waits for that is refused early");
@@ -387,10 +446,16 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   }
   if (next_look_ == base::kNever) {
     const bool leases = !held_.empty() || held_.has_urgent();
-    next_look_ = leases                                   ? now.slow + kLeasesEvery
-                 : reported_ != Rate{} || load_moved(now) ? now.slow + kLoadEvery
-                                                          : base::kNever;
+    const bool news = reported_ != Rate{} || load_moved(now) || owes_reports();
+    next_look_ = leases ? now.slow + kLeasesEvery : news ? now.slow + kLoadEvery : base::kNever;
   }
+}
+
+// A lease keeps a share with classes from shrinking (L19), and a quick bucket from filling up.
+bool SharedLimit::owes_reports() const {
+  return held_.has_unreported() &&
+         (bucket::reserves(config_.spec) ||
+          config_.spec.burst < config_.spec.rate.over(2 * bucket::kLeaseLasts));
 }
 
 // What its load does not need any more goes home before it expires.
@@ -400,15 +465,19 @@ void SharedLimit::give_back(Instant now, Actions& out) {
   const Tokens soon = demand.over(ahead) + unit_;
   const Tokens left = held_.available(0);
   const bool suffices = share_.valid(now) && share_.bucket().level() > soon;
-  const bool idle = demand == Rate{} || suffices || left > demand.over(5 * ahead) + unit_;
+  const bool needless =
+      idle(now) || demand == Rate{} || suffices || left > demand.over(5 * ahead) + unit_;
   const bool wanted = !queue_.empty() || now.slow < wished_until_ || now.slow < pulled_until_;
-  if (left > Tokens{} && (stopped_ || (idle && !wanted && !borrower_.asking()))) {
+  if (left > Tokens{} && (stopped_ || (needless && !wanted && !borrower_.asking()))) {
     held_.give_up();
   } else {
     // What expires is lost until it is minted again, which takes a slow limit hours.
     held_.give_up(now.fast + kBackBefore);
   }
   share_.totals().borrowed -= left - held_.available(0);
+  if (idle(now) && owes_reports()) {
+    held_.make_urgent();
+  }
   for (auto& [giver, reports] : held_.take_urgent()) {
     out.sends.push_back(
         {.to = giver, .message = LeaseReturn{.ledger = ledger_, .reports = std::move(reports)}});

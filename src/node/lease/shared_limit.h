@@ -122,6 +122,20 @@ class SharedLimit {
   bool take(Tokens cost, std::size_t index, Instant now, Decision& out);
   bool take_with_leases(Tokens cost, std::size_t index, Instant now, Decision& out);
   void fill(Decision& out, Tokens cost, std::size_t index, Instant now) const;
+  // What must be refilled before this class gets anything: the cost of the requests that wait, and
+  // its reserve, of which peers are taken to lack as large a part as this node.
+  [[nodiscard]] Tokens comes_first(std::size_t index, Instant now) const;
+  // Until the limit's rate has refilled what this node lacks for the request.
+  [[nodiscard]] base::Duration refill_time(Tokens cost, std::size_t index, Instant now) const;
+  [[nodiscard]] base::Duration retry_after(Tokens cost, std::size_t index, Instant now) const;
+  [[nodiscard]] TokenCollection::Shortage shortage(Tokens cost, std::size_t index,
+                                                   Instant now) const;
+  // No request has come for the quiet time: whatever its demand says, it needs no tokens.
+  [[nodiscard]] bool idle(Instant now) const {
+    return now.slow >= asked_at_ + bucket::quiet_time(peer_count_);
+  }
+  // Spent leases are not reported yet, and their lenders should not wait until they expire.
+  [[nodiscard]] bool owes_reports() const;
   [[nodiscard]] TokenBorrower::Needs needs(NodeId leader, Instant now) const;
   void wake();
   void serve(Instant now, Actions& out);
@@ -154,6 +168,9 @@ class SharedLimit {
   TimePoint next_look_ = base::kNever;        // at leases and load, slow line
   TimePoint first_share_by_ = base::kNever;   // slow line; from the first request that waits for it
   TimePoint pulled_until_ = TimePoint::min();  // an operator wants the leases here, slow line
+  TimePoint asked_at_ = TimePoint::min();      // the last request, slow line
+  TimePoint admitted_at_ = TimePoint::min();   // the last admission, slow line
+  std::size_t peer_count_ = 0;                 // when it last saw the table of peers
   bool no_lend_ = false;
   bool stopped_ = false;
   bool heard_ = false;  // an answer, or tokens, since requests that wait for a loan were looked at

@@ -47,7 +47,9 @@ Tokens SharedLimit::spare(NodeId borrower, const LeaseRequest& request, const Pe
       .rate = share_.rate(),
       .rtt = peers.rtt_p99()};
   if (!request.by_hand) {
-    lender.demand = recent_.rate(now.slow);
+    // Demand fades slowly. What an idle node kept for it would be missing for a client's retry.
+    const bool collected = request.waits && request.wants.least == Tokens{};
+    lender.demand = collected && idle(now) ? Rate{} : recent_.rate(now.slow);
     if (config_.spec.fairness == bucket::Fairness::kMaxMin) {
       // Who asks for little is not to lack it for those who ask for much.
       lender.reserve = std::max(lender.reserve, lender.demand.over(kSpared));

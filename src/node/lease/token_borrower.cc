@@ -21,10 +21,6 @@ constexpr base::Duration kDoubtful = base::milliseconds(20);
 constexpr base::Duration kLongestLease = 10 * bucket::kLeaseLasts;
 // A node that did not ask for so long begins anew.
 constexpr base::Duration kLongAgo = base::milliseconds(250);
-// A client that waits as it was told comes at most so much later, and a tenth of its wait.
-constexpr base::Duration kRetryLate = base::milliseconds(5);
-// Collecting from all peers in vain costs a node one round in this time.
-constexpr base::Duration kCollectEvery = base::seconds(1);
 
 bool is_little(Tokens got, Tokens want) {
   return got <= Tokens{} || got < want.scaled(1, 4);
@@ -43,25 +39,9 @@ void TokenBorrower::heard(NodeId peer, const bucket::BucketState& state, base::D
   }
 }
 
-void TokenBorrower::told_to_wait(base::Duration wait, TimePoint now) {
-  const bool soon = wait < kLongAgo * 1000;
-  retry_from_ = soon ? now + wait - wait / 100 : base::kNever;
-  retry_until_ = soon ? now + wait + wait / 10 + kRetryLate : TimePoint{};
-}
-
-void TokenBorrower::request_is_short(TimePoint now) {
-  if (now >= retry_from_ && now <= retry_until_ && now >= collects_again_ && awaited_ == 0) {
-    COVERED("a client comes back when it was told to: all peers are asked");
-    collects_next_ = true;
-    next_round_ = now;
-    dry_ = false;
-    tries_ = 0;
-  }
-  retry_from_ = base::kNever;
-}
-
 bool TokenBorrower::hopeful(Tokens lacks, Rate demand, TimePoint now) const {
-  return awaited_ > 0 || now >= next_round_ || demand > demand_.scaled(2, 1) ||
+  return awaited_ > 0 || collection_.active() || now >= next_round_ ||
+         demand > demand_.scaled(2, 1) ||
          (!dry_ && tries_ < kTries && promised(lacks, next_round_));
 }
 
@@ -71,6 +51,18 @@ bool TokenBorrower::promised(Tokens amount, TimePoint now) const {
     all += bucket::expected_level(known.state, now - known.at, false);
   }
   return known_.empty() || all >= std::max(amount, Tokens::micro(1));
+}
+
+Tokens TokenBorrower::below_reserves(bucket::Permille reserve, Tokens least) const {
+  Tokens all;
+  for (const auto& [id, known] : known_) {
+    const bucket::BucketState& peer = known.state;
+    const Tokens kept = std::max(least, peer.most.scaled(reserve, 1000));
+    // A bucket that is no larger than what it keeps refills for nobody else.
+    const Tokens lacks = kept >= peer.most ? peer.most : std::max(Tokens{}, kept - peer.level);
+    all = std::min(Tokens::micro(Tokens::kMaxMicro), all + lacks);
+  }
+  return all;
 }
 
 // ---- asking ----
@@ -89,9 +81,7 @@ std::vector<bucket::Candidate> TokenBorrower::candidates(const PeerTable& peers,
 }
 
 void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
-  collects_ = std::exchange(collects_next_, false) && needs.first > Tokens{};
-  const bool moved =
-      collects_ || needs.own.demand > demand_.scaled(2, 1) || now > next_round_ + kLongAgo;
+  const bool moved = needs.own.demand > demand_.scaled(2, 1) || now > next_round_ + kLongAgo;
   load_moved_ = moved ? now : load_moved_;
   // What is answered so late is over when it comes.
   while (!open_.empty() && open_.begin()->second.sent.slow + kLongestLease < now) {
@@ -104,7 +94,7 @@ void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
   first_ = needs.first;
   unit_ = needs.unit;
   demand_ = std::max(needs.own.demand, needs.own.rate.scaled(1, 100));
-  dry_ = false;
+  dry_ = dry_ && collection_.active() && collection_.crowded(now);
 }
 
 void TokenBorrower::ask(const bucket::LenderChoice& choice, const Needs& needs,
@@ -136,7 +126,69 @@ void TokenBorrower::ask(const bucket::LenderChoice& choice, const Needs& needs,
 
 void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
                              Instant now, std::vector<Send>& sends) {
-  if (awaited_ > 0 || (now.slow < next_round_ && needs.own.demand <= demand_.scaled(2, 1))) {
+  if (awaited_ > 0) {
+    return;
+  }
+  const TokenCollection::Shortage& shortage = needs.shortage;
+  const bool lacks = needs.first > Tokens{};
+  if (!lacks || now.slow < shortage.admitted_at + shortage.quiet) {
+    collection_.stop();
+  }
+  if (!collection_.active()) {
+    const bool due = lacks && now.slow >= collection_.due(shortage);
+    // An ordinary round needs fewer messages, so it has one try if peers seem to have enough.
+    const bool failed = now.slow < fell_short_at_ + shortage.quiet;
+    if (!due || (!failed && promised(needs.first, now.slow))) {
+      borrow(needs, held, peers, now, sends);
+    }
+    if (due && awaited_ == 0) {
+      COVERED("a quiet node collects tokens from all its peers");
+      collection_.begin(shortage, now.slow);
+    }
+  }
+  if (collection_.active()) {
+    collect(needs, held, peers, now, sends);
+  }
+  collects_at_ = collection_.active() ? collection_.resumes_at()
+                 : lacks              ? collection_.due(shortage)
+                                      : base::kNever;
+}
+
+void TokenBorrower::collect(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
+                            Instant now, std::vector<Send>& sends) {
+  gave_up_ = false;
+  if (now.slow < collection_.resumes_at()) {
+    return;
+  }
+  std::vector<bucket::Candidate> list = peers.candidates(now.slow);
+  for (bucket::Candidate& one : list) {
+    if (const auto known = known_.find(one.id); known != known_.end()) {
+      one.expected = bucket::expected_level(known->second.state, now.slow - known->second.at, true);
+    }
+  }
+  while (awaited_ == 0) {
+    std::vector<bucket::LenderChoice> chosen = collection_.next(list, needs.first);
+    if (chosen.empty()) {
+      collection_.end_pass(needs.shortage, needs.own.rate, now.slow);
+      if (!collection_.active()) {
+        pause(now.slow);
+        gave_up_ = true;
+      }
+      return;
+    }
+    begin(needs, needs.first, now.slow);
+    for (const bucket::LenderChoice& one : chosen) {
+      if (peers.admit(one.id, now.slow)) {
+        ask(one, needs, held, now, sends);
+      }
+    }
+  }
+}
+
+void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers,
+                           Instant now, std::vector<Send>& sends) {
+  const bool paused = now.slow < next_round_ && needs.own.demand <= demand_.scaled(2, 1);
+  if (paused || (needs.idle && needs.waiting == Tokens{})) {
     return;
   }
   const Tokens want = bucket::borrow_want({.has = needs.has,
@@ -153,10 +205,8 @@ void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerT
   begin(needs, want, now.slow);
   std::vector<bucket::LenderChoice> chosen;
   if (!index) {
-    const auto list = candidates(peers, now.slow);
-    chosen = collects_ ? bucket::collect_from(list, want)
-                       : bucket::whom_to_ask(
-                             list, {.want = want, .first = needs.first, .unit = needs.unit});
+    chosen = bucket::whom_to_ask(candidates(peers, now.slow),
+                                 {.want = want, .first = needs.first, .unit = needs.unit});
   }
   Tokens sum;
   bool leader = false;
@@ -231,6 +281,7 @@ Tokens TokenBorrower::on(NodeId from, const LeaseReply& reply, bucket::HeldLease
   if (open.round == round_ && awaited_ > 0) {
     got_ += got;
     dry_ = dry_ || reply.dry;
+    collection_.answered(reply.own.rate);
     if (--awaited_ == 0) {
       end_round(now.slow);
     }
@@ -247,8 +298,12 @@ void TokenBorrower::on(const TokensFound& found, Instant now) {
 }
 
 void TokenBorrower::end_round(TimePoint now) {
-  if (collects_ && got_ < first_.scaled(1, 2)) {
-    collects_again_ = now + kCollectEvery;
+  if (got_ < first_) {
+    fell_short_at_ = now;
+  }
+  // A collection goes on in this turn. On a crowded node its success does not end the back-off.
+  if (collection_.active() && (got_ < first_ || collection_.crowded(now))) {
+    return;
   }
   const Tokens lacked = first_ > Tokens{} ? first_ - std::min(first_, got_) : unit_;
   if ((first_ > Tokens{} && got_ >= first_) || !is_little(got_, want_)) {

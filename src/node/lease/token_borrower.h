@@ -3,7 +3,8 @@
 //
 // A round asks several peers at once and ends with the last answer or after borrow_timeout. A round
 // that brings little is repeated a few times; then requests that wait for a loan are refused until
-// the pause is over, demand doubles, or the shard's leader says who has tokens.
+// the pause is over, demand doubles, or the shard's leader says who has tokens. A quiet node
+// first collects from all its peers (TokenCollection).
 //
 // Threads: single-threaded (owner: node). Limits: kOpenMost requests whose answers are accepted.
 #pragma once
@@ -17,6 +18,7 @@
 #include "bucket/lease_policy.h"
 #include "bucket/token_lease.h"
 #include "node/lease/peer_table.h"
+#include "node/lease/token_collection.h"
 #include "node/types/actions.h"
 #include "node/types/injected_bugs.h"
 
@@ -49,7 +51,9 @@ class TokenBorrower {
     NodeId leader;                 // of the limit's shard; zero: unknown
     Account account;
     Version version;
-    base::Duration ahead{0};  // bucket::borrow_ahead()
+    base::Duration ahead{0};             // bucket::borrow_ahead()
+    bool idle = false;                   // no request has come for the quiet time
+    TokenCollection::Shortage shortage;  // of the one in front, if `first` is above zero
   };
   // Begins a round if one is worth it. Reports to the lenders travel along.
   void consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
@@ -57,6 +61,11 @@ class TokenBorrower {
   // An operator's transfer: asks this lender alone. False while a round is under way.
   bool pull(NodeId lender, Tokens amount, const Needs& needs, bucket::HeldLeases& held, Instant now,
             std::vector<Send>& sends);
+  // For a node that no longer borrows, in place of consider().
+  void stop_collecting() {
+    collection_.stop();
+    collects_at_ = base::kNever;
+  }
   // Ends a round whose time is over.
   void expire(PeerTable& peers, Instant now);
 
@@ -66,23 +75,23 @@ class TokenBorrower {
   void on(const TokensFound& found, Instant now);
   // What a peer said of its bucket, this long ago.
   void heard(NodeId peer, const bucket::BucketState& state, base::Duration age, TimePoint now);
-  // A client was told to wait so long.
-  void told_to_wait(base::Duration wait, TimePoint now);
-  // A request lacks tokens. If it comes when the last wait ends, the limit should have just enough
-  // for it, in small parts at many peers: the next round asks them whatever is known of them.
-  void request_is_short(TimePoint now);
   void forget(NodeId peer) { known_.erase(peer); }
 
   // A round is under way.
   [[nodiscard]] bool asking() const { return awaited_ > 0; }
   // Whether it is worth waiting for a loan of so much: one is asked for, or may be soon.
   [[nodiscard]] bool hopeful(Tokens lacks, Rate demand, TimePoint now) const;
+  [[nodiscard]] const TokenCollection& collection() const { return collection_; }
+  [[nodiscard]] TokenCollection& collection() { return collection_; }
+  // What peers were last heard to lack before they lend: each keeps `reserve` of its bucket, and at
+  // least `least`.
+  [[nodiscard]] Tokens below_reserves(bucket::Permille reserve, Tokens least) const;
   // Whether the last rounds brought nothing: who waits for loans only is refused. Said once.
   [[nodiscard]] bool take_gave_up() { return std::exchange(gave_up_, false); }
   // When the next round may begin, if one is wanted.
   [[nodiscard]] TimePoint next_round() const { return next_round_; }
   [[nodiscard]] TimePoint next_deadline() const {
-    return awaited_ > 0 ? began_ + kBorrowTimeout : base::kNever;
+    return awaited_ > 0 ? began_ + kBorrowTimeout : collects_at_;
   }
   [[nodiscard]] const BorrowCounts& counts() const { return counts_; }
 
@@ -103,6 +112,11 @@ class TokenBorrower {
     std::uint64_t round = 0;
   };
 
+  void borrow(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
+              std::vector<Send>& sends);
+  // Begins the next round of the active collection, or ends its pass.
+  void collect(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
+               std::vector<Send>& sends);
   void begin(const Needs& needs, Tokens want, TimePoint now);
   void ask(const bucket::LenderChoice& choice, const Needs& needs, bucket::HeldLeases& held,
            Instant now, std::vector<Send>& sends);
@@ -135,12 +149,9 @@ class TokenBorrower {
   base::Duration pause_{0};
   TimePoint next_round_ = TimePoint::min();
   TimePoint load_moved_ = TimePoint::min();
-  // When the client that was refused last is expected back.
-  TimePoint retry_from_ = base::kNever;
-  TimePoint retry_until_{};
-  TimePoint collects_again_ = TimePoint::min();  // after it was in vain: others take the tokens
-  bool collects_next_ = false;
-  bool collects_ = false;  // the round under way, or the last one
+  TimePoint fell_short_at_ = TimePoint::min();  // a round did not bring what the first one lacked
+  TimePoint collects_at_ = base::kNever;        // for a request that waits
+  TokenCollection collection_;
   BorrowCounts counts_;
 };
 

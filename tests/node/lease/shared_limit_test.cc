@@ -125,6 +125,22 @@ TEST_CASE("how long to wait is counted at the limit's rate, however little of it
   CHECK(one.lacks(1000, at(0)).retry_after == told(998));  // more than fits here
 }
 
+TEST_CASE("with peers the wait has a margin, which a request that may wait does not need") {
+  Limit one(0);
+  one.knows(0, at(0));
+  one.turn(at(0));
+  const Duration wait = one.lacks(80, at(0)).retry_after;
+  CHECK(wait > told(90));
+  CHECK(wait < told(130));
+  REQUIRE(one.park(80, 1, told(80), at(0)));
+  for (std::int64_t ms = 0; ms < 80; ++ms) {
+    CHECK(one.turn(at(ms)).empty());
+    for (const LeaseRequest& request : one.requests()) {
+      one.answer(request, 0, at(ms));
+    }
+  }
+}
+
 TEST_CASE("without lending, the wait is that of the node's own share") {
   ConfigRecord record = config();
   record.spec.lend.enabled = false;
@@ -433,6 +449,9 @@ TEST_CASE("who can only hope for loans is refused when nobody has anything to le
   std::vector<Answer> refused;
   for (std::int64_t ms = 0; ms < 49 && refused.empty(); ++ms) {
     refused = one.turn(at(ms));
+    for (const LeaseRequest& request : one.requests()) {
+      one.answer(request, 0, at(ms));
+    }
   }
   REQUIRE(refused.size() == 1);
   CHECK(refused[0].ticket == 2);

@@ -22,6 +22,7 @@ struct Borrower {
   bucket::HeldLeases held;
   TokenBorrower borrower;
   std::vector<Send> sends;
+  bool quiet = false;  // otherwise it has just admitted a request
 
   explicit Borrower(Bug bug = Bug::kNone) : borrower({.limit = "api", .key = {}}, 100, bug) {
     for (const NodeId peer : {NodeId(2), NodeId(3)}) {
@@ -40,7 +41,11 @@ struct Borrower {
                        .first = whole(cost),
                        .unit = whole(1),
                        .leader = leader,
-                       .ahead = base::milliseconds(10)},
+                       .ahead = base::milliseconds(10),
+                       .shortage = {.cost = whole(cost),
+                                    .rate = Rate::per_second(1000),
+                                    .quiet = base::milliseconds(14),
+                                    .admitted_at = quiet ? TimePoint::min() : at(ms).slow}},
                       held, peers, at(ms), sends);
     std::vector<LeaseRequest> asked;
     for (const Send& send : sends) {
@@ -86,6 +91,29 @@ TEST_CASE("the shard's leader is asked when the known peers do not suffice") {
   // Without a leader nobody else can be asked.
   Borrower alone;
   CHECK(alone.lacks(100, 10, NodeId()).empty());
+}
+
+TEST_CASE("a quiet node asks all peers, and again only while a part of the rate is newly absent") {
+  Borrower one;
+  one.quiet = true;
+  one.knows(2, 0);  // of peer 3 it knows nothing
+  // The replies name no share, as if all of the limit were moving.
+  const auto passes = [&](std::int64_t from) {
+    int count = 0;
+    for (std::int64_t ms = from; ms < from + 50; ++ms) {
+      const auto asked = one.lacks(100, ms, NodeId());
+      for (std::size_t i = 0; i < asked.size(); ++i) {
+        CHECK(asked.size() == 2);
+        one.answer(one.sends[i].to, asked[i], 0, ms);
+      }
+      count += asked.empty() ? 0 : 1;
+    }
+    CHECK(one.borrower.take_gave_up());
+    return count;
+  };
+  CHECK(passes(10) == 5);
+  CHECK(passes(60) == 0);  // the tokens cannot be there yet
+  CHECK(passes(110) == 1);
 }
 
 TEST_CASE("one answer of each request is accepted, from the one that was asked (L6)") {
