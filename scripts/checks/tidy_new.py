@@ -1,5 +1,6 @@
-"""Runs clang-tidy on every new C++ file, however long that takes. A header is compiled by itself, which also shows that it
-is self-contained. Needs no build. Results are cached by the contents of a file and of the project headers that it includes."""
+"""Runs clang-tidy on every new C++ file, however long that takes. Most of that time goes into the standard library's headers, so
+the new files of a room are checked as one unit. Each header is also compiled by itself, which shows that it is self-contained.
+Needs no build. Results are cached by the contents of the files and of the project headers that they include."""
 
 import concurrent.futures
 import hashlib
@@ -14,6 +15,9 @@ from new_files import new_files
 TOOL = "clang-tidy-19"
 GENERATED = CACHE / "generated"
 RESULTS = CACHE / "tidy"
+UNITS = CACHE / "units"
+# clang-tidy needs some check to run. With this one it does little more than compile.
+COMPILE_ONLY = "--checks=-*,cppcoreguidelines-slicing"
 # The build's include paths and definitions, for all targets together.
 FLAGS = ["-xc++", "-std=c++20", "-Isrc", "-I.", "-isystem", str(GENERATED),
          "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DFMT_HEADER_ONLY=1", "-DSPDLOG_FMT_EXTERNAL",
@@ -41,9 +45,9 @@ def inputs(source: Path) -> list[Path]:
     return found
 
 
-def tidy(name: str, version: str) -> list[str]:
+def tidy(name: str, version: str, *options: str) -> list[str]:
     contents = [path.read_bytes() for path in inputs(ROOT / name)]
-    command = [TOOL, "--quiet", "--config-file=.clang-tidy", "--header-filter=.*", name, "--", *FLAGS]
+    command = [TOOL, "--quiet", "--config-file=.clang-tidy", "--header-filter=.*", *options, name, "--", *FLAGS]
     if any(CAPNP.search(text) for text in contents):
         command += ["-include", "cmake/kj_for_clang.h"]
     digest = hashlib.sha256(repr((version, command, (ROOT / ".clang-tidy").read_text(), contents)).encode())
@@ -62,6 +66,22 @@ def tidy(name: str, version: str) -> list[str]:
     return lines
 
 
+def tidy_together(names: list[str], version: str) -> list[str]:
+    unit = UNITS / (hashlib.sha256(repr(names).encode()).hexdigest()[:16] + ".cc")
+    unit.write_text("".join(f'#include "{name}"\n' for name in names))
+    lines = tidy(os.path.relpath(unit, ROOT), version)
+    if any("[clang-diagnostic-error]" in line for line in lines):  # perhaps only because two files use the same private name
+        return [line for name in names for line in tidy(name, version)]
+    return lines
+
+
+def rooms_of(names: list[str]) -> list[list[str]]:
+    rooms: dict[tuple[str, ...], list[str]] = {}
+    for name in names:
+        rooms.setdefault(Path(name).parent.parts[:2], []).append(name)
+    return sorted(rooms.values(), key=len, reverse=True)
+
+
 def counts(line: str, names: list[str]) -> bool:
     """Findings in old headers do not count, unless they stop the new file from compiling."""
     place = FINDING.match(line)
@@ -78,11 +98,14 @@ def violations() -> list[str]:
         version = output_of(TOOL, "--version")
         generate_schema_headers()
         RESULTS.mkdir(parents=True, exist_ok=True)
+        UNITS.mkdir(exist_ok=True)
         with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-            results = list(pool.map(lambda name: tidy(name, version), names))
+            jobs = [pool.submit(tidy_together, room, version) for room in rooms_of(names)]
+            jobs += [pool.submit(tidy, name, version, COMPILE_ONLY) for name in names if name.endswith((".h", ".hpp"))]
+            results = [job.result() for job in jobs]
     except ToolError as error:
         return [str(error)]
-    return sorted({line.removeprefix(f"{ROOT}/") for lines in results for line in lines if counts(line, names)})
+    return sorted({line.removeprefix(f"{ROOT}/").removeprefix("./") for lines in results for line in lines if counts(line, names)})
 
 
 if __name__ == "__main__":
