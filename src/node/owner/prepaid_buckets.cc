@@ -566,7 +566,9 @@ Tokens PrepaidBuckets::credit(const LedgerId& id, Instant now) const {
 }
 
 Tokens PrepaidBuckets::spendable(const LedgerId& id, Instant now) const {
-  const auto view = look(id.limit, id.key, {}, now);
+  const LoggedBuckets::Limit* limit = store_.buckets().find(id.limit, id.key);
+  const bool implicit = limit != nullptr && limit->implicit;
+  const auto view = look(id.limit, id.key, implicit ? limit->keys.terms() : BucketTerms{}, now);
   return view ? total(id.limit, id.key, *view, now) : Tokens{};
 }
 
