@@ -47,6 +47,8 @@ struct Totals {
   std::uint64_t assignments = 0;  // that proxies received
   Tokens by_proxies;              // admitted
   std::uint64_t resets = 0;       // of buckets, by hand
+  std::uint64_t allowances = 0;   // that were opened
+  std::uint64_t deductions = 0;   // of allowances, by a new leader
   std::uint64_t windows = 0;      // that began, of all limits and shards
   std::map<std::string, Counted> limits;
 };

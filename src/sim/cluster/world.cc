@@ -395,12 +395,14 @@ void World::arrive(Demand& demand) {
                        .key = demand.key,
                        .cost = cost,
                        .priority = demand.priority,
-                       .charge = demand.charge};
+                       .charge = demand.charge,
+                       .at = now_};
+    checkers_->losses().asked(bucket, ticket, cost);
   } else if (demand.charge) {
-    checkers_->admissions().charged(bucket, cost - decision->overdraft.value_or(cost));
+    checkers_->admissions().charged(bucket, cost - decision->overdraft.value_or(cost), now_);
   } else if (decision->admitted() && now.fast < decision->valid_until) {
     admitted(machine, demand.limit, cost);
-    checkers_->spent_by(demand.priority, bucket, cost);
+    checkers_->spent_by(demand.priority, bucket, cost, now_);
     if (!bucket.key.empty() && decision->source == node::Source::kBorrowed) {
       totals_.in_advance += cost;
     }
@@ -421,15 +423,20 @@ void World::answered(Machine& machine, const node::Answer& answer) {
   last_decision_ = answer.decision;
   ++totals_.answers;
   totals_.no_rights += answer.decision.verdict == node::Verdict::kNoRights ? 1 : 0;
+  if (answer.decision.admitted() || answer.decision.overdraft) {
+    checkers_->losses().answered(bucket, answer.ticket);
+  }
+  // What another node decided was counted when its answer left there.
+  const bool counted = answer.decision.decided_by ||
+                       checkers_->decisions().may_be_counted(machine.id, bucket, asked.at);
   if (asked.charge) {
-    if (answer.decision.overdraft && !answer.decision.decided_by) {
-      checkers_->admissions().charged(bucket, asked.cost - *answer.decision.overdraft);
+    if (answer.decision.overdraft && !counted) {
+      checkers_->admissions().charged(bucket, asked.cost - *answer.decision.overdraft, asked.at);
     }
   } else if (answer.decision.admitted() && clock(machine).fast < answer.decision.valid_until) {
     admitted(machine, asked.limit, asked.cost);
-    // What another node decided was spent there and then.
-    if (!answer.decision.decided_by) {
-      checkers_->spent_by(asked.priority, bucket, asked.cost);
+    if (!counted) {
+      checkers_->spent_by(asked.priority, bucket, asked.cost, asked.at);
     }
   }
 }

@@ -32,11 +32,12 @@ struct Faults {
   Duration delay_max = base::milliseconds(2);
   std::uint32_t slow_permille = 0;  // messages that take up to slow_max
   Duration slow_max = base::seconds(4);
-  bool slow_raft = true;        // Raft's messages too: then hardly anybody leads for long
-  Duration crash_every{0};      // mean; 0: never
-  Duration partition_every{0};  // mean; 0: never
-  Duration pause_every{0};      // mean: a process stands still for up to 6 s
-  Duration stop_every{0};       // mean: a process is told to stop, and is started again later
+  bool slow_raft = true;           // Raft's messages too: then hardly anybody leads for long
+  Duration crash_every{0};         // mean; 0: never
+  Duration leader_crash_every{0};  // mean, beside that: a shard's leader, which soon comes back
+  Duration partition_every{0};     // mean; 0: never
+  Duration pause_every{0};         // mean: a process stands still for up to 6 s
+  Duration stop_every{0};          // mean: a process is told to stop, and is started again later
   Duration disk_max = base::milliseconds(3);
   bool drift = true;  // clocks within rho of true time
 };
@@ -154,6 +155,8 @@ class World {
   // Faults by hand.
   void crash(std::size_t machine);
   void restart(std::size_t machine);
+  // Crashes the shard's leader, if it has one, and restarts it within two seconds.
+  void crash_leader(node::ShardId shard);
   void isolate(std::size_t machine, bool cut);
   // For so long nothing that its process writes becomes durable.
   void hang_disk(std::size_t machine, Duration lasts);
@@ -233,6 +236,7 @@ class World {
     Tokens cost;
     std::string priority;
     bool charge = false;
+    TimePoint at;
   };
 
   // world_reserve.cc

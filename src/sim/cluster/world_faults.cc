@@ -9,6 +9,7 @@ namespace brigade::sim {
 namespace {
 
 constexpr Duration kDownMax = base::seconds(8);
+constexpr Duration kLeaderDownMax = base::seconds(2);
 constexpr Duration kCutMax = base::seconds(10);
 constexpr Duration kPauseMax = base::seconds(6);
 
@@ -54,6 +55,9 @@ void World::inject_faults() {
       at(now_ + some(kDownMax), [this, victim] { restart(victim); });
     }
   });
+  every(config_.faults.leader_crash_every, [this] {
+    crash_leader(node::ShardId(static_cast<std::uint32_t>(rng_.below(config_.shards))));
+  });
   every(config_.faults.stop_every, [this, pick] {
     const std::size_t stopped = pick();
     stop(stopped);
@@ -80,6 +84,13 @@ void World::inject_faults() {
     Machine& machine = *machines_[pick()];
     machine.paused_until = std::max(machine.paused_until, now_ + some(kPauseMax));
   });
+}
+
+void World::crash_leader(node::ShardId shard) {
+  if (const auto victim = leader(shard)) {
+    crash(*victim);
+    at(now_ + some(kLeaderDownMax), [this, victim] { restart(*victim); });
+  }
 }
 
 void World::isolate(std::size_t number, bool cut) {

@@ -119,7 +119,7 @@ void World::arrive(Proxy& proxy) {
     proxy.usage.admitted += cost;
     totals_.by_proxies += cost;
     admitted(*machines_[proxy.machine], proxy.limit, cost);
-    checkers_->admissions().spent({.limit = proxy.limit, .key = {}}, cost);
+    checkers_->admissions().spent({.limit = proxy.limit, .key = {}}, cost, now_);
   } else {
     proxy.usage.refused += cost;
   }

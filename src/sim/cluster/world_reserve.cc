@@ -30,6 +30,9 @@ void World::arrive_with_others(const Demand& demand, Machine& machine) {
   auto decision = requests.size() == 1 ? machine.node->acquire(requests.front(), ticket, now)
                                        : machine.node->acquire_all(requests, ticket, now);
   together_.emplace(ticket, std::move(together));
+  for (const ReservationTracker::Part& part : costs) {
+    checkers_->losses().asked(part.bucket, ticket, part.cost);
+  }
   checkers_->reservations().asked(machine, ticket, std::move(costs));
   if (decision) {
     end_together(machine, {.ticket = ticket, .decision = std::move(*decision)});

@@ -2,8 +2,14 @@
 
 namespace brigade::sim {
 
-void Admissions::charged(const Bucket& bucket, Tokens cost) {
-  queues_[bucket].add(scene_.now(), cost);
+void Admissions::add(const Bucket& bucket, Tokens cost, TimePoint asked) {
+  VirtualQueue& queue = queues_[bucket];
+  queue.add(queue.late() ? asked : scene_.now(), cost);
+  note_taken(bucket, cost);
+}
+
+void Admissions::charged(const Bucket& bucket, Tokens cost, TimePoint asked) {
+  add(bucket, cost, asked);
   auto& [at, sum] = charged_now_[bucket];
   sum = (at == scene_.now() ? sum : Tokens{}) + cost;
   at = scene_.now();
@@ -26,8 +32,8 @@ void Admissions::check_debt(const Bucket& bucket) {
   }
 }
 
-void Admissions::spent(const Bucket& bucket, Tokens cost) {
-  queues_[bucket].add(scene_.now(), cost);
+void Admissions::spent(const Bucket& bucket, Tokens cost, TimePoint asked) {
+  add(bucket, cost, asked);
   check_debt(bucket);
   windows_.check_admission(bucket);
   lowerings_.spent(bucket, cost);

@@ -27,20 +27,27 @@ base::Rate BoundChecker::coming_rate(const Watched& one) const {
              : base::Rate{};
 }
 
+base::Rate BoundChecker::rate_of(const Watched& one) const {
+  return std::max({limits_.spec(one.spec).rate, view_.policy(one).rate, coming_rate(one)});
+}
+
+void BoundChecker::count_lost_as_spent(const Watched& one, Tokens size) {
+  VirtualQueue& queue = *queues_[one.number];
+  const Tokens lost = size - queue.level(scene_.now(), rate_of(one)) - spendable_.all(one);
+  if (lost > Tokens{}) {
+    queue.add(scene_.now(), lost);
+  }
+}
+
 void BoundChecker::check(const Watched& one) {
   const bucket::LimitSpec& spec = limits_.spec(one.spec);
-  const base::Rate rate = std::max({spec.rate, view_.policy(one).rate, coming_rate(one)});
+  const base::Rate rate = rate_of(one);
   const Tokens queue = queues_[one.number]->level(scene_.now(), rate);
   const Tokens phi = spendable_.all(one);
-  Tokens slack = scene_.rounding();
-  if (queues_[one.number]->late() && one.applied_ledgers->reservations.empty()) {
-    // Strict limits mint from entries' stamps, V drains from answers: a process that stood still
-    // gives all of them at once, and waits for an answer for a second.
-    slack += rate.over(base::seconds(7));
-  }
-  const Tokens over = queue + phi - lowerings_.check(one, phi, rate, slack) - spec.debt();
+  const bool late = queues_[one.number]->late();
+  const Tokens over = queue + phi - lowerings_.check(one, phi, rate, late) - spec.debt();
   scene_.totals().worst = std::max(scene_.totals().worst, over);
-  if (over > slack) {
+  if (over > scene_.rounding()) {
     scene_.fail("W exceeds the burst of " + spec.name + " " + one.bucket.key + " by " +
                 std::to_string(over.as_double()) + " tokens (queue " +
                 std::to_string(queue.as_double()) + ") at " + std::to_string(scene_.elapsed_us()) +

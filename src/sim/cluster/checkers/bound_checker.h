@@ -22,8 +22,13 @@ class BoundChecker {
   // Call after ClusterView::watch().
   void watch();
   void check(const Watched& one);
+  // Raises V until W = `size`, after a change of leader. A prepaid bucket takes hours to refill
+  // what a crash cost it. That loss would hide as many tokens that a later crash lets be spent
+  // twice.
+  void count_lost_as_spent(const Watched& one, Tokens size);
 
  private:
+  [[nodiscard]] base::Rate rate_of(const Watched& one) const;
   [[nodiscard]] base::Rate coming_rate(const Watched& one) const;
 
   Scene& scene_;

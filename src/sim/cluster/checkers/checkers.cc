@@ -6,6 +6,13 @@
 #include "node/store/key_limits.h"
 
 namespace brigade::sim {
+namespace {
+
+// Beyond this many watched buckets, a world spends most of its time checking them.
+constexpr std::size_t kManyBuckets = 32;
+constexpr std::uint64_t kEventsPerRound = 64;
+
+}  // namespace
 
 Checkers::Checkers(Scene scene)
     : scene_(std::move(scene)),
@@ -40,14 +47,31 @@ void Checkers::crashed(const Machine& machine) {
   reservations_.crashed(machine);
 }
 
-void Checkers::spent_by(const std::string& priority, const Bucket& bucket, Tokens cost) {
-  admissions_.spent(bucket, cost);
+void Checkers::spent_by(const std::string& priority, const Bucket& bucket, Tokens cost,
+                        TimePoint asked) {
+  admissions_.spent(bucket, cost, asked);
   classes_.spent_by(priority, bucket, cost);
 }
 
 void Checkers::watch() {
   view_.watch();
   bound_.watch();
+  taken_.assign(view_.watched().size(), {});
+  for (const Watched& one : view_.watched()) {
+    const bool changes = limits_.fastest(one.spec) > base::Rate{};
+    if (taken_.size() > kManyBuckets && !changes &&
+        bucket::kind_of(limits_.spec(one.spec)) == bucket::LimitKind::kPrepaid) {
+      taken_[one.number].now = &admissions_.taken(one.bucket);
+    }
+  }
+}
+
+// Among many buckets, a prepaid one of a limit that never changed is checked only when tokens were
+// taken from it, and once a round. It refills so slowly that a token too many is still there then.
+bool Checkers::is_due(const Watched& one) {
+  Taken& taken = taken_[one.number];
+  return taken.now == nullptr || std::exchange(taken.checked, *taken.now) != *taken.now ||
+         scene_.totals().events % kEventsPerRound == 0;
 }
 
 void Checkers::check() {
@@ -57,14 +81,17 @@ void Checkers::check() {
   }
   reservations_.update();
   for (const Watched& one : view_.watched()) {
+    if (!is_due(one)) {
+      continue;
+    }
     bound_.check(one);
     classes_.check(one);
-    if (view_.policy(one).slow) {
-      losses_.check(one);
+    if (const auto size = view_.policy(one).slow ? losses_.check(one) : std::nullopt) {
+      bound_.count_lost_as_spent(one, *size);
     }
   }
   lowerings_.end_event();
-  if (scene_.totals().events % 64 == 0) {
+  if (scene_.totals().events % kEventsPerRound == 0) {
     view_.check_nodes();
     leases_.forget_ended();
   }
@@ -84,6 +111,14 @@ void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
   if (const auto* ahead = std::get_if<node::SpendAhead>(&command)) {
     for (const node::AheadSpend& spend : ahead->spends) {
       note_window(shard, spend);
+    }
+    for (const node::AllowanceChange& allowance : ahead->allowances) {
+      scene_.totals().allowances += allowance.amount > Tokens{} ? 1 : 0;
+      scene_.totals().deductions += allowance.deduct ? 1 : 0;
+    }
+  } else if (const auto* batch = std::get_if<node::StrictBatch>(&command)) {
+    for (const node::StrictSettle& settle : batch->settles) {
+      decisions_.applied(settle);
     }
   } else if (const auto* change = std::get_if<node::Configure>(&command)) {
     for (const bucket::LimitSpec& spec : change->limits) {

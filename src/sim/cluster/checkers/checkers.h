@@ -36,10 +36,12 @@ class Checkers {
 
   void sent(const Machine& from, const node::Send& send);
   void crashed(const Machine& machine);
-  // A node admitted a request of this class by itself.
-  void spent_by(const std::string& priority, const Bucket& bucket, Tokens cost);
+  // A node admitted a request of this class by itself, which was made at `asked`.
+  void spent_by(const std::string& priority, const Bucket& bucket, Tokens cost, TimePoint asked);
   [[nodiscard]] Admissions& admissions() { return admissions_; }
   [[nodiscard]] ReservationTracker& reservations() { return reservations_; }
+  [[nodiscard]] const DecisionTracker& decisions() const { return decisions_; }
+  [[nodiscard]] LossChecker& losses() { return losses_; }
 
   // ---- checks ----
 
@@ -53,6 +55,13 @@ class Checkers {
   [[nodiscard]] Tokens tokens_of(const std::string& limit);
 
  private:
+  // What had been taken of a watched bucket when it was last checked.
+  struct Taken {
+    const Tokens* now = nullptr;  // null: the bucket is checked after every event
+    Tokens checked;
+  };
+
+  [[nodiscard]] bool is_due(const Watched& one);
   void note_applied(node::ShardId shard, const node::Command& command);
   void note_window(node::ShardId shard, const node::AheadSpend& spend);
   void note_key(const node::KeyChange& change);
@@ -69,7 +78,8 @@ class Checkers {
   SpendableTokens spendable_{scene_, limits_, view_, leases_};
   BoundChecker bound_{scene_, limits_, view_, admissions_, spendable_, lowerings_};
   ClassChecker classes_{scene_, limits_, view_, leases_};
-  LossChecker losses_{scene_, view_};
+  LossChecker losses_{scene_, limits_, view_, admissions_};
+  std::vector<Taken> taken_;        // by watched bucket
   std::set<node::KeyHash> resets_;  // the requests that have reset a bucket
   bool strict_ = false;             // some limit is
 };

@@ -117,7 +117,7 @@ void ClusterView::look_at(const Machine& machine) {
     }
     for (const Watched& one : watched_) {
       ObservedBucket& observed = seen.observations[one.number];
-      observed.limit = node->bucket(one.id);
+      observed.limit = one.id.key == node::KeyHash{} ? node->bucket(one.id) : nullptr;
     }
   }
   if (seen.leads != leads) {
@@ -162,6 +162,7 @@ void ClusterView::note_policies(SeenMachine& machine) {
   std::vector<Policy> last(limits_.size());
   policies_.swap(last);
   for (std::size_t i = 0; i < limits_.size(); ++i) {
+    machine.policies[i].slow = limits_.is_implicit_prepaid(i);
     for (const node::Replica* replica : machine.replicas) {
       if (const auto* config =
               replica == nullptr ? nullptr : limits_.policy_in(replica->store(), i)) {

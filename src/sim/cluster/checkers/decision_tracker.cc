@@ -2,72 +2,87 @@
 
 #include <algorithm>
 
-#include "bucket/limit_kind.h"
-
 namespace brigade::sim {
 
 void DecisionTracker::sent(node::NodeId from, const node::Send& send) {
-  const auto ask = [&](const node::DecisionRequest& one) {
-    if (one.reserve || one.peek) {
-      return;  // counts by what its leader keeps
+  if (const auto* requests = std::get_if<node::DecisionRequests>(&send.message)) {
+    for (const node::DecisionRequest& request : requests->all) {
+      note_request(from, request);
     }
-    const auto known = limits_.keys().find(one.ledger.key);
-    const std::string key = known == limits_.keys().end() ? std::string() : known->second.key;
-    asked_.try_emplace({from, one.ticket}, Asked{.bucket = {.limit = one.ledger.limit, .key = key},
-                                                 .cost = one.cost,
-                                                 .charge = one.charge,
-                                                 .id = one.id});
-  };
-  const auto tell = [&](const node::DecisionReply& one) {
-    const auto asked = asked_.find({send.to, one.ticket});
-    if (asked == asked_.end() || one.elsewhere || one.unknown) {
-      return;
+  } else if (const auto* replies = std::get_if<node::DecisionReplies>(&send.message)) {
+    for (const node::DecisionReply& reply : replies->all) {
+      note_reply(send.to, reply);
     }
-    const Tokens cost = asked->second.cost;
-    // What was taken for a request that has been given up goes back.
-    const Process& requester = scene_.machine(send.to).node;
-    const bool awaited = requester && requester->awaits(one.ticket);
-    const bool decides = asked->second.charge ? one.verdict == node::Verdict::kAdmitted ||
-                                                    one.verdict == node::Verdict::kRefused
-                                              : one.verdict == node::Verdict::kAdmitted && awaited;
-    if (decides && cost > Tokens{}) {
-      asked->second.cost = Tokens{};  // once
-      const Bucket& bucket = asked->second.bucket;
-      if (asked->second.charge) {
-        admissions_.charged(bucket, cost - one.overdraft);
-      } else if (bucket::kind_of(*limits_.find(bucket.limit)) == bucket::LimitKind::kStrict) {
-        if (one.remaining < Tokens{}) {
-          scene_.fail("a request of a known cost was admitted by " + bucket.limit +
-                      ", which is in debt");
-        }
-        note_told({asked->second.id, bucket, admissions_.queue(bucket).open(scene_.now(), cost)});
-      } else {
-        admissions_.spent(bucket, cost);
-      }
-    }
-  };
-  if (const auto* asks = std::get_if<node::DecisionRequests>(&send.message)) {
-    std::for_each(asks->all.begin(), asks->all.end(), ask);
-  } else if (const auto* tolds = std::get_if<node::DecisionReplies>(&send.message)) {
-    std::for_each(tolds->all.begin(), tolds->all.end(), tell);
-  } else if (const auto* settles = std::get_if<node::SettlementRequest>(&send.message)) {
-    note_given_back(*settles);
   }
+}
+
+void DecisionTracker::note_request(node::NodeId from, const node::DecisionRequest& request) {
+  if (request.reserve || request.peek) {
+    return;  // counts by what its leader keeps
+  }
+  const auto known = limits_.keys().find(request.ledger.key);
+  const std::string key = known == limits_.keys().end() ? std::string() : known->second.key;
+  asked_.try_emplace({from, request.ticket},
+                     Asked{.bucket = {.limit = request.ledger.limit, .key = key},
+                           .cost = request.cost,
+                           .charge = request.charge,
+                           .id = request.id,
+                           .at = scene_.now()});
+}
+
+void DecisionTracker::note_reply(node::NodeId to, const node::DecisionReply& reply) {
+  const auto found = asked_.find({to, reply.ticket});
+  if (found == asked_.end() || reply.elsewhere || reply.unknown) {
+    return;
+  }
+  Asked& asked = found->second;
+  const bool took = reply.verdict == node::Verdict::kAdmitted ||
+                    (asked.charge && reply.verdict == node::Verdict::kRefused);
+  if (!took || asked.cost == Tokens{}) {
+    return;
+  }
+  // A request that has been given up admits nobody.
+  const Process& requester = scene_.machine(to).node;
+  const bool counts = asked.charge || (requester && requester->awaits(reply.ticket));
+  const Bucket& bucket = asked.bucket;
+  if (counts && admissions_.queue(bucket).late()) {
+    TimePoint& newest = newest_counted_[{to, bucket}];
+    newest = std::max(newest, asked.at);
+  }
+  if (!counts || std::exchange(asked.counted, true)) {
+    admissions_.note_taken(bucket, asked.cost);
+  } else if (asked.charge) {
+    admissions_.charged(bucket, asked.cost - reply.overdraft, asked.at);
+  } else if (VirtualQueue& queue = admissions_.queue(bucket); queue.late()) {
+    if (reply.remaining < Tokens{}) {
+      scene_.fail("a request of a known cost was admitted by " + bucket.limit +
+                  ", which is in debt");
+    }
+    note_told({asked.id, bucket, queue.open(asked.at, asked.cost)});
+  } else {
+    admissions_.spent(bucket, asked.cost, asked.at);
+  }
+}
+
+bool DecisionTracker::may_be_counted(node::NodeId requester, const Bucket& bucket,
+                                     TimePoint asked) const {
+  const auto newest = newest_counted_.find({requester, bucket});
+  return newest != newest_counted_.end() && newest->second >= asked;
 }
 
 // The answer of a strict limit may leave in time and arrive when nobody waits for it any more.
 void DecisionTracker::note_told(RefundableAnswer told) {
-  while (!told_.empty() && told_.front().entry.at + kGivenBackWithin < scene_.now()) {
+  while (!told_.empty() && told_.front().entry.at + kAppliedWithin < scene_.now()) {
     admissions_.queue(told_.front().bucket).close(told_.front().entry);
     told_.pop_front();
   }
   told_.push_back(std::move(told));
 }
 
-void DecisionTracker::note_given_back(const node::SettlementRequest& settles) {
+void DecisionTracker::applied(const node::StrictSettle& settle) {
   const auto told = std::find_if(told_.begin(), told_.end(),
-                                 [&](const RefundableAnswer& one) { return one.id == settles.id; });
-  if (told != told_.end() && settles.cost > Tokens{}) {
+                                 [&](const RefundableAnswer& one) { return one.id == settle.id; });
+  if (told != told_.end() && settle.cost > Tokens{}) {
     admissions_.queue(told->bucket).set(told->entry, Tokens{});
   }
 }

@@ -16,6 +16,13 @@ class DecisionTracker {
       : scene_(scene), limits_(limits), admissions_(admissions) {}
 
   void sent(node::NodeId from, const node::Send& send);
+  // The log has applied a settlement, which may give a strict limit's admission back.
+  void applied(const node::StrictSettle& settle);
+  // Whether a strict request that this node made at `asked` may be counted already. If its answer
+  // is lost and the node becomes the leader, it answers the request itself without charging it
+  // again.
+  [[nodiscard]] bool may_be_counted(node::NodeId requester, const Bucket& bucket,
+                                    TimePoint asked) const;
 
  private:
   struct Asked {
@@ -23,6 +30,8 @@ class DecisionTracker {
     Tokens cost;
     bool charge = false;
     node::KeyHash id = {};
+    TimePoint at;  // of its first send
+    bool counted = false;
   };
   // A strict limit's answer that its requester may still give back.
   struct RefundableAnswer {
@@ -30,16 +39,18 @@ class DecisionTracker {
     Bucket bucket;
     VirtualQueue::Entry entry;
   };
-  static constexpr Duration kGivenBackWithin = base::seconds(3);
 
+  void note_request(node::NodeId from, const node::DecisionRequest& request);
+  void note_reply(node::NodeId to, const node::DecisionReply& reply);
   void note_told(RefundableAnswer told);
-  void note_given_back(const node::SettlementRequest& settles);
 
   Scene& scene_;
   const KnownLimits& limits_;
   Admissions& admissions_;
   // Decisions asked of other nodes, by requester and its ticket.
   std::map<std::pair<node::NodeId, node::Ticket>, Asked> asked_;
+  // By requester and strict bucket: when the newest request that is counted was made.
+  std::map<std::pair<node::NodeId, Bucket>, TimePoint> newest_counted_;
   std::deque<RefundableAnswer> told_;  // the latest last
 };
 

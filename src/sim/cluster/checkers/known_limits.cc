@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "bucket/limit_kind.h"
 #include "node/store/key_limits.h"
 #include "node/types/key_space.h"
 
@@ -77,6 +78,11 @@ const node::ConfigRecord* KnownLimits::policy_in(const node::TokenStore& store,
   const node::LedgerId& id = own_ids_[spec - declared_limits_];
   const bool decides = node::KeySpace(id.limit).home(id.key, shards_) == store.shard();
   return decides ? store.policy_of(id.limit, id.key) : nullptr;
+}
+
+bool KnownLimits::is_implicit_prepaid(std::size_t spec) const {
+  return specs_[spec].name.starts_with(bucket::kImplicitNames) &&
+         bucket::kind_of(specs_[spec]) == bucket::LimitKind::kPrepaid;
 }
 
 std::optional<base::Tokens> KnownLimits::first_burst(std::size_t spec) const {

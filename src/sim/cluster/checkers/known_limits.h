@@ -50,6 +50,9 @@ class KnownLimits {
   // and another shard decides the key.
   [[nodiscard]] const node::ConfigRecord* policy_in(const node::TokenStore& store,
                                                     std::size_t spec) const;
+  // Whether this is a slow limit of CL.THROTTLE. The log has no configuration of it, and a table
+  // only while some key is not full.
+  [[nodiscard]] bool is_implicit_prepaid(std::size_t spec) const;
   // The burst that a limit began with; nothing if its burst never changed.
   [[nodiscard]] std::optional<base::Tokens> first_burst(std::size_t spec) const;
   // The highest rate that a limit ever had; zero if the limit never changed.

@@ -1,6 +1,7 @@
 #include "sim/cluster/checkers/loss_checker.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 
 #include "bucket/limit_kind.h"
@@ -10,59 +11,126 @@ namespace {
 
 // A chunk is overdrawn by what a second mints.
 constexpr Duration kOverdrawn = base::seconds(1);
+// A request is retried, or its reservation settled, for about this long.
+constexpr Duration kRequestLasts = base::seconds(3);
+// A leader may go on for this long after its bucket was last checked.
+constexpr Duration kSeenWithin = base::milliseconds(200);
+// So many crashes can empty a bucket.
+constexpr std::uint64_t kCrashesMax = 20;
 
 }  // namespace
 
-// What entries after this one took of a slow key; nothing when they are compacted away.
-std::optional<Tokens> LossChecker::logged_since(const node::Replica& replica, raft::Index index,
-                                                const node::LedgerId& id) const {
-  const raft::Log& log = replica.core().log();
-  if (index.next() < log.first()) {
-    return std::nullopt;
+void LossChecker::asked(const Bucket& bucket, node::Ticket ticket, Tokens cost) {
+  const bucket::LimitSpec* spec = limits_.find(bucket.limit);
+  if (spec != nullptr && bucket::is_owned(bucket::kind_of(*spec))) {
+    requests_[bucket][ticket] = {.cost = cost, .at = scene_.now()};
   }
-  Tokens sum;
-  for_each_applied(replica, index, scene_.codec(), [&](const node::Command& command) {
-    if (const auto* ahead = std::get_if<node::SpendAhead>(&command)) {
-      for (const node::AheadSpend& spend : ahead->spends) {
-        sum += spend.ledger == id ? std::max(Tokens{}, spend.amount) : Tokens{};
-      }
-    }
-  });
-  return sum;
 }
 
-// A new leader has what the last one had, but for its credit, which is a chunk or two; what was on
-// its way to the log for whoever waited; and what was minted in time that the new one does not know
-// of: the shard's goes on from the last stamp in its log.
-void LossChecker::check(const Watched& one) {
-  for (const Decider& decider : view_.deciders(one.home)) {
-    const node::Replica& replica = *decider.replica;
-    const auto* config = replica.store().policy_of(one.id.limit, one.at_home.key);
-    if (config == nullptr || bucket::kind_of(config->spec) != bucket::LimitKind::kPrepaid) {
+void LossChecker::answered(const Bucket& bucket, node::Ticket ticket) {
+  if (const auto all = requests_.find(bucket); all != requests_.end()) {
+    if (const auto request = all->second.find(ticket); request != all->second.end()) {
+      request->second.answered = scene_.now();
+    }
+  }
+}
+
+const bucket::LimitSpec* LossChecker::prepaid_spec(const Watched& one,
+                                                   const Decider& decider) const {
+  const node::TokenStore& store = decider.replica->store();
+  const node::OwnedBuckets& owned = *decider.replica->owned();
+  const node::LedgerId& id = one.at_home;
+  const node::ConfigRecord* config = store.policy_of(id.limit, id.key);
+  const bool implicit =
+      limits_.is_implicit_prepaid(one.spec) && store.buckets().find(id.limit, id.key) != nullptr;
+  const bucket::LimitSpec* spec = config != nullptr ? &config->spec
+                                  : implicit        ? &limits_.spec(one.spec)
+                                                    : nullptr;
+  if (spec == nullptr || spec->blocked() || bucket::kind_of(*spec) != bucket::LimitKind::kPrepaid) {
+    return nullptr;
+  }
+  const bool waits = owned.changing(id.limit, id.key) || store.shares_outstanding(id.limit) ||
+                     owned.ahead().allowances().inherited(spec->name) > Tokens{};
+  return waits ? nullptr : spec;
+}
+
+// Whether the entry before this leader's first is a Handover of that term.
+bool LossChecker::follows_handover(const node::Replica& replica, raft::Term of) const {
+  const raft::Log& log = replica.core().log();
+  const raft::Index before(replica.core().first_of_term().value() - 1);
+  if (before < log.first()) {
+    return false;
+  }
+  const raft::Entry& entry = log.at(before);
+  node::Command command;
+  return entry.id.term == of && entry.kind == raft::EntryKind::kCommand && !entry.data.empty() &&
+         scene_.codec().decode(entry.data.view(), command) &&
+         std::holds_alternative<node::Handover>(command);
+}
+
+// `until`: the crashed leader saw no later request.
+Tokens LossChecker::cost_of_crash(const Bucket& bucket, const bucket::LimitSpec& spec,
+                                  const LastLeaderView& last, TimePoint until) {
+  Tokens largest = std::max(Tokens::whole(1), spec.burst.scaled(5, 100));
+  Tokens unanswered;
+  for (const auto& [ticket, request] : requests_[bucket]) {
+    if (request.at + kAppliedWithin < last.since || request.at > until) {
       continue;
     }
-    const Tokens left = replica.owned()->level(one.at_home, decider.now);
-    LastLeaderView& last = last_leaders_[one.bucket];
-    const Tokens chunk = std::max(Tokens::whole(1), config->spec.burst.scaled(5, 100));
-    const node::ShardTime stamp = replica.stamp(decider.now).value_or(node::ShardTime{});
-    if (last.version == config->version && last.term != replica.core().term()) {
-      scene_.totals().worst_loss = std::max(scene_.totals().worst_loss, last.left - left);
-      const Duration unknown = std::max(Duration::zero(), Duration(last.stamp - stamp));
-      const auto logged =
-          logged_since(replica, last.applied, replica.store().bucket_of(one.at_home));
-      const Tokens may_lose = chunk + chunk + logged.value_or(config->spec.burst) +
-                              config->spec.rate.over(kOverdrawn + unknown);
-      if (last.left - left > may_lose) {
-        scene_.fail("a new leader lost " + std::to_string((last.left - left).as_double()) +
-                    " tokens of " + one.id.limit + " " + one.bucket.key);
-      }
+    largest = std::max(largest, request.cost);
+    if (request.at + kRequestLasts >= last.since && request.answered > last.at) {
+      unanswered += request.cost;
     }
-    last = {.term = replica.core().term(),
-            .version = config->version,
-            .stamp = stamp,
-            .applied = replica.core().log().applied(),
-            .left = left};
   }
+  return largest + unanswered + spec.rate.over(kOverdrawn);
+}
+
+void LossChecker::compare(const Watched& one, const Decider& decider, const bucket::LimitSpec& spec,
+                          const LastLeaderView& last, const LastLeaderView& next) {
+  const Tokens lost = last.left - next.left - (next.taken - last.taken);
+  scene_.totals().worst_loss = std::max(scene_.totals().worst_loss, lost);
+  const bool planned = follows_handover(*decider.replica, last.term);
+  Tokens may_lose = scene_.rounding();
+  if (!planned) {
+    // Leaders in between may have crashed before they were seen to decide.
+    const std::uint64_t crashes = std::min(kCrashesMax, next.term.value() - last.term.value());
+    const Tokens each =
+        cost_of_crash(one.bucket, spec, last, crashes == 1 ? last.at + kSeenWithin : next.at);
+    const Duration unstamped = std::max(Duration::zero(), Duration(last.stamp - next.stamp));
+    may_lose += each.scaled(static_cast<std::int64_t>(crashes), 1) + spec.rate.over(unstamped);
+  }
+  if (lost > may_lose) {
+    scene_.fail(
+        "a new leader lost " + std::to_string(lost.as_double()) + " tokens of " + one.id.limit +
+        " " + one.bucket.key +
+        (planned ? " in a handover" : " (at most " + std::to_string(may_lose.as_double()) + ")") +
+        " at " + std::to_string(scene_.elapsed_us()) + " us");
+  }
+}
+
+std::optional<Tokens> LossChecker::check(const Watched& one) {
+  const std::vector<Decider>& deciders = view_.deciders(one.home);
+  const bucket::LimitSpec* spec = deciders.empty() ? nullptr : prepaid_spec(one, deciders.front());
+  if (spec == nullptr) {
+    return std::nullopt;
+  }
+  const Decider& decider = deciders.front();
+  const node::Replica& replica = *decider.replica;
+  const node::ConfigRecord* config = replica.store().policy_of(one.id.limit, one.at_home.key);
+  LastLeaderView& last = last_leaders_[one.bucket];
+  const bool is_new = last.term != replica.core().term();
+  const LastLeaderView next{.term = replica.core().term(),
+                            .version = config == nullptr ? node::Version{} : config->version,
+                            .since = is_new ? scene_.now() : last.since,
+                            .at = scene_.now(),
+                            .stamp = replica.stamp(decider.now).value_or(node::ShardTime{}),
+                            .left = replica.owned()->level(one.at_home, decider.now),
+                            .taken = admissions_.taken(one.bucket)};
+  if (is_new && last.term != raft::Term{} && last.version == next.version) {
+    compare(one, decider, *spec, last, next);
+  }
+  last = next;
+  return is_new ? std::optional(spec->burst + spec->debt()) : std::nullopt;
 }
 
 }  // namespace brigade::sim

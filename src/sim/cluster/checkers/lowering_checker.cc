@@ -46,7 +46,7 @@ std::optional<Tokens> LoweringChecker::burst_in_force(const Watched& one) const 
   return most;
 }
 
-Tokens LoweringChecker::check(const Watched& one, Tokens phi, base::Rate rate, Tokens slack) {
+Tokens LoweringChecker::check(const Watched& one, Tokens phi, base::Rate rate, bool late) {
   const auto first = limits_.first_burst(one.spec);
   if (!first) {
     return limits_.spec(one.spec).burst;
@@ -74,13 +74,12 @@ Tokens LoweringChecker::check(const Watched& one, Tokens phi, base::Rate rate, T
   for (Lowering& lowering : bursts.lowerings) {
     lowering.most = std::max(lowering.most, most);
     const Tokens over = lowering.queue.level(scene_.now(), rate) + phi - lowering.most;
-    if (over > slack) {
+    if (over > scene_.rounding()) {
       scene_.fail(one.id.limit + " " + one.bucket.key + " had " + std::to_string(over.as_double()) +
                   " tokens too many after its burst was lowered");
     }
   }
-  // A strict decision may be told long after it was logged, and would count for the wrong V.
-  if (now < bursts.in_force && !one.applied_ledgers->strict.contains(one.at_home)) {
+  if (now < bursts.in_force && !late) {
     bursts.lowerings.push_back({.most = now, .queue = VirtualQueue()});
   }
   bursts.in_force = now;

@@ -23,8 +23,9 @@ class LoweringChecker {
   // Notes a burst that was applied in this event. Another change may have replaced it at once.
   void note_burst(const std::string& limit, Tokens burst);
   // Checks each lowering of a bucket of which `phi` could be spent now. Returns the largest burst
-  // that the bucket has ever had.
-  Tokens check(const Watched& one, Tokens phi, base::Rate rate, Tokens slack);
+  // that the bucket has ever had. `late`: its costs become known late, and could count for the
+  // wrong queue, so it is judged by that burst alone.
+  Tokens check(const Watched& one, Tokens phi, base::Rate rate, bool late);
   // Call after all buckets are checked.
   void end_event() { passing_.clear(); }
 

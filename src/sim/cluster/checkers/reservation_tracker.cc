@@ -42,7 +42,7 @@ void ReservationTracker::answered(const Machine& machine, const node::Answer& an
     if (!elsewhere(part.bucket.limit) && id.sequence != 0) {
       keep_here(machine, part, id);
     } else if (!elsewhere(part.bucket.limit) && !end_kept_here(machine, kept, part.cost)) {
-      admissions_.spent(part.bucket, part.cost);
+      admissions_.spent(part.bucket, part.cost, scene_.now());
     }
   }
 }
@@ -188,19 +188,22 @@ void ReservationTracker::note_reservation(const ReservationOwner& reservation_ow
   }
   auto known = kept_.find(one.id);
   const bool logged = reservation_owner == ReservationOwner{};
+  const auto key = limits_.keys().find(one.bucket.key);
+  const Bucket bucket =
+      key == limits_.keys().end() ? Bucket{.limit = one.bucket.limit, .key = {}} : key->second;
+  const bool again =
+      known != kept_.end() && fresh && known->second.reservation_owner != reservation_owner;
+  if (ever_seen_.insert(one.id).second || again) {
+    admissions_.note_taken(bucket, one.reserved);
+  }
   if (known == kept_.end() && !fresh && !logged) {
     return;  // lost long ago
   }
-  const bool charged =
-      known == kept_.end() || (fresh && known->second.reservation_owner != reservation_owner);
-  if (charged) {
+  if (known == kept_.end() || again) {
     if (known != kept_.end()) {  // another leader charged it before: that stays spent
       admissions_.queue(known->second.bucket).set(known->second.entry, known->second.reserved);
       admissions_.queue(known->second.bucket).close(known->second.entry);
     }
-    const auto key = limits_.keys().find(one.bucket.key);
-    const Bucket bucket =
-        key == limits_.keys().end() ? Bucket{.limit = one.bucket.limit, .key = {}} : key->second;
     // What is in the log was decided when it was stamped.
     const node::LedgerId id{.limit = bucket.limit, .key = one.bucket.key};
     const TimePoint taken = logged ? view_.stamped(id, one.since) : scene_.now();

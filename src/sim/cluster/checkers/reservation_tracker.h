@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -91,6 +92,7 @@ class ReservationTracker {
   Admissions& admissions_;
   std::map<node::Ticket, PendingRequest> together_;
   std::map<node::KeyHash, Kept> kept_;  // by id
+  std::set<node::KeyHash> ever_seen_;   // also those made just as their leader handed over
   std::map<Here, LocalReservation> kept_here_;
   std::uint64_t reservations_seen_ = 0;
 };

@@ -63,6 +63,11 @@ Tokens SpendableTokens::at_owner(const Watched& one) const {
     if (owned.changing(id.limit, id.key)) {
       continue;  // nothing is decided until its leader has applied what others may have applied
     }
+    if (limits_.is_implicit_prepaid(one.spec) &&
+        decider.replica->store().buckets().find(id.limit, id.key) == nullptr) {
+      sum += limits_.spec(one.spec).burst;
+      continue;
+    }
     // The owner cuts what is refundable before it touches the key.
     const Tokens level = owned.level(id, decider.now);
     const Tokens room = limits_.spec(one.spec).burst - owned.lent(id.key) - level;

@@ -18,7 +18,10 @@ void VirtualQueue::add(TimePoint at, Tokens cost) {
 
 VirtualQueue::Entry VirtualQueue::open(TimePoint at, Tokens cost) {
   const Cost one{.entry = {.at = at, .number = next_++}, .cost = cost, .open = true};
-  // Hardly ever before the last one.
+  if (at < restarted_) {
+    return one.entry;
+  }
+  // Never far before the last one.
   auto after = entries_.end();
   while (after != entries_.begin() && one.entry < std::prev(after)->entry) {
     --after;
@@ -52,6 +55,7 @@ void VirtualQueue::close(const Entry& entry) {
 
 void VirtualQueue::restart(TimePoint now) {
   entries_.clear();
+  restarted_ = now;
   settled_ = now_ = {.level = {}, .at = now};
   stale_ = false;
 }

@@ -38,7 +38,7 @@ class VirtualQueue {
   // What an open entry costs as of now; nothing happens when it is closed.
   void set(const Entry& entry, Tokens cost);
   void close(const Entry& entry);
-  // Forgets everything.
+  // Forgets everything, including costs of earlier times that become known only later.
   void restart(TimePoint now);
   // Requires: `now` never goes backwards.
   Tokens level(TimePoint now, base::Rate rate);
@@ -57,6 +57,7 @@ class VirtualQueue {
   };
 
   Duration late_;
+  TimePoint restarted_{};
   State settled_;  // before the first entry
   State now_;
   bool stale_ = false;        // now_ must be replayed
