@@ -14,6 +14,8 @@ set_target_properties(raft-transcripts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMA
 # The whole cluster.
 brigade_room(sim_cluster
   SOURCES
+    cluster/allowance_world.cc
+    cluster/bug_names.cc
     cluster/campaign.cc
     cluster/checkers/admissions.cc
     cluster/checkers/bound_checker.cc

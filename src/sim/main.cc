@@ -34,6 +34,7 @@ struct ClusterOptions {
   bool windows = false;
   bool quotas = false;
   bool charges = false;
+  bool allowance = false;
   std::string bug;
   std::int64_t seconds = 30;
 };
@@ -44,6 +45,11 @@ void print_parts(const brigade::sim::Totals& totals) {
     std::printf("  slow keys: %.0f of %.0f (central %.0f), a leader took at most %.3f with it\n",
                 slow->second.admitted.as_double(), slow->second.offered.as_double(),
                 slow->second.central.as_double(), totals.worst_loss.as_double());
+  }
+  if (totals.allowances > 0) {
+    std::printf("  allowances: %llu opened, %llu deducted\n",
+                static_cast<unsigned long long>(totals.allowances),
+                static_cast<unsigned long long>(totals.deductions));
   }
   if (totals.reserved_from > brigade::base::Tokens{}) {
     std::printf("  classes: admitted %.0f of those with a reserve, W-part <= %.3f\n",
@@ -61,6 +67,7 @@ std::string flags_of(const ClusterOptions& options) {
                                   {options.keys, " --keys"},
                                   {options.classes, " --classes"},
                                   {options.charges, " --charges"},
+                                  {options.allowance, " --allowance"},
                                   {options.windows, " --windows"},
                                   {options.quotas, " --quotas"},
                                   {options.stops, " --stops"}}) {
@@ -81,6 +88,7 @@ int run_cluster(const ClusterOptions& options) {
                    .charges = options.charges,
                    .quotas = options.quotas,
                    .stops = options.stops,
+                   .allowance = options.allowance,
                    .lasts = brigade::base::seconds(options.seconds)};
   if (!options.bug.empty()) {
     const auto bug = brigade::sim::bug_named(options.bug);
@@ -195,6 +203,39 @@ int run_few(const FewOptions& options) {
   return 0;
 }
 
+void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
+  command.add_option("--first", cluster.first, "first seed");
+  command.add_option("--seeds", cluster.seeds, "how many seeds");
+  command.add_option("--seconds", cluster.seconds, "simulated seconds of load per seed");
+  command.add_flag("--calm", cluster.calm, "no faults");
+  command.add_flag("--members", cluster.members, "members join, are removed and leave");
+  command.add_flag("--reserve", cluster.reserve,
+                   "clients reserve and settle, and ask for several limits at once");
+  command.add_flag("--slow", cluster.slow, "keys that are logged ahead, of a limit that changes");
+  command.add_flag("--changes", cluster.changes,
+                   "bursts go up and down, limits are deleted and declared anew");
+  command.add_flag("--keys", cluster.keys,
+                   "keys get terms of their own and lose them, buckets are reset");
+  command.add_flag("--classes", cluster.classes, "requests of three priority classes");
+  command.add_flag("--windows", cluster.windows,
+                   "quotas of calendar windows, under clocks that jump");
+  command.add_flag("--charges", cluster.charges,
+                   "costs that are known afterwards are taken below zero");
+  command.add_flag("--quotas", cluster.quotas,
+                   "proxies admit by themselves what they are assigned");
+  command.add_flag("--allowance", cluster.allowance,
+                   "many slow keys that spend from allowances, while leaders crash");
+  command.add_flag("--stops", cluster.stops, "processes are told to stop and started again");
+  // --slow changes the kind of a limit that --reserve reserves, which ReservationTracker cannot
+  // follow.
+  command.get_option("--slow")->excludes("--reserve");
+  for (const char* workload : {"--members", "--reserve", "--slow", "--changes", "--keys",
+                               "--classes", "--windows", "--charges", "--quotas"}) {
+    command.get_option("--allowance")->excludes(workload);
+  }
+  command.add_option("--bug", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -202,27 +243,7 @@ int main(int argc, char** argv) {
   app.require_subcommand(1);
   ClusterOptions cluster;
   CLI::App* command = app.add_subcommand("cluster", "a whole cluster, W checked after every event");
-  command->add_option("--first", cluster.first, "first seed");
-  command->add_option("--seeds", cluster.seeds, "how many seeds");
-  command->add_option("--seconds", cluster.seconds, "simulated seconds of load per seed");
-  command->add_flag("--calm", cluster.calm, "no faults");
-  command->add_flag("--members", cluster.members, "members join, are removed and leave");
-  command->add_flag("--reserve", cluster.reserve,
-                    "clients reserve and settle, and ask for several limits at once");
-  command->add_flag("--slow", cluster.slow, "keys that are logged ahead, of a limit that changes");
-  command->add_flag("--changes", cluster.changes,
-                    "bursts go up and down, limits are deleted and declared anew");
-  command->add_flag("--keys", cluster.keys,
-                    "keys get terms of their own and lose them, buckets are reset");
-  command->add_flag("--classes", cluster.classes, "requests of three priority classes");
-  command->add_flag("--windows", cluster.windows,
-                    "quotas of calendar windows, under clocks that jump");
-  command->add_flag("--charges", cluster.charges,
-                    "costs that are known afterwards are taken below zero");
-  command->add_flag("--quotas", cluster.quotas,
-                    "proxies admit by themselves what they are assigned");
-  command->add_flag("--stops", cluster.stops, "processes are told to stop and started again");
-  command->add_option("--bug", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
+  declare_cluster(*command, cluster);
   FewOptions few;
   CLI::App* few_command =
       app.add_subcommand("few", "limits of few tokens beside one bucket without delay");

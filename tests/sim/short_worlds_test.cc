@@ -14,7 +14,8 @@ TEST_CASE("every kind of world holds for some seconds") {
                                   {.classes = true, .lasts = kShort},
                                   {.windows = true, .lasts = kShort},
                                   {.charges = true, .lasts = kShort},
-                                  {.quotas = true, .lasts = kShort}}) {
+                                  {.quotas = true, .lasts = kShort},
+                                  {.allowance = true, .lasts = kShort}}) {
     const Verdict verdict = try_cluster(seed_run);
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK(verdict.totals.admitted > Tokens{});

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "sim/cluster/allowance_world.h"
 #include "sim/cluster/recovery.h"
 #include "wire/store_codec.h"
 
@@ -40,80 +41,6 @@ Faults all_faults(std::uint64_t seed) {
           .partition_every = base::seconds(8),
           .pause_every = base::seconds(8)};
 }
-
-constexpr std::array kBugs{
-    std::pair{"takeover-reclaims", node::Bug::kTakeoverReclaims},
-    std::pair{"renew-after-reclaim", node::Bug::kRenewAfterReclaim},
-    std::pair{"grant-added-twice", node::Bug::kGrantAddedTwice},
-    std::pair{"ack-without-adopting", node::Bug::kAckWithoutAdopting},
-    std::pair{"reclaim-early", node::Bug::kReclaimEarly},
-    std::pair{"late-answer-revives", node::Bug::kLateAnswerRevives},
-    std::pair{"valid-from-receipt", node::Bug::kValidFromReceipt},
-    std::pair{"grow-before-ack", node::Bug::kGrowBeforeAck},
-    std::pair{"lease-not-deducted", node::Bug::kLeaseNotDeducted},
-    std::pair{"lease-not-counted", node::Bug::kLeaseNotCounted},
-    std::pair{"lease-from-receipt", node::Bug::kLeaseFromReceipt},
-    std::pair{"lease-without-drift", node::Bug::kLeaseWithoutDrift},
-    std::pair{"lease-outlives-session", node::Bug::kLeaseOutlivesSession},
-    std::pair{"answered-twice", node::Bug::kAnsweredTwice},
-    std::pair{"reports-added", node::Bug::kReportsAdded},
-    std::pair{"request-named", node::Bug::kRequestNamed},
-    std::pair{"returned-tokens", node::Bug::kReturnedTokens},
-    std::pair{"expired-gives-tokens", node::Bug::kExpiredGivesTokens},
-    std::pair{"shrunk-below-leases", node::Bug::kShrunkBelowLeases},
-    std::pair{"old-ack-counts", node::Bug::kOldAckCounts},
-    std::pair{"restart-frees-share", node::Bug::kRestartFreesShare},
-    std::pair{"returned-around-leases", node::Bug::kReturnedAroundLeases},
-    std::pair{"account-reused", node::Bug::kAccountReused},
-    std::pair{"reserve-lent", node::Bug::kReserveLent},
-    std::pair{"lease-of-any-class", node::Bug::kLeaseOfAnyClass},
-    std::pair{"divided-around-leases", node::Bug::kDividedAroundLeases},
-    std::pair{"reclaim-gives-tokens", node::Bug::kReclaimGivesTokens},
-    std::pair{"stale-handover", node::Bug::kStaleHandover},
-    std::pair{"resume-uncancelled", node::Bug::kResumeUncancelled},
-    std::pair{"takeover-full", node::Bug::kTakeoverFull},
-    std::pair{"home-from-receipt", node::Bug::kHomeFromReceipt},
-    std::pair{"handover-around-leases", node::Bug::kHandoverAroundLeases},
-    std::pair{"handover-beside-change", node::Bug::kHandoverBesideChange},
-    std::pair{"refund-twice", node::Bug::kRefundTwice},
-    std::pair{"refund-uncapped", node::Bug::kRefundUncapped},
-    std::pair{"refund-used", node::Bug::kRefundUsed},
-    std::pair{"spend-before-logged", node::Bug::kSpendBeforeLogged},
-    std::pair{"credit-uncut", node::Bug::kCreditUncut},
-    std::pair{"slow-from-full", node::Bug::kSlowFromFull},
-    std::pair{"credits-kept", node::Bug::kCreditsKept},
-    std::pair{"spent-while-changing", node::Bug::kSpentWhileChanging},
-    std::pair{"slow-forgotten", node::Bug::kSlowForgotten},
-    std::pair{"owed-forgotten", node::Bug::kOwedForgotten},
-    std::pair{"parts-still-out", node::Bug::kPartsStillOut},
-    std::pair{"shrink-keeps-tokens", node::Bug::kShrinkKeepsTokens},
-    std::pair{"grow-from-the-top", node::Bug::kGrowFromTheTop},
-    std::pair{"copies-forgotten", node::Bug::kCopiesForgotten},
-    std::pair{"key-from-full", node::Bug::kKeyFromFull},
-    std::pair{"key-spent-while-changing", node::Bug::kKeySpentWhileChanging},
-    std::pair{"reset-twice", node::Bug::kResetTwice},
-    std::pair{"same-request-id", node::Bug::kSameRequestId},
-    std::pair{"window-again", node::Bug::kWindowAgain},
-    std::pair{"window-unlogged", node::Bug::kWindowUnlogged},
-    std::pair{"debt-unbounded", node::Bug::kDebtUnbounded},
-    std::pair{"admitted-in-debt", node::Bug::kAdmittedInDebt},
-    std::pair{"debt-forgotten", node::Bug::kDebtForgotten},
-    std::pair{"change-missed", node::Bug::kChangeMissed},
-    std::pair{"recovered-at-once", node::Bug::kRecoveredAtOnce},
-    std::pair{"recovered-full", node::Bug::kRecoveredFull},
-    std::pair{"assignments-forgotten", node::Bug::kAssignmentsForgotten},
-    std::pair{"assigned-twice", node::Bug::kAssignedTwice},
-    std::pair{"assigned-uncharged", node::Bug::kAssignedUncharged},
-    std::pair{"assigned-again", node::Bug::kAssignedAgain},
-    std::pair{"assignments-cut-short", node::Bug::kAssignmentsCutShort},
-    std::pair{"allowance-uncommitted", node::Bug::kAllowanceUncommitted},
-    std::pair{"allowance-exceeded", node::Bug::kAllowanceExceeded},
-    std::pair{"allowance-not-deducted", node::Bug::kAllowanceNotDeducted},
-    std::pair{"allowance-closed-early", node::Bug::kAllowanceClosedEarly},
-    std::pair{"allowance-beside-change", node::Bug::kAllowanceBesideChange},
-    std::pair{"allowance-swept", node::Bug::kAllowanceSwept},
-    std::pair{"debt-unlogged", node::Bug::kDebtUnlogged},
-};
 
 // Zipf over the machines: the first has the most clients.
 double part_of(std::size_t machine) {
@@ -519,6 +446,9 @@ void load_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
 }  // namespace
 
 Verdict try_cluster(const SeedRun& seed_run) {
+  if (seed_run.allowance) {
+    return try_allowances(seed_run);
+  }
   const wire::StoreCodec codec;
   const bool checks = seed_run.bug == node::Bug::kNone || seed_run.bug == node::Bug::kChangeMissed;
   WorldConfig config{.machines = kMachines + (seed_run.members ? 2 : 0),
@@ -571,23 +501,6 @@ Verdict try_cluster(const SeedRun& seed_run) {
   verdict.held = verdict.broken.empty();
   verdict.totals = world.totals();
   return verdict;
-}
-
-std::optional<node::Bug> bug_named(const std::string& name) {
-  for (const auto& [known, bug] : kBugs) {
-    if (name == known) {
-      return bug;
-    }
-  }
-  return std::nullopt;
-}
-
-std::string bug_names() {
-  std::string names;
-  for (const auto& [name, bug] : kBugs) {
-    names += names.empty() ? std::string(name) : ", " + std::string(name);
-  }
-  return names;
 }
 
 }  // namespace brigade::sim

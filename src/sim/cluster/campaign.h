@@ -12,16 +12,17 @@ namespace brigade::sim {
 struct SeedRun {
   std::uint64_t seed = 1;
   bool faults = false;
-  bool members = false;  // two more join; one founder ends and is removed, another leaves
-  bool reserve = false;  // clients reserve and settle, and ask for several limits at once
-  bool slow = false;     // keys that are logged ahead, of a limit that changes
-  bool changes = false;  // bursts go up and down, limits are deleted and declared anew
-  bool keys = false;     // keys get terms of their own and lose them, buckets are reset
-  bool classes = false;  // requests of three priority classes
-  bool windows = false;  // quotas of calendar windows, under clocks that jump
-  bool charges = false;  // costs that are known afterwards are taken below zero
-  bool quotas = false;   // proxies admit by themselves what they are assigned
-  bool stops = false;    // processes are told to stop, some at once, and started again
+  bool members = false;    // two more join; one founder ends and is removed, another leaves
+  bool reserve = false;    // clients reserve and settle, and ask for several limits at once
+  bool slow = false;       // keys that are logged ahead, of a limit that changes
+  bool changes = false;    // bursts go up and down, limits are deleted and declared anew
+  bool keys = false;       // keys get terms of their own and lose them, buckets are reset
+  bool classes = false;    // requests of three priority classes
+  bool windows = false;    // quotas of calendar windows, under clocks that jump
+  bool charges = false;    // costs that are known afterwards are taken below zero
+  bool quotas = false;     // proxies admit by themselves what they are assigned
+  bool stops = false;      // processes are told to stop, some at once, and started again
+  bool allowance = false;  // many slow keys and leader crashes; goes with no other flag but `stops`
   node::Bug bug = node::Bug::kNone;
   Duration lasts = base::seconds(30);
   Duration bms_term = base::seconds(4);  // leadership moves on after this long
