@@ -29,7 +29,7 @@ double seconds_now() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
-// Keys that fill up in 10 s are spent in memory, slower ones are logged ahead.
+// Keys that fill up in 10 s are spent in memory, slower ones from an allowance.
 constexpr std::int64_t kKeyRate = 100'000'000;
 constexpr std::int64_t kSlowRate = 1000;
 
@@ -37,7 +37,7 @@ bucket::LimitSpec limit(const char* name, bool per_key, std::int64_t rate) {
   bucket::LimitSpec spec;
   spec.name = name;
   spec.rate = base::Rate::per_second(rate);
-  spec.burst = base::Tokens::whole(1'000'000'000);
+  spec.burst = base::Tokens::whole(rate == kSlowRate ? 1'000'000'000'000 : 1'000'000'000);
   spec.per_key = per_key;
   return spec;
 }
@@ -133,6 +133,24 @@ void measure(const std::vector<Contender>& contenders, int rounds, int times,
   print(taken, allocated);
 }
 
+// The first decisions on a key wait for its leader's authority; buffers grow to their size. New
+// keys of the last request's limit make every shard open its allowance.
+void warm_up(bench::SoloNode& solo, host::Clock& clock,
+             const std::vector<node::AcquireRequest>& requests,
+             const node::ThrottleRequest& throttled) {
+  const auto until = clock.now() + base::milliseconds(300);
+  for (int turns = 0, more = 500; more > 0; ++turns) {
+    more -= clock.now() < until ? 0 : 1;
+    const std::string visitor = std::to_string(turns % 500 + (more < 500 ? 500 : 0));
+    (void)solo.node().acquire({.limit = requests.back().limit, .key = visitor}, 1, clock.now());
+    for (const node::AcquireRequest& request : requests) {
+      (void)solo.node().acquire(request, 1, clock.now());
+    }
+    (void)solo.node().throttle(throttled, 1, clock.now());
+    solo.turn();
+  }
+}
+
 }  // namespace
 
 int run(int argc, char** argv) {
@@ -181,15 +199,7 @@ int run(int argc, char** argv) {
        }},
       {"command", [&](int n) { answer_commands(session, commands, n); }}};
 
-  // The first decisions on a key wait for its leader's authority; buffers grow to their size.
-  const auto warm_until = clock.now() + base::milliseconds(300);
-  while (clock.now() < warm_until) {
-    for (const node::AcquireRequest& request : {keyed, other, slow}) {
-      (void)node.acquire(request, 1, clock.now());
-    }
-    (void)node.throttle(throttled, 1, clock.now());
-    solo.turn();
-  }
+  warm_up(solo, clock, {keyed, other, slow}, throttled);
   answer_commands(session, commands, kPipeline);
 
   // A full key is forgotten at the next sweep, and its next decision makes a bucket again.
@@ -200,6 +210,7 @@ int run(int argc, char** argv) {
     }
     (void)node.throttle(half_throttled, 1, clock.now());
     solo.turn();
+    (void)node.acquire(slow, 1, clock.now());  // a key that was just logged is listed again
   };
   std::erase_if(contenders, [&](const auto& one) { return !only.empty() && one.name != only; });
   measure(contenders, rounds, times, turn);
