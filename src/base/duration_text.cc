@@ -11,7 +11,7 @@
 namespace brigade::base {
 
 std::optional<Duration> parse_duration(std::string_view text) {
-  constexpr Duration kLongest = std::chrono::hours(1'000'000);
+  constexpr Duration kLongestSpan = std::chrono::hours(1'000'000);
   static constexpr std::array<std::pair<std::string_view, Duration>, 6> kUnits{
       {{"us", std::chrono::microseconds(1)},
        {"ms", std::chrono::milliseconds(1)},
@@ -25,8 +25,9 @@ std::optional<Duration> parse_duration(std::string_view text) {
     if (count && text.substr(digits) == name) {
       // A double would round the nanoseconds of long durations.
       const long double nanoseconds = static_cast<long double>(*count) * unit.count();
-      return nanoseconds <= kLongest.count() ? std::optional(Duration(std::llround(nanoseconds)))
-                                             : std::nullopt;
+      return nanoseconds <= kLongestSpan.count()
+                 ? std::optional(Duration(std::llround(nanoseconds)))
+                 : std::nullopt;
     }
   }
   return std::nullopt;
