@@ -42,7 +42,8 @@ std::optional<Tokens> Allowance::level(const KeyHash& key, ShardTime now) const 
   return levels_.level(key, base::TimePoint(now));
 }
 
-bool Allowance::spend(const KeyHash& key, Tokens logged, Tokens after, ShardTime now) {
+bool Allowance::spend(const KeyHash& key, std::optional<Tokens> listed, Tokens logged, Tokens after,
+                      ShardTime now) {
   const Tokens unlogged = logged - after;
   if (unlogged > Tokens{}) {
     const bool fits = unlogged <= amount() || bug_ == Bug::kAllowanceExceeded;
@@ -55,7 +56,10 @@ bool Allowance::spend(const KeyHash& key, Tokens logged, Tokens after, ShardTime
     ++uses_;
   }
   const base::TimePoint at(now);
-  return levels_.spend(key, levels_.level(key, at) - after, at);
+  const Tokens cost = listed.value_or(levels_.terms().size) - after;
+  // take() is the quicker of the two, but stops at zero.
+  return levels_.take(key, cost, Tokens{}, at).verdict == bucket::KeyBuckets::Verdict::kTaken ||
+         levels_.spend(key, cost, at);
 }
 
 bool Allowance::refund(const KeyHash& key, Tokens amount, ShardTime now) {

@@ -48,8 +48,9 @@ class Allowance {
   // Returns nothing if the key is not listed.
   [[nodiscard]] std::optional<Tokens> level(const KeyHash& key, ShardTime now) const;
   // Lowers the key's level to `after`. Returns false, and changes nothing, if that must be logged
-  // first. `logged` is the key's level in the log.
-  bool spend(const KeyHash& key, Tokens logged, Tokens after, ShardTime now);
+  // first. `listed` is what level() returns, and `logged` the key's level in the log.
+  bool spend(const KeyHash& key, std::optional<Tokens> listed, Tokens logged, Tokens after,
+             ShardTime now);
   // Returns false if the key is not listed.
   bool refund(const KeyHash& key, Tokens amount, ShardTime now);
   // A calendar window has begun.

@@ -109,7 +109,8 @@ bool PrepaidBuckets::pay_from_allowance(const KeyRequest& take, Tokens cost, con
     return false;
   }
   const Tokens after = key.total - cost;
-  if (!key.allowance->spend(take.key, view.level, after, stamp(now))) {
+  const auto listed = key.listed ? std::optional(key.total) : std::nullopt;
+  if (!key.allowance->spend(take.key, listed, view.level, after, key.stamp)) {
     return false;
   }
   unlogged_keys_ += is_new ? 1 : 0;
@@ -132,9 +133,10 @@ void PrepaidBuckets::log_soon(LedgerId id, const BucketTerms& implicit, Instant 
 
 PrepaidBuckets::Holding PrepaidBuckets::holding(const KeyRequest& take,
                                                 const TokenStore::AheadView& view, Instant now) {
-  Holding key{.total = view.level, .allowance = allowances_.find(take.limit.text)};
+  Holding key{
+      .stamp = stamp(now), .total = view.level, .allowance = allowances_.find(take.limit.text)};
   if (const auto own =
-          key.allowance != nullptr ? key.allowance->level(take.key, stamp(now)) : std::nullopt) {
+          key.allowance != nullptr ? key.allowance->level(take.key, key.stamp) : std::nullopt) {
     key.total = *own;
     key.listed = true;
   } else if (bucket::Prepaid* const credit = view.credit) {

@@ -114,6 +114,7 @@ class PrepaidBuckets {
  private:
   // What a key has at the moment of a decision.
   struct Holding {
+    ShardTime stamp;
     Tokens total;                    // all that it may spend
     Allowance* allowance = nullptr;  // its limit's
     bool listed = false;             // in the allowance, which then knows its level
