@@ -230,6 +230,7 @@ void PrepaidBuckets::refund(const LedgerId& id, Tokens amount, Instant now) {
   }
   const Tokens beyond_log = total(id.limit, id.key, *view, now) - view->level;
   if (beyond_log > Tokens{}) {
+    limits_.insert(id.limit);  // the reservation may be the last leader's
     chunks_.note_credit(id, now.slow);
   }
   if (beyond_log > largest_loss(view->terms.size)) {

@@ -251,6 +251,19 @@ TEST_SUITE("node/ahead_desk") {
     CHECK(leader.total() == Tokens::whole(999));
   }
 
+  TEST_CASE("a handover gives back a refund of a limit that this leader has decided nothing of") {
+    Leader leader;
+    leader.taken(100);
+    leader.elect();
+    leader.owner().refund(leader.id(), Tokens::whole(3), leader.now());
+    const Tokens total = leader.total();
+    Handover handover;
+    handover.credits = leader.owner().give_up(leader.owner().limits(), 10, leader.now());
+    leader.store().apply(50, handover);
+    leader.elect();
+    CHECK(leader.total() == total);
+  }
+
   TEST_CASE("a handover without room loses credits, never doubles them") {
     Leader leader;
     leader.taken_from_chunk(1);
