@@ -73,7 +73,8 @@ base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant 
   return config_.spec.rate.time_for(cost + comes_first(index, now) - available(index, now));
 }
 
-base::Duration SharedLimit::retry_after(Tokens cost, std::size_t index, Instant now) const {
+[[gnu::noinline]] base::Duration SharedLimit::retry_after(Tokens cost, std::size_t index,
+                                                          Instant now) const {
   const bucket::LimitSpec& spec = config_.spec;
   if (!spec.lend.enabled || peer_count_ == 0) {
     base::Duration minting = refill_time(cost, index, now);
