@@ -141,7 +141,7 @@ Tokens Allowances::add_unlogged(const LedgerId& id, SpendAhead& command) {
 void Allowances::begin_pass(Instant now) {
   if (now.slow >= next_review_) {
     // A review that is late follows a time without allowances: these have just been opened.
-    const bool on_time = now.slow < next_review_ + 2 * kPassEvery;
+    const bool on_time = now.slow < next_review_ + kReviewEvery / 10;
     next_review_ = now.slow + kReviewEvery;
     for (auto& [limit, allowance] : open_) {
       if (allowance.take_uses() < kBusy && on_time) {

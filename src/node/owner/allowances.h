@@ -34,7 +34,7 @@ class Allowances {
   static constexpr std::size_t kBusy = 8;
   static constexpr base::Duration kBusyWithin = base::seconds(8);
   static constexpr base::Duration kReviewEvery = base::seconds(30);
-  static constexpr base::Duration kPassEvery = base::seconds(1);
+  static constexpr base::Duration kPassEvery = base::milliseconds(250);
 
   // Starts leading: this term's first entry is applied.
   Allowances(const TokenStore& store, Bug bug, Instant now);
