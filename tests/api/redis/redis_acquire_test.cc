@@ -76,7 +76,7 @@ TEST_CASE("each wrong option is told, with what was expected, and nobody is aske
         "-ERR RESERVE is not valid for a peek, which takes nothing; expected BRIGADE.PEEK limit "
         "[KEY k] "
         "[COST n] [PRIORITY c]\r\n");
-  CHECK(asking.say("BRIGADE.PEEK api WAIT 5").starts_with("-ERR WAIT means nothing"));
+  CHECK(asking.say("BRIGADE.PEEK api WAIT 5").starts_with("-ERR WAIT is not valid for a peek"));
   CHECK(asking.say("BRIGADE.PEEK").starts_with("-ERR expected BRIGADE.PEEK limit [KEY k]"));
   CHECK(asking.say("BRIGADE.ACQUIRE").starts_with("-ERR expected BRIGADE.ACQUIRE limit [KEY k]"));
   CHECK(asking.service.asked.empty());
