@@ -261,6 +261,18 @@ enum Verdict {
   tooManyWaiting @7;
 }
 
+enum Reason {
+  none @0;
+  empty @1;
+  blocked @2;
+  banned @3;
+  tooCostly @4;
+  noSlot @5;
+  tooManyKeys @6;
+  queueFull @7;
+  unavailable @8;
+}
+
 struct DecisionReply {
   ticket @0 :UInt64;
   elsewhere @1 :Bool;
@@ -275,6 +287,7 @@ struct DecisionReply {
   ownSize @10 :Int64;
   overdraft @11 :Int64;
   slots @12 :Slots.SlotAnswer;  # null: the limit has none
+  reason @13 :Reason;
 }
 
 struct DecisionRequests {

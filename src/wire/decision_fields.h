@@ -52,6 +52,7 @@ template <class Builder>
 void put(EncodeOptions options, Builder to, const node::DecisionReply& message) {
   put_redirection(to, message);
   to.setVerdict(static_cast<decltype(to.getVerdict())>(message.verdict));
+  to.setReason(static_cast<decltype(to.getReason())>(message.reason));
   to.setRemaining(message.remaining.micro());
   to.setRetryAfter(message.retry_after.count());
   to.setAgain(message.again);
@@ -64,6 +65,7 @@ template <class Reader>
 void get(Reader from, node::DecisionReply& message, Checks& checks) {
   get_redirection(from, message);
   message.verdict = checks.choice(from.getVerdict(), node::Verdict::kTooManyWaiting, "verdict");
+  message.reason = checks.choice(from.getReason(), node::Reason::kUnavailable, "reason");
   message.remaining = checks.tokens(from.getRemaining());
   message.retry_after = checks.wait(from.getRetryAfter());
   message.again = from.getAgain();

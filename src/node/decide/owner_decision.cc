@@ -22,6 +22,13 @@ Duration wait_after(const Decision& out, const DecisionTerms& terms, const Decis
   return reply.retry_after == Duration::max() && fits ? out.window_left : reply.retry_after;
 }
 
+// An owner that runs an older program states no reason. Then its count of slots tells.
+Reason stated_reason(const DecisionReply& reply) {
+  const bool no_slot =
+      reply.verdict == Verdict::kRefused && reply.slots.allowed > 0 && reply.slots.free == 0;
+  return reply.reason == Reason::kNone && no_slot ? Reason::kNoSlot : reply.reason;
+}
+
 void tell_slots(Decision& out, const SlotAnswer& slots) {
   out.slots = slots.allowed;
   out.free_slots = slots.free;
@@ -53,6 +60,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
     return;
   }
   const bool refused = reply.verdict == Verdict::kRefused;
+  out.reason = stated_reason(reply);
   const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
   if (terms.never || wait == Duration::max()) {
     out.verdict = Verdict::kNever;

@@ -57,6 +57,7 @@ struct PendingDecision {
     const Verdict verdict = presumed_full ? Verdict::kRefused : Verdict::kNoRights;
     return {.verdict = terms.never ? Verdict::kNever : verdict,
             .source = terms.source,
+            .reason = presumed_full ? Reason::kNoSlot : Reason::kNone,
             .retry_after = presumed_full ? base::seconds(1) : Duration::zero(),
             .burst = terms.burst,
             .rate = terms.rate};

@@ -102,6 +102,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   const auto found = owner_.pools().find(ledger.key);
   const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
   DecisionReply reply{.ticket = asked.request.ticket, .verdict = verdict};
+  reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
   reply.retry_after = pool != nullptr ? pool->retry_after(now.slow) : base::milliseconds(1);
   if (const bucket::LimitSpec* spec = owner_.spec_of(ledger);
       spec != nullptr && !spec->has_only_slots()) {

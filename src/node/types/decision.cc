@@ -68,6 +68,34 @@ Duration wait_to_tell(Duration minting, base::Drift drift) {
   return minting > Duration::max() / 2 ? minting : drift.outlast(minting) + kHeldBack;
 }
 
+Reason Decision::why() const {
+  switch (verdict) {
+    case Verdict::kAdmitted:
+      return source == Source::kShadow ? reason : Reason::kNone;
+    case Verdict::kRefused:
+      return reason == Reason::kNone ? Reason::kEmpty : reason;
+    case Verdict::kNever:
+      return rate == base::Rate{} ? Reason::kBlocked : Reason::kTooCostly;
+    case Verdict::kTooManyKeys:
+      return Reason::kTooManyKeys;
+    case Verdict::kTooManyWaiting:
+      return Reason::kQueueFull;
+    case Verdict::kNoRights:
+    case Verdict::kUncertain:
+    case Verdict::kDraining:
+      return Reason::kUnavailable;
+    case Verdict::kUnknownLimit:
+    case Verdict::kBadRequest:
+    case Verdict::kKeyMissing:
+    case Verdict::kKeyUnwanted:
+    case Verdict::kUnknownPriority:
+    case Verdict::kIdUnwanted:
+    case Verdict::kChargeUnwanted:
+      break;
+  }
+  return Reason::kNone;
+}
+
 bool cast_shadow(Decision& decision) {
   switch (decision.verdict) {
     case Verdict::kRefused:
@@ -88,6 +116,7 @@ bool cast_shadow(Decision& decision) {
     case Verdict::kChargeUnwanted:
       return false;
   }
+  decision.reason = decision.why();
   decision.verdict = Verdict::kAdmitted;
   decision.source = Source::kShadow;
   decision.retry_after = Duration::zero();

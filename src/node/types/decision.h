@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "base/tokens.h"
 #include "bucket/outcome.h"
+#include "node/types/reason.h"
 
 namespace brigade::node {
 
@@ -83,7 +84,8 @@ bool parse(std::string_view text, ReservationId& out);
 struct Decision {
   Verdict verdict = Verdict::kRefused;
   Source source = Source::kLocal;
-  Tokens remaining;  // the deciding bucket's level afterwards; below zero: in debt
+  Reason reason = Reason::kNone;  // set only if the other fields do not tell it: read why()
+  Tokens remaining;               // the deciding bucket's level afterwards; below zero: in debt
   // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};
   Tokens burst;  // the limit's configured burst and rate, for headers
@@ -119,6 +121,8 @@ struct Decision {
   [[nodiscard]] bool refused() const {
     return verdict == Verdict::kRefused || verdict == Verdict::kTooManyKeys;
   }
+  // Why it was refused, or why a shadow limit would have refused it. Otherwise kNone.
+  [[nodiscard]] Reason why() const;
   // Until the limit is full again if nothing more is taken, as far as this node can tell, likewise.
   [[nodiscard]] Duration reset_after() const {
     if (slots > 0 && rate == base::Rate{}) {

@@ -203,7 +203,8 @@ struct DecisionReply {
   bool unknown = false;    // may or may not have been taken: ask again under the same id
   NodeId leader;
   Verdict verdict = Verdict::kRefused;
-  Tokens remaining;  // below zero: in debt
+  Reason reason = Reason::kNone;  // with kRefused: kBanned or kNoSlot. Older programs state none
+  Tokens remaining;               // below zero: in debt
   base::Duration retry_after{0};
   bool again = false;  // somebody else's request with this id was charged, this one was not
   BucketTerms own;     // of a key with terms of its own; a size of 0: it has its limit's
