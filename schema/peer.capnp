@@ -315,6 +315,7 @@ struct DecisionRequests {
     charge @12 :Bool;
     slot @13 :Slots.SlotAsk;  # null: none is wanted
     formerId @14 :Common.Bits128;  # null: zero
+    keyText @15 :Data;  # null: the owner needs only the hash
   }
 }
 

@@ -143,6 +143,8 @@ struct LimitSpec {
     return sizing != SizingSpec() || lend != LendSpec() || is_max_min();
   }
   [[nodiscard]] bool has_windows() const { return window != Window::kNone; }
+  // Whether a key's owner needs the key's text, and not only its hash.
+  [[nodiscard]] bool needs_key_text() const { return per_key && has_windows(); }
   // Of what has windows, which have no other rate.
   void set_quota(base::Tokens quota) {
     burst = quota;

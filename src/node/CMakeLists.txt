@@ -82,6 +82,7 @@ brigade_room(node
     store/token_store_image.cc
     types/backup_page.cc
     types/adapt_messages.cc
+    types/customers_version.cc
     types/decision.cc
     types/ledger.cc
     types/reservations.cc

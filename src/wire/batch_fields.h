@@ -51,6 +51,9 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     if (!ask.priority.empty()) {
       one.setPriority(text(ask.priority));
     }
+    if (!ask.key_text.empty()) {
+      one.setKeyText(blob(ask.key_text));
+    }
     if (ask.slot.wanted) {
       put(options, one.initSlot(), ask.slot);
     }
@@ -102,6 +105,8 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.reserve = one.getReserve();
     ask.charge = one.getCharge();
     ask.former_id = get_former_id(one);
+    ask.key_text = to_blob(one.getKeyText());
+    checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");
     if (one.hasSlot()) {
       get(one.getSlot(), ask.slot, checks);
     }

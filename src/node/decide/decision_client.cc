@@ -237,7 +237,8 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
                                     .implicit = implicit != nullptr ? &spec : nullptr,
                                     .reserve = reserve,
                                     .id = id,
-                                    .charge = request.charge},
+                                    .charge = request.charge,
+                                    .text = request.key.substr(0, bucket::kKeyMax)},
                                    now);
   const bool wait = reply && reply->verdict == Verdict::kRefused &&
                     request.wait > Duration::zero() &&
@@ -324,6 +325,9 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .terms = terms_of(question)};
   pending.request.shard = keys.home(key, node_.config.shards);
   pending.request.seed_generation = node_.config.seed_generation;
+  if (spec.needs_key_text()) {
+    pending.request.key_text = request.key.substr(0, bucket::kKeyMax);
+  }
   if (request.wait > Duration::zero()) {
     pending.wait_until = now.slow + std::min(request.wait, spec.queue.max_wait);
     pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);

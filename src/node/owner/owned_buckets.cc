@@ -201,7 +201,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .implicit = request.implicit.get(),
                                  .reserve = request.reserve && !request.peek,
                                  .id = request.id,
-                                 .charge = request.charge},
+                                 .charge = request.charge,
+                                 .text = request.key_text},
                       now);
   if (reply) {
     reply->ticket = request.ticket;

@@ -277,10 +277,15 @@ using Command =
 
 // Whether the command has to do with `in_flight` or `adapt`.
 [[nodiscard]] bool needs_slots_version(const Command& command);
+// Whether the command uses anything that kCustomersVersion introduced.
+[[nodiscard]] bool needs_customers_version(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
+  if (needs_customers_version(command)) {
+    return kCustomersVersion;
+  }
   if (needs_slots_version(command)) {
     return kSlotsVersion;
   }

@@ -184,6 +184,9 @@ struct DecisionRequest {
   // Of a strict limit without keys: the client's id as release b7c2029 hashed it. Else zero.
   KeyHash former_id = {};
   std::uint64_t seed_generation = 0;  // of the seed that hashed the key
+  // The first bucket::kKeyMax bytes of the key, if the asking node knows that the limit
+  // needs_key_text(). Otherwise empty.
+  std::string key_text = {};
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -196,6 +199,7 @@ struct KeyRequest {
   bool reserve = false;
   KeyHash id;
   bool charge = false;
+  std::string_view text = {};  // as DecisionRequest::key_text, but may be set for any limit
 };
 struct DecisionReply {
   Ticket ticket = 0;

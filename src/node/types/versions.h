@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and let needed_version() (commands.h)
 // say which commands need it.
-constexpr ClusterVersion kNewestVersion = 8;
+constexpr ClusterVersion kNewestVersion = 9;
 // From this one on nodes pack what they send to each other.
 constexpr ClusterVersion kPackedVersion = 4;
 // From this one on nothing is owed in a new calendar window, also of a key that gets terms of its
@@ -35,5 +35,8 @@ constexpr ClusterVersion kSlotsVersion = 8;
 constexpr ClusterVersion kConvertedVersion = 8;
 // From this one on a cluster can be backed up and restored.
 constexpr ClusterVersion kBackupVersion = 8;
+// From this one on limits may have plans, patterns, bans and time zones, and limits with windows
+// store the text and the use of their keys.
+constexpr ClusterVersion kCustomersVersion = 9;
 
 }  // namespace brigade::node
