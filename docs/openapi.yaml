@@ -1398,6 +1398,24 @@ components:
             version: {type: integer, nullable: true, description: The cluster version.}
             members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         shards: {type: array, items: {$ref: "#/components/schemas/Shard"}}
+        throttle:
+          description: The tokens requested with `CL.THROTTLE`. Absent if `search` or the user's `limits` exclude `cl.throttle`.
+          type: object
+          required: [name, buckets, uncounted]
+          properties:
+            name: {type: string, enum: [cl.throttle]}
+            buckets:
+              type: array
+              items:
+                description: What clients have requested at one node since it started.
+                type: object
+                required: [node, admitted_total, refused_total, offered_per_s]
+                properties:
+                  node: {type: string}
+                  admitted_total: {type: number}
+                  refused_total: {type: number}
+                  offered_per_s: {type: number}
+            uncounted: {type: array, items: {type: string}, description: Members whose older program does not count it.}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
         limits: {type: array, items: {$ref: "#/components/schemas/LimitState"}}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
@@ -1653,6 +1671,13 @@ components:
               shards: {type: array, items: {type: integer}}
               from: {type: string, nullable: true}
               to: {type: string, nullable: true}
+        throttle:
+          description: The tokens requested with `CL.THROTTLE` in the last hour. Absent if there were none.
+          type: object
+          required: [admitted, refused]
+          properties:
+            admitted: {type: number}
+            refused: {type: number}
         limits_total: {type: integer, description: Only with `top`. How many limits match.}
         limits:
           type: array

@@ -432,6 +432,9 @@ struct SurveyReply {
   adapting @9 :List(Adapt.AdaptStatus);
   slots @10 :List(Slots.SlotsStatus);
   watches @11 :List(Reports.WatchStatus);
+  throttleAdmitted @12 :Int64;
+  throttleRefused @13 :Int64;
+  throttleOffered @14 :Int64;
 
   struct Refused {
     key @0 :Text;

@@ -101,6 +101,8 @@ constexpr base::Duration kHoldMax = base::seconds(600);  // as long as a reserva
 
 // The limits of CL.THROTTLE, which nobody declares, have names that begin like this.
 constexpr std::string_view kImplicitNames = "cl.throttle/";
+// Operators see all of them together under this name.
+constexpr std::string_view kThrottleName = "cl.throttle";
 
 struct LimitSpec {
   std::string name;  // 1..128 bytes of [A-Za-z0-9._:/-]

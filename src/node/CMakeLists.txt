@@ -92,6 +92,7 @@ brigade_room(node
     decide/local_limits.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc
+    decide/throttle_traffic.cc
     leader/shard_leader.cc
     lease/key_borrower.cc
     lease/share_bucket.cc

@@ -143,7 +143,7 @@ void Node::loaded(const LoadReport& load, Instant now) {
   overload_.observe(load);
   load_.pressed = overload_.pressed();
   limits_.set_pressed(load_.pressed);
-  load_.offered_per_s = capped_sum(decisions_.throttled(now), limits_.offered(now)).as_double();
+  load_.offered_per_s = limits_.offered(now).as_double();
 }
 
 void Node::wall_clock(std::int64_t wall_ms, Instant now) {

@@ -362,6 +362,9 @@ void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   put_each(options, to.initKeys(size_of(message.keys)), message.keys);
   put_each(options, to.initRefused(size_of(message.refused.keys)), message.refused.keys);
   to.setRefusedOthers(message.refused.others);
+  to.setThrottleAdmitted(message.throttle.admitted.micro());
+  to.setThrottleRefused(message.throttle.refused.micro());
+  to.setThrottleOffered(message.throttle.offered.nano_per_second());
   put_each(options, to.initSlots(size_of(message.slots)), message.slots);
   put_each(options, to.initWatches(size_of(message.watches)), message.watches);
   if (!message.adapting.empty()) {
@@ -379,6 +382,9 @@ void get(Reader from, node::SurveyReply& message, Checks& checks) {
   get_each(from.getKeys(), message.keys, checks);
   get_each(from.getRefused(), message.refused.keys, checks);
   message.refused.others = from.getRefusedOthers();
+  message.throttle = {.admitted = checks.tokens(from.getThrottleAdmitted()),
+                      .refused = checks.tokens(from.getThrottleRefused()),
+                      .offered = checks.rate(from.getThrottleOffered())};
   get_each(from.getSlots(), message.slots, checks);
   get_each(from.getWatches(), message.watches, checks);
   get_each(from.getAdapting(), message.adapting, checks);

@@ -24,6 +24,7 @@ brigade_test(node
     decide/session_end_test.cc
     decide/several_limits_test.cc
     decide/strict_give_back_test.cc
+    decide/throttle_traffic_test.cc
     decide/unanswered_test.cc
     decide/waits_test.cc
     decide/windows_test.cc

@@ -167,6 +167,9 @@ node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {
     std::erase_if(status->limits, [&](const node::LimitView& limit) {
       return !access::matches(user.limits, limit.spec.name);
     });
+    if (!access::matches(user.limits, access::kThrottleLimit)) {
+      status->throttle.reset();
+    }
     for (node::LimitView& limit : status->limits) {
       std::erase_if(limit.spec.keys, [&](const bucket::NamedKeyTerms& one) {
         return !access::matches(user.keys, one.key);

@@ -51,6 +51,12 @@ ordered_json history_json(const ClusterHistory& history,
       limits.emplace_back(name, totals);
     }
   }
+  if (const LimitTotals totals = history.throttled_last_hour();
+      totals.admitted + totals.refused > node::Tokens() &&
+      visible(std::string(bucket::kThrottleName))) {
+    out["throttle"] = {{"admitted", totals.admitted.as_double()},
+                       {"refused", totals.refused.as_double()}};
+  }
   if (most != SIZE_MAX) {
     out["limits_total"] = limits.size();
     const auto end = limits.begin() + static_cast<std::ptrdiff_t>(std::min(most, limits.size()));

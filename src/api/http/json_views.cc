@@ -116,6 +116,19 @@ ordered_json limit_view_json(const node::LimitView& limit) {
   return out;
 }
 
+ordered_json throttle_json(const node::ThrottleView& throttle) {
+  ordered_json buckets = ordered_json::array();
+  for (const auto& [node, report] : throttle.nodes) {
+    buckets.push_back({{"node", node},
+                       {"admitted_total", report.admitted.as_double()},
+                       {"refused_total", report.refused.as_double()},
+                       {"offered_per_s", report.offered.as_double()}});
+  }
+  return {{"name", bucket::kThrottleName},
+          {"buckets", std::move(buckets)},
+          {"uncounted", throttle.uncounted}};
+}
+
 }  // namespace
 
 ordered_json members_json(const node::StatusView& status) {
@@ -171,6 +184,9 @@ std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
       status.cluster_version == 0 ? ordered_json() : ordered_json(status.cluster_version);
   out["cluster"]["members"] = std::move(members_json(status)["members"]);
   out["shards"] = std::move(shards_json(status)["shards"]);
+  if (status.throttle) {
+    out["throttle"] = throttle_json(*status.throttle);
+  }
   if (status.limits_total) {
     out["limits_total"] = *status.limits_total;
   }

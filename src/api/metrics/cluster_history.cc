@@ -19,8 +19,9 @@ node::Tokens grown(node::Tokens now, node::Tokens before) {
 }
 
 void add_totals(LimitTotals& sum, const LimitTotals& more) {
-  sum.admitted += more.admitted;
-  sum.refused += more.refused;
+  constexpr node::Tokens kMost = node::Tokens::micro(node::Tokens::kMaxMicro);
+  sum.admitted = std::min(kMost, sum.admitted + more.admitted);
+  sum.refused = std::min(kMost, sum.refused + more.refused);
   sum.would_refuse += more.would_refuse;
 }
 
@@ -161,7 +162,9 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   const Span span = spans_[current_];
   const bool all = !status.limits_total;
   const std::int64_t last_ms = all ? saw_all_ms_ : span.until_ms;
-  if ((!all && status.limits.empty()) ||
+  // Without limits, a status is worth counting only in a cluster that has just CL.THROTTLE.
+  const bool only_throttle = status.throttle && limits_.empty();
+  if ((!all && status.limits.empty() && !only_throttle) ||
       (wall_ms >= last_ms && wall_ms < last_ms + kCountsEveryMs)) {
     return;
   }
@@ -169,6 +172,9 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
     begin_point(wall_ms);
   }
   spans_[current_].until_ms = wall_ms;
+  if (status.throttle) {
+    count(*status.throttle);
+  }
   const bool settled = saw_all_ms_ != 0 && wall_ms - started_ms_ > kSettlesInMs;
   if (!all) {
     for (const node::LimitView& limit : status.limits) {
@@ -199,6 +205,37 @@ void ClusterHistory::begin_point(std::int64_t wall_ms) {
       series.amounts[current_] = {};
     }
   }
+  if (!throttled_.amounts.empty()) {
+    throttled_.amounts[current_] = {};
+  }
+}
+
+LimitTotals ClusterHistory::count(Series& series, const std::string& node, const LimitTotals& now,
+                                  bool from_zero) {
+  const auto known = series.counted.try_emplace(node, from_zero ? LimitTotals() : now).first;
+  const LimitTotals before = std::exchange(known->second, now);
+  const LimitTotals more{.admitted = grown(now.admitted, before.admitted),
+                         .refused = grown(now.refused, before.refused),
+                         .would_refuse = grown(now.would_refuse, before.would_refuse)};
+  if (has_tokens(more)) {
+    series.amounts.resize(spans_.size());
+    add_totals(series.amounts[current_], more);
+  }
+  return more;
+}
+
+void ClusterHistory::count(const node::ThrottleView& throttle) {
+  for (const auto& [node, report] : throttle.nodes) {
+    count(throttled_, node,
+          {.admitted = report.admitted, .refused = report.refused, .would_refuse = {}},
+          node == self_);
+  }
+  if (throttled_.counted.size() > members_.size()) {
+    std::erase_if(throttled_.counted, [this](const auto& one) {
+      return std::ranges::none_of(
+          members_, [&](const auto& member) { return member.second.name == one.first; });
+    });
+  }
 }
 
 // What another node counted before it was first seen is of no known time. This one has counted
@@ -212,18 +249,8 @@ void ClusterHistory::count(const node::LimitView& limit, bool settled, std::int6
   series.declared = true;
   node::Tokens admitted;
   for (const node::BucketView& bucket : limit.buckets) {
-    const LimitTotals now = counted_by(bucket.report);
     const bool all = (settled && is_new) || bucket.node == self_;
-    const auto known = series.counted.try_emplace(bucket.node, all ? LimitTotals() : now).first;
-    const LimitTotals before = std::exchange(known->second, now);
-    const LimitTotals more{.admitted = grown(now.admitted, before.admitted),
-                           .refused = grown(now.refused, before.refused),
-                           .would_refuse = grown(now.would_refuse, before.would_refuse)};
-    if (has_tokens(more)) {
-      series.amounts.resize(spans_.size());
-      add_totals(series.amounts[current_], more);
-      admitted += more.admitted;
-    }
+    admitted += count(series, bucket.node, counted_by(bucket.report), all).admitted;
   }
   if (!LimitLevels::is_for(limit.spec)) {
     levels_.erase(limit.spec.name);
@@ -237,14 +264,18 @@ std::vector<LimitLevels::Sample> ClusterHistory::levels(const std::string& limit
   return found == levels_.end() ? std::vector<LimitLevels::Sample>() : found->second.samples();
 }
 
+LimitTotals ClusterHistory::Series::sum() const {
+  LimitTotals sum;
+  for (const LimitTotals& amount : amounts) {
+    add_totals(sum, amount);
+  }
+  return sum;
+}
+
 std::map<std::string, LimitTotals> ClusterHistory::last_hour() const {
   std::map<std::string, LimitTotals> all;
   for (const auto& [name, series] : limits_) {
-    LimitTotals sum;
-    for (const LimitTotals& amount : series.amounts) {
-      add_totals(sum, amount);
-    }
-    if (has_tokens(sum)) {
+    if (const LimitTotals sum = series.sum(); has_tokens(sum)) {
       all.emplace(name, sum);
     }
   }
@@ -254,14 +285,16 @@ std::map<std::string, LimitTotals> ClusterHistory::last_hour() const {
 std::vector<ClusterHistory::Point> ClusterHistory::points(const std::string& limit) const {
   std::vector<Point> points;
   const auto found = limits_.find(limit);
-  const bool any = found != limits_.end() && !found->second.amounts.empty();
+  const Series* const series = found != limits_.end()           ? &found->second
+                               : limit == bucket::kThrottleName ? &throttled_
+                                                                : nullptr;
+  const bool any = series != nullptr && !series->amounts.empty();
   for (std::size_t i = 1; any && i <= spans_.size(); ++i) {
     const std::size_t at = (current_ + i) % spans_.size();
     const Span& span = spans_[at];
     if (span.until_ms > span.from_ms) {
-      points.push_back({.from_ms = span.from_ms,
-                        .until_ms = span.until_ms,
-                        .amount = found->second.amounts[at]});
+      points.push_back(
+          {.from_ms = span.from_ms, .until_ms = span.until_ms, .amount = series->amounts[at]});
     }
   }
   return points;

@@ -66,7 +66,9 @@ class ClusterHistory {
   [[nodiscard]] const std::deque<ClusterEvent>& events() const { return events_; }  // oldest first
   // Those that were asked for in the last hour.
   [[nodiscard]] std::map<std::string, LimitTotals> last_hour() const;
-  // Oldest first; empty when nobody asked for this limit.
+  [[nodiscard]] LimitTotals throttled_last_hour() const { return throttled_.sum(); }
+  // Oldest first; empty when nobody asked for this limit. `cl.throttle` stands for CL.THROTTLE,
+  // unless a limit has that name.
   [[nodiscard]] std::vector<Point> points(const std::string& limit) const;
   // Likewise; empty for a limit without slots and `adapt`.
   [[nodiscard]] std::vector<LimitLevels::Sample> levels(const std::string& limit) const;
@@ -80,6 +82,8 @@ class ClusterHistory {
     std::vector<LimitTotals> amounts;            // as spans_; empty until there are any
     std::map<std::string, LimitTotals> counted;  // by node, since its start
     bool declared = true;
+
+    [[nodiscard]] LimitTotals sum() const;
   };
 
   void saw(node::NodeId id, const node::MemberInfo& member, std::int64_t wall_ms);
@@ -89,6 +93,10 @@ class ClusterHistory {
   void moved(const node::ShardView& shard, const std::string& from, std::int64_t at_ms);
   void begin_point(std::int64_t wall_ms);
   void count(const node::LimitView& limit, bool settled, std::int64_t wall_ms);
+  // Adds what a node's totals have grown by, and returns it. `from_zero`: all of a first reading.
+  LimitTotals count(Series& series, const std::string& node, const LimitTotals& now,
+                    bool from_zero);
+  void count(const node::ThrottleView& throttle);
   void keep(ClusterEvent event);
 
   std::int64_t started_ms_ = 0;  // 0: nothing was seen yet
@@ -100,6 +108,7 @@ class ClusterHistory {
   std::array<Span, kPoints + 1> spans_{};
   std::size_t current_ = 0;  // in spans_, which is a ring
   std::map<std::string, Series> limits_;
+  Series throttled_;
   std::map<std::string, LimitLevels> levels_;
 };
 

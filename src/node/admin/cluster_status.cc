@@ -104,6 +104,22 @@ std::vector<MemberView> member_views(const Surveys& surveys, const Members& memb
   return views;
 }
 
+ThrottleView throttle_view(const Surveys& surveys, const std::vector<MemberView>& members) {
+  ThrottleView view;
+  for (const MemberView& member : members) {
+    const auto survey = surveys.find(member.info.id);
+    if (survey == surveys.end()) {
+      continue;
+    }
+    if (member.info.version < kCustomersVersion) {
+      view.uncounted.push_back(member.info.name);
+    } else {
+      view.nodes.emplace_back(member.info.name, survey->second.throttle);
+    }
+  }
+  return view;
+}
+
 }  // namespace
 
 SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request) {
@@ -129,6 +145,7 @@ StatusView status_of(const Surveys& surveys, const Members& members, const OwnSt
                               {.info = view.node, .load = own.load, .draining = own.draining});
   view.shards = shard_views(surveys, members);
   view.cluster_version = version_of(surveys);
+  view.throttle = throttle_view(surveys, view.members);
   return view;
 }
 

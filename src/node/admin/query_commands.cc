@@ -75,6 +75,9 @@ class StatusCommand final : public SurveyingCommand {
                                    .draining = context_.lifecycle.draining()});
     views_->move_to(status);
     status.changes = context_.changes.events();
+    if (request_.matches && !request_.matches(std::string(bucket::kThrottleName))) {
+      status.throttle.reset();
+    }
     return status;
   }
 
@@ -140,7 +143,8 @@ class ListRefusedCommand final : public SurveyingCommand {
       : SurveyingCommand(context), request_(std::move(request)) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
-    if (auto mistake = mistake_in_key(request_.limit, context_.declared(request_.limit))) {
+    if (auto mistake = mistake_in_key(request_.limit, context_.declared(request_.limit));
+        mistake && request_.limit != bucket::kThrottleName) {
       return mistake;
     }
     SurveyRequest survey{.ticket = ticket, .partial = true};

@@ -66,6 +66,7 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
   SurveyReply answer;
   report_limits(request, now, answer);
   answer.changes = changes_.events();
+  answer.throttle = limits_.throttled().report(now.slow);
   if (!request.refused.empty()) {
     answer.refused = limits_.refused_keys().report(request.refused, now.slow);
   }

@@ -46,8 +46,7 @@ DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, Key
       keys_(keys),
       reservations_(reservations),
       slots_(slots),
-      implicit_(node.config.key_seed),
-      throttled_(node.started) {
+      implicit_(node.config.key_seed) {
   reservations_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
   slots_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
 }
@@ -122,8 +121,9 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
   const ThrottleLimit& implicit = implicit_.of(request);
   const bucket::LimitSpec& spec = *implicit.spec;
   const Tokens cost = Tokens::whole(request.quantity);
+  ThrottleTraffic& traffic = limits_.throttled();
   if (!request.peek) {
-    throttled_.offer(cost, now.slow);
+    traffic.offer(cost, now.slow);
   }
   const bool never = !request.charge && cost > spec.burst;  // what is left is told all the same
   const AcquireRequest asked{.limit = spec.name,
@@ -131,12 +131,18 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
                              .cost = never ? Tokens{} : cost,
                              .peek = never || request.peek || request.quantity == 0,
                              .charge = request.charge};
-  return resolve({.spec = spec,
-                  .keys = implicit.keys,
-                  .request = asked,
-                  .implicit = &implicit,
-                  .never = never},
-                 ticket, now, out);
+  const bool decided = resolve({.spec = spec,
+                                .keys = implicit.keys,
+                                .request = asked,
+                                .implicit = &implicit,
+                                .never = never},
+                               ticket, now, out);
+  if (decided && !asked.peek) {
+    traffic.count(out, cost, request.key, now.slow);
+  } else if (never && !request.peek) {
+    traffic.count_refusal({.verdict = Verdict::kNever}, cost, request.key, now.slow);
+  }
+  return decided;
 }
 
 std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
@@ -321,7 +327,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .retry_at = now.slow,
                           .look_again = now.slow,
                           .wait_until = now.slow,
-                          .key = std::string(implicit == nullptr ? request.key : ""),
+                          .key = std::string(request.key),
                           .terms = terms_of(question)};
   pending.request.shard = keys.home(key, node_.config.shards);
   pending.request.seed_generation = node_.config.seed_generation;
@@ -518,6 +524,8 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   if (served != nullptr && !pending.request.peek) {
     served->count(decision, pending.request.cost);
     note_refused(*served, decision, pending.key, now);
+  } else if (pending.request.implicit && !pending.request.peek) {
+    limits_.throttled().count(decision, pending.request.cost, pending.key, now.slow);
   }
   if (pending.slot.is_slot() && decision.admitted()) {
     decision.reservation = SlotClient::id_for(pending, decision);

@@ -78,8 +78,6 @@ class DecisionClient {
   }
   // For checkers: whether a client waits for the reply with this ticket.
   [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
-  // CL.THROTTLE, whatever its limits.
-  [[nodiscard]] Rate throttled(Instant now) const { return throttled_.rate(now.slow); }
 
  private:
   // How long a decision elsewhere may take before the client hears that there is no way.
@@ -128,7 +126,6 @@ class DecisionClient {
   SlotClient& slots_;
   PartDone part_done_;
   ThrottleLimits implicit_;
-  bucket::DemandMeter throttled_;
   std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
   base::Schedule<Ticket> due_;
   std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's; without parts

@@ -460,7 +460,7 @@ std::vector<FreeReport> LocalLimits::free(Instant now) {
 }
 
 Rate LocalLimits::offered(Instant now) const {
-  Rate sum;
+  Rate sum = throttled_.report(now.slow).offered;
   for (const auto& [name, served] : served_) {
     sum = capped_sum(sum, served.offered(now));
   }

@@ -16,6 +16,7 @@
 #include "node/decide/cost_totals.h"
 #include "node/decide/refused_keys.h"
 #include "node/decide/sessions.h"
+#include "node/decide/throttle_traffic.h"
 #include "node/lease/shared_limit.h"
 #include "node/types/key_space.h"
 
@@ -111,6 +112,7 @@ class LocalLimits {
   // ---- state ----
 
   [[nodiscard]] RefusedKeys& refused_keys() { return refused_keys_; }
+  [[nodiscard]] ThrottleTraffic& throttled() { return throttled_; }
   [[nodiscard]] const ConfigsByName& configs() const { return configs_; }
   // Whether a limit has had slots since this process began.
   [[nodiscard]] bool has_seen_slots() const { return seen_slots_; }
@@ -164,6 +166,7 @@ class LocalLimits {
   bool pressed_ = false;
   bool seen_slots_ = false;
   RefusedKeys refused_keys_;
+  ThrottleTraffic throttled_{refused_keys_, node_.started};
 };
 
 }  // namespace brigade::node

@@ -77,6 +77,10 @@ struct LimitView {
   SlotsStatus slots = {};                 // of a limit with `in_flight`
   std::optional<WatchStatus> watch = {};  // of a limit with `watch` that its leader reports
 };
+struct ThrottleView {
+  std::vector<std::pair<std::string, ThrottleReport>> nodes;  // by name
+  std::vector<std::string> uncounted;                         // members with an older program
+};
 struct StatusView {
   std::int64_t as_of_ms = 0;  // wall clock, filled by the caller
   MemberInfo node;            // that was asked
@@ -91,6 +95,8 @@ struct StatusView {
   // Set if `limits` may not be all of the cluster: how many limits the request matched.
   std::optional<std::size_t> limits_total;
   std::vector<ChangeEvent> changes;  // of limits and overrides, oldest first
+  // CL.THROTTLE, unless the request or the user's permissions leave it out.
+  std::optional<ThrottleView> throttle = {};
 };
 
 // ---- commands ----

@@ -359,6 +359,12 @@ struct BucketReport {
   Rate offered;     // admitted, refused and waiting
   Tokens shadowed;  // of totals.refused: let through, since the limit was in shadow
 };
+// The tokens that clients have asked of one node with CL.THROTTLE since it started.
+struct ThrottleReport {
+  Tokens admitted;
+  Tokens refused;
+  Rate offered;
+};
 struct ReplicaReport {
   ShardId shard;
   std::uint64_t term = 0;
@@ -410,6 +416,7 @@ struct SurveyReply {
   std::vector<AdaptStatus> adapting = {};  // of the shards led here
   std::vector<SlotsStatus> slots = {};     // by limit, of the shards that are or were led here
   std::vector<WatchStatus> watches = {};   // of the limits whose home is led here
+  ThrottleReport throttle = {};            // zero from a program before kCustomersVersion
 };
 
 // ---- backups (protocol 11.1) ----

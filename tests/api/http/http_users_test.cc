@@ -295,4 +295,14 @@ TEST_CASE("who may see some keys only hears of no change that names others") {
   CHECK(std::get<node::StatusView>(seen_by({.name = "all"}, status)).changes.size() == 3);
 }
 
+TEST_CASE("only users of cl.throttle see its traffic") {
+  const node::StatusView status{.throttle = node::ThrottleView{}};
+  const auto sees = [&](const char* limit) {
+    const auto seen = seen_by({.name = "ann", .limits = {limit}}, status);
+    return std::get<node::StatusView>(seen).throttle.has_value();
+  };
+  CHECK(sees("cl.throttle"));
+  CHECK_FALSE(sees("shop/*"));
+}
+
 }  // namespace brigade::api::http_users_test

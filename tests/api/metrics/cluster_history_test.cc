@@ -185,4 +185,20 @@ TEST_CASE("what is older than an hour is forgotten, and a limit that is gone") {
   CHECK(told(history, "api").empty());
 }
 
+TEST_CASE("CL.THROTTLE has a history of its own, apart from the limits") {
+  ClusterHistory history;
+  history.saw(member(1, "n1"), {}, kStart);
+  for (const int second : {0, 1, 2}) {
+    const node::ThrottleReport report{
+        .admitted = Tokens::whole(10L * second), .refused = Tokens::whole(second), .offered = {}};
+    history.saw({.limits_total = 0, .throttle = node::ThrottleView{.nodes = {{"n1", report}}}},
+                kStart + 1000L * second);
+  }
+  CHECK(told(history)["throttle"] == json{{"admitted", 20.0}, {"refused", 2.0}});
+  CHECK(told(history)["limits"].empty());
+  CHECK(told(history, "cl.throttle").at(0)["admitted_per_s"] == 10.0);
+  const auto only_api = [](const std::string& limit) { return limit == "api"; };
+  CHECK_FALSE(history_json(history, only_api).contains("throttle"));
+}
+
 }  // namespace brigade::api::cluster_history_test
