@@ -11,6 +11,7 @@ brigade_room(cli
     control_commands.cc
     decide_commands.cc
     document_commands.cc
+    event_groups.cc
     flags.cc
     http_client.cc
     http_reply.cc

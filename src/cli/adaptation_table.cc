@@ -97,7 +97,7 @@ std::string why_text(const json& limit) {
 }  // namespace
 
 Table adaptation_table(const std::vector<json>& limits) {
-  Table table({{"LIMIT"}, {"NOW"}, {"WHY"}});
+  Table table({{"LIMIT"}, {"NOW", Align::kProse}, {"WHY", Align::kProse}});
   for (const json& limit : limits) {
     if (at(limit, "slots").is_object() || at(limit, "adapt").is_object()) {
       table.row({text_at(limit, "name"), present_text(limit), why_text(limit)});

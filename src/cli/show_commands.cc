@@ -86,8 +86,9 @@ void add_show_commands(CLI::App& app, int& exit_code) {
   });
 
   add_show_of_limit(app, exit_code, {"buckets", "one limit's tokens, node by node", &buckets_text});
-  add_show_of_limit(app, exit_code,
-                    {"refused", "the keys of a limit that are refused most", &refused_text});
+  add_show_of_limit(
+      app, exit_code,
+      {"refused", "the keys of a limit, or of cl.throttle, that are refused most", &refused_text});
 
   CLI::App* health =
       app.add_subcommand("health", "whether a node is ready: exit code 0, else why not");

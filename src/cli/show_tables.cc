@@ -25,11 +25,19 @@ std::string rate(const json& object, RateUnit unit) {
                                               : "-";
 }
 
-// The ledger of a limit whose rate adapts keeps the ceiling.
+// The ledger of a limit whose rate adapts keeps the ceiling. A quota that returns all at once, or
+// at a rate like 1/365d, would read as 0/s: it is shown as declared.
 std::string effective_rate(const json& limit, const json& effective) {
   const json& now = at(at(limit, "adapt"), "now");
-  return now.is_object() && !at(limit, "slots").is_object()
-             ? rate_text(number_at(now, "limit"), limit_unit(limit))
+  if (now.is_object() && !at(limit, "slots").is_object()) {
+    return rate_text(number_at(now, "limit"), limit_unit(limit));
+  }
+  const bool as_declared =
+      at(effective, "rate_per_s").is_number() &&
+      number_at(effective, "rate_per_s") == number_at(at(limit, "configured"), "rate_per_s");
+  const std::string declared = text_at(limit, "rate");
+  return !declared.empty() && (as_declared || at(limit, "window").is_string())
+             ? declared
              : rate(effective, limit_unit(limit));
 }
 
@@ -213,6 +221,24 @@ Table buckets_table(bool named, bool shadow) {
   return Table(std::move(columns));
 }
 
+// Empty until a client has used CL.THROTTLE.
+std::string throttle_text(const json& throttle) {
+  Table table({{"CL.THROTTLE AT", kLeft},
+               {"OFFERED/S", kRight},
+               {"ADMITTED", kRight},
+               {"REFUSED", kRight}});
+  double asked = 0;
+  for (const json& node : list_at(throttle, "buckets")) {
+    asked += number_at(node, "admitted_total") + number_at(node, "refused_total");
+    table.row({text_at(node, "node"), number(node, "offered_per_s"), number(node, "admitted_total"),
+               number(node, "refused_total")});
+  }
+  const auto older = texts_at(throttle, "uncounted");
+  const std::string note =
+      older.empty() ? "" : printable("not counted on " + joined(older) + " (older program)") + '\n';
+  return asked > 0 ? '\n' + table.text() + note : "";
+}
+
 }  // namespace
 
 // Below the table: whose program keeps the cluster from its next version.
@@ -289,6 +315,7 @@ std::string status_text(const json& status) {
   std::string out = node_line(status);
   out += '\n' + members_text(list_at(at(status, "cluster"), "members"));
   out += '\n' + shards_text(list_at(status, "shards"));
+  out += throttle_text(at(status, "throttle"));
   out += '\n' + limits_text(limits);
   const auto total = static_cast<std::size_t>(number_at(status, "limits_total"));
   if (total > limits.size()) {

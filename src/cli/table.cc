@@ -37,15 +37,35 @@ void Table::row(std::vector<std::string> cells) {
   rows_.push_back(std::move(cells));
 }
 
+std::size_t Table::width_of(std::size_t column) const {
+  std::size_t width = base::characters_in(columns_[column].title);
+  for (const auto& cells : rows_) {
+    width = std::max(width, base::characters_in(cells[column]));
+  }
+  return width;
+}
+
+void Table::drop_columns_beyond(std::size_t width) {
+  std::size_t kept = 0;
+  for (std::size_t start = 0; kept < columns_.size(); start += width_of(kept++) + 2) {
+    const Column& column = columns_[kept];
+    const std::size_t needed = column.align == Align::kProse ? column.title.size() : width_of(kept);
+    if (kept > 0 && start + needed > width) {
+      break;
+    }
+  }
+  columns_.resize(kept);
+  for (auto& cells : rows_) {
+    cells.resize(kept);
+  }
+}
+
 std::string Table::text(std::string_view indent) const {
   std::vector<std::size_t> widths;
   std::vector<std::string> titles;
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     titles.push_back(columns_[i].title);
-    widths.push_back(base::characters_in(columns_[i].title));
-    for (const auto& cells : rows_) {
-      widths[i] = std::max(widths[i], base::characters_in(cells[i]));
-    }
+    widths.push_back(width_of(i));
   }
   std::string out;
   const auto line = [&](const std::vector<std::string>& cells) {

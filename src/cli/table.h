@@ -8,7 +8,8 @@
 
 namespace brigade::cli {
 
-enum class Align : std::uint8_t { kLeft, kRight };
+// kProse is aligned left, and still worth reading when its end is cut off.
+enum class Align : std::uint8_t { kLeft, kRight, kProse };
 
 struct Column {
   std::string title;
@@ -24,10 +25,15 @@ class Table {
   // and cut with a mark if they are very long.
   void row(std::vector<std::string> cells);
   [[nodiscard]] bool empty() const { return rows_.empty(); }
+  // Drops the columns that do not fit into lines of `width` characters. The first column stays, and
+  // so does one of prose whose title fits.
+  void drop_columns_beyond(std::size_t width);
   // Lines that begin with `indent`.
   [[nodiscard]] std::string text(std::string_view indent = "") const;
 
  private:
+  [[nodiscard]] std::size_t width_of(std::size_t column) const;
+
   std::vector<Column> columns_;
   std::vector<std::vector<std::string>> rows_;
 };

@@ -81,6 +81,22 @@ Pressed measured_limit(const json& before, const json& now, double seconds, cons
           .order = {refused, has_one_rate ? offered / declared : 0, offered}};
 }
 
+// The rates of CL.THROTTLE. Null: it had no requests in the last hour.
+json measured_throttle(const json& before, const json& now, double seconds, const json& history) {
+  Pressed one =
+      measured_limit(at(before, "throttle"), at(now, "throttle"), seconds, at(history, "throttle"));
+  if (one.idle) {
+    return {};
+  }
+  json throttle;
+  for (const char* key :
+       {"name", "offered_per_s", "admitted_per_s", "refused_per_s", "last_hour"}) {
+    throttle[key] = std::move(one.limit[key]);
+  }
+  throttle["uncounted"] = at(at(now, "throttle"), "uncounted");
+  return throttle;
+}
+
 // What needs somebody comes first.
 int rank_of(const json& member) {
   const std::string state = text_at(member, "state");
@@ -166,6 +182,9 @@ json top_figures(const json& before, const json& now, const json& history) {
         std::clamp(static_cast<long long>(number_at(history, "limits_total")), shown, total);
     figures["idle_limits"] = total - asked;
     figures["unlisted_limits"] = asked - shown;
+  }
+  if (json throttle = measured_throttle(before, now, seconds, history); throttle.is_object()) {
+    figures["throttle"] = std::move(throttle);
   }
   for (auto& [order, limit] : limits) {
     figures["limits"].push_back(std::move(limit));

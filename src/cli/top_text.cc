@@ -6,10 +6,12 @@
 #include <ctime>
 #include <iterator>
 #include <sstream>
+#include <string_view>
 #include <utility>
 
 #include "base/printable.h"
 #include "cli/adaptation_table.h"
+#include "cli/event_groups.h"
 #include "cli/table.h"
 
 namespace brigade::cli {
@@ -93,7 +95,13 @@ std::string health_text(const json& figures) {
   const auto refusing = std::count_if(limits.begin(), limits.end(), [](const json& limit) {
     return number_at(limit, "refused_per_s") > 0;
   });
-  parts.push_back(amount_of(refusing, "limit refuses", "limits refuse"));
+  const bool throttle_refuses = number_at(at(figures, "throttle"), "refused_per_s") > 0;
+  if (refusing > 0 || !throttle_refuses) {
+    parts.push_back(amount_of(refusing, "limit refuses", "limits refuse"));
+  }
+  if (throttle_refuses) {
+    parts.emplace_back("CL.THROTTLE refuses");
+  }
   return joined(parts);
 }
 
@@ -108,6 +116,19 @@ std::string mode_text(const json& limit) {
     modes.emplace_back("shadow");
   }
   return joined(modes);
+}
+
+// The limits, with CL.THROTTLE before the first that refuses less.
+std::vector<json> rows_of(const json& figures) {
+  std::vector<json> rows = list_at(figures, "limits");
+  if (json throttle = at(figures, "throttle"); throttle.is_object()) {
+    const auto place = std::ranges::find_if(rows, [&](const json& limit) {
+      return number_at(limit, "refused_per_s") < number_at(throttle, "refused_per_s");
+    });
+    throttle["mode"] = "CL.THROTTLE";
+    rows.insert(place, std::move(throttle));
+  }
+  return rows;
 }
 
 std::vector<json> in_order(std::vector<json> limits, TopOrder order) {
@@ -146,7 +167,7 @@ Table pressed_table(const std::vector<json>& limits, std::size_t columns) {
     const json& pressure = at(limit, "pressure");
     cells.push_back(
         pressure.is_number() ? percent_text(std::round(100 * pressure.get<double>()) / 100) : "-");
-    cells.push_back(text_at(limit, "rate"));
+    cells.push_back(or_dash(text_at(limit, "rate")));
     if (shadow) {
       cells.push_back(measured_text(limit, "would_refuse_per_s"));
     }
@@ -208,6 +229,9 @@ std::string happened_text(const json& event) {
     return member + (to.empty() ? " is gone" : " is " + to) +
            (from.empty() || to.empty() ? "" : ", was " + from);
   }
+  if (at(event, "summary").is_string()) {
+    return text_at(event, "summary");
+  }
   const std::string limit = text_at(event, "limit");
   if (limit.empty()) {
     return to + " changed";  // "22 more limits"
@@ -220,31 +244,25 @@ std::string happened_text(const json& event) {
                          : from + " -> " + to);
 }
 
-// One request may change hundreds of limits: its first events stand for all.
-bool is_one_of_many(const std::vector<json>& events, std::size_t i) {
-  constexpr std::size_t kOfOneRequest = 3;
-  constexpr double kTogetherMs = 50;
-  const std::string who = text_at(events[i], "who");
-  return i >= kOfOneRequest && !who.empty() && text_at(events[i - kOfOneRequest], "who") == who &&
-         number_at(events[i - kOfOneRequest], "at_ms") - number_at(events[i], "at_ms") <
-             kTogetherMs;
-}
-
-std::vector<json> without_many(const std::vector<json>& events) {
-  std::vector<json> few;
-  for (std::size_t i = 0; i < events.size(); ++i) {
-    if (!is_one_of_many(events, i)) {
-      few.push_back(events[i]);
-    }
-  }
-  return few;
-}
-
-Table happenings_table(const std::vector<json>& events, std::size_t most, double now_ms) {
-  Table table({{"TIME"}, {"EVENT"}, {"WHO"}});
+// A long event is cut, so that it leaves room for who caused it.
+Table happenings_table(const std::vector<json>& events, std::size_t most, double now_ms,
+                       std::size_t columns) {
+  constexpr std::size_t kEventLeast = 40;
+  constexpr std::size_t kBetweenColumns = 4;
+  std::vector<std::vector<std::string>> rows;
+  std::size_t time_width = 0;
+  std::size_t who_width = std::string_view("WHO").size();
   for (std::size_t i = 0; i < std::min(most, events.size()); ++i) {
-    table.row({moment_text(number_at(events[i], "at_ms"), now_ms, true), happened_text(events[i]),
-               or_dash(text_at(events[i], "who"))});
+    rows.push_back({moment_text(number_at(events[i], "at_ms"), now_ms, true),
+                    printable(happened_text(events[i])), or_dash(text_at(events[i], "who"))});
+    time_width = std::max(time_width, rows.back().front().size());
+    who_width = std::max(who_width, rows.back().back().size());
+  }
+  const std::size_t others = time_width + who_width + kBetweenColumns;
+  Table table({{"TIME"}, {"EVENT", Align::kProse}, {"WHO"}});
+  for (std::vector<std::string>& cells : rows) {
+    cells[1] = clipped(cells[1], columns >= others + kEventLeast ? columns - others : 0);
+    table.row(std::move(cells));
   }
   return table;
 }
@@ -252,10 +270,13 @@ Table happenings_table(const std::vector<json>& events, std::size_t most, double
 // ---- the screen ----
 
 // A table, its titles bold; rows before `from` and beyond `most` are left out.
-void add_table(std::vector<TopLine>& lines, const Table& table, std::size_t columns,
-               std::size_t from = 0, std::size_t most = static_cast<std::size_t>(-1)) {
+void add_table(std::vector<TopLine>& lines, Table table, std::size_t columns, std::size_t from = 0,
+               std::size_t most = static_cast<std::size_t>(-1)) {
   if (table.empty()) {
     return;
+  }
+  if (columns > 0) {
+    table.drop_columns_beyond(columns);
   }
   std::istringstream text(table.text());
   std::string line;
@@ -278,7 +299,10 @@ std::string left_out_text(const json& figures, std::size_t below) {
   if (const auto idle = static_cast<long long>(number_at(figures, "idle_limits"))) {
     add(amount_of(idle, "limit", "limits") + " had no requests in the last hour");
   }
-  return text.empty() && list_at(figures, "limits").empty()
+  if (const auto older = texts_at(at(figures, "throttle"), "uncounted"); !older.empty()) {
+    add(printable("CL.THROTTLE is not counted on " + joined(older) + " (older program)"));
+  }
+  return text.empty() && list_at(figures, "limits").empty() && !figures.contains("throttle")
              ? "no limits; declare some with `brigade limit apply FILE`"
              : text;
 }
@@ -298,10 +322,10 @@ std::vector<TopLine> adaptation_lines(const std::vector<json>& limits, const Top
 
 std::vector<TopLine> top_lines(const json& figures, const TopScreen& screen) {
   const double now_ms = number_at(figures, "as_of_ms");
-  const std::vector<json> limits = in_order(list_at(figures, "limits"), screen.order);
+  const std::vector<json> limits = in_order(rows_of(figures), screen.order);
   const std::vector<TopLine> adaptation = adaptation_lines(limits, screen);
   const auto& members = list_at(figures, "members");
-  const std::vector<json> events = without_many(list_at(figures, "events"));
+  const std::vector<json> events = grouped_events(list_at(figures, "events"));
   const bool endless = screen.rows == 0;
   const std::size_t nodes_most =
       endless ? kNodesWithoutScreen : std::min(members.size(), screen.rows / 5);
@@ -333,7 +357,7 @@ std::vector<TopLine> top_lines(const json& figures, const TopScreen& screen) {
   add_table(lines, nodes_table(members, nodes_most, now_ms), screen.columns);
   if (events_most > 0 && !events.empty()) {
     lines.push_back({});
-    add_table(lines, happenings_table(events, events_most, now_ms), screen.columns);
+    add_table(lines, happenings_table(events, events_most, now_ms, screen.columns), screen.columns);
   }
   if (!endless) {
     lines.resize(std::min(lines.size(), screen.rows));

@@ -101,6 +101,28 @@ n1       -     -      -     -         -         3        4
 )");
 }
 
+TEST_CASE("the effective rate of a quota reads as declared, and not as 0/s") {
+  const auto limits = json::parse(R"({"limits":[
+    {"name":"plan","rate":"1000/month","window":"month",
+     "configured":{"rate_per_s":0.0,"burst":1000},"effective":{"rate_per_s":0.0,"burst":1000}},
+    {"name":"trial","rate":"1/365d",
+     "configured":{"rate_per_s":3.1e-8,"burst":1},"effective":{"rate_per_s":3.1e-8,"burst":1}}]})");
+  const std::string text = limits_text(list_at(limits, "limits"));
+  CHECK(text.find("1000/month   1000  1000/month") != std::string::npos);
+  CHECK(text.find("1/365d      1      1/365d") != std::string::npos);
+}
+
+TEST_CASE("status shows CL.THROTTLE once a client has used it") {
+  json status = json::parse(kStatus);
+  status["throttle"] = json::parse(R"({"uncounted":["n2"],
+    "buckets":[{"node":"n1","offered_per_s":0.0,"admitted_total":0.0,"refused_total":0.0}]})");
+  CHECK(status_text(status).find("THROTTLE") == std::string::npos);
+  status["throttle"]["buckets"][0]["refused_total"] = 282;
+  CHECK(status_text(status).find("\nCL.THROTTLE AT  OFFERED/S  ADMITTED  REFUSED\n"
+                                 "n1                      0         0      282\n"
+                                 "not counted on n2 (older program)\n") != std::string::npos);
+}
+
 TEST_CASE("a cluster without limits says how to declare some") {
   CHECK(limits_text({}).find("limit apply") != std::string::npos);
 }

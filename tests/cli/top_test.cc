@@ -4,6 +4,7 @@
 
 #include <doctest/doctest.h>
 
+#include "cli/event_groups.h"
 #include "cli/top_figures.h"
 #include "cli/top_text.h"
 
@@ -135,9 +136,50 @@ TEST_CASE("a request that changes many limits does not hide other events") {
   for (const TopLine& line : top_lines(many, {})) {
     all += line.text + '\n';
   }
-  CHECK(all.find("l17: new") != std::string::npos);
-  CHECK(all.find("l16: new") == std::string::npos);
+  CHECK(all.find("20 limits created: l0, l1, l10, ") != std::string::npos);
+  CHECK(all.find(": new, rate 1/s") == std::string::npos);
   CHECK(all.find("n2 is dead") != std::string::npos);
+}
+
+TEST_CASE("the events of a large request say how many limits it created, changed and deleted") {
+  const auto event = [](const char* limit, const json& from, const json& to) {
+    return json{{"at_ms", 9000}, {"who", "bob"}, {"limit", limit}, {"from", from}, {"to", to}};
+  };
+  json blocked = event("users", nullptr, "blocked (abuse)");
+  blocked["key"] = "mallory";
+  const auto events =
+      grouped_events({event("d", "rate 1/s", nullptr), event("c", "rate 1/s", nullptr), blocked,
+                      event("b", "rate 1/s", "rate 2/s"), event("a", nullptr, "rate 1/s"),
+                      event("pinned", "pin 5 (test)", nullptr)});
+  REQUIRE(events.size() == 5);
+  CHECK(events[0] == blocked);
+  CHECK(events[1]["limit"] == "pinned");
+  CHECK(events[2]["summary"] == "1 limit changed: b");
+  CHECK(events[3]["summary"] == "1 limit created: a");
+  CHECK(events[4]["summary"] == "2 limits deleted: c, d");
+}
+
+TEST_CASE("CL.THROTTLE is a row among the limits, but not in the list of limits") {
+  json before = status(0, json::array());
+  json now = status(2000, json::array());
+  before["throttle"] = {{"name", "cl.throttle"}, {"buckets", {bucket("n1", 10, 0)}}};
+  now["throttle"] = {
+      {"name", "cl.throttle"}, {"buckets", {bucket("n1", 16, 8)}}, {"uncounted", {"n3"}}};
+  const json figures = top_figures(before, now, kHistory);
+  CHECK(figures["limits"].empty());
+  CHECK(figures["throttle"]["refused_per_s"] == 4.0);
+  const auto lines = top_lines(figures, {});
+  CHECK(lines[0].text.ends_with("broken, CL.THROTTLE refuses"));
+  CHECK(lines[4].text.starts_with("cl.throttle          4           3          7         -     -"));
+  CHECK(lines[5].text == "CL.THROTTLE is not counted on n3 (older program)");
+  CHECK_FALSE(top_figures(before, before, kHistory).contains("throttle"));
+}
+
+TEST_CASE("a narrow terminal shows whole columns only") {
+  CHECK(text({.columns = 72, .rows = 40})
+            .find("\nLIMIT  REFUSED/S  ADMITTED/S  OFFERED/S  PRESSURE   RATE  LENT/S\n"
+                  "full           5          10         15      150%  600/m     0.5\n") !=
+        std::string::npos);
 }
 
 TEST_CASE("a limit with slots in use is shown with them, and no line is about zero idle limits") {
