@@ -185,15 +185,7 @@ struct Override {
   author @10 :Text;
   reason @11 :Text;
   expiresMs @12 :Int64;
-  terms @13 :KeyTerms;  # of a key; null: none
-}
-
-# So many micro-tokens in so many nanoseconds; 0: the key is blocked.
-struct KeyTerms {
-  amount @0 :Int64;
-  period @1 :Int64;  # 0: it has the rate of its limit
-  burst @2 :Int64;
-  inFlight @3 :UInt32;
+  terms @13 :Common.KeyTerms;  # of a key; null: none
 }
 
 struct ClearOverride {

@@ -80,6 +80,8 @@ struct LimitSpec {
   inFlight @19 :UInt32;
   hold @20 :Int64 = 30000000000;
   adapt @21 :Adapt;  # null: none
+  plans @22 :List(Plan);
+  match @23 :Patterns;  # null: none
 
   struct Adapt {
     minSlots @0 :UInt32;
@@ -107,6 +109,41 @@ struct LimitSpec {
   struct Priority {
     name @0 :Text;
     reserved @1 :Int32;
+  }
+}
+
+# So many micro-tokens in so many nanoseconds; 0: the key is blocked.
+struct KeyTerms {
+  amount @0 :Int64;
+  period @1 :Int64;  # 0: it has the rate of its limit
+  burst @2 :Int64;
+  inFlight @3 :UInt32;
+  exempt @4 :Bool;
+  plan @5 :Text;  # null: none
+}
+
+struct Plan {
+  name @0 :Text;
+  terms @1 :KeyTerms;
+}
+
+# Each pattern names its terms by their position in `groups`.
+struct Patterns {
+  groups @0 :List(KeyTerms);
+  ranges @1 :List(Range);
+  prefixes @2 :List(Prefix);
+
+  struct Range {
+    high @0 :UInt64;  # an IPv4 address is in its upper half
+    low @1 :UInt64;
+    group @2 :UInt32;
+    length @3 :UInt8;
+    v6 @4 :Bool;
+  }
+
+  struct Prefix {
+    text @0 :Text;
+    group @1 :UInt32;
   }
 }
 

@@ -31,7 +31,7 @@ struct StateRecord {
 struct KeyRecord {
   id @0 :Common.LedgerId;
   key @1 :Text;
-  declared @2 :Commands.KeyTerms;  # null: none
+  declared @2 :Common.KeyTerms;  # null: none
   byHand @3 :Commands.Override;
   version @4 :UInt64;
 }

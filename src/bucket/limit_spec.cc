@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/int128.h"
+#include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
 #include "bucket/slot_spec.h"
 
@@ -152,6 +153,16 @@ std::vector<std::string> retired_settings(const LimitSpec& spec) {
 }
 
 Status validate(const KeyTerms& terms) {
+  if (terms.exempt && terms != KeyTerms{.exempt = true}) {
+    return Error{"exempt: expected no other terms beside it"};
+  }
+  if (!terms.plan.empty() && terms != KeyTerms{.plan = terms.plan}) {
+    return Error{"plan: expected no other terms beside it: the plan has them"};
+  }
+  if (terms.plan.size() > kPlanNameMax ||
+      !std::all_of(terms.plan.begin(), terms.plan.end(), is_name_char)) {
+    return Error{"plan: expected a name of 1 to 64 characters of A-Z a-z 0-9 . _ : / -"};
+  }
   if (terms.in_flight > kInFlightMax) {
     return Error{"in_flight: expected at most " + std::to_string(kInFlightMax)};
   }
@@ -182,6 +193,9 @@ Status validate(const LimitSpec& spec) {
   if (auto status = validate_sizing(spec); !status) {
     return status;
   }
+  if (auto status = validate_plans(spec); !status) {
+    return status;
+  }
   return validate_shares(spec);
 }
 
@@ -199,20 +213,8 @@ Status meaningful(const LimitSpec& spec) {
   if (!spec.per_key && spec.max_keys != LimitSpec().max_keys) {
     return Error{"max_keys: expected only with `per: key`: this limit has one bucket for all"};
   }
-  if (!spec.per_key && !spec.keys.empty()) {
-    return Error{"keys: expected only with `per: key`: this limit has one bucket for all"};
-  }
-  if (spec.keys.size() > kKeyTermsMax) {
-    return Error{"keys: expected at most " + std::to_string(kKeyTermsMax)};
-  }
-  for (const NamedKeyTerms& one : spec.keys) {
-    Status status = one.key.empty() || one.key.size() > kKeyMax
-                        ? Error{"expected a key of 1 to 1024 bytes"}
-                        : validate(one.terms);
-    status = status ? fits(one.terms, spec) : status;
-    if (!status) {
-      return Error{"keys: " + one.key + ": " + status.error().message};
-    }
+  if (auto status = meaningful_keys(spec); !status) {
+    return status;
   }
   if (spec.spread != Spread::kBySize && (spec.per_key || spec.mode == Mode::kStrict)) {
     return Error{

@@ -11,6 +11,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "base/tokens.h"
+#include "bucket/key_terms.h"
+#include "bucket/patterns.h"
 #include "bucket/window.h"
 
 namespace brigade::bucket {
@@ -57,34 +59,6 @@ struct QueueSpec {
   friend bool operator==(const QueueSpec&, const QueueSpec&) = default;
 };
 
-// A rate as its owner wrote it: so many tokens in this time.
-struct DeclaredRate {
-  base::Tokens amount;
-  base::Duration period{0};  // 0: not known
-  friend bool operator==(const DeclaredRate&, const DeclaredRate&) = default;
-};
-
-// What one key of a limit may spend, in place of its limit's rate and burst (protocol 4.9).
-struct KeyTerms {
-  DeclaredRate rate;            // an amount of 0: the key is blocked
-  base::Tokens burst;           // of a blocked key: 0
-  std::uint32_t in_flight = 0;  // 0: the limit's
-  // False: it sets only `in_flight`, and has its limit's rate and burst.
-  [[nodiscard]] bool sets_rate() const {
-    return in_flight == 0 || rate.period > base::Duration::zero();
-  }
-  [[nodiscard]] bool blocked() const { return sets_rate() && rate.amount == base::Tokens{}; }
-  friend bool operator==(const KeyTerms&, const KeyTerms&) = default;
-};
-struct NamedKeyTerms {
-  std::string key;
-  KeyTerms terms;
-  friend bool operator==(const NamedKeyTerms&, const NamedKeyTerms&) = default;
-};
-// So many keys of one limit may have terms of their own.
-constexpr std::size_t kKeyTermsMax = 10'000;
-constexpr std::size_t kKeyMax = 1024;  // bytes of such a key
-
 // `adapt`: the limit follows the service's load, from its declared value down to a floor. It moves
 // the slots of a limit that has some, and else the rate.
 struct AdaptSpec {
@@ -130,6 +104,9 @@ struct LimitSpec {
   std::uint32_t in_flight = 0;              // slots, of the limit or of each key; 0: none
   base::Duration hold = base::seconds(30);  // a slot that nobody settles ends at this age
   AdaptSpec adapt = {};
+  Plans plans = {};
+  Patterns match = {};
+  bool exempt = false;  // only in a key's policy (key_policy.h): never declared or sent
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }
@@ -146,7 +123,7 @@ struct LimitSpec {
   }
   [[nodiscard]] bool has_windows() const { return window != Window::kNone; }
   // Whether a key's owner needs the key's text, and not only its hash.
-  [[nodiscard]] bool needs_key_text() const { return per_key && has_windows(); }
+  [[nodiscard]] bool needs_key_text() const { return !match.empty() || (per_key && has_windows()); }
   // Of what has windows, which have no other rate.
   void set_quota(base::Tokens quota) {
     burst = quota;

@@ -211,22 +211,6 @@ void get(Reader from, node::LimitCredits& credits, Checks& checks) {
 
 // ---- what operators say, also of single keys ----
 template <class Builder>
-void put(EncodeOptions, Builder to, const bucket::KeyTerms& terms) {
-  to.setAmount(terms.rate.amount.micro());
-  to.setPeriod(terms.rate.period.count());
-  to.setBurst(terms.burst.micro());
-  to.setInFlight(terms.in_flight);
-}
-// Whether they make sense is for bucket::validate to say.
-template <class Reader>
-void get(Reader from, bucket::KeyTerms& terms, Checks& checks) {
-  terms = {
-      .rate = {.amount = checks.held(from.getAmount()), .period = checks.span(from.getPeriod())},
-      .burst = checks.held(from.getBurst()),
-      .in_flight = from.getInFlight()};
-}
-
-template <class Builder>
 void put(EncodeOptions options, Builder to, const node::OverrideRule& rule) {
   to.setHasPin(rule.pin.has_value());
   to.setHasMin(rule.min.has_value());

@@ -8,6 +8,7 @@
 #include "bucket/limit_spec.h"
 #include "node/types/rights.h"
 #include "wire/envelope.h"
+#include "wire/terms_fields.h"
 
 namespace brigade::wire {
 
@@ -172,6 +173,12 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   if (spec.adapt != bucket::AdaptSpec()) {
     put(options, to.initAdapt(), spec.adapt);
   }
+  if (!spec.plans.empty()) {
+    put_each(options, to.initPlans(size_of(spec.plans.list())), spec.plans.list());
+  }
+  if (!spec.match.empty()) {
+    put(options, to.initMatch(), spec.match);
+  }
 }
 template <class Reader>
 void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
@@ -202,6 +209,12 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.in_flight = from.getInFlight();
   spec.hold = checks.span(from.getHold());
   get(from.getAdapt(), spec.adapt, checks);
+  std::vector<bucket::Plan> plans;
+  get_each(from.getPlans(), plans, checks);
+  spec.plans = bucket::Plans(std::move(plans));
+  if (from.hasMatch()) {
+    get(from.getMatch(), spec.match, checks);
+  }
 }
 
 template <class Builder>

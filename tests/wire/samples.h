@@ -230,9 +230,26 @@ class Sampler {
     pool.size = rng_.chance(1, 2) ? -pool.size : pool.size;
     value = node::Ledger(make<base::Rate>(), make<base::Tokens>(), pool, std::move(shares));
   }
+  void fill(bucket::Plans& value) { value = bucket::Plans(make<std::vector<bucket::Plan>>()); }
+  void fill(bucket::Patterns& value) {
+    const auto groups = make<std::vector<bucket::KeyTerms>>();
+    std::vector<bucket::Pattern> patterns(groups.empty() ? 0 : rng_.below(5));
+    for (bucket::Pattern& one : patterns) {
+      one.group = static_cast<std::uint32_t>(rng_.below(groups.size()));
+      if (rng_.chance(1, 3)) {
+        fill(one.prefix);
+        continue;
+      }
+      one.range = {.v6 = rng_.chance(1, 2), .high = rng_.next(), .low = rng_.next()};
+      one.range.length = static_cast<std::uint8_t>(rng_.below(one.range.width() + 1));
+      one.range = one.range.network();
+    }
+    value = bucket::Patterns(std::move(patterns), groups);
+  }
   void fill(bucket::LimitSpec& value) {
     fill_fields(value);
     value.keys.clear();  // never sent
+    value.exempt = false;
     if (value.declared.period > base::Duration::zero()) {
       value.set_rate(value.declared);
     }

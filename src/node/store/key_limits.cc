@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/hex.h"
+#include "bucket/key_policy.h"
 
 namespace brigade::node {
 namespace {
@@ -12,21 +13,8 @@ constexpr int kHashDigits = 16;
 constexpr std::size_t kSuffix = 1 + 2 * kHashDigits;
 
 bucket::LimitSpec policy_of(const KeyRecord& record, const bucket::LimitSpec& limit) {
-  const bucket::KeyTerms& terms = *record.in_force();
-  bucket::LimitSpec policy = limit;
+  bucket::LimitSpec policy = bucket::policy_for(*record.in_force(), limit);
   policy.name = KeyLimits::name_of(record.id);
-  if (limit.has_slots() && terms.in_flight > 0) {
-    policy.in_flight = terms.in_flight;
-  }
-  if (!terms.sets_rate()) {
-    return policy;
-  }
-  policy.set_rate(terms.rate);
-  // Without a burst it would have only slots, and would not be blocked.
-  policy.burst = terms.blocked() ? std::max(limit.burst, Tokens::whole(1)) : terms.burst;
-  if (policy.has_windows() && !terms.blocked()) {
-    policy.set_quota(terms.burst);
-  }
   return policy;
 }
 

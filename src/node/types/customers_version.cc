@@ -7,6 +7,23 @@
 namespace brigade::node {
 namespace {
 
+bool terms_need_customers_version(const bucket::KeyTerms& terms) {
+  return terms.exempt || !terms.plan.empty();
+}
+
+bool has_plans_or_patterns(const Configure& change) {
+  const auto of_key = [](const auto& one) { return terms_need_customers_version(one.terms); };
+  const auto of_limit = [&](const bucket::LimitSpec& spec) {
+    return !spec.plans.empty() || !spec.match.empty() ||
+           std::any_of(spec.keys.begin(), spec.keys.end(), of_key);
+  };
+  const auto of_change = [](const KeyChange& one) {
+    return one.rule.terms && terms_need_customers_version(*one.rule.terms);
+  };
+  return std::any_of(change.limits.begin(), change.limits.end(), of_limit) ||
+         std::any_of(change.keys.begin(), change.keys.end(), of_change);
+}
+
 bool limit_needs_customers_version(const bucket::LimitSpec& /*spec*/) {
   return false;
 }
@@ -15,7 +32,8 @@ bool limit_needs_customers_version(const bucket::LimitSpec& /*spec*/) {
 
 bool needs_customers_version(const Command& command) {
   if (const auto* change = std::get_if<Configure>(&command)) {
-    return std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);
+    return has_plans_or_patterns(*change) ||
+           std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);
   }
   return false;
 }
