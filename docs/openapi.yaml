@@ -143,6 +143,8 @@ paths:
             RateLimit: {$ref: "#/components/headers/RateLimit"}
             RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
             Retry-After: {$ref: "#/components/headers/Retry-After"}
+            Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
+            Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
         "429":
           description: Refused.
           content:
@@ -152,6 +154,8 @@ paths:
             RateLimit: {$ref: "#/components/headers/RateLimit"}
             RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
             Retry-After: {$ref: "#/components/headers/Retry-After"}
+            Brigade-Limit: {$ref: "#/components/headers/Brigade-Limit"}
+            Brigade-Reason: {$ref: "#/components/headers/Brigade-Reason"}
         "503":
           description: No decision, if `undecided=503`.
           content:
@@ -986,6 +990,12 @@ components:
     Retry-After:
       description: Seconds to wait before a retry. Absent if no wait would help.
       schema: {type: integer, minimum: 0}
+    Brigade-Limit:
+      description: The limit that refused.
+      schema: {type: string}
+    Brigade-Reason:
+      description: Why it refused.
+      schema: {$ref: "#/components/schemas/Reason"}
     Brigade-Decision:
       description: "`shadow` if only shadow mode admitted the request, `none` if there was no decision."
       schema: {type: string, enum: [shadow, none]}
@@ -1099,6 +1109,10 @@ components:
       type: integer
       format: int64
       minimum: -2
+    Reason:
+      description: Why a limit refused, or would have refused if it were not in shadow mode.
+      type: string
+      enum: [empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full, unavailable]
     Decision:
       type: object
       required: [admitted, remaining, retry_after_ms, source, reservation]
@@ -1108,6 +1122,7 @@ components:
         retry_after_ms: {$ref: "#/components/schemas/RetryAfterMs"}
         source: {$ref: "#/components/schemas/Source"}
         reservation: {type: string, nullable: true, description: The id to settle.}
+        reason: {$ref: "#/components/schemas/Reason"}
         overdraft: {type: number, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
         report: {type: boolean, description: Only in an admission by a limit whose rate adapts. Report how the request ends.}
         refused_by: {type: string, nullable: true, description: Only with `all`. The refusing limit with the longest wait.}
@@ -1125,6 +1140,7 @@ components:
         retry_after_ms: {$ref: "#/components/schemas/RetryAfterMs"}
         source: {$ref: "#/components/schemas/Source"}
         reservation: {type: string, nullable: true}
+        reason: {$ref: "#/components/schemas/Reason"}
         report: {type: boolean}
     ReportRequest:
       type: object

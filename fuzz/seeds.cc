@@ -195,7 +195,7 @@ void texts(const std::string& root) {
   for (const char* command :
        {"PING\r\n", "*1\r\n$4\r\nPING\r\n", "HELLO 3\r\nINFO\r\n",
         "*5\r\n$11\r\nCL.THROTTLE\r\n$1\r\na\r\n$2\r\n15\r\n$2\r\n30\r\n$2\r\n60\r\n",
-        "BRIGADE.ACQUIRE api KEY k COST 2.5 WAIT 10 PRIORITY c RESERVE ID i\r\n",
+        "BRIGADE.ACQUIRE api KEY k COST 2.5 WAIT 10 PRIORITY c RESERVE ID i REASON\r\n",
         "BRIGADE.SETTLE 1-2-3 4 OUTCOME ok\r\nBRIGADE.PEEK api\r\nQUIT\r\n"}) {
     resp.add("7" + std::string(command));
   }

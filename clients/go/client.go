@@ -42,6 +42,9 @@ type Decision struct {
 	Reservation  string `json:"reservation"`    // empty: none
 	Node         string `json:"node"`           // HOST:PORT of the node that decided
 	WantsReport  bool   `json:"-"`              // the limit's rate follows the outcomes of requests: see Begin
+
+	// With Options.Reasons: why it was refused, such as empty, blocked, banned or too_costly.
+	Reason string `json:"reason,omitempty"`
 }
 
 // Settlement is the answer to Settle.
@@ -72,6 +75,7 @@ type Options struct {
 	Undecided Undecided
 	Token     string      // sent as AUTH
 	TLS       *tls.Config // nil: in the clear
+	Reasons   bool        // Acquire and Peek ask why a request was refused; nodes of earlier releases reject that
 }
 
 // Request says more about what is wanted of a limit.
@@ -149,13 +153,21 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, opt
 	if request.Charge && timeout < charging {
 		timeout = charging // whoever is asked second charges it as well
 	}
-	return c.decide(ctx, limit, request.Key, words, acquired, timeout, time.Duration(request.WaitMs)*time.Millisecond)
+	return c.decide(ctx, limit, request.Key, c.withReason(words), acquired, timeout, time.Duration(request.WaitMs)*time.Millisecond)
 }
 
 // Peek says what Acquire would say, and takes nothing. Of a spread limit it says whether the asked
 // node has enough without loans.
 func (c *Client) Peek(ctx context.Context, limit string, request Request) (Decision, error) {
-	return c.decide(ctx, limit, request.Key, append([]string{"BRIGADE.PEEK", limit}, request.options()...), acquired, c.timeout(), 0)
+	words := append([]string{"BRIGADE.PEEK", limit}, request.options()...)
+	return c.decide(ctx, limit, request.Key, c.withReason(words), acquired, c.timeout(), 0)
+}
+
+func (c *Client) withReason(words []string) []string {
+	if c.options.Reasons {
+		return append(words, "REASON")
+	}
+	return words
 }
 
 // Throttle asks a bucket of maxBurst + 1 tokens for the key, count more in period seconds; nothing has to be declared.
@@ -360,8 +372,12 @@ func (r Request) options() []string {
 
 func acquired(answer []any) Decision {
 	reservation, _ := answer[4].(string)
+	reason := ""
+	if len(answer) > 7 {
+		reason, _ = answer[7].(string)
+	}
 	return Decision{Admitted: answer[0] == 1, Remaining: answer[1].(int), RetryAfterMs: answer[2].(int), ResetAfterMs: -1,
-		Source: answer[3].(string), Reservation: reservation, WantsReport: len(answer) > 6 && answer[6] == "report"}
+		Source: answer[3].(string), Reservation: reservation, WantsReport: len(answer) > 6 && answer[6] == "report", Reason: reason}
 }
 
 func throttled(answer []any) Decision {

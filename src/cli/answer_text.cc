@@ -2,6 +2,8 @@
 
 #include <array>
 #include <ctime>
+#include <string_view>
+#include <utility>
 
 #include "cli/flags.h"
 #include "cli/table.h"
@@ -42,7 +44,8 @@ std::string expiry_text(const json& override_, double now_ms) {
   return expires_ms <= now_ms ? "expired" : "in " + span_text((expires_ms - now_ms) / 1000);
 }
 
-// As this machine's clock shows it.
+}  // namespace
+
 std::string time_text(double ms) {
   const auto seconds = static_cast<std::time_t>(ms / 1000);
   std::tm local{};
@@ -51,15 +54,38 @@ std::string time_text(double ms) {
   return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &local)};
 }
 
-}  // namespace
+std::string reason_text(const std::string& reason) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kTexts{{
+      {"empty", "too few tokens"},
+      {"blocked", "blocked (its rate is 0)"},
+      {"banned", "banned (it was refused too often)"},
+      {"too_costly", "too costly (the cost is more than the bucket can hold)"},
+      {"no_slot", "no free slot"},
+      {"too_many_keys", "too many keys (max_keys is reached)"},
+      {"queue_full", "too many requests wait"},
+      {"unavailable", "no node could decide"},
+  }};
+  for (const auto& [name, text] : kTexts) {
+    if (name == reason) {
+      return std::string(text);
+    }
+  }
+  return printable(reason);
+}
 
 Outcome acquire_outcome(const json& answer) {
   const bool admitted = flag_at(answer, "admitted");
   Outcome outcome{.exit_code = admitted ? kOk : kNegative};
+  const std::string reason = text_at(answer, "reason");
   if (admitted) {
     outcome.out = "admitted";
   } else if (number_at(answer, "retry_after_ms") <= -2) {
-    outcome.out = "refused for good: the limit or key is blocked, or the cost exceeds the burst";
+    outcome.out = "refused for good: " +
+                  (reason.empty() ? "the limit or key is blocked, or the cost exceeds the burst"
+                                  : reason_text(reason));
+  } else if (!reason.empty() && reason != "empty") {
+    outcome.out = "refused: " + reason_text(reason) + ", retry after " +
+                  milliseconds_text(number_at(answer, "retry_after_ms"));
   } else {
     const bool charged = at(answer, "overdraft").is_number();
     outcome.out =

@@ -111,6 +111,14 @@ std::vector<Header> headers_of(const DescriptorStatus& status, const RateLimitOp
   return headers;
 }
 
+// An empty bucket adds no header: that refusal stays the one that envoyproxy/ratelimit gives.
+void add_reason(const CallPart& refusing, std::vector<Header>& headers) {
+  const node::Reason reason = refusing.decision ? refusing.decision->why() : node::Reason::kBlocked;
+  if (reason != node::Reason::kEmpty && reason != node::Reason::kNone) {
+    headers.push_back({.name = "Brigade-Reason", .value = std::string(to_text(reason))});
+  }
+}
+
 }  // namespace
 
 RateLimitResponse response_of(std::span<const CallPart> parts, const RateLimitOptions& options) {
@@ -128,6 +136,10 @@ RateLimitResponse response_of(std::span<const CallPart> parts, const RateLimitOp
       refusing != nullptr ? refusing : tightest_status(response.statuses);
   if (told != nullptr && !options.headers[0].empty()) {
     response.headers = headers_of(*told, options);
+  }
+  if (response.code == Code::kOverLimit) {
+    add_reason(parts[static_cast<std::size_t>(refusing - response.statuses.data())],
+               response.headers);
   }
   return response;
 }

@@ -97,6 +97,10 @@ TEST_CASE("a refusal is exit code 1 with either output, and says when to come ba
   CHECK(outcome_of(call, reply, true).out == reply.body + "\n");
   const Outcome never = acquire_outcome(json::parse(R"({"admitted":false,"retry_after_ms":-2})"));
   CHECK(never.out.starts_with("refused for good"));
+  CHECK(acquire_outcome({{"retry_after_ms", -2}, {"reason", "too_costly"}})
+            .out.starts_with("refused for good: too costly"));
+  CHECK(acquire_outcome({{"retry_after_ms", 1500}, {"reason", "banned"}})
+            .out.starts_with("refused: banned (it was refused too often), retry after 1.5s"));
 }
 
 TEST_CASE("a refusal in spite of --wait says what the limit allows") {

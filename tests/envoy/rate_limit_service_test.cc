@@ -374,6 +374,19 @@ TEST_CASE("headers tell the tightest limit when they are asked for") {
   CHECK(asking.last.headers[1].value == "1");
 }
 
+TEST_CASE("a refusal has a header with its reason, unless the bucket is merely empty") {
+  Asking asking;
+  asking.ask({Asking::one("two"), Asking::one("closed")});
+  REQUIRE(asking.last.headers.size() == 1);
+  CHECK(asking.last.headers[0].name == "Brigade-Reason");
+  CHECK(asking.last.headers[0].value == "blocked");
+  asking.ask({Asking::one("two", 3)});
+  CHECK(asking.last.headers.at(0).value == "too_costly");
+  asking.ask({Asking::one("two", 2)});
+  CHECK(asking.ask({Asking::one("two")}).starts_with("OVER"));
+  CHECK(asking.last.headers.empty());
+}
+
 TEST_CASE("metrics have the reference's names and the rules' labels") {
   Asking asking;
   asking.ask({Asking::one("three", 2)});

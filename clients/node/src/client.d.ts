@@ -6,6 +6,7 @@ export interface Options {
   token?: string;
   tls?: ConnectionOptions;
   routeKeys?: boolean;
+  reasons?: boolean;
 }
 
 export interface Decision {
@@ -18,6 +19,7 @@ export interface Decision {
   reservation: string | null;
   node: string | null;
   wantsReport?: boolean;
+  reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable';
 }
 
 export interface Settlement {

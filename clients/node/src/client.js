@@ -23,18 +23,21 @@ class RequestError extends Error {
 
 class Client {
   #routes; // undefined: every request goes to the first node that works
+  #reason; // the words that ask for the reason of a refusal, if any
   #reports = new Reports((words) => this.#report(words));
 
   // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
   // 'refuse' when no node decides. `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
-  // `routeKeys`: whether a key is sent to the one of `nodes` that owns it.
-  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true} = {}) {
+  // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
+  // request was refused; nodes of earlier releases reject that.
+  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true, reasons = false} = {}) {
     if (!['admit', 'refuse'].includes(undecided)) {
       throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
     }
     this.nodes = shuffled((Array.isArray(nodes) ? nodes : nodes.split(',')).map((address) => new Node(address)));
     if (routeKeys && this.nodes.length > 1) this.#routes = new Routes(this.nodes);
+    this.#reason = reasons ? ['REASON'] : [];
     this.timeoutMs = timeoutMs;
     this.admitUndecided = undecided === 'admit';
     this.connecting = {token, tls};
@@ -47,7 +50,7 @@ class Client {
   // already, and are taken below zero, too.
   async acquire(limit, {key, cost = 1, waitMs = 0, priority, reserve = false, id, charge = false} = {}) {
     const bucket = keyWord(key ?? '');
-    const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id)];
+    const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     // Whoever is asked second charges it as well.
@@ -58,7 +61,7 @@ class Client {
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
   async peek(limit, {key, cost = 1, priority} = {}) {
     const bucket = keyWord(key ?? '');
-    return this.#decide(limit, bucket, ['BRIGADE.PEEK', limit, ...options(bucket, cost, priority)], acquired);
+    return this.#decide(limit, bucket, ['BRIGADE.PEEK', limit, ...options(bucket, cost, priority), ...this.#reason], acquired);
   }
 
   // A bucket of maxBurst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared.
@@ -193,8 +196,9 @@ function options(key, cost, priority, id) {
   return words;
 }
 
-function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants], node) {
+function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason], node) {
   const decision = {decided: true, admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation, node};
+  if (reason) decision.reason = reason;
   return wants === 'report' ? {...decision, wantsReport: true} : decision;
 }
 

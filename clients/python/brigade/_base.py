@@ -40,6 +40,8 @@ class Decision:
     reservation: typing.Optional[str] = None
     node: typing.Optional[str] = None  # HOST:PORT of the node that decided
     wants_report: bool = dataclasses.field(default=False, repr=False)  # the limit's rate follows the outcomes of requests
+    # With the option `reasons`: why it was refused, such as "empty", "blocked", "banned" or "too_costly"
+    reason: typing.Optional[str] = dataclasses.field(default=None, repr=False)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -87,9 +89,10 @@ class BaseClient:
     """`nodes`: the addresses that the nodes have for --redis, as a list or with commas; the order is each client's own,
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
     "refuse" when no node decides. `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
-    in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it."""
+    in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
+    ask why a request was refused; nodes of earlier releases reject that."""
 
-    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True):
+    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False):
         if undecided not in ("admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
         addresses = nodes.split(",") if isinstance(nodes, str) else nodes
@@ -101,6 +104,7 @@ class BaseClient:
         self._admit_undecided = undecided == "admit"
         self._token = token
         self._tls = tls
+        self._reason = ["REASON"] if reasons else []
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
 
@@ -109,7 +113,7 @@ class BaseClient:
         used already, and are taken below zero, too."""
         key = _optional_key(key)
         words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
-        words += ["RESERVE"] * reserve + ["CHARGE"] * charge
+        words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         # Whoever is asked second charges it as well.
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
         return self._run(self._decide(limit, key, words, _acquired, wait_ms / 1000, timeout))
@@ -117,7 +121,8 @@ class BaseClient:
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
         key = _optional_key(key)
-        return self._run(self._decide(limit, key, ["BRIGADE.PEEK", limit, *_options(key, cost, priority)], _acquired))
+        words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
+        return self._run(self._decide(limit, key, words, _acquired))
 
     def throttle(self, key, max_burst, count, period, quantity=1):
         """A bucket of max_burst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared."""
@@ -267,7 +272,8 @@ def forbids_key(error):
 
 def _acquired(answer, node):
     admitted, remaining, retry_after_ms, source, reservation = answer[:5]
-    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, answer[6:7] == ["report"])
+    reason = answer[7] if len(answer) > 7 else None
+    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, answer[6:7] == ["report"], reason)
 
 
 def _throttled(answer, node):

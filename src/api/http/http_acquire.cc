@@ -108,6 +108,19 @@ void append_decision(std::string& out, const Decision& decision, std::uint64_t u
   }
 }
 
+// The reason of the limit whose verdict it is.
+node::Reason reason_of(const Decision& decision) {
+  const std::size_t limit = retry_of(decision).limit;
+  return (is_refusal(decision) && limit < decision.each.size() ? decision.each[limit] : decision)
+      .why();
+}
+
+void append_reason(std::string& out, node::Reason reason) {
+  if (reason != node::Reason::kNone) {
+    out.append(R"(,"reason":")").append(to_text(reason)).append("\"");
+  }
+}
+
 // "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
 // `t` is at most `latest_s`.
 void append_headers(std::string& policy, std::string& state, const std::string& limit,
@@ -253,6 +266,14 @@ void add_limit_headers(HttpResponse& response, std::span<const std::string> limi
   }
 }
 
+void add_refusal_headers(HttpResponse& response, std::span<const std::string> limits,
+                         const Decision& decision) {
+  if (!limits.empty() && is_refusal(decision)) {
+    response.headers.emplace_back("Brigade-Limit", limits[decisive(limits, decision)]);
+    response.headers.emplace_back("Brigade-Reason", to_text(reason_of(decision)));
+  }
+}
+
 std::optional<DecisionError> decision_error(std::span<const std::string> limits,
                                             const Decision& decision) {
   return decision.admitted() || is_refusal(decision)
@@ -273,6 +294,7 @@ HttpResponse acquire_response(std::span<const std::string> limits, bool all,
   // What was charged must not be sent again, as clients do after a 429.
   HttpResponse response{.status = decision.admitted() || decision.overdraft ? 200 : 429};
   append_decision(response.body, decision, user);
+  append_reason(response.body, reason_of(decision));
   if (all) {
     response.body += R"(,"refused_by":)";
     if (decision.admitted()) {
@@ -283,7 +305,9 @@ HttpResponse acquire_response(std::span<const std::string> limits, bool all,
     response.body += R"(,"results":[)";
     for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
       response.body += i == 0 ? "" : ",";
-      append_decision(response.body, decision.each[i], user);
+      const Decision& one = decision.each[i];
+      append_decision(response.body, one, user);
+      append_reason(response.body, one.had_enough() ? node::Reason::kNone : one.why());
       response.body += R"(,"limit":)";
       append_json_string(response.body, limits[i]);
       response.body += '}';

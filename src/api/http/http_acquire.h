@@ -53,6 +53,9 @@ std::optional<DecisionError> decision_error(std::span<const std::string> limits,
 // RateLimit, RateLimit-Policy and Retry-After.
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
                        const node::Decision& decision);
+// Brigade-Limit and Brigade-Reason: which limit refused, and why. Nothing if none did.
+void add_refusal_headers(HttpResponse& response, std::span<const std::string> limits,
+                         const node::Decision& decision);
 
 // The answer to an acquire of `limits` (names in request order). RateLimit and RateLimit-Policy are
 // those of draft-ietf-httpapi-ratelimit-headers-09; seconds are rounded up.

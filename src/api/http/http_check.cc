@@ -244,6 +244,7 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
     response.headers.emplace_back("Brigade-Decision", "shadow");
   }
   add_limit_headers(response, limits, decision);
+  add_refusal_headers(response, limits, decision);
   return response;
 }
 

@@ -14,9 +14,9 @@ namespace {
 using base::Tokens;
 
 // Those from kTakes on mean something only when tokens are taken.
-enum class Option : std::uint8_t { kKey, kCost, kPriority, kWait, kReserve, kId, kCharge };
-constexpr std::array<std::string_view, 7> kOptions{"KEY",     "COST", "PRIORITY", "WAIT",
-                                                   "RESERVE", "ID",   "CHARGE"};
+enum class Option : std::uint8_t { kKey, kCost, kPriority, kReason, kWait, kReserve, kId, kCharge };
+constexpr std::array<std::string_view, 8> kOptions{"KEY",  "COST",    "PRIORITY", "REASON",
+                                                   "WAIT", "RESERVE", "ID",       "CHARGE"};
 constexpr Option kTakes = Option::kWait;
 
 std::optional<Option> option_named(std::string_view word) {
@@ -45,6 +45,8 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
       return nullptr;
     case Option::kCharge:
       request.charge = true;
+      return nullptr;
+    case Option::kReason:
       return nullptr;
     case Option::kCost:
       return to_tokens(value, request.cost)
@@ -104,13 +106,13 @@ bool to_tokens(std::string_view text, Tokens& out) {
 }
 
 const char* acquire_form(bool peek) {
-  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c]"
+  return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON]"
               : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [PRIORITY c] [RESERVE] [ID id] "
-                "[CHARGE]";
+                "[CHARGE] [REASON]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
-                                        node::AcquireRequest& request) {
+                                        node::AcquireRequest& request, bool& with_reason) {
   constexpr std::size_t kShown = 64;
   unsigned seen = 0;
   for (std::size_t i = 0; i < words.size(); ++i) {
@@ -130,7 +132,8 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
              acquire_form(request.peek);
     }
     std::string_view value;
-    if (*option != Option::kReserve && *option != Option::kCharge) {
+    with_reason = with_reason || *option == Option::kReason;
+    if (*option != Option::kReserve && *option != Option::kCharge && *option != Option::kReason) {
       if (++i == words.size()) {
         return name + ": expected a value after it";
       }

@@ -28,8 +28,10 @@ inline constexpr const char* kChargeAlone =
 [[nodiscard]] const char* acquire_form(bool peek);
 // Reads what stands behind the limit's name; answers the first thing that is wrong. Requires:
 // request.peek says which command it is. The views of the request are those of the words.
+// `with_reason` is set if the option REASON is among them.
 [[nodiscard]] std::optional<std::string> read_options(std::span<const std::string_view> words,
-                                                      node::AcquireRequest& request);
+                                                      node::AcquireRequest& request,
+                                                      bool& with_reason);
 
 // Reads what follows BRIGADE.SETTLE; answers the first thing that is wrong.
 [[nodiscard]] std::optional<std::string> read_settlement(std::span<const std::string_view> words,

@@ -97,7 +97,8 @@ void RedisSession::acquire(bool peek) {
     return;
   }
   request.limit = args_[1];
-  if (const auto wrong = read_options(std::span(args_).subspan(2), request)) {
+  bool with_reason = false;
+  if (const auto wrong = read_options(std::span(args_).subspan(2), request, with_reason)) {
     add_error("ERR " + *wrong);
     return;
   }
@@ -113,9 +114,12 @@ void RedisSession::acquire(bool peek) {
   }
   const std::uint64_t token = next_token_++;
   if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
-    reply_acquire(*decision, caller_.number());
+    reply_acquire(*decision, caller_.number(), with_reason);
   } else {
-    await({.token = token, .shape = Shape::kAcquire, .user = caller_.number()});
+    await({.token = token,
+           .shape = Shape::kAcquire,
+           .user = caller_.number(),
+           .with_reason = with_reason});
   }
 }
 
@@ -168,12 +172,17 @@ void RedisSession::reply_throttle(const node::Decision& decision, const Refill& 
                decision.refused() ? wait_seconds(decision.retry_after) : -1, seconds_up(full)});
 }
 
-void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t user) {
+void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t user,
+                                 bool with_reason) {
   if (const char* refusal = refusal_text(decision.verdict)) {
     add_error(refusal);
     return;
   }
-  add(decision.wants_report ? "*7\r\n" : decision.overdraft ? "*6\r\n" : "*5\r\n");
+  // Clients may depend on the number of elements, so only those that ask get the reason.
+  add(with_reason             ? "*8\r\n"
+      : decision.wants_report ? "*7\r\n"
+      : decision.overdraft    ? "*6\r\n"
+                              : "*5\r\n");
   add_number(decision.admitted() ? 1 : 0);
   add_number(std::max<std::int64_t>(0, decision.remaining.floor()));
   if (decision.admitted()) {
@@ -191,9 +200,17 @@ void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t u
   }
   if (decision.overdraft) {
     add_number(decision.overdraft->floor());
-  } else if (decision.wants_report) {  // such a limit takes no charges
+  } else if (decision.wants_report || with_reason) {
     add_null();
+  }
+  if (decision.wants_report) {
     add_bulk("report");
+  } else if (with_reason) {
+    add_null();
+  }
+  if (with_reason) {
+    const std::string_view reason = to_text(decision.why());
+    reason.empty() ? add_null() : add_bulk(reason);
   }
 }
 

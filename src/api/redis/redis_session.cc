@@ -293,7 +293,7 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
     if (command.shape == Shape::kThrottle) {
       reply_throttle(decision, command.refill);
     } else {
-      reply_acquire(decision, command.user);
+      reply_acquire(decision, command.user, command.with_reason);
     }
   });
 }

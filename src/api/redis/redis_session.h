@@ -80,8 +80,9 @@ class RedisSession final : public DecisionReceiver {
   struct Awaited {
     std::uint64_t token = 0;
     Shape shape = Shape::kThrottle;
-    Refill refill = {};      // of kThrottle
-    std::uint64_t user = 0;  // whose kAcquire's reservation is
+    Refill refill = {};        // of kThrottle
+    std::uint64_t user = 0;    // whose kAcquire's reservation is
+    bool with_reason = false;  // of kAcquire
     bool resp3 = false;
     bool answered = false;
     std::string answer = {};
@@ -120,7 +121,7 @@ class RedisSession final : public DecisionReceiver {
   void report();
   void execute_in_transaction(std::string_view name);
   void reply_throttle(const node::Decision& decision, const Refill& refill);
-  void reply_acquire(const node::Decision& decision, std::uint64_t user);
+  void reply_acquire(const node::Decision& decision, std::uint64_t user, bool with_reason);
   void reply_settle(const node::SettleReply& settled);
 
   void add(std::string_view text) { *out_ += text; }

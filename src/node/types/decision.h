@@ -121,6 +121,10 @@ struct Decision {
   [[nodiscard]] bool refused() const {
     return verdict == Verdict::kRefused || verdict == Verdict::kTooManyKeys;
   }
+  // Of an element of `each` in a refusal: this limit is not one that refused.
+  [[nodiscard]] bool had_enough() const {
+    return verdict == Verdict::kRefused && retry_after == Duration::zero();
+  }
   // Why it was refused, or why a shadow limit would have refused it. Otherwise kNone.
   [[nodiscard]] Reason why() const;
   // Until the limit is full again if nothing more is taken, as far as this node can tell, likewise.

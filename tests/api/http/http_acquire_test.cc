@@ -160,6 +160,29 @@ TEST_CASE("a new key that finds no room is refused, whatever the client does whe
   CHECK(header(response, "Retry-After") == "1");
 }
 
+TEST_CASE("a refusal has the reason of the limit that it names, and an admission has none") {
+  Decision blocked = of_limit(Verdict::kNever);
+  blocked.rate = {};
+  CHECK(json::parse(answer(blocked).body)["reason"] == "blocked");
+  CHECK(json::parse(answer(of_limit(Verdict::kNever)).body)["reason"] == "too_costly");
+  CHECK_FALSE(json::parse(answer(of_limit(Verdict::kAdmitted)).body).contains("reason"));
+
+  Decision all = of_limit(Verdict::kRefused);
+  all.retry_after = base::seconds(1);
+  all.each = {all, of_limit(Verdict::kRefused), blocked};
+  const std::vector<std::string> limits{"short", "enough", "closed"};
+  const json body = json::parse(answer(all, limits, true).body);
+  CHECK(body["refused_by"] == "closed");
+  CHECK(body["reason"] == "blocked");
+  CHECK(body["results"][0]["reason"] == "empty");
+  CHECK_FALSE(body["results"][1].contains("reason"));
+
+  HttpResponse checked;
+  add_refusal_headers(checked, limits, all);
+  CHECK(header(checked, "Brigade-Limit") == "closed");
+  CHECK(header(checked, "Brigade-Reason") == "blocked");
+}
+
 TEST_CASE("a refusal that could end at once still says to wait") {
   CHECK(json::parse(answer(of_limit(Verdict::kRefused)).body)["retry_after_ms"] == 1);
 }

@@ -42,6 +42,21 @@ TEST_CASE("five values: admitted, remaining, milliseconds, source, reservation")
         "*5\r\n:0\r\n:0\r\n:-2\r\n$4\r\nhome\r\n$-1\r\n");
 }
 
+TEST_CASE("with REASON the reply has eight values, also when it comes later") {
+  Asking asking;
+  asking.service.next = Decision{.verdict = Verdict::kNever};
+  CHECK(asking.say("BRIGADE.PEEK api reason KEY ann") ==
+        "*8\r\n:0\r\n:0\r\n:-2\r\n$5\r\nlocal\r\n$-1\r\n$-1\r\n$-1\r\n$7\r\nblocked\r\n");
+  asking.service.next = Decision{.verdict = Verdict::kAdmitted, .wants_report = true};
+  CHECK(asking.say("BRIGADE.ACQUIRE api REASON") ==
+        "*8\r\n:1\r\n:0\r\n:-1\r\n$5\r\nlocal\r\n$-1\r\n$-1\r\n$6\r\nreport\r\n$-1\r\n");
+  asking.service.next.reset();
+  CHECK(asking.say("BRIGADE.ACQUIRE api REASON").empty());
+  const ScriptedService::Waiting parked = asking.service.parked.at(0);
+  parked.receiver->decided(parked.token, {.reason = node::Reason::kBanned});
+  CHECK(asking.session.output().ends_with("$-1\r\n$6\r\nbanned\r\n"));
+}
+
 TEST_CASE("a charge has a sixth value: what was not charged") {
   CHECK(answer({.verdict = Verdict::kRefused,
                 .remaining = Tokens::whole(-5),
@@ -75,7 +90,7 @@ TEST_CASE("each wrong option is told, with what was expected, and nobody is aske
   CHECK(asking.say("BRIGADE.PEEK api COST 1 RESERVE") ==
         "-ERR RESERVE is not valid for a peek, which takes nothing; expected BRIGADE.PEEK limit "
         "[KEY k] "
-        "[COST n] [PRIORITY c]\r\n");
+        "[COST n] [PRIORITY c] [REASON]\r\n");
   CHECK(asking.say("BRIGADE.PEEK api WAIT 5").starts_with("-ERR WAIT is not valid for a peek"));
   CHECK(asking.say("BRIGADE.PEEK").starts_with("-ERR expected BRIGADE.PEEK limit [KEY k]"));
   CHECK(asking.say("BRIGADE.ACQUIRE").starts_with("-ERR expected BRIGADE.ACQUIRE limit [KEY k]"));

@@ -45,6 +45,7 @@ type call struct {
 	Keys      []string `json:"keys"`
 	Peek      bool     `json:"peek"`
 	RouteKeys *bool    `json:"route_keys"`
+	Reasons   bool     `json:"reasons"`
 }
 
 var (
@@ -62,7 +63,7 @@ func open(c call) (any, error) {
 		}
 		nodes = strings.Join(addresses, ",")
 	}
-	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token}
+	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons}
 	if c.Undecided == "refuse" {
 		options.Undecided = brigade.Refuse
 	}
