@@ -1,0 +1,27 @@
+// `ban`: a key that is refused too often is refused for a fixed time (protocol 12).
+#pragma once
+
+#include <cstdint>
+
+#include "base/result.h"
+#include "base/time.h"
+
+namespace brigade::bucket {
+
+constexpr std::uint32_t kBanAfterMax = 1'000'000;
+constexpr base::Duration kBanTimeMin = base::milliseconds(1);
+constexpr base::Duration kBanTimeMax = base::seconds(std::int64_t{3650} * 86'400);
+
+struct BanSpec {
+  std::uint32_t after = 0;  // refusals; 0: the limit bans nobody
+  base::Duration within{0};
+  base::Duration lasts{0};  // `for`
+  friend bool operator==(const BanSpec&, const BanSpec&) = default;
+
+  [[nodiscard]] bool enabled() const { return after > 0; }
+};
+
+// Says which field of a declared ban is out of range.
+base::Status validate(const BanSpec& ban);
+
+}  // namespace brigade::bucket
