@@ -1204,6 +1204,14 @@ components:
         window: {type: string, enum: [day, week, month, year]}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
+        ban:
+          description: Only with `per`. A key that is refused `after` times in `within` is refused for `for`.
+          type: object
+          required: [after, within, for]
+          properties:
+            after: {type: integer, minimum: 1, maximum: 1000000}
+            within: {type: string}
+            for: {type: string}
         adapt:
           type: object
           required: [min]

@@ -57,6 +57,12 @@ enum Fairness {
   karma @2;
 }
 
+struct BanTerms {
+  after @0 :UInt32;
+  within @1 :Int64;
+  lasts @2 :Int64;
+}
+
 struct LimitSpec {
   name @0 :Text;
   rate @1 :Int64;
@@ -82,6 +88,7 @@ struct LimitSpec {
   adapt @21 :Adapt;  # null: none
   plans @22 :List(Plan);
   match @23 :Patterns;  # null: none
+  ban @24 :BanTerms;  # null: none
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -190,6 +190,9 @@ Status validate(const LimitSpec& spec) {
   if (auto status = validate_amounts(spec); !status) {
     return status;
   }
+  if (auto status = spec.ban == BanSpec() ? base::ok() : validate(spec.ban); !status) {
+    return status;
+  }
   if (auto status = validate_sizing(spec); !status) {
     return status;
   }
@@ -209,6 +212,9 @@ Status meaningful(const LimitSpec& spec) {
   }
   if (spec.sizing.min > spec.burst) {
     return Error{"bucket.min: expected at most the burst: no node can hold more of it"};
+  }
+  if (!spec.per_key && spec.ban.enabled()) {
+    return Error{"ban: expected only with `per: key`: this limit has no keys to ban"};
   }
   if (!spec.per_key && spec.max_keys != LimitSpec().max_keys) {
     return Error{"max_keys: expected only with `per: key`: this limit has one bucket for all"};

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "base/tokens.h"
+#include "bucket/ban_spec.h"
 #include "bucket/key_terms.h"
 #include "bucket/patterns.h"
 #include "bucket/window.h"
@@ -104,6 +105,7 @@ struct LimitSpec {
   std::uint32_t in_flight = 0;              // slots, of the limit or of each key; 0: none
   base::Duration hold = base::seconds(30);  // a slot that nobody settles ends at this age
   AdaptSpec adapt = {};
+  BanSpec ban = {};
   Plans plans = {};
   Patterns match = {};
   bool exempt = false;  // only in a key's policy (key_policy.h): never declared or sent
@@ -123,7 +125,9 @@ struct LimitSpec {
   }
   [[nodiscard]] bool has_windows() const { return window != Window::kNone; }
   // Whether a key's owner needs the key's text, and not only its hash.
-  [[nodiscard]] bool needs_key_text() const { return !match.empty() || (per_key && has_windows()); }
+  [[nodiscard]] bool needs_key_text() const {
+    return ban.enabled() || !match.empty() || (per_key && has_windows());
+  }
   // Of what has windows, which have no other rate.
   void set_quota(base::Tokens quota) {
     burst = quota;

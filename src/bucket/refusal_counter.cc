@@ -9,10 +9,10 @@ bool RefusalCounter::count(const base::KeyHash& key, const BanSpec& ban, base::T
   std::erase_if(counted.runs, [&](const Run& run) { return run.ends <= now; });
   const base::TimePoint ends = now + ban.within;
   // A change of `within` can leave more runs than usual.
-  const bool joins = counted.runs.size() > kRuns ||
-                     (ban.after > kRuns && !counted.runs.empty() &&
-                      ends >= counted.runs.back().ends &&
-                      ends - counted.runs.back().ends < ban.within / kRuns);
+  const bool joins =
+      counted.runs.size() > kRuns ||
+      (ban.after > kRuns && !counted.runs.empty() && ends >= counted.runs.back().ends &&
+       ends - counted.runs.back().ends < ban.within / kRuns);
   if (!joins) {
     counted.runs.push_back({.ends = ends});
   }

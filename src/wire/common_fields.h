@@ -131,6 +131,18 @@ void get(Reader from, bucket::PrioritySpec& priority, Checks&) {
   priority.reserved = from.getReserved();
 }
 template <class Builder>
+void put(EncodeOptions, Builder to, const bucket::BanSpec& ban) {
+  to.setAfter(ban.after);
+  to.setWithin(ban.within.count());
+  to.setLasts(ban.lasts.count());
+}
+template <class Reader>
+void get(Reader from, bucket::BanSpec& ban, Checks& checks) {
+  ban = {.after = from.getAfter(),
+         .within = checks.span(from.getWithin()),
+         .lasts = checks.span(from.getLasts())};
+}
+template <class Builder>
 void put(EncodeOptions, Builder to, const bucket::AdaptSpec& adapt) {
   to.setMinSlots(adapt.min_slots);
   to.setMinAmount(adapt.min_rate.amount.micro());
@@ -170,6 +182,9 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
   to.setInFlight(spec.in_flight);
   to.setHold(spec.hold.count());
+  if (spec.ban != bucket::BanSpec()) {
+    put(options, to.initBan(), spec.ban);
+  }
   if (spec.adapt != bucket::AdaptSpec()) {
     put(options, to.initAdapt(), spec.adapt);
   }
@@ -209,6 +224,7 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.in_flight = from.getInFlight();
   spec.hold = checks.span(from.getHold());
   get(from.getAdapt(), spec.adapt, checks);
+  get(from.getBan(), spec.ban, checks);
   std::vector<bucket::Plan> plans;
   get_each(from.getPlans(), plans, checks);
   spec.plans = bucket::Plans(std::move(plans));

@@ -1,8 +1,8 @@
 #include "bucket/refusal_counter.h"
 
-#include <doctest/doctest.h>
-
 #include <deque>
+
+#include <doctest/doctest.h>
 
 #include "base/prng.h"
 

@@ -69,6 +69,12 @@ const char* text(bucket::Mode mode) {
   return mode == bucket::Mode::kStrict ? "strict" : "shared";
 }
 
+ordered_json ban_json(const bucket::BanSpec& ban) {
+  return {{"after", ban.after},
+          {"within", duration_text(ban.within)},
+          {"for", duration_text(ban.lasts)}};
+}
+
 ordered_json adapt_json(const LimitSpec& spec) {
   ordered_json adapt;
   adapt["min"] = spec.adapts_rate() ? ordered_json(rate_text(spec.adapt.min_rate))
@@ -237,6 +243,9 @@ ordered_json limit_json(const LimitSpec& spec) {
   }
   if (spec.adapt != bucket::AdaptSpec()) {
     limit["adapt"] = adapt_json(spec);
+  }
+  if (spec.ban.enabled()) {
+    limit["ban"] = ban_json(spec.ban);
   }
   if (spec.spread == bucket::Spread::kYes || spec.spread == bucket::Spread::kNo) {
     limit["spread"] = spec.spread == bucket::Spread::kYes;

@@ -24,8 +24,8 @@ bool has_plans_or_patterns(const Configure& change) {
          std::any_of(change.keys.begin(), change.keys.end(), of_change);
 }
 
-bool limit_needs_customers_version(const bucket::LimitSpec& /*spec*/) {
-  return false;
+bool limit_needs_customers_version(const bucket::LimitSpec& spec) {
+  return spec.ban.enabled();
 }
 
 }  // namespace
