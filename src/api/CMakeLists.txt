@@ -41,6 +41,7 @@ brigade_room(api
     http/http_routes.cc
     http/http_server.cc
     http/http_session.cc
+    http/http_usage.cc
     http/json_adaptation.cc
     http/json_fields.cc
     http/json_history.cc

@@ -21,6 +21,7 @@ brigade_room(node
     admin/survey_responder.cc
     admin/survey_step.cc
     admin/transfer_receiver.cc
+    admin/usage_command.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
     allocator/load_forecasts.cc

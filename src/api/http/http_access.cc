@@ -47,6 +47,15 @@ struct Authorizer {
   }
   Answer operator()(const node::ListOverrides&) const { return std::nullopt; }  // seen_by()
   Answer operator()(const node::ListRefused& one) const { return limit(one.limit); }
+  // The command filters, so that the largest users are those among the user's own keys.
+  Answer operator()(node::ListUsage& usage) const {
+    if (!user.keys.empty()) {
+      usage.matches = [patterns = user.keys](const std::string& key) {
+        return access::matches(patterns, key);
+      };
+    }
+    return limit(usage.limit);
+  }
   Answer operator()(const node::PutLimits& put) const {
     if (const Answer refusal = access::all_keys_refusal(user)) {
       return refusal;

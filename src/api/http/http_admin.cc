@@ -9,6 +9,7 @@
 
 #include "api/config/limits_file.h"
 #include "api/http/http_backup.h"
+#include "api/http/http_usage.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_limits.h"
 #include "api/http/json_text.h"
@@ -534,6 +535,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
       return remove(request);
     case Route::kRecover:
       return recover(request);
+    case Route::kUsage:
+      return usage_call(routed.rest, request, wall_ms);
     case Route::kBackup:
       return backup_call(request, wall_ms);
     case Route::kRestore:

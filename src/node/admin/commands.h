@@ -30,5 +30,10 @@ CommandPtr make_command(AdminContext& context, const RestoreBackup& request);
 CommandPtr make_command(AdminContext& context, const GetStatus& request);
 CommandPtr make_command(AdminContext& context, const ListOverrides& request);
 CommandPtr make_command(AdminContext& context, const ListRefused& request);
+// usage_command.cc
+CommandPtr make_window_usage(AdminContext& context, const ListUsage& request);
+inline CommandPtr make_command(AdminContext& context, const ListUsage& request) {
+  return make_window_usage(context, request);
+}
 
 }  // namespace brigade::node

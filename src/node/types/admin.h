@@ -14,6 +14,7 @@
 #include "bucket/limit_spec.h"
 #include "node/types/messages.h"
 #include "node/types/rights.h"
+#include "node/types/usage_view.h"
 
 namespace brigade::node {
 
@@ -179,7 +180,7 @@ struct GetStatus {
 
 using AdminRequest = std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride,
                                   ListOverrides, Transfer, Drain, Leave, Remove, ResetBucket,
-                                  ListRefused, RecoverShard, ReadBackup, RestoreBackup>;
+                                  ListRefused, RecoverShard, ReadBackup, RestoreBackup, ListUsage>;
 
 // A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
 struct ChangedLimit {
@@ -229,6 +230,6 @@ struct Restored {
 };
 
 using AdminReply = std::variant<Refusal, Done, StatusView, Transferred, std::vector<Override>,
-                                RefusedReport, EncodedPage, Restored>;
+                                RefusedReport, EncodedPage, Restored, UsageView>;
 
 }  // namespace brigade::node

@@ -1,0 +1,107 @@
+#include "api/http/http_usage.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "api/http/json_text.h"
+#include "base/hex.h"
+#include "base/value_text.h"
+
+namespace brigade::api {
+namespace {
+
+void append_usage_amount(std::string& out, std::string_view field,
+                         const std::optional<base::Tokens>& amount) {
+  out.append(",\"").append(field).append("\":");
+  if (amount) {
+    append_json_tokens(out, *amount);
+  } else {
+    out += "null";
+  }
+}
+
+void append_text_or_null(std::string& out, std::string_view text) {
+  if (text.empty()) {
+    out += "null";
+  } else {
+    append_json_string(out, text);
+  }
+}
+
+std::string usage_span_json(const std::optional<bucket::WindowSpan>& span) {
+  return span ? "{\"begins_ms\":" + std::to_string(span->begins_ms) +
+                    ",\"ends_ms\":" + std::to_string(span->ends_ms) + "}"
+              : "null";
+}
+
+void append_key_usage(std::string& out, const node::KeyUsage& one) {
+  constexpr int kDigits = 16;
+  out += "{\"key\":";
+  append_text_or_null(out, one.key);
+  out += ",\"hash\":";
+  append_text_or_null(
+      out, one.hash ? base::hex(one.hash->high, kDigits) + base::hex(one.hash->low, kDigits) : "");
+  append_usage_amount(out, "used", one.used);
+  append_usage_amount(out, "error", one.error);
+  append_usage_amount(out, "previous", one.previous);
+  append_usage_amount(out, "previous_error",
+                      one.previous ? std::optional(one.previous_error) : std::nullopt);
+  append_usage_amount(out, "quota", one.quota);
+  append_usage_amount(out, "remaining", one.remaining);
+  out += ",\"runs_out_ms\":";
+  out += one.runs_out_ms ? std::to_string(*one.runs_out_ms) : "null";
+  out += one.cut ? ",\"cut\":true}" : "}";
+}
+
+// Written straight into the body: a page has thousands of keys, and the event loop renders it.
+HttpResponse usage_response(const node::UsageView& view) {
+  std::string out = "{\"limit\":";
+  append_json_string(out, view.limit);
+  out += view.source == node::UsageView::Source::kWindows ? R"(,"source":"windows")"
+                                                          : R"(,"source":"sketch")";
+  out += view.per_key ? R"(,"per_key":true)" : R"(,"per_key":false)";
+  out += ",\"window\":" + usage_span_json(view.window);
+  out += ",\"previous_window\":" + usage_span_json(view.previous_window);
+  out += view.exact ? R"(,"exact":true,"notes":[)" : R"(,"exact":false,"notes":[)";
+  for (const std::string& note : view.notes) {
+    out += &note == view.notes.data() ? "" : ",";
+    append_json_string(out, note);
+  }
+  out += "],\"keys\":[";
+  for (const node::KeyUsage& one : view.keys) {
+    out += &one == view.keys.data() ? "" : ",";
+    append_key_usage(out, one);
+  }
+  out += "],\"next\":";
+  append_text_or_null(out, view.next);
+  out += '}';
+  return {.body = std::move(out)};
+}
+
+}  // namespace
+
+std::variant<AdminCall, HttpResponse> usage_call(std::string_view path, const HttpRequest& request,
+                                                 std::int64_t wall_ms) {
+  auto limit = percent_decoded(path);
+  if (!limit) {
+    return bad_request("the path is not percent-encoded");
+  }
+  node::ListUsage list{.limit = *std::move(limit),
+                       .cursor = query_value(request.query, "cursor").value_or(""),
+                       .wall_ms = wall_ms};
+  if (const auto top = query_value(request.query, "top")) {
+    const auto most = base::parse_whole(*top, 1, node::ListUsage::kTopMax);
+    if (!most) {
+      return bad_request("top: " + most.error().message);
+    }
+    if (!list.cursor.empty()) {
+      return bad_request("cursor: the answer to `top` has only one page");
+    }
+    list.top = static_cast<std::size_t>(*most);
+  }
+  return AdminCall{.request = std::move(list),
+                   .render = rendered<node::UsageView>(&usage_response)};
+}
+
+}  // namespace brigade::api
