@@ -81,3 +81,8 @@ find_path(PROTOZERO_HEADERS protozero/pbf_reader.hpp REQUIRED)
 add_library(brigade_nghttp2 INTERFACE)
 target_link_libraries(brigade_nghttp2 INTERFACE ${NGHTTP2_ARCHIVE})
 target_include_directories(brigade_nghttp2 SYSTEM INTERFACE ${PROTOZERO_HEADERS})
+
+# Time zones: Abseil's copy of CCTZ, because Debian has CCTZ itself only as a shared library.
+find_library(CCTZ_ARCHIVE NAMES libabsl_time_zone.a REQUIRED)
+add_library(brigade_cctz INTERFACE)
+target_link_libraries(brigade_cctz INTERFACE ${CCTZ_ARCHIVE} Threads::Threads)

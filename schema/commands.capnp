@@ -311,6 +311,7 @@ struct SavedBuckets {
   freshSpent @10 :Int64;
   freshOwed @11 :Int64;
   keys @12 :List(LimitBuckets.Key);
+  windowStart @13 :Common.WindowStart;
 }
 
 struct SavedId {

@@ -63,6 +63,11 @@ struct BanTerms {
   lasts @2 :Int64;
 }
 
+struct WindowStart {
+  zone @0 :Text;  # a name in the tz database; empty: UTC
+  day @1 :UInt8 = 1;
+}
+
 struct LimitSpec {
   name @0 :Text;
   rate @1 :Int64;
@@ -89,6 +94,7 @@ struct LimitSpec {
   plans @22 :List(Plan);
   match @23 :Patterns;  # null: none
   ban @24 :BanTerms;  # null: none
+  windowStart @25 :WindowStart;  # null: UTC, and the first day
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -10,8 +10,9 @@ ROOMS = {
     "forecast": {"base"},
     "gossip": {"base"},
     "raft": {"base"},
+    "zones": {"base", "bucket"},
     "node": {"base", "adapt", "bucket", "forecast", "gossip", "raft"},
-    "wire": {"base", "adapt", "bucket", "forecast", "gossip", "raft", "node"},
+    "wire": {"base", "adapt", "bucket", "forecast", "gossip", "raft", "node", "zones"},
     "storage": {"base", "raft", "node", "gossip", "bucket"},
     "legacy": {"base", "bucket", "raft", "node", "wire", "storage"},
     "host": {"base"},
@@ -20,9 +21,9 @@ ROOMS = {
     "secure": {"base"},
     "transport": set(),
     "net": {"base", "wire", "node", "secure", "transport"},
-    "api": {"base", "adapt", "access", "bucket", "node", "secure", "transport"},
+    "api": {"base", "adapt", "access", "bucket", "node", "secure", "transport", "zones"},
     "envoy": {"base", "access", "bucket", "node", "api"},
-    "sim": {"base", "adapt", "bucket", "forecast", "gossip", "raft", "node", "wire", "recording"},
+    "sim": {"base", "adapt", "bucket", "forecast", "gossip", "raft", "node", "wire", "recording", "zones"},
 }
 # The node process and the client commands never include each other: only the entry point knows both.
 ROOMS["app"] = set(ROOMS) - {"sim", "recording"}
@@ -43,6 +44,7 @@ NODE_ROOMS = {
 }
 LIBRARIES = {
     "xxhash.h": {"base"},
+    "absl/": {"zones"},
     "capnp/": {"wire", "legacy"},
     "kj/": {"wire"},
     "rocksdb/": {"storage"},
@@ -58,7 +60,7 @@ LIBRARIES = {
     "openssl/": {"access", "secure"},
     "sys/": {"transport", "host", "app", "cli", "net", "storage", "secure"},
     "thread": {"storage", "app", "cli", "net"},
-    "mutex": {"storage", "app", "net"},
+    "mutex": {"storage", "app", "net", "zones"},
 }
 # What an include cannot show: (pattern, where it is forbidden, exceptions, the rule).
 # The exceptions to the first validate, print or make up the declared fields.

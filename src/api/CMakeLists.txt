@@ -21,6 +21,7 @@ brigade_room(api
     config/limits_file.cc
     config/mistakes.cc
     config/users_file.cc
+    config/window_fields.cc
     config/yaml_builder.cc
     config/yaml_error.cc
     config/yaml_escapes.cc
@@ -65,5 +66,5 @@ brigade_room(api
     redis/redis_server.cc
     redis/redis_session.cc
     socket/client_socket.cc
-  DEPS brigade_access brigade_secure brigade_node brigade_base brigade_asio nlohmann_json::nlohmann_json
+  DEPS brigade_zones brigade_access brigade_secure brigade_node brigade_base brigade_asio nlohmann_json::nlohmann_json
   PRIVATE_DEPS brigade_http_parser brigade_yaml)

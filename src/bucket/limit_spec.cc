@@ -187,6 +187,9 @@ Status validate(const LimitSpec& spec) {
   if (auto status = validate_slots(spec); !status) {
     return status;
   }
+  if (auto status = validate(spec.window_start, spec.window); !status) {
+    return status;
+  }
   if (auto status = validate_amounts(spec); !status) {
     return status;
   }

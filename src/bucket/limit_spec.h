@@ -96,6 +96,7 @@ struct LimitSpec {
   // The burst is there again when a window begins, and nothing comes in between: `rate` is what
   // that is on average.
   Window window = Window::kNone;
+  WindowStart window_start = {};
   bool charges = false;  // `overdraft: charge`: a cost known only afterwards is taken below zero
   bool keep_when_isolated =
       false;  // `on_isolated: keep`, retired: stored and shown, without effect
@@ -127,6 +128,11 @@ struct LimitSpec {
   // Whether a key's owner needs the key's text, and not only its hash.
   [[nodiscard]] bool needs_key_text() const {
     return ban.enabled() || !match.empty() || (per_key && has_windows());
+  }
+  [[nodiscard]] Calendar calendar() const { return Calendar::of(window, window_start); }
+  // Whether their windows begin at the same times.
+  [[nodiscard]] bool has_windows_of(const LimitSpec& other) const {
+    return window == other.window && window_start == other.window_start;
   }
   // Of what has windows, which have no other rate.
   void set_quota(base::Tokens quota) {

@@ -9,6 +9,7 @@
 #include "node/types/rights.h"
 #include "wire/envelope.h"
 #include "wire/terms_fields.h"
+#include "zones/database.h"
 
 namespace brigade::wire {
 
@@ -159,6 +160,27 @@ void get(Reader from, bucket::AdaptSpec& adapt, Checks& checks) {
   adapt.watch = to_text(from.getWatch());
 }
 
+// Both take the struct that has the field `windowStart`.
+template <class Builder>
+void put_window_start(Builder to, const bucket::WindowStart& start) {
+  if (start != bucket::WindowStart()) {
+    auto field = to.initWindowStart();
+    field.setZone(text(start.zone));
+    field.setDay(start.day);
+  }
+}
+template <class Reader>
+bucket::WindowStart get_window_start(Reader from, Checks& checks) {
+  if (!from.hasWindowStart()) {
+    return {};
+  }
+  const auto field = from.getWindowStart();
+  bucket::WindowStart start{.zone = to_text(field.getZone()), .day = field.getDay()};
+  checks.expect(start.day >= 1 && start.day <= 31, "a window starts on no day");
+  start.rules = zones::find(start.zone);
+  return start;
+}
+
 template <class Builder>
 void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setName(text(spec.name));
@@ -180,6 +202,7 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setCharges(spec.charges);
   to.setKeepWhenIsolated(spec.keep_when_isolated);
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
+  put_window_start(to, spec.window_start);
   to.setInFlight(spec.in_flight);
   to.setHold(spec.hold.count());
   if (spec.ban != bucket::BanSpec()) {
@@ -221,6 +244,7 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.charges = from.getCharges();
   spec.keep_when_isolated = from.getKeepWhenIsolated();
   spec.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");
+  spec.window_start = get_window_start(from, checks);
   spec.in_flight = from.getInFlight();
   spec.hold = checks.span(from.getHold());
   get(from.getAdapt(), spec.adapt, checks);

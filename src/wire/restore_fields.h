@@ -39,6 +39,7 @@ void put(EncodeOptions options, Builder to, const node::SavedBuckets& saved) {
   to.setRateParts(saved.terms.rate.parts());
   to.setSize(saved.terms.size.micro());
   to.setWindow(static_cast<decltype(to.getWindow())>(saved.window));
+  put_window_start(to, saved.window_start);
   to.setWindowBeganMs(saved.window_began_ms);
   to.setFreshSpent(saved.buckets.fresh.spent.micro());
   to.setFreshOwed(saved.buckets.fresh.owed.micro());
@@ -54,6 +55,7 @@ void get(Reader from, node::SavedBuckets& saved, Checks& checks) {
   saved.terms = {.rate = checks.rate(from.getRate(), from.getRateParts()),
                  .size = checks.held(from.getSize())};
   saved.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");
+  saved.window_start = get_window_start(from, checks);
   saved.window_began_ms = from.getWindowBeganMs();
   saved.buckets.fresh = {.spent = checks.held(from.getFreshSpent()),
                          .owed = checks.held(from.getFreshOwed())};

@@ -26,13 +26,13 @@ TEST_CASE("windows are those of the calendar in UTC") {
         {Window::kWeek, ms(2028, 2, 28), ms(2028, 3, 6)},
         {Window::kMonth, ms(2028, 2, 1), ms(2028, 3, 1)},
         {Window::kYear, ms(2028, 1, 1), ms(2029, 1, 1)}}) {
-    CHECK(window_at(window, now).begins_ms == begins);
-    CHECK(window_at(window, now).ends_ms == ends);
-    CHECK(window_at(window, ends - 1).ends_ms == ends);
-    CHECK(window_at(window, ends).begins_ms == ends);
+    CHECK(Calendar{window}.at(now).begins_ms == begins);
+    CHECK(Calendar{window}.at(now).ends_ms == ends);
+    CHECK(Calendar{window}.at(ends - 1).ends_ms == ends);
+    CHECK(Calendar{window}.at(ends).begins_ms == ends);
   }
-  CHECK(window_at(Window::kMonth, ms(2027, 12, 31)).ends_ms == ms(2028, 1, 1));
-  CHECK(window_at(Window::kWeek, ms(2028, 3, 5)).begins_ms == ms(2028, 2, 28));  // a Sunday
+  CHECK(Calendar{Window::kMonth}.at(ms(2027, 12, 31)).ends_ms == ms(2028, 1, 1));
+  CHECK(Calendar{Window::kWeek}.at(ms(2028, 3, 5)).begins_ms == ms(2028, 2, 28));  // a Sunday
 }
 
 TEST_CASE("a limit with windows has an owner that mints nothing in between") {

@@ -246,6 +246,10 @@ class Sampler {
     }
     value = bucket::Patterns(std::move(patterns), groups);
   }
+  void fill(bucket::WindowStart& value) {
+    fill(value.zone);
+    value.day = static_cast<std::uint8_t>(1 + rng_.below(31));
+  }
   void fill(bucket::LimitSpec& value) {
     fill_fields(value);
     value.keys.clear();  // never sent

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "api/config/window_fields.h"
 #include "api/config/yaml_fields.h"
 #include "base/duration_text.h"
 #include "base/value_text.h"
@@ -207,22 +208,27 @@ void read_quota(Reader& reader, const YamlNode& node, bool alone, LimitSpec& spe
   spec.set_quota(spec.burst);
 }
 
+Reader::Fields sizing_fields(Reader& reader, bucket::SizingSpec& sizing) {
+  return {{"min", reader.amount(sizing.min)},
+          {"max", reader.amount(sizing.max)},
+          {"threshold_high", reader.fraction(sizing.threshold_high)},
+          {"threshold_low", reader.fraction(sizing.threshold_low)},
+          {"growth", reader.fraction(sizing.growth)},
+          {"shrink", reader.fraction(sizing.shrink)}};
+}
+
 LimitSpec read_one(Reader& reader, const YamlNode& node) {
   LimitSpec spec;
   reader.subject(YamlFields::name_of(node, "limit"));
   std::set<std::string> missing{"burst", "name", "rate"};
-  const Reader::Fields bucket{{"min", reader.amount(spec.sizing.min)},
-                              {"max", reader.amount(spec.sizing.max)},
-                              {"threshold_high", reader.fraction(spec.sizing.threshold_high)},
-                              {"threshold_low", reader.fraction(spec.sizing.threshold_low)},
-                              {"growth", reader.fraction(spec.sizing.growth)},
-                              {"shrink", reader.fraction(spec.sizing.shrink)}};
+  const Reader::Fields bucket = sizing_fields(reader, spec.sizing);
   const Reader::Fields lend{{"enabled", reader.flag(spec.lend.enabled)},
                             {"max_share", reader.fraction(spec.lend.max_share)},
                             {"reserve", reader.amount(spec.lend.reserve)}};
   const Reader::Fields queue{{"max_wait", reader.duration(spec.queue.max_wait)},
                              {"max_waiting", reader.count(spec.queue.max_waiting, 1, 1'000'000)}};
   const YamlNode* keys = nullptr;  // read last: their terms depend on `window`
+  WindowStartFields start;
   const auto rate = [&](const YamlNode& inner) {
     std::optional<bucket::DeclaredRate> value;
     reader.rate(value)(inner);
@@ -253,6 +259,8 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
                   {"fairness", fairness(reader, spec)},
                   {"priorities", priorities(reader, spec)},
                   {"window", window(reader, spec)},
+                  {"time_zone", start.time_zone()},
+                  {"starts_on", start.starts_on()},
                   {"queue", reader.section("max_wait: 5s", queue)},
                   {"on_isolated", on_isolated(reader, spec)},
                   {"shadow", reader.flag(spec.shadow)},
@@ -266,6 +274,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   if (keys != nullptr) {
     reader.within("keys", [&] { read_keys(reader, *keys, spec); });
   }
+  start.read(reader, spec);
   if (spec.has_windows()) {
     read_quota(reader, node, missing.erase("rate") > 0, spec);
   }

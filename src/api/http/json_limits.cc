@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/config/window_fields.h"
 #include "api/config/yaml_tree.h"
 #include "api/http/json_text.h"
 #include "base/text_encoding.h"
@@ -162,6 +163,19 @@ void append_yaml(std::string& out, const ordered_json& object, const std::string
   }
 }
 
+void add_window(ordered_json& limit, const LimitSpec& spec) {
+  const bucket::WindowStart& start = spec.window_start;
+  limit["window"] = window_text(spec.window);
+  if (!start.zone.empty()) {
+    limit["time_zone"] = start.zone;
+  }
+  if (start.day != 1) {
+    limit["starts_on"] = spec.window == bucket::Window::kWeek
+                             ? ordered_json(weekday_text(start.day))
+                             : ordered_json(start.day);
+  }
+}
+
 }  // namespace
 
 const char* fairness_text(bucket::Fairness fairness) {
@@ -230,7 +244,7 @@ ordered_json limit_json(const LimitSpec& spec) {
   }
   limit["mode"] = text(spec.mode);
   if (spec.has_windows()) {
-    limit["window"] = window_text(spec.window);
+    add_window(limit, spec);
   } else if (!spec.has_only_slots()) {
     limit["rate"] = rate_text(spec);
   }

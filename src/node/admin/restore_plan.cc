@@ -20,13 +20,13 @@ int pass_windows(SavedBuckets& saved, std::int64_t taken_ms, std::int64_t wall_m
   if (saved.window == bucket::Window::kNone) {
     return 0;
   }
-  bucket::WindowSpan window = bucket::window_at(
-      saved.window, saved.window_began_ms != 0 ? saved.window_began_ms : taken_ms);
-  saved.window_began_ms =
-      std::max(window.begins_ms, bucket::window_at(saved.window, wall_ms).begins_ms);
+  const auto calendar = bucket::Calendar::of(saved.window, saved.window_start);
+  bucket::WindowSpan window =
+      saved.window_began_ms != 0 ? calendar.numbered(saved.window_began_ms) : calendar.at(taken_ms);
+  saved.window_began_ms = std::max(window.number, calendar.at(wall_ms).number);
   int begun = 0;
   for (; begun < kWindowsToFill && window.ends_ms <= wall_ms; ++begun) {
-    window = bucket::window_at(saved.window, window.ends_ms);
+    window = calendar.at(window.ends_ms);
   }
   return begun;
 }

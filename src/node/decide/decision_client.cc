@@ -217,7 +217,7 @@ DecisionTerms DecisionClient::terms_of(const Question& question) {
           .cost = request.cost,
           .reserved = request.priority.empty() ? 0 : spec.reserved(request.priority),
           .charge = request.charge,
-          .window = spec.window};
+          .calendar = spec.calendar()};
 }
 
 // ---- decided here ----

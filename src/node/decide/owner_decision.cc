@@ -9,7 +9,7 @@ constexpr Duration kRoomForKeys = base::seconds(1);
 // Duration::max(): no wait helps.
 Duration wait_after(const Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
                     base::Drift drift) {
-  if (terms.window == bucket::Window::kNone) {
+  if (terms.calendar.window == bucket::Window::kNone) {
     // A strict bucket counts in shard time. Other owners have allowed for their own clock already.
     const bool as_declared =
         terms.source == Source::kStrict || reply.retry_after == Duration::max();
@@ -51,10 +51,9 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   if (reply.slots.allowed > 0) [[unlikely]] {
     tell_slots(out, reply.slots);
   }
-  if (terms.window != bucket::Window::kNone) {
+  if (terms.calendar.window != bucket::Window::kNone) {
     const std::int64_t wall_ms = clock.ms_at(now);
-    out.window_left =
-        base::milliseconds(bucket::window_at(terms.window, wall_ms).ends_ms - wall_ms);
+    out.window_left = base::milliseconds(terms.calendar.at(wall_ms).ends_ms - wall_ms);
   }
   if (reply.verdict == Verdict::kAdmitted && !terms.never && !terms.charge) [[likely]] {
     return;
@@ -71,7 +70,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
     out.overdraft = reply.overdraft;
   }
   out.retry_after = reply.verdict == Verdict::kTooManyKeys ? kRoomForKeys : wait;
-  if (terms.window != bucket::Window::kNone && wait > Duration::zero() &&
+  if (terms.calendar.window != bucket::Window::kNone && wait > Duration::zero() &&
       reply.slots.allowed == 0) {
     out.window_left = wait;  // the owner's calendar counts, not this node's
   }

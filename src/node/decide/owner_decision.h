@@ -18,7 +18,7 @@ struct DecisionTerms {
   Tokens cost;
   bucket::Permille reserved = 0;  // of the bucket, kept from this class
   bool charge = false;
-  bucket::Window window = bucket::Window::kNone;
+  bucket::Calendar calendar;
 };
 
 // Requires: `out` is new.

@@ -133,7 +133,10 @@ class PageReader {
       return std::nullopt;
     }
     table.saved.terms = table.keys->terms();
-    table.saved.window = config != nullptr ? config->spec.window : bucket::Window::kNone;
+    if (config != nullptr) {
+      table.saved.window = config->spec.window;
+      table.saved.window_start = config->spec.window_start;
+    }
     return table;
   }
 

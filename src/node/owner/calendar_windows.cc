@@ -8,7 +8,6 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::int64_t kMsPerDay = 86'400'000;  // every window begins with a day
 constexpr base::Duration kScanEvery = base::seconds(1);
 // A debt is at most one quota, so two windows bring any cost that fits.
 constexpr int kWindowsAheadMax = 2;
@@ -21,9 +20,8 @@ void CalendarWindows::follow(const WallClock& clock, Instant now) {
   }
   clock_ = clock;
   const std::int64_t wall_ms = clock_.ms_at(now);
-  const std::int64_t day = wall_ms / kMsPerDay;
-  if (day != scanned_day_ || (needs_scan_ && now.slow >= next_scan_)) {
-    scanned_day_ = day;
+  if (wall_ms < scanned_.begins_ms || wall_ms >= scanned_.ends_ms ||
+      (needs_scan_ && now.slow >= next_scan_)) {
     needs_scan_ = bug_ == Bug::kWindowAgain;
     next_scan_ = now.slow + kScanEvery;
     scan(wall_ms);
@@ -31,7 +29,13 @@ void CalendarWindows::follow(const WallClock& clock, Instant now) {
 }
 
 void CalendarWindows::scan(std::int64_t wall_ms) {
+  scanned_ = bucket::Calendar{.window = bucket::Window::kDay}.at(wall_ms);
   const auto look_at = [&](const ConfigRecord& config) {
+    if (config.spec.window_start.rules != nullptr) {
+      const bucket::WindowSpan present = config.spec.calendar().at(wall_ms);
+      scanned_.begins_ms = std::max(scanned_.begins_ms, present.begins_ms);
+      scanned_.ends_ms = std::min(scanned_.ends_ms, present.ends_ms);
+    }
     if (unlogged(config.spec, wall_ms) || (bug_ == Bug::kWindowAgain && logged(config.spec))) {
       due_.insert(config.spec.name);
     }
@@ -57,7 +61,7 @@ std::optional<std::int64_t> CalendarWindows::unlogged(const bucket::LimitSpec& s
   if (!last) {
     return std::nullopt;
   }
-  const std::int64_t window = bucket::window_at(spec.window, wall_ms).begins_ms;
+  const std::int64_t window = spec.calendar().at(wall_ms).number;
   return window > *last ? std::optional(window) : std::nullopt;
 }
 
@@ -80,10 +84,11 @@ base::Duration CalendarWindows::wait_for(const bucket::LimitSpec& spec, Tokens m
                                          Instant now) const {
   const std::int64_t wall_ms = clock_.ms_at(now);
   // The logged window is a later one than the clock's if another leader's clock was ahead.
-  std::int64_t begins_ms = logged(spec).value_or(0);
-  begins_ms = begins_ms == 0 ? wall_ms : begins_ms;
+  const bucket::Calendar calendar = spec.calendar();
+  const std::int64_t last = logged(spec).value_or(0);
+  std::int64_t begins_ms = last == 0 ? wall_ms : calendar.numbered(last).begins_ms;
   for (int i = 0; i < kWindowsAheadMax && missing > Tokens{}; ++i) {
-    begins_ms = bucket::window_at(spec.window, begins_ms).ends_ms;
+    begins_ms = calendar.at(begins_ms).ends_ms;
     missing -= spec.burst;
   }
   return base::milliseconds(std::max<std::int64_t>(1, begins_ms - wall_ms));
@@ -101,7 +106,7 @@ void CalendarWindows::add_due(std::vector<AheadSpend>& spends, std::size_t most,
       spends.push_back({.ledger = {.limit = name, .key = {}},
                         .implicit = {},
                         .amount = {},
-                        .window = bucket::window_at(config->spec.window, wall_ms).begins_ms});
+                        .window = config->spec.calendar().at(wall_ms).number});
     }
   }
 }

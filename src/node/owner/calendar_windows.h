@@ -30,7 +30,8 @@ class CalendarWindows {
   CalendarWindows(const TokenStore& store, Bug bug, Instant now)
       : store_(store), bug_(bug), term_began_(now.slow) {}
 
-  // Call in every turn. Scans the limits when a day has begun, or a second after they changed.
+  // Call in every turn. Scans the limits when a window may have begun, or a second after they
+  // changed.
   void follow(const WallClock& clock, Instant now);
   // False: the request must wait for the log. Requires: spec.has_windows().
   [[nodiscard]] bool is_logged(const bucket::LimitSpec& spec, Instant now);
@@ -68,7 +69,7 @@ class CalendarWindows {
   std::set<std::string, std::less<>> due_;  // limits whose present window is not logged
   bool changing_ = false;
   bool needs_scan_ = true;
-  std::int64_t scanned_day_ = 0;
+  bucket::WindowSpan scanned_;  // no window of the scanned limits begins inside it
   base::TimePoint next_scan_{};
 };
 

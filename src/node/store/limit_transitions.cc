@@ -77,7 +77,7 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
 
 bool LimitTransitions::keeps_buckets(const bucket::LimitSpec& from, const bucket::LimitSpec& to) {
   return bucket::kind_of(from) == bucket::kind_of(to) && from.per_key == to.per_key &&
-         from.rate == to.rate && from.burst == to.burst && from.window == to.window;
+         from.rate == to.rate && from.burst == to.burst && from.has_windows_of(to);
 }
 
 // A converted strict limit has no buckets outside its home shard until a copy brings
@@ -188,12 +188,12 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
   } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
     buckets_.declare(name, terms_of(*after), meta_.stamp);
-    if (before == nullptr || before->window != after->window) {
+    if (before == nullptr || !before->has_windows_of(*after)) {
       buckets_.begin_window(name, after->per_key, 0, meta_.stamp);
     }
   }
   const bool other_window =
-      before != nullptr && after != nullptr && before->window != after->window;
+      before != nullptr && after != nullptr && !before->has_windows_of(*after);
   if (other_window && mints_nothing(*after) && meta_.version >= kFreshWindowVersion) {
     buckets_.begin_window(name, after->per_key, 0, meta_.stamp);  // its number means another kind
   }

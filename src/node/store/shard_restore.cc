@@ -90,7 +90,8 @@ class BucketLoader {
                               .ahead = saved_.ahead,
                               .bucket = terms_},
                              shard_.meta.stamp);
-    } else if (spec_ != nullptr && spec_->window == saved_.window && saved_.window_began_ms != 0) {
+    } else if (spec_ != nullptr && spec_->window == saved_.window &&
+               spec_->window_start == saved_.window_start && saved_.window_began_ms != 0) {
       shard_.buckets.begin_window(id_.limit, saved_.per_key, saved_.window_began_ms,
                                   shard_.meta.stamp);
     }

@@ -38,7 +38,8 @@ base::Status validate(const SavedBuckets& saved) {
       });
   const bool is_throttle = saved.per_key && saved.limit.starts_with(bucket::kImplicitNames);
   if (!is_storable_name(saved.limit) || !keys_fit || (saved.implicit && !is_throttle) ||
-      saved.terms.rate < Rate{} || !is_date(saved.window_began_ms)) {
+      saved.terms.rate < Rate{} || !is_date(saved.window_began_ms) ||
+      !bucket::validate(saved.window_start, saved.window)) {
     return base::Error{"the buckets of a limit are invalid"};
   }
   return base::ok();

@@ -28,11 +28,17 @@ bool limit_needs_customers_version(const bucket::LimitSpec& spec) {
   return spec.ban.enabled();
 }
 
+bool has_window_starts(const Configure& change) {
+  const auto has_one = [](const auto& one) { return one.window_start != bucket::WindowStart(); };
+  return std::ranges::any_of(change.limits, has_one) ||
+         (change.restore && std::ranges::any_of(change.restore->buckets, has_one));
+}
+
 }  // namespace
 
 bool needs_customers_version(const Command& command) {
   if (const auto* change = std::get_if<Configure>(&command)) {
-    return has_plans_or_patterns(*change) ||
+    return has_plans_or_patterns(*change) || has_window_starts(*change) ||
            std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);
   }
   return false;

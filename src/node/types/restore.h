@@ -42,7 +42,8 @@ struct SavedBuckets {
   bool own_terms = false;  // it lists one key, and `terms` are that key's
   bucket::BucketTerms terms;
   bucket::Window window = bucket::Window::kNone;
-  std::int64_t window_began_ms = 0;  // the window in which they were spent; 0: not known
+  bucket::WindowStart window_start = {};
+  std::int64_t window_began_ms = 0;  // the number of their window; 0: not known
   bucket::KeyListing buckets;        // `fresh` holds for the unlisted keys of the same shard
 };
 

@@ -24,8 +24,8 @@ void WindowChecker::check_admission(const Bucket& bucket) {
       continue;
     }
     const auto* logged = replica->second->store().buckets().find(bucket.limit, key);
-    const auto shown = bucket::window_at(spec->window, machine->wall_clock.ms_at(now));
-    if (logged != nullptr && logged->window < shown.begins_ms) {
+    const auto shown = spec->calendar().at(machine->wall_clock.ms_at(now));
+    if (logged != nullptr && logged->window < shown.number) {
       scene_.fail(machine->name + " admitted of " + bucket.limit +
                   " in a window that it has not logged");
     }

@@ -1,0 +1,31 @@
+// A limit's `time_zone` and `starts_on` as text.
+#pragma once
+
+#include <string_view>
+
+#include "api/config/yaml_fields.h"
+#include "bucket/limit_spec.h"
+
+namespace brigade::api {
+
+// What they mean depends on `window`, which may come later in the file. So the reader keeps their
+// nodes until it has read the limit's other fields.
+class WindowStartFields {
+ public:
+  YamlFields::Field time_zone() {
+    return [this](const YamlNode& node) { time_zone_ = &node; };
+  }
+  YamlFields::Field starts_on() {
+    return [this](const YamlNode& node) { starts_on_ = &node; };
+  }
+  void read(YamlFields& reader, bucket::LimitSpec& spec) const;
+
+ private:
+  const YamlNode* time_zone_ = nullptr;
+  const YamlNode* starts_on_ = nullptr;
+};
+
+// "monday" for 1. Requires: 1 to 7.
+std::string_view weekday_text(unsigned day);
+
+}  // namespace brigade::api
