@@ -48,6 +48,7 @@ brigade_room(node
     leader/reported_limits.cc
     leader/rotation.cc
     leader/shard_backup.cc
+    leader/shard_status.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
     leader/service_watchers.cc
@@ -93,6 +94,7 @@ brigade_room(node
     decide/local_limits.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc
+    decide/throttle_requests.cc
     decide/throttle_traffic.cc
     leader/shard_leader.cc
     lease/key_borrower.cc
