@@ -145,6 +145,7 @@ struct Patterns {
   groups @0 :List(KeyTerms);
   ranges @1 :List(Range);
   prefixes @2 :List(Prefix);
+  part @3 :UInt32;  # of a joined key, from 1; 0: the whole key
 
   struct Range {
     high @0 :UInt64;  # an IPv4 address is in its upper half

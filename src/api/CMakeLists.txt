@@ -20,6 +20,7 @@ brigade_room(api
     config/json_events.cc
     config/limits_file.cc
     config/mistakes.cc
+    config/terms_file.cc
     config/users_file.cc
     config/window_fields.cc
     config/yaml_builder.cc
@@ -52,6 +53,7 @@ brigade_room(api
     http/key_warnings.cc
     http/visitor_keys.cc
     adapt_events.cc
+    differing_terms.cc
     limit_changes.cc
     metrics/limit_levels.cc
     metrics/metrics_text.cc

@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/differing_terms.h"
 #include "api/http/json_limits.h"
 #include "api/http/json_text.h"
 #include "base/one_of.h"
@@ -23,6 +24,8 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 
 // So many fields of one limit are told of in an event: it may have thousands of keys.
 constexpr std::size_t kFieldsOfEvent = 20;
+// So many keys, and as many patterns, are compared field by field. Each further one counts as one.
+constexpr std::size_t kTermsOfEvent = 1000;
 constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
 
 // Requests that have no audit events, or whose events come from the reply (limit_events).
@@ -32,10 +35,24 @@ concept NoIntendedEvents =
                 node::PutLimits, node::DeleteLimit, node::Transfer, node::Drain, node::Leave,
                 node::Remove, node::ReadBackup>;
 
+void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields);
+
+// "match[10.0.0.0/8].exempt", "match[trial-*].plan"
+void add_patterns(const ordered_json& match, Fields& fields) {
+  for (ordered_json entry : match) {
+    const auto pattern = entry.begin();
+    const std::string name = pattern->get<std::string>() + (pattern.key() == "prefix" ? "*" : "");
+    entry.erase(pattern);
+    add_fields(entry, "match[" + name + "].", fields);
+  }
+}
+
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields) {
   for (const auto& [key, value] : object.items()) {
     if (value.is_object()) {
       add_fields(value, prefix + key + ".", fields);
+    } else if (key == "match" && value.is_array()) {
+      add_patterns(value, fields);
     } else {
       fields.emplace_back(prefix + key,
                           value.is_string() ? value.get<std::string>() : value.dump());
@@ -69,15 +86,41 @@ const Fields& usual_fields() {
   return kUsual;
 }
 
+std::vector<FieldChange> compare_fields(const DifferingTerms& limits) {
+  const auto& before = limits.before;
+  const auto& after = limits.after;
+  const Fields from = before ? fields_of(*before) : usual_fields();
+  const Fields to = after ? fields_of(*after) : usual_fields();
+  const Values old_values(from.begin(), from.end());
+  const Values new_values(to.begin(), to.end());
+  std::vector<FieldChange> changes;
+  const auto add = [&](const std::string& name, std::string old, std::string now) {
+    changes.push_back(
+        {.field = name, .from = before ? std::move(old) : "", .to = after ? std::move(now) : ""});
+  };
+  for (const auto& [name, value] : to) {
+    if (std::string old = value_of(old_values, name); old != value) {
+      add(name, std::move(old), value);
+    }
+  }
+  for (const auto& [name, value] : from) {
+    if (value_of(new_values, name).empty()) {
+      add(name, value, "");
+    }
+  }
+  return changes;
+}
+
 // One side of what changed: "rate 10/s, per -".
-std::string side_text(const std::vector<FieldChange>& fields, std::string FieldChange::* side) {
+std::string side_text(const std::vector<FieldChange>& fields, std::string FieldChange::* side,
+                      std::size_t left_out) {
   std::string text;
   for (std::size_t i = 0; i < std::min(fields.size(), kFieldsOfEvent); ++i) {
     const std::string& value = fields[i].*side;
     text += (text.empty() ? "" : ", ") + fields[i].field + " " + (value.empty() ? "-" : value);
   }
   if (fields.size() > kFieldsOfEvent) {
-    text += " and " + std::to_string(fields.size() - kFieldsOfEvent) + " more";
+    text += " and " + std::to_string(fields.size() + left_out - kFieldsOfEvent) + " more";
   }
   return text;
 }
@@ -85,11 +128,13 @@ std::string side_text(const std::vector<FieldChange>& fields, std::string FieldC
 ChangeEvent limit_event(const node::ChangedLimit& limit) {
   const LimitSpec* const before = limit.before ? &*limit.before : nullptr;
   const LimitSpec* const after = limit.after ? &*limit.after : nullptr;
-  const auto fields = changed_fields(before, after);
+  const DifferingTerms differing = differing_terms(before, after, kTermsOfEvent);
+  const auto fields = compare_fields(differing);
+  const std::size_t more = differing.left_out;
   ChangeEvent event{.limit = (after != nullptr ? after : before)->name,
                     .member = {},
-                    .from = before != nullptr ? side_text(fields, &FieldChange::from) : "",
-                    .to = after != nullptr ? side_text(fields, &FieldChange::to) : ""};
+                    .from = before != nullptr ? side_text(fields, &FieldChange::from, more) : "",
+                    .to = after != nullptr ? side_text(fields, &FieldChange::to, more) : ""};
   if (!limit.confirmed) {
     event.to = (after != nullptr ? event.to : "deleted") + kUnconfirmed;
   }
@@ -118,6 +163,12 @@ std::string override_text(const node::OverrideRule& rule) {
   if (rule.terms && rule.terms->in_flight > 0) {
     add("in_flight " + std::to_string(rule.terms->in_flight));
   }
+  if (rule.terms && !rule.terms->plan.empty()) {
+    add("plan " + rule.terms->plan);
+  }
+  if (rule.terms && rule.terms->exempt) {
+    add("exempt");
+  }
   if (rule.freeze) {
     add("freeze");
   }
@@ -130,27 +181,7 @@ std::string override_text(const node::OverrideRule& rule) {
 }  // namespace
 
 std::vector<FieldChange> changed_fields(const LimitSpec* before, const LimitSpec* after) {
-  const Fields from = before != nullptr ? fields_of(*before) : usual_fields();
-  const Fields to = after != nullptr ? fields_of(*after) : usual_fields();
-  const Values old_values(from.begin(), from.end());
-  const Values new_values(to.begin(), to.end());
-  std::vector<FieldChange> changes;
-  const auto add = [&](const std::string& name, std::string old, std::string now) {
-    changes.push_back({.field = name,
-                       .from = before != nullptr ? std::move(old) : "",
-                       .to = after != nullptr ? std::move(now) : ""});
-  };
-  for (const auto& [name, value] : to) {
-    if (std::string old = value_of(old_values, name); old != value) {
-      add(name, std::move(old), value);
-    }
-  }
-  for (const auto& [name, value] : from) {
-    if (value_of(new_values, name).empty()) {
-      add(name, value, "");
-    }
-  }
-  return changes;
+  return compare_fields(differing_terms(before, after, SIZE_MAX));
 }
 
 std::vector<ChangeEvent> limit_events(const node::AdminReply& reply) {

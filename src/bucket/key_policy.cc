@@ -27,6 +27,9 @@ base::Status validate_match(const Patterns& match) {
   if (patterns.size() > kPatternsMax) {
     return base::Error{"expected at most " + std::to_string(kPatternsMax) + " entries"};
   }
+  if (match.part() > kKeyPartsMax) {
+    return base::Error{"expected a match_part of at most " + std::to_string(kKeyPartsMax)};
+  }
   if (match.groups().size() > kPatternGroupsMax) {
     return base::Error{"expected at most " + std::to_string(kPatternGroupsMax) +
                        " different terms"};

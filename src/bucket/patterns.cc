@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -143,6 +144,22 @@ std::span<const Pattern> patterns_of(std::span<const Pattern> sorted, Family fam
   });
 }
 
+// Each value of a joined key follows its length and a colon. Empty if there is no such value.
+std::string_view part_of(std::string_view key, std::uint32_t part) {
+  std::string_view value;
+  for (; part > 0; --part) {
+    std::size_t size = 0;
+    const auto [end, error] = std::from_chars(key.data(), key.data() + key.size(), size);
+    key.remove_prefix(static_cast<std::size_t>(end - key.data()));
+    if (error != std::errc{} || !key.starts_with(':') || size >= key.size()) {
+      return {};
+    }
+    value = key.substr(1, size);
+    key.remove_prefix(1 + size);
+  }
+  return value;
+}
+
 // The different terms that the patterns use, in the order of their first use.
 std::vector<KeyTerms> renumber(std::vector<Pattern>& patterns,
                                const std::vector<KeyTerms>& groups) {
@@ -173,9 +190,10 @@ std::vector<KeyTerms> renumber(std::vector<Pattern>& patterns,
 
 class Patterns::Index {
  public:
-  Index(std::vector<Pattern> sorted, std::vector<KeyTerms> terms)
+  Index(std::vector<Pattern> sorted, std::vector<KeyTerms> terms, std::uint32_t key_part)
       : patterns(std::move(sorted)),
         groups(std::move(terms)),
+        part(key_part),
         ipv4_(patterns_of(patterns, Family::kIpv4)),
         ipv6_(patterns_of(patterns, Family::kIpv6)),
         prefixes_(patterns_of(patterns, Family::kPrefix)) {}
@@ -184,6 +202,7 @@ class Patterns::Index {
   ~Index() = default;
 
   [[nodiscard]] const Pattern* find(std::string_view key) const {
+    key = part == 0 ? key : part_of(key, part);
     const Pattern* found = nullptr;
     if (const auto address = patterns.front().is_range() ? address_of(key) : std::nullopt) {
       found = address->v6 ? ipv6_.find(*address) : ipv4_.find(*address);
@@ -193,6 +212,7 @@ class Patterns::Index {
 
   const std::vector<Pattern> patterns;
   const std::vector<KeyTerms> groups;
+  const std::uint32_t part;
 
  private:
   RangeTable<std::uint32_t> ipv4_;
@@ -204,7 +224,8 @@ std::string Pattern::text() const {
   return is_range() ? "range " + range_text(range) : "prefix " + prefix;
 }
 
-Patterns::Patterns(std::vector<Pattern> patterns, const std::vector<KeyTerms>& groups) {
+Patterns::Patterns(std::vector<Pattern> patterns, const std::vector<KeyTerms>& groups,
+                   std::uint32_t part) {
   if (patterns.empty()) {
     return;
   }
@@ -215,7 +236,7 @@ Patterns::Patterns(std::vector<Pattern> patterns, const std::vector<KeyTerms>& g
     std::stable_sort(patterns.begin(), patterns.end(), less);
   }
   std::vector<KeyTerms> used = renumber(patterns, groups);
-  index_ = std::make_shared<const Index>(std::move(patterns), std::move(used));
+  index_ = std::make_shared<const Index>(std::move(patterns), std::move(used), part);
 }
 
 std::span<const Pattern> Patterns::list() const {
@@ -226,14 +247,18 @@ std::span<const KeyTerms> Patterns::groups() const {
   return empty() ? std::span<const KeyTerms>() : index_->groups;
 }
 
+std::uint32_t Patterns::part() const {
+  return empty() ? 0 : index_->part;
+}
+
 const Pattern* Patterns::find(std::string_view key) const {
   return empty() ? nullptr : index_->find(key);
 }
 
 bool operator==(const Patterns& a, const Patterns& b) {
   return a.index_ == b.index_ ||
-         (!a.empty() && !b.empty() && a.index_->groups == b.index_->groups &&
-          a.index_->patterns == b.index_->patterns);
+         (!a.empty() && !b.empty() && a.part() == b.part() &&
+          a.index_->groups == b.index_->groups && a.index_->patterns == b.index_->patterns);
 }
 
 }  // namespace brigade::bucket

@@ -33,13 +33,15 @@ struct Pattern {
 };
 constexpr std::size_t kPatternsMax = 50'000;
 constexpr std::size_t kPatternGroupsMax = 1000;
+constexpr std::uint32_t kKeyPartsMax = 32;
 
 class Patterns {
  public:
   Patterns() = default;
   // Sorts the patterns, merges equal groups and numbers them again, so that sets that mean the same
   // are equal. Requires: each pattern's `group` is a position in `groups`; ranges are canonical.
-  Patterns(std::vector<Pattern> patterns, const std::vector<KeyTerms>& groups);
+  Patterns(std::vector<Pattern> patterns, const std::vector<KeyTerms>& groups,
+           std::uint32_t part = 0);
 
   [[nodiscard]] bool empty() const { return index_ == nullptr; }
   // IPv4 ranges, then IPv6 ranges, then prefixes, each sorted.
@@ -51,6 +53,10 @@ class Patterns {
   [[nodiscard]] const KeyTerms& terms_of(const Pattern& pattern) const {
     return groups()[pattern.group];
   }
+
+  // 0: the patterns apply to the whole key. Otherwise to this value, from 1, of a key that joins
+  // several as Envoy's nested rules do: "4:free8:10.0.0.1". Other keys then match nothing.
+  [[nodiscard]] std::uint32_t part() const;
 
   // The pattern that holds for this key; null: none. Allocates nothing.
   [[nodiscard]] const Pattern* find(std::string_view key) const;

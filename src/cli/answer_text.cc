@@ -27,6 +27,12 @@ std::string settings_text(const json& override_) {
   if (const double slots = number_at(override_, "in_flight"); slots > 0) {
     settings.push_back("in_flight " + number_text(slots));
   }
+  if (const std::string plan = text_at(override_, "plan"); !plan.empty()) {
+    settings.push_back("plan " + plan + (flag_at(override_, "plan_missing") ? " (missing)" : ""));
+  }
+  if (flag_at(override_, "exempt")) {
+    settings.emplace_back("exempt");
+  }
   if (flag_at(override_, "freeze")) {
     settings.emplace_back("freeze");
   }

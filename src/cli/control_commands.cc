@@ -80,7 +80,9 @@ struct Override {
   std::string rate;
   std::string burst;
   std::string in_flight;
+  std::string plan;
   bool block = false;
+  bool exempt = false;
   std::string lasting;
   std::string reason;
   std::string author = user_name();
@@ -102,6 +104,12 @@ json body_of(const Override& wanted) {
   add("in_flight", wanted.in_flight);
   if (!wanted.rate.empty()) {
     body["rate"] = wanted.rate;
+  }
+  if (!wanted.plan.empty()) {
+    body["plan"] = wanted.plan;
+  }
+  if (wanted.exempt) {
+    body["exempt"] = true;
   }
   if (wanted.block) {
     body["block"] = true;
@@ -159,6 +167,8 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   settings->add_option("--burst", wanted->burst, "with --key: the key's burst")->check(amount());
   settings->add_option("--in-flight", wanted->in_flight, "with --key: the key's slots")
       ->transform(whole_number(1, bucket::kInFlightMax));
+  settings->add_option("--plan", wanted->plan, "with --key: one of the limit's plans");
+  settings->add_flag("--exempt", wanted->exempt, "with --key: admit every request");
   settings->add_flag("--block", wanted->block, "with --key: refuse every request");
   settings->require_option(1, 0);
   command->add_option("--for", wanted->lasting, "how long it lasts (default: until cleared)")

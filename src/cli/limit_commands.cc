@@ -44,7 +44,7 @@ ApiCall look_at_limits() {
 // Against what the node answered.
 base::Result<LimitChanges> changes_from(const std::string& answer,
                                         std::span<const bucket::LimitSpec> limits, bool prune) {
-  const auto before = api::read_limits(answer, "the node's answer");
+  const auto before = api::read_served_limits(answer, "the node's answer");
   if (!before) {
     return before.error();
   }

@@ -17,7 +17,7 @@ brigade_room(envoy
     rate_limit_service.cc
     request_facts.cc
     rule_counters.cc
-    rule_slots.cc
+    rule_slots.cc rule_terms.cc
     rules.cc
     rules_files.cc
     rules_subscription.cc

@@ -16,7 +16,9 @@
 #include "base/number.h"
 #include "base/printable.h"
 #include "base/value_text.h"
+#include "bucket/key_policy.h"
 #include "envoy/rule_slots.h"
+#include "envoy/rule_terms.h"
 #include "envoy/utf8.h"
 
 namespace brigade::envoy {
@@ -47,6 +49,7 @@ class FieldReader {
   [[nodiscard]] const api::Mistakes& mistakes() const { return mistakes_; }
 
   void fail(const YamlNode& at, const std::string& what) { mistakes_.add(at, what); }
+  void fail(const api::Mistakes& mistakes) { mistakes_.add(mistakes); }
   // For an exceeded bound: nothing more is read.
   void stop(const YamlNode& at, const std::string& what) {
     fail(at, what);
@@ -196,6 +199,7 @@ struct Metadata {
   bool charges = false;  // hits are known after the response
   bool steady = false;   // no calendar windows
   RuleSlots slots;
+  api::TermsNodes terms;
 };
 
 // Quotas of a day and longer are those of the calendar, as in the reference.
@@ -229,8 +233,9 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
 
 // `metadata` may hold anything; what is under `brigade` is ours.
 Metadata read_metadata(FieldReader& in, const YamlNode& node) {
-  static const std::vector<std::string> kKnown{"burst", "charge", "window",  "in_flight",
-                                               "hold",  "adapt",  "fairness"};
+  static const std::vector<std::string> kKnown{"burst", "charge", "window",    "in_flight",
+                                               "hold",  "adapt",  "fairness",  "plans",
+                                               "keys",  "match",  "match_part"};
   Metadata ours;
   if (!node.is_map()) {
     if (!node.is_nothing()) {
@@ -241,6 +246,9 @@ Metadata read_metadata(FieldReader& in, const YamlNode& node) {
   for (const auto& entry : node.entries()) {
     if (entry.key.text() == "brigade" && !entry.value.is_nothing()) {
       in.fields(entry.value, kKnown, [&](const std::string& name, const YamlNode& value) {
+        if (note_terms_field(name, value, ours.terms)) {
+          return;
+        }
         if (name == "burst") {
           ours.burst = in.count(value, 1);
           return;
@@ -397,6 +405,9 @@ class RulesReader {
     if (said.limit && valid) {
       rule->limit = &keep(node, said, path);
     }
+    if (valid && said.ours.terms.any() && (rule->limit == nullptr || !rule->limit->spec)) {
+      in_.fail(node, "plans, keys and match: expected only beside a `rate_limit` above 0");
+    }
     read_list(said.below, *rule, path);
     open_.resize(open_above);
     together_ -= rule->together ? 1 : 0;
@@ -438,6 +449,11 @@ class RulesReader {
     if (!all) {
       in_.stop(node, "metadata: expected at most 32 levels, and a million values in all rules");
       return nullptr;
+    }
+    if (const auto ours = all->find("brigade"); ours != all->end() && ours->is_object()) {
+      for (const char* field : {"plans", "keys", "match"}) {
+        ours->erase(field);  // too large for every response, and about other clients
+      }
     }
     return std::make_shared<const nlohmann::json>(*std::move(all));
   }
@@ -515,7 +531,13 @@ class RulesReader {
     spec.per_key = !open_.empty();
     // What is quota never refuses by itself.
     spec.shadow = limit.shadow || limit.quota || options_.shadow;
-    const auto applied = said.ours.slots.apply_to(spec);
+    const api::Mistakes of_terms = read_rule_terms(said.ours.terms, open_, spec);
+    if (of_terms.count() > 0) {
+      in_.fail(of_terms);
+      return;
+    }
+    auto applied = said.ours.slots.apply_to(spec);
+    applied = applied ? bucket::meaningful_keys(spec) : applied;
     if (const auto status = applied ? bucket::validate(spec) : applied; !status) {
       in_.fail(node, status.error().message);
     } else if (++kept_ > kLimitsMax) {

@@ -47,6 +47,7 @@ void get(Reader from, bucket::Plan& plan, Checks& checks) {
 template <class Builder>
 void put(EncodeOptions options, Builder to, const bucket::Patterns& match) {
   put_each(options, to.initGroups(size_of(match.groups())), match.groups());
+  to.setPart(match.part());
   const std::span<const bucket::Pattern> all = match.list();
   const auto count = static_cast<unsigned>(
       std::count_if(all.begin(), all.end(), [](const auto& one) { return one.is_range(); }));
@@ -90,7 +91,7 @@ void get(Reader from, bucket::Patterns& match, Checks& checks) {
                             [&](const auto& one) { return one.group < groups.size(); }),
                 "a pattern has no terms");
   if (checks.ok()) {
-    match = bucket::Patterns(std::move(all), groups);
+    match = bucket::Patterns(std::move(all), groups, from.getPart());
   }
 }
 

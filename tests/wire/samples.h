@@ -244,7 +244,7 @@ class Sampler {
       one.range.length = static_cast<std::uint8_t>(rng_.below(one.range.width() + 1));
       one.range = one.range.network();
     }
-    value = bucket::Patterns(std::move(patterns), groups);
+    value = bucket::Patterns(std::move(patterns), groups, make<std::uint32_t>());
   }
   void fill(bucket::WindowStart& value) {
     fill(value.zone);

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cmath>
-#include <map>
 #include <optional>
 #include <set>
 #include <utility>
 
+#include "api/config/terms_file.h"
 #include "api/config/window_fields.h"
 #include "api/config/yaml_fields.h"
 #include "base/duration_text.h"
@@ -36,9 +36,10 @@ base::Result<Permille> read_permille(std::string_view text) {
 // Fields of a limit that are not just texts.
 class Reader : public YamlFields {
  public:
-  explicit Reader(Reading reading) : YamlFields(Nulls::kLeftOut), reading_(reading) {}
+  explicit Reader(const TermsOptions& options) : YamlFields(Nulls::kLeftOut), options_(options) {}
 
-  [[nodiscard]] bool strict() const { return reading_ == Reading::kStrict; }
+  [[nodiscard]] const TermsOptions& options() const { return options_; }
+  [[nodiscard]] bool strict() const { return options_.reading == Reading::kStrict; }
 
   template <class T>
   Field amount(T& out) {
@@ -58,7 +59,7 @@ class Reader : public YamlFields {
   }
 
  private:
-  Reading reading_;
+  TermsOptions options_;
 };
 
 Reader::Field priorities(Reader& reader, LimitSpec& spec) {
@@ -92,47 +93,12 @@ Reader::Field on_isolated(Reader& reader, LimitSpec& spec) {
   return reader.choice(spec.keep_when_isolated, {{"deny", false}, {"keep", true}});
 }
 
-bucket::KeyTerms read_key(Reader& reader, const YamlNode& node, bucket::Window window) {
-  WrittenTerms written;
-  const std::size_t before = reader.mistakes().count();
-  reader.map(node, "rate: 100/s",
-             {{"rate", reader.rate(written.rate)},
-              {"burst", reader.amount(written.burst)},
-              {"in_flight", reader.count(written.in_flight, 1, bucket::kInFlightMax)}});
-  if (reader.mistakes().count() > before) {
-    return {};
-  }
-  if (!reader.strict() && written.rate && written.rate->amount == Tokens{}) {
-    written.burst.reset();
-  }
-  const auto terms = key_terms(written, window);
-  if (!terms) {
-    reader.fail(node, terms.error().message);
-  }
-  return terms ? *terms : bucket::KeyTerms();
-}
-
-// In the order of the keys, as they are shown.
-void read_keys(Reader& reader, const YamlNode& node, LimitSpec& spec) {
-  if (!node.is_map() && !node.is_nothing()) {
-    reader.expected(node, "key: {rate: 100/s, burst: 100}");
-  }
-  std::map<std::string, bucket::KeyTerms> all;
-  for (const YamlEntry& entry : node.entries()) {
-    if (reader.mistakes().full()) {
-      return;
-    }
-    const std::string key = reader.text(entry.key, "a key");
-    const auto [one, fresh] = all.try_emplace(key);
-    if (!fresh) {
-      reader.fail(entry.key, describe(entry.key) + " is given twice");
-    }
-    bucket::KeyTerms& terms = one->second;
-    reader.within(key, [&] { terms = read_key(reader, entry.value, spec.window); });
-  }
-  for (auto& [key, terms] : all) {
-    spec.keys.push_back({.key = key, .terms = terms});
-  }
+// These are read last: they depend on `window`, and on each other.
+void add_terms_fields(TermsNodes& nodes, Reader::Fields& fields) {
+  fields["plans"] = [&](const YamlNode& node) { nodes.plans = &node; };
+  fields["keys"] = [&](const YamlNode& node) { nodes.keys = &node; };
+  fields["match"] = [&](const YamlNode& node) { nodes.match = &node; };
+  fields["match_part"] = [&](const YamlNode& node) { nodes.match_part = &node; };
 }
 
 Reader::Field window(Reader& reader, LimitSpec& spec) {
@@ -227,7 +193,6 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
                             {"reserve", reader.amount(spec.lend.reserve)}};
   const Reader::Fields queue{{"max_wait", reader.duration(spec.queue.max_wait)},
                              {"max_waiting", reader.count(spec.queue.max_waiting, 1, 1'000'000)}};
-  const YamlNode* keys = nullptr;  // read last: their terms depend on `window`
   WindowStartFields start;
   const auto rate = [&](const YamlNode& inner) {
     std::optional<bucket::DeclaredRate> value;
@@ -245,35 +210,34 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
     spec.name = reader.text(inner, "a name");
     missing.erase("name");
   };
-  const bool known =
-      reader.map(node, "name: api",
-                 {{"name", name},
-                  {"rate", rate},
-                  {"burst", burst},
-                  {"per", reader.choice(spec.per_key, {{"key", true}})},
-                  {"mode", reader.choice(spec.mode, {{"shared", bucket::Mode::kShared},
-                                                     {"strict", bucket::Mode::kStrict}})},
-                  {"spread", spread(reader, spec)},
-                  {"bucket", reader.section("max: 100", bucket)},
-                  {"lend", reader.section("enabled: false", lend)},
-                  {"fairness", fairness(reader, spec)},
-                  {"priorities", priorities(reader, spec)},
-                  {"window", window(reader, spec)},
-                  {"time_zone", start.time_zone()},
-                  {"starts_on", start.starts_on()},
-                  {"queue", reader.section("max_wait: 5s", queue)},
-                  {"on_isolated", on_isolated(reader, spec)},
-                  {"shadow", reader.flag(spec.shadow)},
-                  {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
-                  {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
-                  {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
-                  {"hold", reader.duration(spec.hold)},
-                  {"adapt", adapt(reader, spec.adapt)},
-                  {"ban", ban(reader, spec.ban)},
-                  {"keys", [&](const YamlNode& inner) { keys = &inner; }}});
-  if (keys != nullptr) {
-    reader.within("keys", [&] { read_keys(reader, *keys, spec); });
-  }
+  Reader::Fields fields{
+      {"name", name},
+      {"rate", rate},
+      {"burst", burst},
+      {"per", reader.choice(spec.per_key, {{"key", true}})},
+      {"mode", reader.choice(spec.mode, {{"shared", bucket::Mode::kShared},
+                                         {"strict", bucket::Mode::kStrict}})},
+      {"spread", spread(reader, spec)},
+      {"bucket", reader.section("max: 100", bucket)},
+      {"lend", reader.section("enabled: false", lend)},
+      {"fairness", fairness(reader, spec)},
+      {"priorities", priorities(reader, spec)},
+      {"window", window(reader, spec)},
+      {"time_zone", start.time_zone()},
+      {"starts_on", start.starts_on()},
+      {"queue", reader.section("max_wait: 5s", queue)},
+      {"on_isolated", on_isolated(reader, spec)},
+      {"shadow", reader.flag(spec.shadow)},
+      {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
+      {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
+      {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
+      {"hold", reader.duration(spec.hold)},
+      {"adapt", adapt(reader, spec.adapt)},
+      {"ban", ban(reader, spec.ban)}};
+  TermsNodes terms;
+  add_terms_fields(terms, fields);
+  const bool known = reader.map(node, "name: api", fields);
+  read_terms(reader, terms, reader.options(), spec);
   start.read(reader, spec);
   if (spec.has_windows()) {
     read_quota(reader, node, missing.erase("rate") > 0, spec);
@@ -285,12 +249,12 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
 }
 
 // Checks between fields, which make sense only if each field was read.
-base::Status check_limit(LimitSpec& spec) {
+base::Status check_limit(LimitSpec& spec, const TermsOptions& options) {
   if (spec.tunes_shares() && bucket::spreads_on_request(spec)) {
     spec.spread = bucket::Spread::kYes;
   }
   const auto status = bucket::validate(spec);
-  return status ? bucket::meaningful(spec) : status;
+  return status && !options.allow_missing_plans ? bucket::meaningful(spec) : status;
 }
 
 void read_document(Reader& reader, const YamlNode& root, std::set<std::string>& names,
@@ -310,11 +274,37 @@ void read_document(Reader& reader, const YamlNode& root, std::set<std::string>& 
     if (reader.mistakes().count() > before) {
       continue;
     }
-    if (const auto status = check_limit(spec); !status) {
+    if (const auto status = check_limit(spec, reader.options()); !status) {
       reader.fail(node, status.error().message);
     }
     specs.push_back(std::move(spec));
   }
+}
+
+base::Result<std::vector<LimitSpec>> read_all_limits(std::string_view text,
+                                                     const std::string& source,
+                                                     const TermsOptions& options) {
+  Reader reader(options);
+  const auto file = parse_yaml(text, source,
+                               {.reading = options.reading,
+                                .counted = "limits",
+                                .most = reader.strict() ? node::LimitCatalog::kMaxLimits : 0});
+  if (!file) {
+    return file.error();
+  }
+  std::vector<LimitSpec> specs;
+  std::set<std::string> names;
+  for (const YamlNode& root : file->documents) {
+    read_document(reader, root, names, specs);
+  }
+  if (reader.mistakes().count() > 0) {
+    return reader.mistakes().error(source);
+  }
+  if (reader.strict() && specs.size() > node::LimitCatalog::kMaxLimits) {  // through aliases
+    return Error{source + ": expected at most " + std::to_string(node::LimitCatalog::kMaxLimits) +
+                 " limits"};
+  }
+  return specs;
 }
 
 }  // namespace
@@ -338,9 +328,16 @@ base::Result<bucket::DeclaredRate> read_rate(std::string_view text) {
 
 base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Window window) {
   const bool quota = window != bucket::Window::kNone;
+  const bool has_amounts = written.rate || written.burst || written.in_flight > 0;
+  const bool has_plan = !written.plan.empty();
+  if (has_plan ? has_amounts || written.exempt : has_amounts && written.exempt) {
+    return Error{std::string(has_plan ? "plan" : "exempt") + ": expected no other terms beside it"};
+  }
   bucket::KeyTerms terms{.rate = written.rate.value_or(bucket::DeclaredRate()),
                          .burst = written.burst.value_or(Tokens{}),
-                         .in_flight = written.in_flight};
+                         .in_flight = written.in_flight,
+                         .exempt = written.exempt,
+                         .plan = written.plan};
   if (written.rate && written.rate->amount == Tokens{}) {
     if (quota && terms.burst > Tokens{}) {
       return Error{
@@ -351,7 +348,7 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
   } else if (quota && written.burst && !written.rate) {
     // A quota of 0 blocks the key.
     terms.rate = {.amount = terms.burst, .period = bucket::usual_length(window)};
-  } else if (written.rate ? !written.burst : written.burst || written.in_flight == 0) {
+  } else if (written.rate ? !written.burst : written.burst || terms.sets_rate()) {
     return Error{quota ? "expected burst, which is the key's quota, or `rate: 0`, or in_flight"
                        : "expected rate and burst, or `rate: 0`, or in_flight"};
   }
@@ -361,27 +358,12 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
 
 base::Result<std::vector<LimitSpec>> read_limits(std::string_view text, const std::string& source,
                                                  Reading reading) {
-  Reader reader(reading);
-  const auto file = parse_yaml(text, source,
-                               {.reading = reading,
-                                .counted = "limits",
-                                .most = reader.strict() ? node::LimitCatalog::kMaxLimits : 0});
-  if (!file) {
-    return file.error();
-  }
-  std::vector<LimitSpec> specs;
-  std::set<std::string> names;
-  for (const YamlNode& root : file->documents) {
-    read_document(reader, root, names, specs);
-  }
-  if (reader.mistakes().count() > 0) {
-    return reader.mistakes().error(source);
-  }
-  if (reader.strict() && specs.size() > node::LimitCatalog::kMaxLimits) {  // through aliases
-    return Error{source + ": expected at most " + std::to_string(node::LimitCatalog::kMaxLimits) +
-                 " limits"};
-  }
-  return specs;
+  return read_all_limits(text, source, {.reading = reading});
+}
+
+base::Result<std::vector<LimitSpec>> read_served_limits(std::string_view text,
+                                                        const std::string& source) {
+  return read_all_limits(text, source, {.allow_missing_plans = true});
 }
 
 }  // namespace brigade::api

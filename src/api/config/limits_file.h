@@ -25,14 +25,21 @@ base::Result<std::vector<bucket::LimitSpec>> read_limits(std::string_view text,
                                                          const std::string& source,
                                                          Reading reading = Reading::kStrict);
 
+// Reads what a node answers to GET /v1/limits. While a change is under way, a key there may name a
+// plan that its limit lacks.
+base::Result<std::vector<bucket::LimitSpec>> read_served_limits(std::string_view text,
+                                                                const std::string& source);
+
 // base::parse_rate, within the range of a limit.
 base::Result<bucket::DeclaredRate> read_rate(std::string_view text);
 
-// What an entry of `keys` or an override says about a key.
+// What an entry of `plans`, `keys` or `match`, or an override, says about a key.
 struct WrittenTerms {
   std::optional<bucket::DeclaredRate> rate;
   std::optional<base::Tokens> burst;
   std::uint32_t in_flight = 0;
+  bool exempt = false;
+  std::string plan = {};
 };
 // `window` is that of the key's limit: with one, the burst alone is the key's quota.
 base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Window window);

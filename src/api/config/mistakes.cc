@@ -20,6 +20,13 @@ void Mistakes::add(const YamlNode& at, std::string_view what) {
   }
 }
 
+void Mistakes::add(const Mistakes& others) {
+  count_ += others.count_;
+  for (std::size_t i = 0; i < others.told_.size() && !full(); ++i) {
+    told_.push_back(others.told_[i]);
+  }
+}
+
 bool Mistakes::full() const {
   return told_.size() >= kMistakesMax;
 }

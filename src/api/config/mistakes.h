@@ -17,6 +17,8 @@ class Mistakes {
  public:
   // Only the first mistake at a node is told: others follow from it, or come through an alias.
   void add(const YamlNode& at, std::string_view what);
+  // Adds those that another reader has found in the same file.
+  void add(const Mistakes& others);
   // Grows with every call of add. A reader compares it to skip checks that would only repeat.
   [[nodiscard]] std::size_t count() const { return count_; }
   // No more are told, so reading may stop.

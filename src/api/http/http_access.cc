@@ -101,6 +101,20 @@ struct Authorizer {
   }
 };
 
+// Patterns name other users' keys. A user with `keys` sees the prefixes that lie within those.
+bucket::Patterns patterns_seen_by(const User& user, const bucket::Patterns& match) {
+  if (user.keys.empty()) {
+    return match;
+  }
+  std::vector<bucket::Pattern> seen;
+  for (const bucket::Pattern& one : match.list()) {
+    if (!one.is_range() && match.part() == 0 && access::matches(user.keys, one.prefix)) {
+      seen.push_back(one);
+    }
+  }
+  return {std::move(seen), {match.groups().begin(), match.groups().end()}};
+}
+
 }  // namespace
 
 std::optional<std::string> token_in(std::string_view authorization) {
@@ -183,6 +197,7 @@ node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {
       std::erase_if(limit.spec.keys, [&](const bucket::NamedKeyTerms& one) {
         return !access::matches(user.keys, one.key);
       });
+      limit.spec.match = patterns_seen_by(user, limit.spec.match);
     }
     std::erase_if(status->changes, [&](const node::ChangeEvent& one) {
       // What is told of a whole limit names others' keys.

@@ -196,7 +196,8 @@ AdminCall get_override(Pair pair) {
           })};
 }
 
-// Of one key: its rate and burst, or that it is blocked; its slots; or both.
+// Of one key: its rate and burst, or that it is blocked; its slots; or both. Or else its plan,
+// or that it is exempt.
 void read_key_terms(JsonFields& fields, const bucket::LimitSpec* limit,
                     std::optional<bucket::KeyTerms>& terms) {
   std::string rate;
@@ -205,6 +206,8 @@ void read_key_terms(JsonFields& fields, const bucket::LimitSpec* limit,
   fields.text("rate", rate, kNameMax);
   fields.tokens("burst", written.burst);
   fields.flag("block", block);
+  fields.flag("exempt", written.exempt);
+  fields.text("plan", written.plan, bucket::kPlanNameMax);
   std::int64_t slots = 0;
   fields.integer("in_flight", slots, 1, bucket::kInFlightMax);
   written.in_flight = static_cast<std::uint32_t>(slots);
@@ -219,11 +222,12 @@ void read_key_terms(JsonFields& fields, const bucket::LimitSpec* limit,
   }
   const bool blocks = written.rate && written.rate->amount == base::Tokens{};
   const bool only_slots = slots > 0 && !written.rate && !written.burst;
-  const bool complete =
-      blocks || only_slots || (written.burst && (written.rate || window != bucket::Window::kNone));
+  const bool complete = blocks || only_slots || written.exempt || !written.plan.empty() ||
+                        (written.burst && (written.rate || window != bucket::Window::kNone));
   if (!complete || (block && (!rate.empty() || written.burst))) {
-    fields.fail(window == bucket::Window::kNone ? "expected rate and burst, or block"
-                                                : "expected burst, or block");
+    fields.fail(window == bucket::Window::kNone
+                    ? "expected rate and burst, or block, plan or exempt"
+                    : "expected burst, or block, plan or exempt");
   } else if (const auto made = key_terms(written, window)) {
     terms = *made;
   } else {

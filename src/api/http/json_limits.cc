@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include <nlohmann/json.hpp>
 
@@ -100,7 +101,68 @@ ordered_json terms_json(const bucket::KeyTerms& terms) {
   if (terms.in_flight > 0) {
     json["in_flight"] = terms.in_flight;
   }
+  if (terms.exempt) {
+    json["exempt"] = true;
+  }
+  if (!terms.plan.empty()) {
+    json["plan"] = terms.plan;
+  }
   return json;
+}
+
+// As terms_json(), but a quota has no rate.
+ordered_json group_json(const bucket::KeyTerms& terms, const LimitSpec& spec) {
+  ordered_json json = terms_json(terms);
+  if (spec.has_windows() && !terms.blocked() &&
+      terms.rate == DeclaredRate{.amount = terms.burst, .period = usual_length(spec.window)}) {
+    json.erase("rate");
+  }
+  return json;
+}
+
+// There may be thousands of names, all different: they are appended, since operator[] looks at each
+// one before.
+ordered_json::object_t& new_object(ordered_json& limit, const char* field, std::size_t size) {
+  auto& object = (limit[field] = ordered_json::object()).get_ref<ordered_json::object_t&>();
+  object.reserve(size);
+  return object;
+}
+
+ordered_json match_json(const LimitSpec& spec) {
+  ordered_json match = ordered_json::array();
+  for (const bucket::Pattern& one : spec.match.list()) {
+    ordered_json entry;
+    entry[one.is_range() ? "range" : "prefix"] =
+        one.is_range() ? range_text(one.range) : one.prefix;
+    entry.update(group_json(spec.match.terms_of(one), spec));
+    match.push_back(std::move(entry));
+  }
+  return match;
+}
+
+void add_terms(const LimitSpec& spec, ordered_json& limit) {
+  // The object copies its values when it grows.
+  auto& fields = limit.get_ref<ordered_json::object_t&>();
+  fields.reserve(fields.size() + 4);
+  if (!spec.plans.empty()) {
+    auto& plans = new_object(limit, "plans", spec.plans.list().size());
+    for (const bucket::Plan& one : spec.plans.list()) {
+      plans.push_back({one.name, group_json(one.terms, spec)});
+    }
+  }
+  if (spec.match.part() > 0) {
+    limit["match_part"] = spec.match.part();
+  }
+  if (!spec.match.empty()) {
+    limit["match"] = match_json(spec);
+  }
+  if (!spec.keys.empty()) {
+    auto& keys = new_object(limit, "keys", spec.keys.size());
+    for (const bucket::NamedKeyTerms& one : spec.keys) {
+      keys.push_back(
+          {one.key, one.terms.plan.empty() ? terms_json(one.terms) : ordered_json(one.terms.plan)});
+    }
+  }
 }
 
 // Removes what is the same in `defaults`, and objects that are empty then.
@@ -141,6 +203,27 @@ void append_yaml_text(std::string& out, const std::string& text) {
   }
 }
 
+void append_yaml_value(std::string& out, const ordered_json& value) {
+  if (value.is_string()) {
+    append_yaml_text(out, value.get_ref<const std::string&>());
+  } else {
+    out += value.dump();
+  }
+}
+
+// A line for each item. Requires: the items are objects of plain values.
+void append_yaml_list(std::string& out, const ordered_json& list, const std::string& indent) {
+  for (const ordered_json& item : list) {
+    out += indent;
+    const char* before = "- {";
+    for (const auto& [key, value] : item.items()) {
+      out.append(std::exchange(before, ", ")).append(key).append(": ");
+      append_yaml_value(out, value);
+    }
+    out += "}\n";
+  }
+}
+
 void append_yaml(std::string& out, const ordered_json& object, const std::string& indent) {
   for (const auto& [key, value] : object.items()) {
     std::string name;
@@ -153,12 +236,13 @@ void append_yaml(std::string& out, const ordered_json& object, const std::string
     if (value.is_object()) {
       out += "\n";
       append_yaml(out, value, indent + "  ");
-    } else if (value.is_string()) {
-      out += " ";
-      append_yaml_text(out, value.get_ref<const std::string&>());
+    } else if (value.is_array()) {
       out += "\n";
+      append_yaml_list(out, value, indent + "  ");
     } else {
-      out += " " + value.dump() + "\n";
+      out += " ";
+      append_yaml_value(out, value);
+      out += "\n";
     }
   }
 }
@@ -291,13 +375,7 @@ ordered_json limit_json(const LimitSpec& spec) {
     limit["overdraft"] = "charge";
   }
   limit["max_keys"] = spec.max_keys;
-  if (!spec.keys.empty()) {
-    // There may be thousands, all different: appended, since operator[] looks at each one before.
-    auto& keys = (limit["keys"] = ordered_json::object()).get_ref<ordered_json::object_t&>();
-    for (const bucket::NamedKeyTerms& one : spec.keys) {
-      keys.push_back({one.key, terms_json(one.terms)});
-    }
-  }
+  add_terms(spec, limit);
   return limit;
 }
 

@@ -225,6 +225,15 @@ ordered_json override_json(const node::Override& override_) {
     if (rule.terms->in_flight > 0) {
       out["in_flight"] = rule.terms->in_flight;
     }
+    if (rule.terms->exempt) {
+      out["exempt"] = true;
+    }
+    if (!rule.terms->plan.empty()) {
+      out["plan"] = rule.terms->plan;
+    }
+    if (override_.plan_missing) {
+      out["plan_missing"] = true;
+    }
     out["author"] = rule.author;
     out["reason"] = rule.reason;
     out["expires_ms"] = rule.expires_ms;

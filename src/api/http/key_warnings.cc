@@ -23,8 +23,8 @@ using Doubt = std::optional<std::string>;
 
 constexpr std::size_t kWarningsMax = 10;
 constexpr const char* kNoRanges =
-    "keys are compared as text, not as ranges, lists or patterns; name each key, or block a range "
-    "in the proxy";
+    "keys are compared as text, not as ranges, lists or patterns; name each key, or give the limit "
+    "a `match` with a range or a prefix";
 
 // ---- addresses ----
 
@@ -203,6 +203,21 @@ Doubt doubt_of_rule(std::string_view key, const std::vector<std::string>& levels
   return doubt;
 }
 
+// ---- patterns ----
+
+Doubt doubt_of_pattern(const bucket::Pattern& pattern) {
+  constexpr unsigned kVisitorBits = 64;
+  if (pattern.range.v6 && pattern.range.length > kVisitorBits) {
+    return "matches no visitor of /v1/check, which counts IPv6 addresses by their /64 network";
+  }
+  if (pattern.prefix.ends_with('*')) {
+    return "matches only keys that contain this `*`: a prefix needs none";
+  }
+  const bool is_network = pattern.prefix.find('/') != std::string::npos &&
+                          bucket::address_of(pattern.prefix).has_value();
+  return is_network ? Doubt("is compared as text: write `range` for a network") : Doubt();
+}
+
 // ---- requests ----
 
 std::vector<std::string> retired_warnings(std::span<const bucket::LimitSpec> limits) {
@@ -231,6 +246,14 @@ class KeyWarnings {
     if (doubt && ++count_ <= kWarningsMax) {
       warnings_.push_back(limit + ": the key " + key +
                           " matches only clients that send exactly this text: " + *doubt);
+    }
+  }
+
+  void review_patterns(const bucket::LimitSpec& limit) {
+    for (const bucket::Pattern& one : limit.match.list()) {
+      if (const Doubt doubt = doubt_of_pattern(one); doubt && ++count_ <= kWarningsMax) {
+        warnings_.push_back(limit.name + ": the " + one.text() + " " + *doubt);
+      }
     }
   }
 
@@ -304,6 +327,7 @@ std::vector<std::string> key_warnings(std::span<const bucket::LimitSpec> limits,
     for (const bucket::NamedKeyTerms& one : limit.keys) {
       warnings.review(limit.name, one.key);
     }
+    warnings.review_patterns(limit);
   }
   std::vector<std::string> all = warnings.take();
   std::ranges::move(retired_warnings(limits), std::back_inserter(all));

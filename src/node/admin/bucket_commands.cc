@@ -1,8 +1,8 @@
 // Commands that change one bucket by hand: overrides, resets and transfers.
 #include <utility>
 
+#include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
-#include "bucket/slot_spec.h"
 #include "node/admin/commands.h"
 #include "node/admin/override_checks.h"
 #include "node/admin/propose_step.h"
@@ -18,8 +18,8 @@ std::optional<Refusal> propose_key_override(const AdminContext& context, const O
   auto [shard, command] = context.keys().set(wanted);
   entries.propose(shard, std::move(command), now);
   const bucket::LimitSpec* spec = context.declared(wanted.limit);
-  if (spec != nullptr && wanted.rule.terms) {
-    if (const auto status = bucket::fits(*wanted.rule.terms, *spec); !status) {
+  if (spec != nullptr && spec->per_key && wanted.rule.terms) {
+    if (const auto status = bucket::check_terms(*wanted.rule.terms, *spec); !status) {
       return Refusal::bad_request(wanted.limit + ": " + status.error().message);
     }
   }

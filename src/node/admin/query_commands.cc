@@ -3,6 +3,7 @@
 #include <tuple>
 #include <utility>
 
+#include "bucket/key_policy.h"
 #include "node/admin/commands.h"
 #include "node/admin/limit_views.h"
 #include "node/admin/survey_step.h"
@@ -131,6 +132,11 @@ class ListOverridesCommand final : public SurveyingCommand {
       return a.limit == b.limit && b.node.empty() && b.key.empty();
     });
     all.erase(copies.begin(), copies.end());
+    for (Override& one : all) {
+      const bucket::LimitSpec* const limit = context_.declared(one.limit);
+      one.plan_missing =
+          one.rule.terms && limit != nullptr && bucket::resolve(*one.rule.terms, *limit) == nullptr;
+    }
     return all;
   }
 

@@ -115,6 +115,7 @@ struct Override {
   std::string node;  // a member's name; empty: it is about a key
   OverrideRule rule;
   std::string key = {};
+  bool plan_missing = false;  // in a listing: it names a plan that the limit does not have
 };
 struct PutOverride {
   Override override_;

@@ -211,9 +211,10 @@ TEST_CASE("a key is overridden by its rate and burst, or blocked") {
   const auto why = [](const char* body) {
     return refused("PUT", "/v1/overrides/a", body, "key=k");
   };
-  CHECK(why(R"({"rate":"5/s","reason":"x"})") == "override: expected rate and burst, or block");
+  CHECK(why(R"({"rate":"5/s","reason":"x"})") ==
+        "override: expected rate and burst, or block, plan or exempt");
   CHECK(why(R"({"rate":"5/s","burst":7,"block":true,"reason":"x"})") ==
-        "override: expected rate and burst, or block");
+        "override: expected rate and burst, or block, plan or exempt");
   CHECK(why(R"({"rate":"5/s","burst":0.5,"reason":"x"})").find("burst: expected between") !=
         std::string::npos);
   CHECK(request<node::DeleteOverride>("DELETE", "/v1/overrides/a", "", "key=k").key == "k");
