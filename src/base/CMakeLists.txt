@@ -1,4 +1,4 @@
 brigade_room(base
   SOURCES base64.cc circuit_breaker.cc check.cc coverage.cc hex.cc printable.cc prng.cc did_you_mean.cc duration_text.cc water_fill.cc
-          text_encoding.cc value_text.cc
+          line_chart.cc text_encoding.cc value_text.cc
   HOT key_hash.cc)
