@@ -18,6 +18,10 @@ recording::ReadOptions options_for(unsigned choice) {
   options.key_field = (choice & 0x20U) != 0 ? "path" : "";
   options.amount_field = (choice & 0x40U) != 0 ? "3" : "";
   options.skips_bad_rows = (choice & 0x80U) != 0;
+  if ((choice & 0x08U) != 0) {
+    options.priorities = {"GET", "batch"};
+    options.priority_field = (choice & 0x04U) != 0 ? "method" : "";
+  }
   return options;
 }
 
@@ -39,6 +43,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     base::Duration last{0};
     for (const recording::TraceRequest& request : trace->requests) {
       fuzz::require(request.at >= last && request.key < trace->keys.size() &&
+                    request.priority <= options.priorities.size() &&
                     request.cost >= base::Tokens{});
       last = request.at;
     }

@@ -100,6 +100,10 @@ std::optional<std::size_t> FieldChooser::rank(Role role, const Field& field) con
   if (content_ == Content::kSeries) {
     return role == Role::kAmount && stem == "value" ? std::optional<std::size_t>(0) : std::nullopt;
   }
+  if (role == Role::kPriority) {
+    const bool is_wanted = !options_.priorities.empty() && stem == "priority";
+    return is_wanted ? std::optional<std::size_t>(0) : std::nullopt;
+  }
   if (role == Role::kAmount) {
     return place_among(std::to_array<std::string_view>({"cost", "tokens"}), stem);
   }
@@ -124,17 +128,21 @@ std::optional<Match> FieldChooser::find(Role role, std::span<const Field> fields
 }
 
 const std::string& FieldChooser::named(Role role) const {
-  return role == Role::kTime  ? options_.time_field
-         : role == Role::kKey ? options_.key_field
-                              : options_.amount_field;
+  return role == Role::kTime     ? options_.time_field
+         : role == Role::kKey    ? options_.key_field
+         : role == Role::kAmount ? options_.amount_field
+                                 : options_.priority_field;
 }
 
 bool FieldChooser::names_any() const {
   return !options_.time_field.empty() || !options_.key_field.empty() ||
-         !options_.amount_field.empty();
+         !options_.amount_field.empty() || !options_.priority_field.empty();
 }
 
 const char* FieldChooser::word(Role role) const {
+  if (role == Role::kPriority) {
+    return "priority";
+  }
   const char* const amount = content_ == Content::kTrace ? "cost" : "value";
   return role == Role::kTime ? "time" : role == Role::kKey ? "key" : amount;
 }

@@ -22,7 +22,7 @@ struct Field {
   std::string value;
 };
 
-enum class Role { kTime, kKey, kAmount };
+enum class Role { kTime, kKey, kAmount, kPriority };
 
 struct Match {
   std::size_t index = 0;  // among the fields
@@ -44,7 +44,7 @@ class FieldChooser {
   // What the user named for the role, or nothing.
   [[nodiscard]] const std::string& named(Role role) const;
   [[nodiscard]] bool names_any() const;
-  // "time", "key", and "cost" or "value".
+  // "time", "key", "priority", and "cost" or "value".
   [[nodiscard]] const char* word(Role role) const;
   // "no time field among a, b, c: name it with --time-field".
   [[nodiscard]] std::string missing(Role role, std::span<const Field> fields) const;

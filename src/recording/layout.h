@@ -35,6 +35,7 @@ struct RecordTexts {
   std::string_view time;
   std::string_view key;
   std::string_view amount;
+  std::string_view priority = {};
 };
 
 // The names of the chosen fields; empty where there is none.
@@ -42,6 +43,7 @@ struct FieldNames {
   std::string time;
   std::string key;
   std::string amount;
+  std::string priority = {};
 };
 
 class Layout {

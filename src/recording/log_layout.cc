@@ -64,7 +64,7 @@ class LogParser {
 
   // From now on other fields may be left out.
   void want_only(const FieldNames& names) {
-    wanted_ = {names.time, names.key, names.amount, "logger"};
+    wanted_ = {names.time, names.key, names.amount, names.priority, "logger"};
   }
 
   // False if the line is of another format, or no request.
@@ -137,6 +137,10 @@ class LogLayout : public Layout {
       // The common log format writes "-" for no bytes.
       texts.amount = is_trace_ && amount->value == "-" ? "0" : base::trim_blanks(amount->value);
     }
+    if (!names.priority.empty()) {
+      const Field* const priority = field_named(parser_.fields(), names.priority);
+      texts.priority = priority == nullptr ? "" : base::trim_blanks(priority->value);
+    }
     return std::nullopt;
   }
 
@@ -193,6 +197,7 @@ LayoutResult log_layout(LogFormat format, std::span<const std::string> sample,
   BestField time;
   BestField key;
   BestField amount;
+  BestField priority;
   std::vector<Field> richest;  // the line with the most fields, for an error
   std::size_t richest_index = 0;
   for (std::size_t i = 0; i < sample.size(); ++i) {
@@ -213,6 +218,7 @@ LayoutResult log_layout(LogFormat format, std::span<const std::string> sample,
         time.consider(match, fields);
       }
       amount.consider(chooser.find(Role::kAmount, fields), fields);
+      priority.consider(chooser.find(Role::kPriority, fields), fields);
     }
   }
   if (const auto match = chooser.find(Role::kTime, richest); match && time.name.empty()) {
@@ -229,8 +235,12 @@ LayoutResult log_layout(LogFormat format, std::span<const std::string> sample,
                                                             : Role::kKey;
     return error_at(richest_index, chooser.missing(role, richest));
   }
-  return {std::make_unique<LogLayout>(
-      format, FieldNames{.time = time.name, .key = key.name, .amount = amount.name}, chooser)};
+  if (priority.name.empty() && !chooser.named(Role::kPriority).empty()) {
+    return error_at(richest_index, chooser.missing(Role::kPriority, richest));
+  }
+  const FieldNames names{
+      .time = time.name, .key = key.name, .amount = amount.name, .priority = priority.name};
+  return {std::make_unique<LogLayout>(format, names, chooser)};
 }
 
 }  // namespace brigade::recording

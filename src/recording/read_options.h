@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,12 @@ struct ReadOptions {
   std::string time_field;
   std::string key_field;
   std::string amount_field;  // a request's cost, or a sample's value
+  std::string priority_field;
+
+  // The priority classes to tell apart in a trace, sorted. Without any, no priority is read.
+  std::vector<std::string> priorities;
+  // Called now and then with the number of requests that were read so far.
+  std::function<void(std::size_t)> progress;
 
   base::Duration time_unit{0};  // of times that are numbers; 0: by the field's name and the size
   char decimal_mark = 0;        // '.' or ','; 0: by the numbers in the file

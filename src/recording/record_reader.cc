@@ -127,7 +127,7 @@ class RecordReader {
   }
 
   std::optional<Problem> take_record(const RecordTexts& texts) {
-    Record record{.line = record_line_, .key = texts.key, .amount = {}};
+    Record record{.line = record_line_, .key = texts.key, .amount = {}, .priority = texts.priority};
     if (auto problem = values_->read_time(texts.time, record.time)) {
       return problem;
     }
@@ -156,6 +156,7 @@ class RecordReader {
     text += traits.names.amount.empty()
                 ? ", each request costs 1"
                 : std::string(", ") + chooser_.word(Role::kAmount) + from(traits.names.amount);
+    text += traits.names.priority.empty() ? "" : ", priority" + from(traits.names.priority);
     return traits.unused.empty() ? text : text + "; not used: " + traits.unused;
   }
 

@@ -20,6 +20,7 @@ struct Record {
   base::Duration time{0};
   std::string_view key;
   std::string_view amount;  // a result of plain_number; empty if the record has none
+  std::string_view priority = {};
 };
 
 // Takes a record, or says what is wrong with it.

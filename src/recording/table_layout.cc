@@ -14,7 +14,7 @@ namespace {
 
 using Header = TableFinder::Header;
 using Column = std::optional<std::size_t>;
-constexpr std::array kRoles{Role::kTime, Role::kKey, Role::kAmount};
+constexpr std::array kRoles{Role::kTime, Role::kKey, Role::kAmount, Role::kPriority};
 constexpr std::size_t kColumnsMax = 10'000;
 
 // The cells of one line as the names of fields. Empty cells at the end are left out.
@@ -42,10 +42,17 @@ struct Columns {
   Column time_of_day;  // where `time` has only the date
   Column key;
   Column amount;
+  Column priority;
 
-  Column& of(Role role) { return role == Role::kTime ? time : role == Role::kKey ? key : amount; }
+  Column& of(Role role) {
+    return role == Role::kTime     ? time
+           : role == Role::kKey    ? key
+           : role == Role::kAmount ? amount
+                                   : priority;
+  }
   [[nodiscard]] bool has(std::size_t index) const {
-    return time == index || time_of_day == index || key == index || amount == index;
+    return time == index || time_of_day == index || key == index || amount == index ||
+           priority == index;
   }
 };
 
@@ -57,7 +64,7 @@ Column column_for(Role role, const Header& header, const FieldChooser& chooser) 
     const Column position = position_in(chooser.named(role));
     return position && *position < header.columns.size() ? position : Column();
   }
-  if (header.line || (chooser.names_any() && role != Role::kTime)) {
+  if (header.line || role == Role::kPriority || (chooser.names_any() && role != Role::kTime)) {
     return {};
   }
   if (chooser.content() == Content::kSeries) {
@@ -116,7 +123,8 @@ Layout::Traits table_traits(const Header& header, const Columns& columns,
   Layout::Traits traits{.format = table_format(header.separator),
                         .names = {.time = name(columns.time),
                                   .key = name(columns.key),
-                                  .amount = name(columns.amount)},
+                                  .amount = name(columns.amount),
+                                  .priority = name(columns.priority)},
                         .is_table = true,
                         .may_have_decimal_commas = header.separator != ','};
   if (!header.line) {
@@ -159,7 +167,8 @@ class TableLayout : public Layout {
         row_(header_.separator) {
     traits_ = table_traits(header_, columns, chooser);
     key_is_address_ = is_address_field(traits_.names.key);
-    for (const Column& column : {columns.time, columns.time_of_day, columns.key, columns.amount}) {
+    for (const Column& column :
+         {columns.time, columns.time_of_day, columns.key, columns.amount, columns.priority}) {
       cells_least_ = std::max(cells_least_, column ? *column + 1 : 0);
     }
     // Without a header and without flags, a trace's key and cost may be left out.
@@ -223,6 +232,7 @@ class TableLayout : public Layout {
     texts.key = columns_.key ? row_.cell(*columns_.key) : "";
     texts.key = key_is_address_ ? client_address(texts.key) : texts.key;
     texts.amount = columns_.amount ? row_.cell(*columns_.amount) : "";
+    texts.priority = columns_.priority ? row_.cell(*columns_.priority) : "";
     return std::nullopt;
   }
 

@@ -16,6 +16,8 @@ namespace {
 
 using base::Tokens;
 
+constexpr std::size_t kProgressEvery = 4096;  // requests
+
 std::optional<Tokens> cost_in(std::string_view plain) {
   if (plain.empty()) {
     return Tokens::whole(1);
@@ -30,6 +32,8 @@ std::optional<Tokens> cost_in(std::string_view plain) {
 
 class TraceBuilder {
  public:
+  explicit TraceBuilder(const ReadOptions& options) : options_(options) {}
+
   std::optional<Problem> add(const Record& record) {
     const auto cost = cost_in(record.amount);
     if (!cost) {
@@ -54,7 +58,13 @@ class TraceBuilder {
       return Problem{Problem::Kind::kFatal, "the distinct keys are more than 2 GiB together"};
     }
     without_client_ += record.key == kNoClient ? 1U : 0U;
-    trace_.requests.push_back({.at = record.time, .key = index_of(record), .cost = *cost});
+    trace_.requests.push_back({.at = record.time,
+                               .key = index_of(record),
+                               .priority = priority_of(record),
+                               .cost = *cost});
+    if (options_.progress && trace_.requests.size() % kProgressEvery == 0) {
+      options_.progress(trace_.requests.size());
+    }
     return std::nullopt;
   }
 
@@ -105,6 +115,14 @@ class TraceBuilder {
         .first->second;
   }
 
+  [[nodiscard]] std::uint32_t priority_of(const Record& record) const {
+    const std::vector<std::string>& names = options_.priorities;
+    const auto found = std::lower_bound(names.begin(), names.end(), record.priority);
+    const bool is_known = found != names.end() && *found == record.priority;
+    return is_known ? static_cast<std::uint32_t>(found - names.begin()) + 1 : 0;
+  }
+
+  const ReadOptions& options_;
   Trace trace_;
   Tokens total_;
   std::unordered_map<std::string, std::uint32_t, TextHash, std::equal_to<>> key_index_;
@@ -117,7 +135,7 @@ class TraceBuilder {
 
 base::Result<Trace> read_trace(std::istream& in, const std::string& source,
                                const ReadOptions& options) {
-  TraceBuilder builder;
+  TraceBuilder builder(options);
   auto report = read_records(in, source, FieldChooser(Content::kTrace, options),
                              [&](const Record& record) { return builder.add(record); });
   if (!report) {

@@ -16,9 +16,10 @@
 namespace brigade::recording {
 
 struct TraceRequest {
-  base::Duration at{0};   // since the first request
-  std::uint32_t key = 0;  // index into Trace::keys
-  base::Tokens cost;      // >= 0
+  base::Duration at{0};        // since the first request
+  std::uint32_t key = 0;       // index into Trace::keys
+  std::uint32_t priority = 0;  // position in ReadOptions::priorities, from 1; 0: none of them
+  base::Tokens cost;           // >= 0
 };
 
 struct Trace {
