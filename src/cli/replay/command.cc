@@ -178,6 +178,18 @@ void show_progress(const Progress& progress, std::size_t total) {
                progress.admitted, progress.refused, progress.failed);
 }
 
+void warn_of_effects(const Flags& flags) {
+  std::string warnings = "brigade replay: warning: this spends real tokens of " +
+                         cli::printable(flags.limit) +
+                         "; `brigade simulate` tries a limit without a cluster\n";
+  if (flags.speed != 1) {
+    warnings +=
+        "brigade replay: warning: --speed scales the trace but not the limit, so other requests "
+        "are refused than at the recorded pace\n";
+  }
+  cli::tell({.out = {}, .err = warnings});
+}
+
 Result<int> replay(const Flags& flags) {
   const auto trace = recording::read_trace_file(flags.file, flags.reading);
   if (!trace) {
@@ -196,6 +208,7 @@ Result<int> replay(const Flags& flags) {
   if (!attempts) {
     return attempts.error();
   }
+  warn_of_effects(flags);
   const bool shows = !flags.as_json && isatty(STDERR_FILENO) == 1;
   const std::size_t total = attempts->size();
   Driver driver({.nodes = target->nodes,
@@ -259,9 +272,10 @@ void add_limit_flags(CLI::App& command, Flags& flags) {
 }  // namespace
 
 void add_replay_command(CLI::App& app, int& exit_code) {
-  CLI::App* command = app.add_subcommand(
-      "replay",
-      "drives a running cluster with a request trace; exit code 1: more was admitted than allowed");
+  CLI::App* command =
+      app.add_subcommand("replay",
+                         "drives a running cluster with a request trace, and spends real tokens; "
+                         "exit code 1: more was admitted than allowed");
   const auto flags = std::make_shared<Flags>();
   command
       ->add_option("FILE", flags->file,
@@ -271,7 +285,9 @@ void add_replay_command(CLI::App& app, int& exit_code) {
                     "only read the file and print what is in it; needs no node");
   cli::add_read_flags(*command, recording::Content::kTrace, flags->reading);
   add_limit_flags(*command, *flags);
-  command->add_option("--speed", flags->speed, "how many times faster than recorded")
+  command
+      ->add_option("--speed", flags->speed,
+                   "how many times faster than recorded; the limit is not scaled")
       ->transform(cli::any_number())
       ->check(CLI::Range(1e-6, 1e9))
       ->capture_default_str();
