@@ -21,6 +21,7 @@ brigade_room(cli
     limit_bodies.cc
     limit_changes.cc
     limit_commands.cc
+    limits_input.cc
     man_page.cc
     own_token.cc
     private_file.cc
@@ -50,6 +51,16 @@ brigade_room(cli
     replay/report.cc
     replay/target.cc
     replay/trace_summary.cc
+    simulate/candidates.cc
+    simulate/caveats.cc
+    simulate/command.cc
+    simulate/report_json.cc
+    simulate/report_svg.cc
+    simulate/report_text.cc
+    simulate/search.cc
+    simulate/traffic.cc
+    simulate/trial.cc
+    simulate/trial_limit.cc
   DEPS brigade_api brigade_envoy brigade_forecast brigade_recording brigade_host brigade_access brigade_secure brigade_net brigade_wire brigade_asio
        brigade_http_parser CLI11::CLI11 nlohmann_json::nlohmann_json)
 # The demo's build compiles this room quickly.

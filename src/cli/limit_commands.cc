@@ -1,10 +1,8 @@
 // limit apply, get, delete.
-#include <iostream>
 #include <span>
 #include <utility>
 #include <vector>
 
-#include "api/config/input_file.h"
 #include "api/config/limits_file.h"
 #include "api/http/http_request_reader.h"
 #include "api/http/key_warnings.h"
@@ -13,6 +11,7 @@
 #include "cli/flags.h"
 #include "cli/limit_bodies.h"
 #include "cli/limit_changes.h"
+#include "cli/limits_input.h"
 
 namespace brigade::cli {
 namespace {
@@ -23,14 +22,6 @@ struct Apply {
   bool diff = false;
   bool prune = false;
 };
-
-// "-" is the standard input.
-base::Result<std::vector<bucket::LimitSpec>> limits_in(const std::string& file) {
-  const std::string name = file == "-" ? "standard input" : file;
-  const auto text = file == "-" ? api::read_input(std::cin, name, api::kLimitsFileMaxMib)
-                                : api::read_input_file(file, api::kLimitsFileMaxMib);
-  return text ? api::read_limits(*text, name) : text.error();
-}
 
 std::string counted(std::size_t limits) {
   return std::to_string(limits) + (limits == 1 ? " limit" : " limits");

@@ -19,6 +19,7 @@
 #include "cli/commands.h"
 #include "cli/forecast/command.h"
 #include "cli/replay/command.h"
+#include "cli/simulate/command.h"
 #include "cli/usage_errors.h"
 
 namespace brigade::program {
@@ -58,6 +59,7 @@ int run_program(int argc, char** argv, const std::string& version) {
   cli::add_client_commands(app, exit_code);
   forecast::add_forecast_command(app, exit_code);
   replay::add_replay_command(app, exit_code);
+  simulate::add_simulate_command(app, exit_code);
   const std::vector<std::string> words = words_of(argc, argv);
   try {
     app.parse(std::vector<std::string>(words.rbegin(), words.rend()));

@@ -20,4 +20,6 @@ brigade_test(cli WITH_PROGRAMS
     replay/protocol_test.cc
     replay/report_test.cc
     replay/target_test.cc
+    simulate/search_test.cc
+    simulate/trial_test.cc
   DEPS brigade_cli)
