@@ -6,6 +6,7 @@ using Adapt = import "adapt.capnp";
 using Backup = import "backup.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
+using History = import "history.capnp";
 using Records = import "records.capnp";
 using Raft = import "raft.capnp";
 using Reports = import "reports.capnp";
@@ -417,6 +418,10 @@ struct SurveyRequest {
   partial @4 :Bool;
   limits @5 :List(Text);
   busiest @6 :UInt32;
+  explain @7 :Text;
+  explainKey @8 :UInt64;
+  users @9 :Text;
+  usersSinceMs @10 :Int64;
 }
 
 struct SurveyReply {
@@ -435,6 +440,8 @@ struct SurveyReply {
   throttleAdmitted @12 :Int64;
   throttleRefused @13 :Int64;
   throttleOffered @14 :Int64;
+  explained @15 :History.ExplainReport;  # null unless it was asked for, like the next
+  users @16 :History.UsersReport;
 
   struct Refused {
     key @0 :Text;

@@ -44,6 +44,8 @@ brigade_room(api
     http/http_server.cc
     http/http_session.cc
     http/http_usage.cc
+    http/http_explain.cc
+    http/explanation_text.cc
     http/json_adaptation.cc
     http/json_fields.cc
     http/json_history.cc

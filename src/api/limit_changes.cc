@@ -32,8 +32,8 @@ constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
 template <class Request>
 concept NoIntendedEvents =
     base::OneOf<Request, node::GetStatus, node::ListOverrides, node::ListRefused, node::ListUsage,
-                node::PutLimits, node::DeleteLimit, node::Transfer, node::Drain, node::Leave,
-                node::Remove, node::ReadBackup>;
+                node::Explain, node::PutLimits, node::DeleteLimit, node::Transfer, node::Drain,
+                node::Leave, node::Remove, node::ReadBackup>;
 
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields);
 

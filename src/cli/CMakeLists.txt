@@ -34,6 +34,7 @@ brigade_room(cli
     top_command.cc
     top_figures.cc
     top_text.cc
+    explain_text.cc
     usage_errors.cc
     user_commands.cc
     users_edit.cc

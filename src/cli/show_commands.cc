@@ -1,8 +1,9 @@
-// status, members, limits, buckets, refused, shards, events, health.
+// status, members, limits, buckets, refused, explain, shards, events, health.
 #include <utility>
 
 #include "cli/answer_text.h"
 #include "cli/commands.h"
+#include "cli/explain_text.h"
 #include "cli/flags.h"
 #include "cli/show_tables.h"
 
@@ -65,6 +66,22 @@ void add_show_of_limit(CLI::App& app, int& exit_code, const Show& shown) {
   });
 }
 
+void add_explain(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand(
+      "explain", "a limit's or key's terms, what is left, and why it was last refused");
+  const auto name = std::make_shared<std::string>();
+  const auto key = std::make_shared<std::string>();
+  command->add_option("LIMIT", *name, "name of the limit")->required();
+  const CLI::Option* has_key =
+      command->add_option("--key", *key, "key, for limits per key or with tenants");
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, name, key, has_key, &exit_code] {
+    const std::string query = has_key->count() > 0 ? "?key=" + percent_encoded(*key) : "";
+    exit_code = run(*flags, {.ask = {.target = "/v1/explain/" + percent_encoded(*name) + query},
+                             .show = &explain_outcome});
+  });
+}
+
 }  // namespace
 
 void add_show_commands(CLI::App& app, int& exit_code) {
@@ -89,6 +106,7 @@ void add_show_commands(CLI::App& app, int& exit_code) {
   add_show_of_limit(
       app, exit_code,
       {"refused", "the keys of a limit, or of cl.throttle, that are refused most", &refused_text});
+  add_explain(app, exit_code);
 
   CLI::App* health =
       app.add_subcommand("health", "whether a node is ready: exit code 0, else why not");

@@ -5,7 +5,9 @@ brigade_room(node
     admin/backup_step.cc
     admin/bucket_commands.cc
     admin/cluster_status.cc
+    admin/explain_command.cc
     admin/key_commands.cc
+    admin/largest_users_command.cc
     admin/lifecycle.cc
     admin/limit_copies.cc
     admin/limit_operation.cc
@@ -25,6 +27,7 @@ brigade_room(node
     allocator/fairness_meter.cc
     allocator/lender_index.cc
     allocator/load_forecasts.cc
+    allocator/planned_shares.cc
     allocator/session_expiry.cc
     allocator/session_server.cc
     allocator/share_allocator.cc
@@ -91,6 +94,9 @@ brigade_room(node
     types/slots.cc
   HOT
     decide/decision_client.cc
+    decide/decision_history.cc
+    decide/largest_users.cc
+    decide/last_refusals.cc
     decide/local_limits.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc

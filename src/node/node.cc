@@ -44,7 +44,10 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
                          .take = std::bind_front(&Node::take, this)}),
       replica_host_(context_, replicas_, codec),
       lifecycle_(context_, replica_host_, sessions_, limits_, decisions_),
-      admin_(context_, sessions_, limits_, lifecycle_, load_),
+      history_(context_, limits_, wall_clock_),
+      admin_(
+          context_, sessions_, limits_, lifecycle_,
+          {.load = load_, .history = history_, .acquire = std::bind_front(&Node::acquire, this)}),
       limit_copies_(context_, sessions_, limits_) {}
 
 // ---- the data path ----
@@ -61,7 +64,19 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
   } else if (!(served->costs ? priced_.acquire(*served, request, ticket, now, *decision)
                              : take(*served, request, ticket, now, *decision))) {
     decision.reset();
+    history_.await(ticket, {&request, 1});
+    return decision;
   }
+  if (served != nullptr) {
+    history_.note(*served, request, *decision, now);
+  }
+  return decision;
+}
+
+std::optional<Decision> Node::acquire_all(std::span<const AcquireRequest> requests, Ticket ticket,
+                                          Instant now) {
+  std::optional<Decision> decision = priced_.acquire_all(requests, ticket, now);
+  decision ? history_.note(requests, *decision, now) : history_.await(ticket, requests);
   return decision;
 }
 
@@ -86,7 +101,10 @@ bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticke
     decision->verdict = Verdict::kDraining;
   } else if (!decisions_.throttle(request, ticket, now, *decision)) {
     decision.reset();
+    history_.await(ticket, request);
+    return decision;
   }
+  history_.note(request, *decision, now);
   return decision;
 }
 
@@ -102,6 +120,7 @@ std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request
 }
 
 void Node::abandon(Ticket ticket, Instant now) {
+  history_.abandon(ticket);
   priced_.abandon(ticket);
   limits_.abandon(ticket);
   decisions_.abandon(ticket, now);
@@ -404,6 +423,8 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
   }
   outbox_.flush(out);
   priced_.finish(out.answers, now);
+  history_.note(out.answers, now);
+  admin_.collect_peeks(out.answers);
   for (const NodeId removed : admin_.take_removed()) {
     out.removed.push_back(removed);
   }

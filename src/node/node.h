@@ -8,6 +8,7 @@
 //   ReservationClient  what may be given back          AdminOperations
 //   QuotaLimits        parts that proxies use alone    LimitReporter  outcomes and samples
 //   PricedRequests     of limits whose rate adapts      SlotClient     slots that it holds
+//   DecisionHistory    last refusals and largest users
 //
 // Threads: single-threaded. Order: inputs, then settle(); every turn of the driver ends with one.
 #pragma once
@@ -21,6 +22,7 @@
 #include "node/admin/admin_operations.h"
 #include "node/admin/limit_copies.h"
 #include "node/cluster/overload_detector.h"
+#include "node/decide/decision_history.h"
 #include "node/decide/multi_acquires.h"
 #include "node/decide/priced_requests.h"
 #include "node/decide/quota_limits.h"
@@ -39,9 +41,7 @@ class Node {
   // Decides, or parks the request and returns nullopt; its Answer{ticket} comes out of a settle().
   std::optional<Decision> acquire(const AcquireRequest& request, Ticket ticket, Instant now);
   std::optional<Decision> acquire_all(std::span<const AcquireRequest> requests, Ticket ticket,
-                                      Instant now) {
-    return priced_.acquire_all(requests, ticket, now);
-  }
+                                      Instant now);
   std::optional<Decision> throttle(const ThrottleRequest& request, Ticket ticket, Instant now);
   // Settles at once, or lets a shard's leader or the node that keeps the reservation, and answers
   // SettleAnswer{ticket} out of a settle().
@@ -197,6 +197,7 @@ class Node {
   WallClock wall_clock_;
   LoadReport load_;
   OverloadDetector overload_;
+  DecisionHistory history_;
   AdminOperations admin_;
   LimitCopies limit_copies_;
   TimePoint next_room_{};

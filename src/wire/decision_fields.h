@@ -6,6 +6,7 @@
 
 #include "node/types/messages.h"
 #include "wire/adapt_fields.h"
+#include "wire/history_fields.h"
 #include "wire/outcome_fields.h"
 #include "wire/record_fields.h"
 #include "wire/report_fields.h"
@@ -228,6 +229,10 @@ void put(EncodeOptions options, Builder to, const node::SurveyRequest& message) 
     put_texts(to.initLimits(size_of(message.limits)), message.limits);
   }
   to.setBusiest(message.busiest);
+  to.setExplain(text(message.explain));
+  to.setExplainKey(message.explain_key);
+  to.setUsers(text(message.users));
+  to.setUsersSinceMs(message.users_since_ms);
 }
 template <class Reader>
 void get(Reader from, node::SurveyRequest& message, Checks& checks) {
@@ -238,6 +243,10 @@ void get(Reader from, node::SurveyRequest& message, Checks& checks) {
   message.partial = from.getPartial();
   get_texts(from.getLimits(), message.limits, checks);
   message.busiest = from.getBusiest();
+  message.explain = to_text(from.getExplain());
+  message.explain_key = from.getExplainKey();
+  message.users = to_text(from.getUsers());
+  message.users_since_ms = from.getUsersSinceMs();
 }
 
 template <class Builder>
@@ -362,6 +371,12 @@ void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   put_each(options, to.initKeys(size_of(message.keys)), message.keys);
   put_each(options, to.initRefused(size_of(message.refused.keys)), message.refused.keys);
   to.setRefusedOthers(message.refused.others);
+  if (message.explained.answered) {
+    put(options, to.initExplained(), message.explained);
+  }
+  if (message.users.answered) {
+    put(options, to.initUsers(), message.users);
+  }
   to.setThrottleAdmitted(message.throttle.admitted.micro());
   to.setThrottleRefused(message.throttle.refused.micro());
   to.setThrottleOffered(message.throttle.offered.nano_per_second());
@@ -382,6 +397,12 @@ void get(Reader from, node::SurveyReply& message, Checks& checks) {
   get_each(from.getKeys(), message.keys, checks);
   get_each(from.getRefused(), message.refused.keys, checks);
   message.refused.others = from.getRefusedOthers();
+  if (from.hasExplained()) {
+    get(from.getExplained(), message.explained, checks);
+  }
+  if (from.hasUsers()) {
+    get(from.getUsers(), message.users, checks);
+  }
   message.throttle = {.admitted = checks.tokens(from.getThrottleAdmitted()),
                       .refused = checks.tokens(from.getThrottleRefused()),
                       .offered = checks.rate(from.getThrottleOffered())};

@@ -46,6 +46,9 @@ constexpr auto last(node::Verdict) {
 constexpr auto last(node::Reason) {
   return node::Reason::kUnavailable;
 }
+constexpr auto last(node::ShareCause) {
+  return node::ShareCause::kPressed;
+}
 constexpr auto last(node::SettleVerdict) {
   return node::SettleVerdict::kNoWay;
 }
@@ -285,6 +288,14 @@ class Sampler {
   void fill(node::LeaseRequest& value) {
     fill_fields(value);
     value.implicit = implicit();
+  }
+  void fill(node::ExplainReport& value) {
+    fill_fields(value);
+    value = value.answered ? value : node::ExplainReport();
+  }
+  void fill(node::UsersReport& value) {
+    fill_fields(value);
+    value = value.answered ? value : node::UsersReport();
   }
   void fill(node::SlotAsk& value) {
     fill_fields(value);

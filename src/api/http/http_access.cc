@@ -46,6 +46,7 @@ struct Authorizer {
     return std::nullopt;
   }
   Answer operator()(const node::ListOverrides&) const { return std::nullopt; }  // seen_by()
+  Answer operator()(const node::Explain& one) const { return key(one.limit, one.key); }
   Answer operator()(const node::ListRefused& one) const { return limit(one.limit); }
   // The command filters, so that the largest users are those among the user's own keys.
   Answer operator()(node::ListUsage& usage) const {

@@ -9,6 +9,7 @@
 
 #include "api/config/limits_file.h"
 #include "api/http/http_backup.h"
+#include "api/http/http_explain.h"
 #include "api/http/http_usage.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_limits.h"
@@ -539,6 +540,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
       return remove(request);
     case Route::kRecover:
       return recover(request);
+    case Route::kExplain:
+      return explain_call(request, routed.rest, wall_ms);
     case Route::kUsage:
       return usage_call(routed.rest, request, wall_ms);
     case Route::kBackup:

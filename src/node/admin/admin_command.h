@@ -17,6 +17,7 @@
 #include "node/admin/change_log.h"
 #include "node/admin/key_commands.h"
 #include "node/admin/lifecycle.h"
+#include "node/admin/peeks.h"
 #include "node/admin/shard_recovery.h"
 #include "node/admin/survey_responder.h"
 
@@ -34,6 +35,7 @@ struct AdminContext {
   ShardRecovery& recovery;
   const ChangeLog& changes;
   SurveyResponder& responder;
+  Peeks& peeks;
 
   std::set<const LimitPlan*> plans_in_flight = {};  // their new limits count towards the maximum
   std::size_t views_left = 0;                       // limit views that this turn may still build

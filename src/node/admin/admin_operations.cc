@@ -11,18 +11,20 @@
 namespace brigade::node {
 
 AdminOperations::AdminOperations(const NodeContext& node, Sessions& sessions, LocalLimits& limits,
-                                 Lifecycle& lifecycle, const LoadReport& load)
+                                 Lifecycle& lifecycle, Traffic traffic)
     : recovery_(node, lifecycle.host(), limits, sessions),
-      responder_(node.replicas, limits, changes_),
+      responder_(node.replicas, limits, changes_, traffic.history),
       transfers_(node.outbox, limits),
+      peeks_(node.outbox, std::move(traffic.acquire)),
       context_{.node = node,
                .sessions = sessions,
                .limits = limits,
                .lifecycle = lifecycle,
-               .load = load,
+               .load = traffic.load,
                .recovery = recovery_,
                .changes = changes_,
-               .responder = responder_} {}
+               .responder = responder_,
+               .peeks = peeks_} {}
 
 void AdminOperations::begin(const AdminRequest& request, Ticket ticket, Instant now) {
   const auto refuse = [&](Refusal refusal) {

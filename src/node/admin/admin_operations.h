@@ -19,9 +19,16 @@ class AdminOperations {
  public:
   static constexpr std::size_t kMost = 256;
 
+  // What commands learn from the node's path of requests.
+  struct Traffic {
+    const LoadReport& load;
+    DecisionHistory& history;
+    Peeks::Acquire acquire;
+  };
+
   // All must outlive this.
   AdminOperations(const NodeContext& node, Sessions& sessions, LocalLimits& limits,
-                  Lifecycle& lifecycle, const LoadReport& load);
+                  Lifecycle& lifecycle, Traffic traffic);
 
   // Starts a command. Its answer goes to the outbox once, under this ticket.
   void begin(const AdminRequest& request, Ticket ticket, Instant now);
@@ -32,6 +39,8 @@ class AdminOperations {
   void on(const BackupReply& reply);
   void on(NodeId from, const TransferRequest& request, Instant now);
   void on(const TransferReply& reply, Instant now);
+  // Takes the answers to the commands' own peeks out of `answers`.
+  void collect_peeks(std::vector<Answer>& answers) { peeks_.collect(answers); }
   // A member serves a version of a shard's limits.
   void serves(NodeId member, const ConfigHint& hint);
   // Somebody leads a shard: what it has not committed is proposed again.
@@ -53,6 +62,7 @@ class AdminOperations {
   ShardRecovery recovery_;
   SurveyResponder responder_;
   TransferReceiver transfers_;
+  Peeks peeks_;
   AdminContext context_;
   Commands commands_;
 };

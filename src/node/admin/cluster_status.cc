@@ -131,6 +131,19 @@ SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request) {
   return request;
 }
 
+std::vector<std::string> members_without(const Members& members, const Surveys& surveys,
+                                         bool (*has)(const SurveyReply&)) {
+  std::vector<std::string> names;
+  for (const auto& [id, peer] : members.peers()) {
+    const auto survey = surveys.find(id);
+    if (peer.state != "left" && (survey == surveys.end() || !has(survey->second))) {
+      names.push_back(peer.name);
+    }
+  }
+  std::sort(names.begin(), names.end());
+  return names;
+}
+
 StatusView status_of(const Surveys& surveys, const Members& members, const OwnStatus& own) {
   const NodeConfig& self = members.self();
   StatusView view{.node = {.id = self.id,

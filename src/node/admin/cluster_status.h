@@ -2,6 +2,8 @@
 #pragma once
 
 #include <map>
+#include <string>
+#include <vector>
 
 #include "node/cluster/members.h"
 #include "node/types/admin.h"
@@ -13,6 +15,11 @@ using Surveys = std::map<NodeId, SurveyReply>;
 
 // The request as this member can read it: an older program is asked for all limits.
 [[nodiscard]] SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request);
+
+// The names of the members that have not left, and lack a reply of which `has` holds. Sorted.
+[[nodiscard]] std::vector<std::string> members_without(const Members& members,
+                                                       const Surveys& surveys,
+                                                       bool (*has)(const SurveyReply&));
 
 // Of the node that was asked: what it alone knows.
 struct OwnStatus {

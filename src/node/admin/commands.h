@@ -32,8 +32,14 @@ CommandPtr make_command(AdminContext& context, const ListOverrides& request);
 CommandPtr make_command(AdminContext& context, const ListRefused& request);
 // usage_command.cc
 CommandPtr make_window_usage(AdminContext& context, const ListUsage& request);
+// largest_users_command.cc
+CommandPtr make_largest_users_command(AdminContext& context, const ListUsage& request);
 inline CommandPtr make_command(AdminContext& context, const ListUsage& request) {
-  return make_window_usage(context, request);
+  const bucket::LimitSpec* const spec = context.declared(request.limit);
+  return spec != nullptr && spec->has_windows() ? make_window_usage(context, request)
+                                                : make_largest_users_command(context, request);
 }
+// explain_command.cc
+CommandPtr make_command(AdminContext& context, const Explain& request);
 
 }  // namespace brigade::node

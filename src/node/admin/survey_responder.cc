@@ -62,9 +62,26 @@ void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
   }
 }
 
+void SurveyResponder::report_history(const SurveyRequest& request, Instant now,
+                                     SurveyReply& answer) {
+  if (!request.users.empty()) {
+    answer.users = history_.largest_users(request.users, request.users_since_ms, now);
+  }
+  if (request.explain.empty()) {
+    return;
+  }
+  answer.explained = history_.last_refusal(request.explain, request.explain_key, now);
+  for (const auto& [shard, replica] : replicas_) {
+    if (replica->serves() && replica->store().is_home(request.explain)) {
+      answer.explained.shares = replica->leading()->shares().planned(request.explain);
+    }
+  }
+}
+
 SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
   SurveyReply answer;
   report_limits(request, now, answer);
+  report_history(request, now, answer);
   answer.changes = changes_.events();
   answer.throttle = limits_.throttled().report(now.slow);
   if (!request.refused.empty()) {
@@ -76,7 +93,11 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
       for (const auto& [name, value] : replica->store().overrides()) {
         answer.overrides.push_back(value);
       }
-      if (request.keys) {
+      if (request.keys && request.only.key != KeyHash{}) {
+        if (const KeyRecord* one = replica->store().key_limits().record(request.only.key)) {
+          answer.keys.push_back(*one);
+        }
+      } else if (request.keys) {
         for (KeyRecord& one : wanted_keys(replica->store().key_limits().records(), request.only)) {
           answer.keys.push_back(std::move(one));
         }

@@ -5,7 +5,7 @@
 
 #include "node/admin/change_log.h"
 #include "node/cluster/outbox.h"
-#include "node/decide/local_limits.h"
+#include "node/decide/decision_history.h"
 
 namespace brigade::node {
 
@@ -15,17 +15,20 @@ namespace brigade::node {
 class SurveyResponder {
  public:
   // All must outlive this.
-  SurveyResponder(const Replicas& replicas, LocalLimits& limits, const ChangeLog& changes)
-      : replicas_(replicas), limits_(limits), changes_(changes) {}
+  SurveyResponder(const Replicas& replicas, LocalLimits& limits, const ChangeLog& changes,
+                  DecisionHistory& history)
+      : replicas_(replicas), limits_(limits), changes_(changes), history_(history) {}
 
   [[nodiscard]] SurveyReply answer(const SurveyRequest& request, Instant now);
 
  private:
   void report_limits(const SurveyRequest& request, Instant now, SurveyReply& answer);
+  void report_history(const SurveyRequest& request, Instant now, SurveyReply& answer);
 
   const Replicas& replicas_;
   LocalLimits& limits_;
   const ChangeLog& changes_;
+  DecisionHistory& history_;
 };
 
 }  // namespace brigade::node

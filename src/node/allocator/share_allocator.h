@@ -64,6 +64,8 @@ class ShareAllocator {
   // The shares of this account that its node has not confirmed, or has to shrink.
   [[nodiscard]] std::vector<Rights> unconfirmed(Account account);
   [[nodiscard]] FairnessMeter::Figures fairness(const LedgerId& id) const;
+  // What the last plan gives each node of this limit, and why.
+  [[nodiscard]] std::vector<PlannedShare> planned(const std::string& name) const;
 
  private:
   struct Limit {

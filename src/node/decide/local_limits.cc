@@ -200,6 +200,8 @@ void LocalLimits::serve(const ConfigRecord& config, Instant now) {
   served.config = config;
   served.keys = KeySpace(name, node_.config.key_seed);
   served.dropped = false;
+  served.history.counts_keys =
+      (config.spec.per_key || config.spec.has_tenants()) && !config.spec.has_windows();
   seen_slots_ = seen_slots_ || config.spec.has_slots();
   served.has_owner = !bucket::has_shares(bucket::kind_of(config.spec));
   if (served.has_owner && !served.demand) {

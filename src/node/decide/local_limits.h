@@ -14,6 +14,7 @@
 
 #include "base/hashed_name.h"
 #include "node/decide/cost_totals.h"
+#include "node/decide/limit_history.h"
 #include "node/decide/refused_keys.h"
 #include "node/decide/sessions.h"
 #include "node/decide/throttle_traffic.h"
@@ -35,6 +36,7 @@ struct ServedLimit {
   Tokens admitted;                            // the same, in total, as asked of this node
   Tokens refused;
   Tokens shadowed;  // of these, let through in shadow
+  LimitHistory history;
 
   void count(const Decision& decision, Tokens cost) {
     const bool taken = decision.admitted() && decision.source != Source::kShadow;

@@ -113,6 +113,7 @@ class ShardLeader {
   [[nodiscard]] ShardTime stamp(Instant now) const { return sessions_.stamp(now.slow); }
   // Ledgers led here, and limits whose tokens are all here.
   [[nodiscard]] std::vector<PoolReport> pools(Instant now) const;
+  [[nodiscard]] const ShareAllocator& shares() const { return sessions_.shares(); }
   // Adaptive limits whose controllers run here.
   [[nodiscard]] std::vector<AdaptStatus> adapting(Instant now) const;
   // The services that limits of this shard watch.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "bucket/limit_spec.h"
+#include "node/types/explanation.h"
 #include "node/types/messages.h"
 #include "node/types/rights.h"
 #include "node/types/usage_view.h"
@@ -100,6 +101,30 @@ struct StatusView {
   std::optional<ThrottleView> throttle = {};
 };
 
+struct Explanation {
+  std::string limit;
+  std::string key;
+  std::int64_t as_of_ms = 0;
+  std::optional<LimitView> view = {};  // missing for CL.THROTTLE
+  // Also missing if the key's shard has no leader: only it knows whether the key has own terms.
+  std::optional<ExplainedTerms> terms = {};
+  std::optional<OverrideRule> pin = {};  // of the slots or the adaptive rate
+
+  // Of the bucket. Without a key, a limit with `per: key` has none.
+  Reason refusing = Reason::kNone;  // why a request of cost 1 would be refused now
+  bool drained = false;             // the node that was asked could not look
+  std::optional<ExplainedLevel> level = {};
+  std::optional<Duration> ban_left = {};  // not known in shadow mode
+  std::optional<std::uint32_t> shard = {};
+  std::string leader = {};  // empty: none answered
+  std::vector<ExplainedShare> shares = {};
+
+  LastRefusal last_refusal = {};
+  std::string refused_by = {};                 // the node that the client asked
+  std::int64_t refusals_since_ms = 0;          // no later refusal is forgotten
+  std::vector<std::string> silent_nodes = {};  // members whose refusals are not known
+};
+
 // ---- commands ----
 struct PutLimits {
   std::vector<bucket::LimitSpec> limits;
@@ -179,9 +204,10 @@ struct GetStatus {
   std::function<bool(const std::string& limit)> matches = {};  // none: all do
 };
 
-using AdminRequest = std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride,
-                                  ListOverrides, Transfer, Drain, Leave, Remove, ResetBucket,
-                                  ListRefused, RecoverShard, ReadBackup, RestoreBackup, ListUsage>;
+using AdminRequest =
+    std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride, ListOverrides,
+                 Transfer, Drain, Leave, Remove, ResetBucket, ListRefused, RecoverShard, ReadBackup,
+                 RestoreBackup, ListUsage, Explain>;
 
 // A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
 struct ChangedLimit {
@@ -231,6 +257,6 @@ struct Restored {
 };
 
 using AdminReply = std::variant<Refusal, Done, StatusView, Transferred, std::vector<Override>,
-                                RefusedReport, EncodedPage, Restored, UsageView>;
+                                RefusedReport, EncodedPage, Restored, UsageView, Explanation>;
 
 }  // namespace brigade::node

@@ -21,6 +21,7 @@
 #include "node/types/backup_page.h"
 #include "node/types/commands.h"
 #include "node/types/decision.h"
+#include "node/types/history_reports.h"
 #include "node/types/records.h"
 #include "node/types/rights.h"
 #include "raft/messages.h"
@@ -349,6 +350,10 @@ struct SurveyRequest {
   bool partial = false;
   std::vector<std::string> limits = {};
   std::uint32_t busiest = 0;
+  std::string explain = {};       // also this limit's last refusal, and its planned shares
+  std::uint64_t explain_key = 0;  // the refusal of this key (DecisionHistory::id_of); 0: of any
+  std::string users = {};         // also the largest users of this limit
+  std::int64_t users_since_ms = 0;
 };
 struct BucketReport {
   LedgerId ledger;
@@ -417,6 +422,8 @@ struct SurveyReply {
   std::vector<SlotsStatus> slots = {};     // by limit, of the shards that are or were led here
   std::vector<WatchStatus> watches = {};   // of the limits whose home is led here
   ThrottleReport throttle = {};            // zero from a program before kCustomersVersion
+  ExplainReport explained = {};
+  UsersReport users = {};
 };
 
 // ---- backups (protocol 11.1) ----

@@ -1,0 +1,38 @@
+@0xa6bf618d78415758;
+# What a node reports in a survey about its recent decisions.
+
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("brigade::schema");
+
+struct ExplainReport {
+  reason @0 :UInt16;  # node::Reason, of the last refusal
+  shadow @1 :Bool;
+  cost @2 :Int64;
+  ago @3 :Int64;
+  seesBack @4 :Int64;
+  shares @5 :List(PlannedShare);
+
+  struct PlannedShare {
+    node @0 :UInt64;
+    cause @1 :UInt16;  # node::ShareCause
+    hasRest @2 :Bool;
+    size @3 :Int64;
+    demand @4 :Int64;
+  }
+}
+
+struct UsersReport {
+  crowded @0 :Bool;
+  uptime @1 :Int64;
+  keys @2 :List(KeyCount);
+  others @3 :Float64;
+  step @4 :Float64;
+
+  struct KeyCount {
+    id @0 :UInt64;
+    key @1 :Text;
+    cut @2 :Bool;
+    atLeast @3 :Float64;
+    atMost @4 :Float64;
+  }
+}

@@ -1,0 +1,16 @@
+// The sentences of an explanation. The command line and the page show them as they are.
+#pragma once
+
+#include <string>
+
+#include "node/types/admin.h"
+
+namespace brigade::api {
+
+// What a request would be told now, and what an operator can do about it.
+std::string summary_sentence(const node::Explanation& explanation);
+// Why the node has its share.
+std::string share_sentence(const node::ExplainedShare& share);
+const char* cause_name(node::ShareCause cause);
+
+}  // namespace brigade::api

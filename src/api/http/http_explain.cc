@@ -1,0 +1,203 @@
+#include "api/http/http_explain.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "api/http/explanation_text.h"
+#include "api/http/json_adaptation.h"
+#include "api/http/json_limits.h"
+#include "api/http/json_views.h"
+#include "bucket/limit_kind.h"
+
+namespace brigade::api {
+namespace {
+
+using nlohmann::ordered_json;
+using node::Explanation;
+
+ordered_json name_or_null(const std::string& text) {
+  return text.empty() ? ordered_json() : ordered_json(text);
+}
+
+template <class T>
+ordered_json value_or_null(const std::optional<T>& value) {
+  return value ? ordered_json(*value) : ordered_json();
+}
+
+// Rounded up, and at most a century.
+ordered_json milliseconds_or_null(const std::optional<base::Duration>& time,
+                                  std::int64_t from = 0) {
+  constexpr base::Duration kLongest = std::chrono::hours(100 * 366 * 24);
+  return time ? ordered_json(
+                    from +
+                    std::chrono::ceil<std::chrono::milliseconds>(std::min(*time, kLongest)).count())
+              : ordered_json();
+}
+
+const char* kind_name(bucket::LimitKind kind) {
+  switch (kind) {
+    case bucket::LimitKind::kSpread:
+      return "spread";
+    case bucket::LimitKind::kInMemory:
+      return "in-memory";
+    case bucket::LimitKind::kPrepaid:
+      return "slow";
+    case bucket::LimitKind::kStrict:
+      return "strict";
+    case bucket::LimitKind::kOnlySlots:
+      break;
+  }
+  return "slots";
+}
+
+const char* terms_source_name(node::ExplainedTerms::Source source) {
+  using Source = node::ExplainedTerms::Source;
+  switch (source) {
+    case Source::kKeys:
+      return "keys";
+    case Source::kPattern:
+      return "pattern";
+    case Source::kOverride:
+      return "override";
+    case Source::kLimit:
+      break;
+  }
+  return "limit";
+}
+
+std::string_view state_name(const Explanation& explanation) {
+  if (!explanation.terms || explanation.refusing == node::Reason::kUnavailable) {
+    return "unknown";
+  }
+  if (explanation.refusing != node::Reason::kNone) {
+    return to_text(explanation.refusing);
+  }
+  return explanation.terms->policy.exempt ? "exempt" : "ok";
+}
+
+ordered_json explained_terms_json(const Explanation& explanation) {
+  const node::ExplainedTerms& terms = *explanation.terms;
+  const bucket::LimitSpec& policy = terms.policy;
+  const bool blocked = policy.blocked() && !policy.exempt;
+  const bool limited = !policy.exempt && !blocked;
+  const bool has_rate = limited && !policy.has_only_slots();
+  ordered_json out;
+  out["source"] = terms_source_name(terms.source);
+  out["plan"] = name_or_null(terms.plan);
+  out["pattern"] = name_or_null(terms.pattern);
+  out["rate"] = has_rate ? ordered_json(rate_text(policy)) : ordered_json();
+  out["burst"] = has_rate ? ordered_json(policy.burst.as_double()) : ordered_json();
+  out["window"] = name_or_null(has_rate && policy.has_windows() ? window_text(policy.window) : "");
+  out["in_flight"] =
+      limited && policy.has_slots() ? ordered_json(policy.in_flight) : ordered_json();
+  out["blocked"] = blocked;
+  out["exempt"] = policy.exempt;
+  out["override"] =
+      terms.by_hand.terms
+          ? override_json(
+                {.limit = explanation.limit, .rule = terms.by_hand, .key = explanation.key})
+          : ordered_json();
+  return out;
+}
+
+ordered_json explained_level_json(const node::ExplainedLevel& level, std::int64_t as_of_ms) {
+  return {
+      {"remaining", level.remaining ? ordered_json(level.remaining->as_double()) : ordered_json()},
+      {"next_in_ms", milliseconds_or_null(level.next_in)},
+      {"full_in_ms", milliseconds_or_null(level.full_in)},
+      {"window_ends_ms", milliseconds_or_null(level.window_left, as_of_ms)},
+      {"slots", value_or_null(level.slots)},
+      {"free_slots", value_or_null(level.free_slots)}};
+}
+
+ordered_json last_refusal_json(const Explanation& explanation) {
+  const node::LastRefusal& last = explanation.last_refusal;
+  if (last.reason == node::Reason::kNone) {
+    return nullptr;
+  }
+  return {{"at_ms", explanation.as_of_ms - last.ago / base::milliseconds(1)},
+          {"reason", to_text(last.reason)},
+          {"cost", last.cost.as_double()},
+          {"node", explanation.refused_by},
+          {"shadow", last.shadow}};
+}
+
+ordered_json explained_share_json(const std::string& limit, const node::ExplainedShare& share) {
+  ordered_json out;
+  out["node"] = share.node;
+  out["size"] = share.size.as_double();
+  out["rate_per_s"] = share.rate.as_double();
+  out["level"] = share.level.as_double();
+  out["offered_per_s"] = share.offered.as_double();
+  out["planned_size"] =
+      share.planned ? ordered_json(share.planned->size.as_double()) : ordered_json();
+  out["cause"] = share.planned ? ordered_json(cause_name(share.planned->cause)) : ordered_json();
+  out["why"] = share_sentence(share);
+  out["override"] =
+      share.by_hand ? override_json({.limit = limit, .node = share.node, .rule = *share.by_hand})
+                    : ordered_json();
+  return out;
+}
+
+}  // namespace
+
+ordered_json explanation_json(const Explanation& explanation) {
+  const std::optional<node::ExplainedTerms>& terms = explanation.terms;
+  const bucket::LimitSpec* const spec = terms              ? &terms->policy
+                                        : explanation.view ? &explanation.view->spec
+                                                           : nullptr;
+  ordered_json out;
+  out["limit"] = explanation.limit;
+  out["key"] = name_or_null(explanation.key);
+  out["as_of_ms"] = explanation.as_of_ms;
+  out["kind"] = name_or_null(terms ? kind_name(bucket::kind_of(terms->policy)) : "");
+  out["shadow"] = spec != nullptr && spec->shadow;
+  out["state"] = state_name(explanation);
+  out["summary"] = summary_sentence(explanation);
+  out["terms"] = terms ? explained_terms_json(explanation) : ordered_json();
+  out["pin"] = explanation.pin
+                   ? override_json({.limit = explanation.limit, .rule = *explanation.pin})
+                   : ordered_json();
+  out["left"] = explanation.level ? explained_level_json(*explanation.level, explanation.as_of_ms)
+                                  : ordered_json();
+  out["ban"] = nullptr;
+  if (explanation.refusing == node::Reason::kBanned) {
+    out["ban"]["ends_ms"] = milliseconds_or_null(explanation.ban_left, explanation.as_of_ms);
+  }
+  out["last_refusal"] = last_refusal_json(explanation);
+  out["refusals_since_ms"] = explanation.refusals_since_ms;
+  out["silent_nodes"] = explanation.silent_nodes;
+  out["decided_by"] = {{"shard", value_or_null(explanation.shard)},
+                       {"leader", name_or_null(explanation.leader)}};
+  out["shares"] = ordered_json::array();
+  for (const node::ExplainedShare& share : explanation.shares) {
+    out["shares"].push_back(explained_share_json(explanation.limit, share));
+  }
+  if (explanation.view) {
+    add_adaptation(out, *explanation.view);
+  }
+  return out;
+}
+
+std::variant<AdminCall, HttpResponse> explain_call(const HttpRequest& request,
+                                                   std::string_view rest, std::int64_t wall_ms) {
+  auto limit = percent_decoded(rest);
+  if (!limit || limit->empty()) {
+    return bad_request("the path is not percent-encoded");
+  }
+  const auto key = query_value(request.query, "key");
+  if (key && (key->empty() || key->size() > bucket::kKeyMax)) {
+    return bad_request("key: expected 1 to 1024 bytes");
+  }
+  return AdminCall{
+      .request =
+          node::Explain{.limit = *std::move(limit), .key = key.value_or(""), .wall_ms = wall_ms},
+      .render = rendered<Explanation>([](const Explanation& explanation) {
+        return HttpResponse{.body = dump(explanation_json(explanation))};
+      })};
+}
+
+}  // namespace brigade::api

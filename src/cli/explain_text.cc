@@ -1,0 +1,176 @@
+#include "cli/explain_text.h"
+
+#include <string>
+#include <vector>
+
+#include "cli/answer_text.h"
+#include "cli/table.h"
+
+namespace brigade::cli {
+namespace {
+
+// "by ann, until 2026-03-01 12:00:00: trial"
+std::string explained_override(const json& override_) {
+  const std::string author = text_at(override_, "author");
+  const std::string reason = text_at(override_, "reason");
+  const double expires_ms = number_at(override_, "expires_ms");
+  return "an override" + (author.empty() ? "" : " by " + author) +
+         (expires_ms > 0 ? ", until " + time_text(expires_ms) : ", without expiry") +
+         (reason.empty() ? "" : ": " + reason);
+}
+
+std::string explained_terms(const json& terms) {
+  std::vector<std::string> parts;
+  if (const std::string plan = text_at(terms, "plan"); !plan.empty()) {
+    parts.push_back("plan " + plan);
+  }
+  for (const char* flag : {"blocked", "exempt"}) {
+    if (flag_at(terms, flag)) {
+      parts.emplace_back(flag);
+    }
+  }
+  if (const std::string rate = text_at(terms, "rate"); !text_at(terms, "window").empty()) {
+    parts.push_back("quota " + rate);
+  } else if (!rate.empty()) {
+    parts.push_back("rate " + rate + ", burst " + number_text(number_at(terms, "burst")));
+  }
+  if (const double slots = number_at(terms, "in_flight"); slots > 0) {
+    parts.push_back("in_flight " + number_text(slots));
+  }
+  return joined(parts);
+}
+
+std::string explained_source(const json& terms) {
+  const std::string source = text_at(terms, "source");
+  if (source == "override") {
+    return explained_override(at(terms, "override"));
+  }
+  if (source == "pattern") {
+    return "the limit's match, " + text_at(terms, "pattern");
+  }
+  return source == "keys" ? "the limit's keys" : source.empty() ? "" : "the limit";
+}
+
+std::string explained_tokens(const json& left) {
+  if (!at(left, "remaining").is_number()) {
+    return {};
+  }
+  const double remaining = number_at(left, "remaining");
+  std::vector<std::string> parts{number_text(remaining) + (remaining < 0 ? " (in debt)" : "")};
+  if (at(left, "next_in_ms").is_number()) {
+    parts.push_back("more in " + milliseconds_text(number_at(left, "next_in_ms")));
+  }
+  if (const double full_ms = number_at(left, "full_in_ms"); at(left, "full_in_ms").is_number()) {
+    parts.push_back(full_ms > 0 ? "full in " + milliseconds_text(full_ms) : "full");
+  }
+  return joined(parts);
+}
+
+std::string explained_slots(const json& left) {
+  return at(left, "slots").is_number() ? number_text(number_at(left, "free_slots")) + " of " +
+                                             number_text(number_at(left, "slots")) + " free"
+                                       : "";
+}
+
+std::string explained_adaptation(const json& adapt) {
+  if (!adapt.is_object()) {
+    return {};
+  }
+  const std::string unit = text_at(adapt, "unit") == "slots" ? " slots" : "/s";
+  const std::string range = "between " + number_text(number_at(adapt, "min")) + " and " +
+                            number_text(number_at(adapt, "max")) + unit;
+  const json& now = at(adapt, "now");
+  if (!now.is_object()) {
+    return range;
+  }
+  return range + (number_at(now, "controllers") > 1 ? ", the lowest key is at " : ", now ") +
+         number_text(number_at(now, "limit")) + " (" + text_at(now, "why") + ")";
+}
+
+std::string explained_refusal(const json& answer) {
+  const json& last = at(answer, "last_refusal");
+  if (!last.is_object()) {
+    return "none since " + time_text(number_at(answer, "refusals_since_ms"));
+  }
+  const double at_ms = number_at(last, "at_ms");
+  return reason_text(text_at(last, "reason")) + ", cost " + number_text(number_at(last, "cost")) +
+         ", at " + text_at(last, "node") + ", " + time_text(at_ms) + " (" +
+         span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) + " ago)" +
+         (flag_at(last, "shadow") ? ", admitted by shadow mode" : "");
+}
+
+std::string explained_owner(const json& answer) {
+  const json& owner = at(answer, "decided_by");
+  const std::string kind = text_at(answer, "kind");
+  const std::string suffix = kind.empty() ? "" : " (" + kind + " limit)";
+  if (!at(owner, "shard").is_number()) {
+    return "the leader of each key's shard" + suffix;
+  }
+  const std::string shard = "shard " + number_text(number_at(owner, "shard"));
+  const std::string leader = text_at(owner, "leader");
+  const std::string who =
+      leader.empty() ? shard + ", which has no leader" : leader + ", the leader of " + shard;
+  return (kind == "spread" ? "each node, from a share given by " : "") + who + suffix;
+}
+
+std::string explained_shares(const json& answer) {
+  Table table({{"NODE"},
+               {"SIZE", Align::kRight},
+               {"RATE/S", Align::kRight},
+               {"LEVEL", Align::kRight},
+               {"DEMAND/S", Align::kRight}});
+  std::string reasons;
+  for (const json& share : list_at(answer, "shares")) {
+    const std::string node = text_at(share, "node");
+    table.row({node, number_text(number_at(share, "size")),
+               number_text(number_at(share, "rate_per_s")), number_text(number_at(share, "level")),
+               number_text(number_at(share, "offered_per_s"))});
+    const json& by_hand = at(share, "override");
+    reasons += printable(node + ": " + text_at(share, "why") +
+                         (by_hand.is_object() ? " It has " + explained_override(by_hand) : "")) +
+               '\n';
+  }
+  return table.empty() ? "" : '\n' + table.text() + '\n' + reasons;
+}
+
+}  // namespace
+
+Outcome explain_outcome(const json& answer) {
+  const std::string key = text_at(answer, "key");
+  Outcome outcome{.out = printable(text_at(answer, "limit")) +
+                         (key.empty() ? "" : ", key " + shown_key(key)) + ": " +
+                         printable(text_at(answer, "summary")) + '\n'};
+  const auto line = [&](std::string label, const std::string& text) {
+    constexpr std::size_t kLabelWidth = 14;
+    label.resize(kLabelWidth, ' ');
+    outcome.out += text.empty() ? "" : label + printable(text) + '\n';
+  };
+  const auto time_at = [](const json& object, const char* name) {
+    return at(object, name).is_number() ? time_text(number_at(object, name)) : "";
+  };
+  const json& left = at(answer, "left");
+  const json& pin = at(answer, "pin");
+  line("terms", explained_terms(at(answer, "terms")));
+  line("from", explained_source(at(answer, "terms")));
+  line("mode", flag_at(answer, "shadow") ? "shadow: refusals are only counted" : "");
+  line("adapts", explained_adaptation(at(answer, "adapt")));
+  if (pin.is_object()) {
+    line("pinned", "at " + number_text(number_at(pin, "pin")) + " by " + explained_override(pin));
+  }
+  line("left", explained_tokens(left));
+  line("window ends", time_at(left, "window_ends_ms"));
+  line("slots", explained_slots(left));
+  line("ban ends", time_at(at(answer, "ban"), "ends_ms"));
+  line("last refusal", explained_refusal(answer));
+  if (const auto silent = texts_at(answer, "silent_nodes"); !silent.empty()) {
+    line("not known", "refusals at " + joined(silent) + " (no answer, or an earlier release)");
+  }
+  line("decided by", explained_owner(answer));
+  outcome.out += explained_shares(answer);
+  const bool unread =
+      text_at(answer, "state") == "unknown" && at(at(answer, "decided_by"), "shard").is_number();
+  outcome.exit_code = unread ? kFailed : kOk;
+  return outcome;
+}
+
+}  // namespace brigade::cli

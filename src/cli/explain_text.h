@@ -1,0 +1,11 @@
+// What `brigade explain` prints.
+#pragma once
+
+#include "cli/api_call.h"
+
+namespace brigade::cli {
+
+// Of GET /v1/explain/LIMIT. It fails if the bucket could not be read, and prints what is known.
+Outcome explain_outcome(const json& answer);
+
+}  // namespace brigade::cli

@@ -1,0 +1,84 @@
+// Tells operators why the allocator's last plan gives each node its share.
+#include <algorithm>
+
+#include "node/allocator/share_allocator.h"
+
+namespace brigade::node {
+namespace {
+
+struct ShareFacts {
+  const bucket::LimitSpec& spec;
+  const SharePlan& plan;
+  const OverrideRule& rule;
+  const Target& target;
+  bool held_back = false;  // it is pressed, and some other node is not
+};
+
+// Follows the order in which plan_shares() applies its rules.
+ShareCause cause_of(const ShareFacts& facts) {
+  const auto& [spec, plan, rule, target, held_back] = facts;
+  if (rule.freeze && target.exact) {
+    return ShareCause::kFrozen;
+  }
+  if (rule.pin) {
+    return ShareCause::kPinned;
+  }
+  // Sizes are derived from rates, and rounded on the way.
+  const Tokens slack = spec.burst.scaled(1, 100'000);
+  const Tokens max = rule.max.value_or(spec.sizing.max);
+  if ((rule.max || max > Tokens{}) && target.size + slack >= max) {
+    return rule.max ? ShareCause::kOverrideMax : ShareCause::kLimitMax;
+  }
+  const Tokens min = std::max(rule.min.value_or(Tokens{}), spec.sizing.min);
+  if (min > Tokens{} && target.size <= min + slack) {
+    return min > spec.sizing.min ? ShareCause::kOverrideMin : ShareCause::kLimitMin;
+  }
+  if (plan.silent) {
+    return ShareCause::kIdle;
+  }
+  if (held_back) {
+    return ShareCause::kPressed;
+  }
+  if (plan.overloaded) {
+    return spec.is_max_min() ? ShareCause::kMaxMin : ShareCause::kProportional;
+  }
+  return ShareCause::kDemand;
+}
+
+}  // namespace
+
+std::vector<PlannedShare> ShareAllocator::planned(const std::string& name) const {
+  const auto found = limits_.find({.limit = name, .key = {}});
+  const ConfigRecord* const config = store_.limit(name);
+  if (found == limits_.end() || config == nullptr) {
+    return {};
+  }
+  const Limit& limit = found->second;
+  const bool all_pressed =
+      std::ranges::all_of(limit.reports, [](const auto& one) { return one.second.pressed; });
+  const OverrideRule no_rule;
+  std::vector<PlannedShare> shares;
+  for (const auto& [account, target] : limit.plan.targets) {
+    const auto session = store_.sessions().find(account);
+    const auto report = limit.reports.find(account);
+    if (session == store_.sessions().end() || report == limit.reports.end() || lingers(account)) {
+      continue;
+    }
+    const NodeId node = session->second.node;
+    const auto by_hand = store_.overrides().find({name, node});
+    const ShareFacts facts{
+        .spec = config->spec,
+        .plan = limit.plan,
+        .rule = by_hand == store_.overrides().end() ? no_rule : by_hand->second.rule,
+        .target = target,
+        .held_back = report->second.pressed && !all_pressed};
+    shares.push_back({.node = node,
+                      .cause = cause_of(facts),
+                      .has_rest = account == limit.plan.rest,
+                      .size = target.size,
+                      .demand = report->second.load});
+  }
+  return shares;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,112 @@
+// What this node has told its clients lately: the last refusal of each limit and key, for
+// `brigade explain`, and the largest users, for `brigade usage`. It is memory only, and no decision
+// depends on it. Peeks do not count.
+//
+// Threads: single-threaded (owner: node). Limits: those of LastRefusals and LargestUsers. Keys that
+// have their first kKeyBytes bytes in common count as one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "node/decide/largest_users.h"
+#include "node/decide/local_limits.h"
+#include "node/types/wall_clock.h"
+
+namespace brigade::node {
+
+class DecisionHistory {
+ public:
+  // `limits` and `clock` must outlive this.
+  DecisionHistory(const NodeContext& node, LocalLimits& limits, const WallClock& clock);
+
+  // ---- requests that are decided at once ----
+
+  void note(ServedLimit& served, const AcquireRequest& request, const Decision& decision,
+            Instant now) {
+    if (!request.peek) {
+      note(served.history, served.keys.named(request.limit),
+           {.key = request.key, .cost = request.cost}, decision, now);
+    }
+  }
+  void note(const ThrottleRequest& request, const Decision& decision, Instant now) {
+    if (!request.peek && request.quantity > 0) {
+      note(throttle_, throttle_name_, {.key = request.key, .cost = Tokens::whole(request.quantity)},
+           decision, now);
+    }
+  }
+  void note(std::span<const AcquireRequest> requests, const Decision& decision, Instant now);
+
+  // ---- requests that are answered later ----
+
+  void await(Ticket ticket, std::span<const AcquireRequest> requests);
+  void await(Ticket ticket, const ThrottleRequest& request);
+  void abandon(Ticket ticket) { awaited_.erase(ticket); }
+  void note(std::span<const Answer> answers, Instant now);
+
+  // ---- surveys ----
+
+  // How a survey names a key. Zero for the empty key, which stands for any key of the limit.
+  [[nodiscard]] static std::uint64_t id_of(const base::HashedName& limit, std::string_view key);
+  // Without the shares.
+  [[nodiscard]] ExplainReport last_refusal(std::string_view limit, std::uint64_t key, Instant now);
+  [[nodiscard]] UsersReport largest_users(std::string_view limit, std::int64_t since_ms,
+                                          Instant now);
+
+ private:
+  static constexpr std::size_t kKeyBytes = bucket::kKeyMax + 1;
+  static constexpr std::size_t kSparesMax = 1024;
+
+  struct Use {
+    std::string_view key;
+    Tokens cost;
+  };
+  struct AwaitedPart {
+    std::string limit;
+    std::string key;
+    Tokens cost;
+    bool peek = false;
+  };
+  struct Awaited {
+    std::vector<AwaitedPart> parts;
+    bool throttle = false;
+  };
+  using AwaitedByTicket = std::unordered_map<Ticket, Awaited>;
+
+  void note(LimitHistory& history, const base::HashedName& limit, const Use& use,
+            const Decision& decision, Instant now) {
+    const bool plain =
+        decision.admitted() && decision.source != Source::kShadow && !decision.overdraft;
+    if (!plain) [[unlikely]] {
+      note_unusual(history, limit, use, decision, now);
+    } else if (history.counts_keys && !history.sampler.skips(use.cost, now.slow)) [[unlikely]] {
+      sample(history, limit, use, now);
+    }
+  }
+  // A refusal, also in shadow mode, or a charge.
+  void note_unusual(LimitHistory& history, const base::HashedName& limit, const Use& use,
+                    const Decision& decision, Instant now);
+  void sample(LimitHistory& history, const base::HashedName& limit, const Use& use, Instant now);
+  template <class Part>
+  void note_parts(std::span<const Part> parts, const Decision& decision, Instant now);
+  // Null: this node does not know the limit.
+  [[nodiscard]] const LimitHistory* history_of(std::string_view limit);
+
+  LocalLimits& limits_;
+  const WallClock& clock_;
+  TimePoint started_;
+  base::Prng rng_;  // its own, so that sampling changes no other random choice
+  base::HashedName throttle_name_{bucket::kThrottleName};
+  LimitHistory throttle_{.counts_keys = true};
+  LastRefusals refusals_;
+  LargestUsers users_;
+  AwaitedByTicket awaited_;
+  std::vector<AwaitedByTicket::node_type> spares_;  // reused, so that forwarding allocates no more
+};
+
+}  // namespace brigade::node

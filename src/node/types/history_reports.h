@@ -1,0 +1,68 @@
+// What a node reports in a survey about its recent decisions, and a leader about its shares.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/types/reason.h"
+#include "node/types/rights.h"
+
+namespace brigade::node {
+
+struct LastRefusal {
+  Reason reason = Reason::kNone;  // kNone: no refusal is known
+  bool shadow = false;            // the limit let the request through
+  Tokens cost;
+  base::Duration ago{0};
+};
+
+// What set the size that the leader plans for a node's share. The numbers are sent between nodes.
+enum class ShareCause : std::uint8_t {
+  kDemand,        // the limit has enough for all
+  kIdle,          // the limit is hardly used
+  kProportional,  // the limit is overloaded, and divided by this fairness
+  kMaxMin,
+  kPinned,  // by an override, as are the next three
+  kFrozen,
+  kOverrideMin,
+  kOverrideMax,
+  kLimitMin,  // by the limit's `bucket`
+  kLimitMax,
+  kPressed,  // the node is too busy to get more
+};
+
+struct PlannedShare {
+  NodeId node;
+  ShareCause cause = ShareCause::kDemand;
+  bool has_rest = false;  // it also holds what no node needs
+  Tokens size;
+  Rate demand;  // what the plan assumes
+};
+
+struct ExplainReport {
+  bool answered = false;  // false from a program before kCustomersVersion
+  LastRefusal last;
+  base::Duration sees_back{0};       // the node has forgotten no refusal that is younger
+  std::vector<PlannedShare> shares;  // from the leader of a spread limit's shard
+};
+
+// The tokens that one key was admitted with, apart from the error of sampling.
+struct KeyCount {
+  std::uint64_t id = 0;
+  std::string key;
+  bool cut = false;  // `key` is the beginning of a longer text
+  double at_least = 0;
+  double at_most = 0;
+};
+
+struct UsersReport {
+  bool answered = false;  // false from a program before kCustomersVersion
+  bool crowded = false;   // for a time, the node had no room to count this limit
+  base::Duration uptime{0};
+  std::vector<KeyCount> keys;
+  double others = 0;  // the most that any other key has
+  double step = 0;    // the largest mean distance between samples, in tokens; 0: all were counted
+};
+
+}  // namespace brigade::node
