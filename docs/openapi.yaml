@@ -315,6 +315,8 @@ paths:
       tags: [overrides]
       summary: List all overrides
       x-permission: read
+      parameters:
+        - {name: limit, in: query, description: Only the overrides of this limit., schema: {type: string}}
       responses:
         "200":
           description: The overrides.
@@ -913,6 +915,22 @@ paths:
       summary: Get the dashboard's script
       x-permission: none
       security: []
+      responses:
+        "200":
+          description: The file.
+          content:
+            text/javascript:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/OtherError"}
+  /dashboard/{module}:
+    get:
+      operationId: getDashboardModule
+      tags: [dashboard]
+      summary: Get a module that the dashboard's script imports
+      x-permission: none
+      security: []
+      parameters:
+        - {name: module, in: path, required: true, description: The file's name., schema: {type: string}}
       responses:
         "200":
           description: The file.

@@ -5,6 +5,12 @@ foreach(file index.html dashboard.css dashboard.js)
   file(READ http/dashboard/${file} ${asset})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/dashboard/${file})
 endforeach()
+foreach(module adaptive address api charts cluster dom events format limit_details limits lookup panels rates)
+  set(file http/dashboard/dashboard/${module}.js)
+  file(READ ${file} text)
+  string(APPEND dashboard_modules "    {\"/dashboard/${module}.js\", R\"asset(${text})asset\"},\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+endforeach()
 configure_file(http/dashboard/assets.cc.in dashboard_assets.cc @ONLY)
 
 brigade_room(api

@@ -71,6 +71,26 @@ class Page:
         """Into the input with this id."""
         self.run(f"{{const field = document.getElementById('{field}'); field.value = '{text}'; field.dispatchEvent(new Event('input'))}}")
 
+    def type_into(self, field, text):
+        """Replaces the text of the input with this id, and leaves the focus there."""
+        self.run(f"{{const field = document.getElementById('{field}'); field.focus(); field.select()}}")
+        self.tell("Input.insertText", text=text)
+
+    def press_enter(self):
+        self.tell("Input.dispatchKeyEvent", type="keyDown", key="Enter", windowsVirtualKeyCode=13, text="\r")
+        self.tell("Input.dispatchKeyEvent", type="keyUp", key="Enter", windowsVirtualKeyCode=13)
+
+    def click(self, selector):
+        assert self.run(f"document.querySelector({json.dumps(selector)}).click(); true"), f"the page has no {selector}"
+
+    def fits(self):
+        """Checks that nothing is wider than a phone's screen, and then returns to a large one."""
+        self.look(390, 844)
+        wide = self.run("[document.documentElement, ...document.querySelectorAll('.limit > div, .halves > *')]"
+                        ".filter((box) => box.scrollWidth > Math.min(box.clientWidth, 390)).map((box) => box.innerText)")
+        assert wide == [], wide
+        self.look(1280, 900)
+
     def text(self):
         """As it is shown: nothing that is hidden."""
         script = "document.body ? document.body.innerText : ''"

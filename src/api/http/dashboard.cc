@@ -1,5 +1,6 @@
 #include "api/http/dashboard.h"
 
+#include <algorithm>
 #include <string>
 
 #include "api/http/dashboard_assets.h"
@@ -14,8 +15,15 @@ HttpResponse dashboard_response(std::string_view path) {
   } else if (path == "/dashboard.js") {
     response.content_type = "text/javascript; charset=utf-8";
     response.body = kDashboardJs;
-  } else {
+  } else if (path == "/") {
     response.body = kDashboardHtml;
+  } else {
+    const auto found = std::ranges::find(kDashboardModules, path, &DashboardModule::path);
+    if (found == kDashboardModules.end()) {
+      return error_response(404, "not_found", "the dashboard has no such file");
+    }
+    response.content_type = "text/javascript; charset=utf-8";
+    response.body = found->text;
   }
   // Names of limits and members are text from others: nothing but these files may run.
   response.headers = {

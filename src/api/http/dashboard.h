@@ -1,4 +1,4 @@
-// The page that shows the cluster as this node sees it: three files, which ask /v1/status.
+// The page that shows the cluster as this node sees it: static files, which call the HTTP API.
 #pragma once
 
 #include <string_view>

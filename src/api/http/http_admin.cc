@@ -171,9 +171,9 @@ std::optional<Pair> subject_of(const HttpRequest& request, std::string_view rest
   return Pair{.limit = std::move(*limit), .node = {}, .key = key.value_or("")};
 }
 
-AdminCall get_overrides() {
+AdminCall get_overrides(const HttpRequest& request) {
   using Overrides = std::vector<node::Override>;
-  return {.request = node::ListOverrides{},
+  return {.request = node::ListOverrides{.limit = query_value(request.query, "limit").value_or("")},
           .render = rendered<Overrides>([](const Overrides& overrides) {
             ordered_json json;
             json["overrides"] = ordered_json::array();
@@ -520,7 +520,7 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kPutLimits:
       return put_limits(request);
     case Route::kOverrides:
-      return get_overrides();
+      return get_overrides(request);
     case Route::kOverride:
     case Route::kPutOverride:
     case Route::kDeleteOverride: {

@@ -79,7 +79,11 @@ std::optional<BrowserRefusal> refuse_foreign_page(const HttpRequest& request,
                                      ": start it with --http-name " + host +
                                      ", or ask it by its address"};
   }
-  const bool of_other_origin = !request.origin.empty() && !is_of(request.origin, request.host);
+  // Browsers send Origin for the page's own modules, and a proxy may have changed Host. These files
+  // hold no data.
+  const bool is_script = request.path == "/dashboard.js" || request.path.starts_with("/dashboard/");
+  const bool of_other_origin =
+      !is_script && !request.origin.empty() && !is_of(request.origin, request.host);
   // A link may lead to the node's page: that has no data, and gets them as a page of this node.
   const bool of_other_site = request.fetch_site == "cross-site" && request.path != "/";
   if (of_other_origin || of_other_site) {

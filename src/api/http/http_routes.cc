@@ -49,6 +49,7 @@ constexpr std::array<RouteEntry, 40> kEntries{{
     {"GET", "/", Route::kDashboard, Permission::kNone},
     {"GET", "/dashboard.css", Route::kDashboard, Permission::kNone},
     {"GET", "/dashboard.js", Route::kDashboard, Permission::kNone},
+    {"GET", "/dashboard/", Route::kDashboard, Permission::kNone},
 }};
 
 bool leads_to(const RouteEntry& entry, std::string_view path) {

@@ -124,6 +124,9 @@ class ListOverridesCommand final : public SurveyingCommand {
       }
       add_overrides(survey.keys, all);
     }
+    if (!request_.limit.empty()) {
+      std::erase_if(all, [&](const Override& one) { return one.limit != request_.limit; });
+    }
     std::sort(all.begin(), all.end(), [](const Override& a, const Override& b) {
       return std::tie(a.limit, a.node, a.key) < std::tie(b.limit, b.node, b.key);
     });

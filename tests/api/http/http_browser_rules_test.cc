@@ -58,6 +58,9 @@ TEST_CASE("pages of other origins are refused, this node's own page and links to
   CHECK(refused({.path = "/v1/status", .host = "n1", .fetch_site = "cross-site"}) ==
         "foreign_page");
   CHECK(refused({.path = "/", .host = "n1", .fetch_site = "cross-site"}) == "");
+  // Behind a proxy that replaces Host, the page can still load its modules.
+  CHECK(refused({.path = "/dashboard/dom.js", .host = "n1", .origin = "https://ops.example"}) ==
+        "");
 }
 
 TEST_CASE("what a browser asks for a proxy's decision must have come through a proxy") {

@@ -237,7 +237,10 @@ TEST_CASE("the root is a page; what it loads is there, and nothing else may run 
   const HttpResponse script = client.get("HEAD", "/dashboard.js");
   CHECK(script.content_type == "text/javascript; charset=utf-8");
   CHECK(page.body.find(R"(src="dashboard.js")") != std::string::npos);
-  for (const HttpResponse& one : {page, style, script}) {
+  const HttpResponse imported = client.get("GET", "/dashboard/dom.js");
+  CHECK(imported.content_type == script.content_type);
+  CHECK(client.code("GET", "/dashboard/none.js") == "404 not_found");
+  for (const HttpResponse& one : {page, style, script, imported}) {
     CHECK(one.body.size() > 500);
     REQUIRE_FALSE(one.headers.empty());
     CHECK(one.headers.front().first == "Content-Security-Policy");

@@ -101,6 +101,7 @@ const std::map<std::string, Row> kRoutes{
     {"GET /healthz", {"/healthz", "", kAll, false}},
     {"GET /readyz", {"/readyz", "", kAll, false}},
     {"GET /", {"/", "", kAll, false}},
+    {"GET /dashboard/", {"/dashboard/dom.js", "", kAll, false}},
     {"GET /dashboard.css", {"/dashboard.css", "", kAll, false}},
     {"GET /dashboard.js", {"/dashboard.js", "", kAll, false}}};
 

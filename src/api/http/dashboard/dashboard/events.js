@@ -1,0 +1,56 @@
+// The list of recent events: changes by operators, and changes of members and leaders.
+/** @import {ClusterEvent} from './types.js' */
+import {by, note, table, update} from './dom.js';
+import {clock, count, joined} from './format.js';
+
+const FEW = 5;
+const UNGROUPED = 3;  // events of one request
+const ONE_REQUEST_MS = 50;  // a node stamps the events of one request within this time of each other
+const NAMES_MOST = 20;
+
+/** @param {ClusterEvent} event */
+function eventText({shards, who, limit, key, member, from, to}) {
+  if (shards?.length) return `${shards.length > 1 ? 'shards' : 'shard'} ${shards.join(', ')}: led by ${to}, was ${from}`;
+  if (who === undefined) return to ? `${member} is ${to}${from ? `, was ${from}` : ''}` : `${member} is gone`;
+  if (!limit) return `${to} changed`;
+  const change = !to ? `gone, was ${from}` : from ? `${from} → ${to}` : to.startsWith('reset') ? to : `new, ${to}`;
+  return `${joined([limit, key && `key ${key}`, member && `on ${member}`], ' ')}: ${change}`;
+}
+
+/** Whether the event is a confirmed change of a limit's declaration, as in src/cli/event_groups.cc. @param {ClusterEvent} event */
+function changesDeclaration({limit, key, member, from, to}) {
+  return limit && !limit.includes(' ') && !key && !member && !from?.startsWith('pin ') && !/^pin |^reset|\(not confirmed/.test(to ?? '');
+}
+
+/** "7 limits deleted: a, b, ...", and likewise for those created and changed. @param {ClusterEvent[]} request */
+function summaries(request) {
+  return ['changed', 'created', 'deleted'].flatMap((verb) => {
+    const events = request.filter(({from, to}) => verb === (!to ? 'deleted' : from ? 'changed' : 'created'));
+    const names = [...new Set(events.map((event) => event.limit))].sort();
+    const text = `${count(names.length, 'limit', 'limits')} ${verb}: ${joined([...names.slice(0, NAMES_MOST), names.length > NAMES_MOST && '…'])}`;
+    return names.length ? [{...request[0], text}] : [];
+  });
+}
+
+/** Sums up each request that changed many limits, so that it does not hide other events. @param {ClusterEvent[]} events Newest first. */
+function grouped(events) {
+  /** @type {ClusterEvent[][]} */
+  const requests = [];
+  for (const event of events.filter(changesDeclaration)) {
+    const newer = requests.at(-1)?.at(-1);
+    if (!newer || newer.who !== event.who || newer.node !== event.node || newer.at_ms - event.at_ms >= ONE_REQUEST_MS) requests.push([]);
+    requests.at(-1)?.push(event);
+  }
+  const large = requests.filter((request) => request.length > UNGROUPED);
+  const single = events.filter((event) => !large.some((request) => request.includes(event)));
+  return [...large.flatMap(summaries), ...single.map((event) => ({...event, text: eventText(event)}))]
+      .sort((a, b) => b.at_ms - a.at_ms);
+}
+
+/** @param {ClusterEvent[]} events @param {boolean} all */
+export function drawEvents(events, all) {
+  const rows = grouped([...events].sort((a, b) => b.at_ms - a.at_ms)).map(({at_ms: at, text, who}) => [clock(at, true), text, who ?? '']);
+  update(by('events'), rows.length ? table([['time'], ['what', 'long'], ['who', 'word']], all ? rows : rows.slice(0, FEW)) : note('None.'));
+  by('all-events').hidden = rows.length <= FEW;
+  update(by('all-events'), all ? 'show fewer' : `show all ${rows.length}`);
+}

@@ -1,0 +1,152 @@
+// The list of limits. The address says which of them are unfolded.
+/** @import {ClusterHistory, MeasuredLimit, Status} from './types.js' */
+import {presentText} from './adaptive.js';
+import {address, changeAddress, fragment} from './address.js';
+import {by, element, link, note, place, update} from './dom.js';
+import {count, number, termsText} from './format.js';
+import {LimitDetails} from './limit_details.js';
+import {isIdle, isThrottle} from './rates.js';
+
+export const LINES_MOST = 200;  // the search finds the others
+const LINES_SPARE = 20;  // limits that are requested beyond those in use
+
+/** @param {MeasuredLimit} limit */
+function titleOf(limit) {
+  const marks = [limit.shadow && 'shadow', limit.mode === 'strict' && 'strict', limit.overdraft === 'charge' && 'charge',
+                 limit.per && `per ${limit.per}`];
+  const declared = isThrottle(limit) ? 'all calls of CL.THROTTLE' :
+      limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst}, limit.window);
+  return element('span', '', element('b', '', limit.name), ' ', ...marks.flatMap((mark) => mark ? [element('span', 'mark', mark), ' '] : []),
+      limit.slots || limit.adapt ? `${presentText(limit)} ` : '', element('span', 'faint', declared));
+}
+
+/** @param {MeasuredLimit} limit */
+function refusalsOf({shadow, now, hour}) {
+  const kind = shadow ? 'would_refuse' : 'refused';
+  const verb = shadow ? 'would refuse' : 'refused';
+  return element('span', now.refused > 0 ? 'number alarm' : 'number',
+      !now[kind] && hour[kind] ? `${number(hour[kind])} ${verb} in 1 h` : `${number(now[kind])} ${verb}/s`);
+}
+
+/** A limit's line. It stays the same element from one redraw to the next. */
+class Line {
+  summary = element('summary');
+  box = element('details', 'limit', this.summary);
+  /** @type {LimitDetails | undefined} */
+  #details;
+
+  /** @param {string} id @param {() => void} redraw */
+  constructor(id, redraw) {
+    this.id = id;
+    this.redraw = redraw;
+    this.summary.addEventListener('click', (event) => {
+      event.preventDefault();
+      const others = address().limits.filter((name) => name !== id);
+      changeAddress({limits: this.box.open ? others : [...others, id]}, 'push');
+      redraw();
+    });
+  }
+
+  /** @param {MeasuredLimit} limit @param {Status} status @param {boolean} open */
+  draw(limit, status, open) {
+    update(this.summary, titleOf(limit), element('span', 'number', `${number(limit.now.admitted)} admitted/s`), refusalsOf(limit));
+    this.box.open = open;
+    if (open) {
+      this.#details ??= new LimitDetails(limit.name, this.redraw);
+      this.#details.draw(limit, status, this.id);
+    } else {
+      this.#details = undefined;
+    }
+    place(this.box, this.#details ? [this.summary, this.#details.box] : [this.summary]);
+    return this.box;
+  }
+}
+
+export class LimitList {
+  /** @type {Map<string, Line>} */
+  #lines = new Map();
+  #fold = /** @type {HTMLDetailsElement} */ (by('idle'));
+  #notes = element('div');
+  #inUse = 0;  // limits that had requests in the last hour
+  #mayUnfold = !location.hash;  // the limit that refuses most unfolds by itself, once
+  #reveal = '';  // a limit to scroll to
+  #redraw;
+
+  /** @param {() => void} redraw */
+  constructor(redraw) {
+    this.#redraw = redraw;
+    this.#fold.addEventListener('toggle', redraw);
+  }
+
+  /** How many limits the next status should have. */
+  wanted() {
+    return this.#fold.open ? LINES_MOST : Math.min(LINES_MOST, this.#inUse + LINES_SPARE);
+  }
+
+  /** Scrolls to a limit as soon as it is shown. @param {string} name */
+  reveal(name) {
+    this.#reveal = name;
+  }
+
+  /** @param {Status} status @param {MeasuredLimit[]} limits @param {ClusterHistory} history */
+  draw(status, limits, history) {
+    const declared = limits.filter((limit) => !isThrottle(limit));
+    /** A declared limit may have taken the name of CL.THROTTLE. @param {MeasuredLimit} limit */
+    const idOf = (limit) => isThrottle(limit) && declared.some(({name}) => name === limit.name) ? `${limit.name}/` : limit.name;
+    this.#unfoldFirst(limits, idOf);
+    const {limits: open, search} = address();
+    const wanted = search.trim().toLowerCase();
+    const active = declared.filter((limit) => !isIdle(limit)).length;
+    const complete = declared.length >= status.limits_total;
+    this.#inUse = complete ? active : Math.min(status.limits_total, Math.max(active, history.limits_total ?? 0));
+
+    // An idle limit that the address names is listed with the others, unless it was unfolded among the idle ones.
+    const staysFolded = (/** @type {string} */ id) => this.#fold.open && this.#fold.contains(this.#lines.get(id)?.box ?? null);
+    const isNamed = (/** @type {MeasuredLimit} */ limit) => open.includes(idOf(limit));
+    const found = limits.filter((limit) => wanted ? limit.name.toLowerCase().includes(wanted) && !(isThrottle(limit) && isIdle(limit)) :
+      !isIdle(limit) || (isNamed(limit) && !staysFolded(idOf(limit))));
+    const idle = wanted ? [] : declared.filter((limit) => !found.includes(limit));
+    const idleTotal = wanted ? 0 : status.limits_total - this.#inUse - found.filter((limit) => isIdle(limit) && !isThrottle(limit)).length;
+    const known = complete || status.searched === wanted;
+    const total = !wanted ? status.limits_total - idleTotal : status.searched === wanted ? status.found_total ?? 0 : 0;
+
+    /** @type {Map<string, Line>} */
+    const lines = new Map();
+    /** @param {MeasuredLimit[]} some @param {number} ofAll */
+    const boxes = (some, ofAll) => {
+      const shown = some.filter((limit, i) => i < LINES_MOST || isNamed(limit));
+      const left = ofAll - shown.filter((limit) => !isThrottle(limit)).length;
+      return [...shown.map((limit) => {
+        const line = this.#lines.get(idOf(limit)) ?? new Line(idOf(limit), this.#redraw);
+        lines.set(line.id, line);
+        return line.draw(limit, status, isNamed(limit));
+      }), ...left > 0 ? [note(`${left} more: the search finds them.`)] : []];
+    };
+    update(this.#notes, ...open.flatMap((name) => status.missing?.has(name) ? [element('p', 'alarm', `${name}: ${status.missing.get(name)}`)] : []),
+        found.length ? '' : emptyNote(search.trim(), known, status.limits_total));
+    place(by('limits'), [this.#notes, ...boxes(found, total)]);
+    this.#fold.hidden = idleTotal <= 0;
+    update(by('idle-count'), `${count(idleTotal, 'limit', 'limits')} had no requests in the last hour`);
+    place(by('idle-limits'), this.#fold.open ? boxes(idle, idleTotal) : []);
+    this.#lines = lines;
+    if (lines.has(this.#reveal)) {
+      lines.get(this.#reveal)?.box.scrollIntoView({block: 'nearest'});
+      this.#reveal = '';
+    }
+  }
+
+  /** @param {MeasuredLimit[]} limits @param {(limit: MeasuredLimit) => string} idOf */
+  #unfoldFirst([first], idOf) {
+    this.#mayUnfold &&= !location.hash;
+    if (this.#mayUnfold && first?.now.refused > 0) changeAddress({limits: [idOf(first)]}, 'replace');
+  }
+}
+
+/** @param {string} search @param {boolean} known Whether the search has been answered. @param {number} declared */
+function emptyNote(search, known, declared) {
+  if (search) {
+    return known ? note('No limit has this in its name. ', link(fragment({key: search}), `Look up the key ${search}`)) : note('Searching.');
+  }
+  return declared ? note('No limit had requests in the last hour.') :
+      note('No limit is declared. ', element('code', '', 'brigade limit apply FILE'), ' declares some.');
+}

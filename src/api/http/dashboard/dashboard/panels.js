@@ -1,0 +1,150 @@
+// The tables of an unfolded limit. Each function returns '' if it has nothing to show.
+/** @import {Authored, Bans, Declaration, Limit, MeasuredBucket, MeasuredLimit, Override, Refused, Reply, Usage} from './types.js' */
+/** @import {Child} from './dom.js' */
+import {keyCell, keyLink} from './address.js';
+import {element, note, table} from './dom.js';
+import {clock, count, exact, joined, number, termsText} from './format.js';
+
+export const ROWS = 10;
+
+/** @param {string} title @param {Child[]} children */
+function panel(title, ...children) {
+  return element('section', 'panel', element('h3', '', title), ...children);
+}
+
+/**
+ * A panel for a reply, or for the reason why there is none.
+ * @template T
+ * @param {string} title @param {Reply<T> | undefined} reply @param {(value: T) => Child[]} content
+ */
+function replyPanel(title, reply, content) {
+  const children = !reply ? [] : reply.problem === undefined ? content(reply.value) : [note(`Not available: ${reply.problem}`)];
+  return children.length ? panel(title, ...children) : '';
+}
+
+/** @param {number} total @param {string} command */
+function restNote(total, command) {
+  return total > ROWS ? note(`${exact(total - ROWS)} more: `, element('code', '', command)) : '';
+}
+
+/** @param {string} text */
+function termsCell(text) {
+  return element('span', text === 'blocked' ? 'alarm' : '', text);
+}
+
+/** @param {string} className @param {number} part @param {Child[]} children */
+function bar(className, part, ...children) {
+  const made = element('div', className, ...children);
+  made.style.width = `${Math.max(0, Math.min(100, 100 * part || 0)).toFixed(1)}%`;
+  return made;
+}
+
+/** Only spread limits have shares, and lend. @param {MeasuredLimit} limit */
+export function nodesPanel(limit) {
+  /** @typedef {[title: string, className: string, cell: (bucket: MeasuredBucket) => Child]} NodeColumn */
+  /** @type {NodeColumn[]} */
+  const shares = [
+    ['share of the burst', 'bucket word wide',
+     ({size = 0, level = 0}) => bar('share', size / (limit.effective?.burst ?? 0), bar('level', level / size))],
+    ['tokens', '', ({size = 0, level = 0}) => `${number(level)} of ${number(size)}`]];
+  /** @type {NodeColumn[]} */
+  const loans = [['lent/s', 'wide', ({lent}) => number(lent)], ['borrowed/s', 'wide', ({borrowed}) => number(borrowed)]];
+  /** @type {NodeColumn[]} */
+  const columns = [
+    ['node', '', ({node}) => node], ...limit.spread ? shares : [], ['offered/s', 'wide', (bucket) => number(bucket.offered_per_s)],
+    ['admitted/s', '', ({admitted}) => number(admitted)], ['refused/s', '', ({refused}) => number(refused)], ...limit.spread ? loans : []];
+  const made = panel('Nodes',
+      table(columns.map(([title, className]) => [title, className]), limit.buckets.map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
+      limit.uncounted?.length ? note(`Not counted on ${limit.uncounted.join(', ')} (older program).`) : '');
+  made.classList.toggle('whole', Boolean(limit.spread));
+  return made;
+}
+
+/** @param {Reply<Usage> | undefined} reply @param {number} received */
+export function usagePanel(reply, received) {
+  return replyPanel('Largest users', reply, ({source, window, keys, notes}) => {
+    const quotas = source === 'windows';
+    const rows = keys.map((entry) => {
+      const used = (entry.error ? '≈ ' : '') + exact(entry.used) + (entry.quota === null ? '' : ` of ${exact(entry.quota)}`);
+      const spent = entry.quota !== null && entry.used >= entry.quota;
+      const end = spent ? element('span', 'alarm', 'used up') : entry.runs_out_ms ? clock(entry.runs_out_ms) : '';
+      return [keyCell(entry), used, ...quotas ? [end] : []];
+    });
+    const again = Object.assign(element('button', 'count-again', 'count again'), {type: 'button'});
+    return [rows.length ? table(quotas ? [['key', 'long'], ['tokens'], ['runs out']] : [['key', 'long'], ['tokens']], rows) : note('None.'),
+            note(`Since ${clock(window.begins_ms)}${quotas ? `, as of ${clock(received, true)}` : ''}. ${notes.join(' ')} `, quotas ? again : '')];
+  });
+}
+
+/** @param {Reply<Refused> | undefined} reply */
+export function refusedPanel(reply) {
+  return replyPanel('Refused most', reply, ({keys}) => !keys.length ? [] : [
+    table([['key', 'long'], ['requests']], keys.slice(0, ROWS).map((entry) => [keyCell(entry), number(entry.refused)])),
+    note('In the last 10 to 20 minutes.')]);
+}
+
+/** @param {Reply<Bans> | undefined} reply @param {Declaration['ban']} rule */
+export function bansPanel(reply, rule) {
+  const told = rule && `${count(rule.after, 'refusal', 'refusals')} within ${rule.within} ban a key for ${rule.for}.`;
+  return replyPanel('Bans', reply, ({bans, next}) => !bans.length && !rule ? [] : [
+    bans.length ? table([['key', 'long'], ['until']], bans.map((ban) => [keyCell(ban), clock(ban.ends_ms, true)])) : '',
+    note(joined([!bans.length && 'No key is banned.', next && 'More keys are banned.', told], ' '))]);
+}
+
+/** "ann: abuse, until 14:00". @param {Authored} override */
+export function authorText({author, reason, expires_ms: expires}) {
+  return joined([joined([author, reason], ': '), expires && `until ${clock(expires)}`]);
+}
+
+/** @param {Override} override @param {Limit} limit */
+function overrideText(override, limit) {
+  const {pin, min, max, freeze, no_lend: noLend, plan_missing: planMissing} = override;
+  const amounts = Object.entries({pin, min, max}).map(([name, value]) => typeof value === 'number' && `${name} ${value}`);
+  return joined([termsText(override, limit.window), planMissing && 'which no longer exists', ...amounts, freeze && 'freeze', noLend && 'no lending']);
+}
+
+/** @param {Reply<{overrides: Override[]}> | undefined} reply @param {Limit} limit @param {number} now */
+export function overridesPanel(reply, limit, now) {
+  return replyPanel('Overrides', reply, ({overrides}) => {
+    const active = overrides.filter((one) => !one.expires_ms || one.expires_ms > now);
+    const rows = active.slice(0, ROWS).map((one) => [
+      one.key ? keyLink(one.key) : one.node ? `node ${one.node}` : 'whole limit', termsCell(overrideText(one, limit)), authorText(one)]);
+    return !rows.length ? [] : [table([['for', 'wraps'], ['terms', 'wraps'], ['why', 'wraps']], rows), restNote(active.length, 'brigade override list')];
+  });
+}
+
+/** @type {WeakMap<Declaration, {keys: string[], keysOfPlan: Map<unknown, number>}>} */
+const indexes = new WeakMap();
+
+/** Counts the keys once, because a limit may declare 100,000. @param {Declaration} declaration */
+export function indexOf(declaration) {
+  const known = indexes.get(declaration);
+  if (known) return known;
+  const index = {keys: Object.keys(declaration.keys ?? {}), keysOfPlan: new Map()};
+  for (const terms of Object.values(declaration.keys ?? {})) {
+    if (typeof terms === 'string') index.keysOfPlan.set(terms, (index.keysOfPlan.get(terms) ?? 0) + 1);
+  }
+  indexes.set(declaration, index);
+  return index;
+}
+
+/** The plans, patterns and keys that a limit declares. @param {Reply<Declaration> | undefined} reply @param {Limit} limit */
+export function declaredPanels(reply, limit) {
+  if (!reply?.value) return [replyPanel('Plans, patterns and keys', reply, () => [])];
+  const {plans = {}, match = [], keys: termsOfKey = {}} = reply.value;
+  const {keys, keysOfPlan} = indexOf(reply.value);
+  /** @param {import('./types.js').Terms | string} terms */
+  const cell = (terms) => termsCell(termsText(typeof terms === 'string' ? {plan: terms} : terms, limit.window));
+  /**
+   * @template T
+   * @param {string} title @param {import('./dom.js').Column[]} columns @param {T[]} all @param {(one: T) => Child[]} row
+   */
+  const listed = (title, columns, all, row) => !all.length ? '' :
+    panel(title, table(columns, all.slice(0, ROWS).map(row)), restNote(all.length, `brigade limit get ${limit.name}`));
+  return [
+    listed('Plans', [['plan', 'wraps'], ['terms', 'wraps'], ['declared keys']], Object.keys(plans),
+        (name) => [name, cell(plans[name]), exact(keysOfPlan.get(name) ?? 0)]),
+    listed('Patterns', [['pattern', 'wraps'], ['terms', 'wraps']], match,
+        (entry) => [entry.range ? `range ${entry.range}` : `prefix ${entry.prefix}`, cell(entry)]),
+    listed('Keys with their own terms', [['key', 'wraps'], ['terms', 'wraps']], keys, (key) => [keyLink(key), cell(termsOfKey[key])])];
+}

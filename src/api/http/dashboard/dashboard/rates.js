@@ -1,0 +1,59 @@
+// Turns the totals in recent status replies into rates. Totals count from each node's start.
+/** @import {Amounts, Bucket, ClusterHistory, Kind, Limit, MeasuredLimit, Status} from './types.js' */
+
+/** @type {Amounts} */
+const NOTHING = {admitted: 0, refused: 0, would_refuse: 0};
+
+/** @param {Limit} limit @param {Limit | undefined} before @param {number} seconds @param {Partial<Amounts>} [hour] @returns {MeasuredLimit} */
+function measure(limit, before, seconds, hour) {
+  const earlier = new Map(before?.buckets.map((bucket) => [bucket.node, bucket]));
+  const buckets = limit.buckets.map((bucket) => {
+    /** A total that fell belongs to a node that restarted. @param {keyof Bucket & `${string}_total`} field */
+    const rate = (field) => {
+      const [now, then] = [bucket[field] ?? 0, earlier.get(bucket.node)?.[field]];
+      return then === undefined || now < then || !(seconds > 0) ? 0 : (now - then) / seconds;
+    };
+    return {...bucket, admitted: rate('admitted_total'), refused: rate('refused_total'), would_refuse: rate('would_refuse_total'),
+            lent: rate('lent_total'), borrowed: rate('borrowed_total')};
+  });
+  /** @param {Kind} kind */
+  const sum = (kind) => buckets.reduce((total, bucket) => total + bucket[kind], 0);
+  const now = {admitted: sum('admitted'), refused: sum('refused'), would_refuse: sum('would_refuse')};
+  return {...limit, buckets, now, hour: {...NOTHING, ...hour}};
+}
+
+/** @type {((limit: MeasuredLimit) => number)[]} */
+const URGENCY = [(limit) => Math.sign(limit.now.refused), (limit) => limit.hour.refused, (limit) => Math.sign(limit.now.would_refuse),
+                 (limit) => limit.hour.would_refuse, (limit) => limit.hour.admitted];
+
+/**
+ * The limits of the newest status, and CL.THROTTLE. Those that refuse most come first.
+ * @param {Status[]} statuses Oldest first.
+ * @param {ClusterHistory} history
+ */
+export function measuredLimits(statuses, history) {
+  const status = statuses[statuses.length - 1];
+  /** @param {Status} earlier */
+  const secondsSince = (earlier) => (status.as_of_ms - earlier.as_of_ms) / 1000;
+  const oldest = new Map();  // a limit may have been among the busiest in some replies only
+  for (const earlier of [...statuses].reverse()) {
+    for (const limit of earlier.limits) oldest.set(limit.name, {limit, seconds: secondsSince(earlier)});
+  }
+  const hours = new Map(history.limits.map((limit) => [limit.name, limit]));
+  const limits = status.limits.map((limit) => {
+    const before = oldest.get(limit.name);
+    return measure(limit, before.limit, before.seconds, hours.get(limit.name));
+  });
+  if (status.throttle) limits.push(measure(status.throttle, statuses[0].throttle, secondsSince(statuses[0]), history.throttle));
+  return limits.sort((a, b) => URGENCY.reduce((found, figure) => found || figure(b) - figure(a), 0) || (a.name < b.name ? -1 : 1));
+}
+
+/** @param {Limit} limit */
+export function isThrottle(limit) {
+  return limit.uncounted !== undefined;
+}
+
+/** @param {MeasuredLimit} limit */
+export function isIdle(limit) {
+  return !limit.slots?.in_use && [limit.now, limit.hour].every((sum) => sum.admitted + sum.refused + sum.would_refuse === 0);
+}

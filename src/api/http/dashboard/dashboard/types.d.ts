@@ -1,0 +1,195 @@
+// The parts of the HTTP API's replies that the page reads. docs/openapi.yaml has all of them.
+
+export type Kind = 'admitted' | 'refused' | 'would_refuse';
+export type Amounts = Record<Kind, number>;
+
+export interface Member {
+  id: string;
+  name: string;
+  state: string;
+  draining: boolean;
+  votes: number;
+  region: string;
+  zone: string;
+  addresses: {http: string};
+  load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number};
+}
+
+export interface Shard {
+  id: number;
+  leader: string | null;
+  leader_since_s: number;
+  term: number;
+  voters: string[];
+  learners: string[];
+  problems: {member: string, problem: string}[];
+}
+
+export type Bucket = {node: string, offered_per_s: number, level?: number, size?: number} &
+    Partial<Record<`${Kind | 'lent' | 'borrowed'}_total`, number>>;
+
+export interface Slots {
+  in_flight: number;
+  in_use: number;
+  allowed: number;
+  keys: number;
+  waiting: number;
+  unknown: number;
+  expired_total: number;
+  pinned: boolean;
+  latency_ms: number | null;
+}
+
+export interface Adapt {
+  min: number;
+  max: number;
+  now: null | {
+    limit: number, why: string, reason: string, since_move_s: number, overload_part: number,
+    latency_ms: number | null, unloaded_latency_ms: number | null, allowed_latency_ms: number | null,
+  };
+  watch: null | {name: string, state: string, problem: string | null, cpu: number, memory: number, network: number, stalls: number};
+}
+
+export interface Limit {
+  name: string;
+  buckets: Bucket[];
+  mode?: string;
+  per?: string | null;
+  rate?: string;
+  window?: string | null;
+  overdraft?: string;
+  spread?: boolean;
+  shadow?: boolean;
+  configured?: {burst: number};
+  effective?: {burst: number};
+  slots?: Slots;
+  adapt?: Adapt;
+  /** Only CL.THROTTLE has this field. */
+  uncounted?: string[];
+}
+
+export type MeasuredBucket = Bucket & Amounts & {lent: number, borrowed: number};
+
+/** A limit with its rates now, and its tokens of the last hour. */
+export interface MeasuredLimit extends Limit {
+  buckets: MeasuredBucket[];
+  now: Amounts;
+  hour: Amounts;
+}
+
+export interface ClusterEvent {
+  at_ms: number;
+  from: string | null;
+  to: string | null;
+  member: string | null;
+  shards?: number[];
+  node?: string;
+  who?: string;
+  limit?: string | null;
+  key?: string | null;
+}
+
+export interface Status {
+  as_of_ms: number;
+  node: {name: string, version: string, uptime_s: number};
+  cluster: {name: string, members: Member[]};
+  shards: Shard[];
+  limits: Limit[];
+  limits_total: number;
+  throttle?: Limit;
+  events: ClusterEvent[];
+  /** Added by the page: the search that `limits` includes, and how many limits match it. */
+  searched?: string;
+  found_total?: number;
+  /** Added by the page: why a limit of the address is not in `limits`. */
+  missing?: Map<string, string>;
+}
+
+export interface ClusterHistory {
+  members: {id: string, state: string, since_ms: number | null}[];
+  events: ClusterEvent[];
+  limits: ({name: string} & Amounts)[];
+  limits_total?: number;
+  throttle?: {admitted: number, refused: number};
+}
+
+export type Point = {from_ms: number, until_ms: number} & Record<`${Kind}_per_s`, number>;
+export type LevelField = 'limit' | 'used' | 'latency_ms' | 'unloaded_latency_ms';
+export type Level = {at_ms: number} & Record<LevelField, number | null>;
+export interface LimitHistory {
+  points: Point[];
+  levels?: Level[];
+}
+
+export interface Terms {
+  plan?: string | null;
+  rate?: string | null;
+  burst?: number | null;
+  in_flight?: number | null;
+  exempt?: boolean;
+  blocked?: boolean;
+}
+
+export interface Declaration {
+  plans?: Record<string, Terms>;
+  keys?: Record<string, Terms | string>;
+  match?: (Terms & {range?: string, prefix?: string})[];
+  ban?: {after: number, within: string, for: string};
+}
+
+export interface Authored {
+  author: string;
+  reason: string;
+  expires_ms: number;
+}
+
+export interface Override extends Terms, Authored {
+  key?: string;
+  node?: string | null;
+  pin?: number | null;
+  min?: number | null;
+  max?: number | null;
+  freeze?: boolean;
+  no_lend?: boolean;
+  plan_missing?: boolean;
+}
+
+export interface Refused {
+  keys: {key: string, refused: number, cut?: boolean}[];
+}
+
+export interface Bans {
+  bans: {key: string | null, hash: string, ends_ms: number}[];
+  next: string | null;
+}
+
+export interface Usage {
+  source: 'windows' | 'sketch';
+  window: {begins_ms: number, ends_ms: number};
+  notes: string[];
+  keys: {
+    key: string | null, hash: string | null, used: number, error: number, quota: number | null,
+    runs_out_ms: number | null, cut?: boolean,
+  }[];
+}
+
+export interface Explanation {
+  limit: string;
+  state: string;
+  summary: string;
+  shadow: boolean;
+  as_of_ms: number;
+  terms: null | Terms & {source: string, pattern: string | null, window: string | null, override: Authored | null};
+  left: null | {
+    remaining: number | null, next_in_ms: number | null, full_in_ms: number | null, window_ends_ms: number | null,
+    slots: number | null, free_slots: number | null,
+  };
+  ban: null | {ends_ms: number};
+  last_refusal: null | {at_ms: number, reason: string, cost: number, node: string, shadow: boolean};
+  refusals_since_ms: number;
+  silent_nodes: string[];
+  decided_by: {shard: number, leader: string | null};
+}
+
+/** A reply's body, or what went wrong. */
+export type Reply<T> = {value: T, problem?: undefined} | {value?: undefined, problem: string};
