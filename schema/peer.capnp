@@ -422,6 +422,9 @@ struct SurveyRequest {
   explainKey @8 :UInt64;
   users @9 :Text;
   usersSinceMs @10 :Int64;
+  keysPerShard @11 :UInt32;  # 0: all
+  keysFrom @12 :Common.LedgerId;  # null: the first
+  onlyOverrides @13 :Bool;
 }
 
 struct SurveyReply {
@@ -442,6 +445,7 @@ struct SurveyReply {
   throttleOffered @14 :Int64;
   explained @15 :History.ExplainReport;  # null unless it was asked for, like the next
   users @16 :History.UsersReport;
+  keysEnd @17 :Common.LedgerId;  # null: no key is left out
 
   struct Refused {
     key @0 :Text;

@@ -27,6 +27,11 @@ base::Status validate_match(const Patterns& match) {
   if (patterns.size() > kPatternsMax) {
     return base::Error{"expected at most " + std::to_string(kPatternsMax) + " entries"};
   }
+  if (match.bytes() > kPatternsMax * kPatternBytes) {
+    return base::Error{"expected fewer or shorter prefixes: each " + std::to_string(kPatternBytes) +
+                       " bytes of them count as one more of the " + std::to_string(kPatternsMax) +
+                       " entries"};
+  }
   if (match.part() > kKeyPartsMax) {
     return base::Error{"expected a match_part of at most " + std::to_string(kKeyPartsMax)};
   }
@@ -145,8 +150,14 @@ base::Status meaningful_keys(const LimitSpec& spec) {
       return error_in("plans: " + plan.name, status);
     }
   }
-  if (spec.keys.size() > kKeyTermsMax) {
-    return base::Error{"keys: expected at most " + std::to_string(kKeyTermsMax)};
+  const auto own = static_cast<std::size_t>(
+      std::ranges::count_if(spec.keys, [](const auto& one) { return one.terms.plan.empty(); }));
+  if (own > kKeyTermsMax) {
+    return base::Error{"keys: expected at most " + std::to_string(kKeyTermsMax) +
+                       " with terms of their own: give the others a plan"};
+  }
+  if (spec.keys.size() - own > kPlanKeysMax) {
+    return base::Error{"keys: expected at most " + std::to_string(kPlanKeysMax) + " with a plan"};
   }
   for (const NamedKeyTerms& one : spec.keys) {
     const base::Status status = one.key.empty() || one.key.size() > kKeyMax

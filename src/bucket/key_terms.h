@@ -42,8 +42,9 @@ struct NamedKeyTerms {
   KeyTerms terms;
   friend bool operator==(const NamedKeyTerms&, const NamedKeyTerms&) = default;
 };
-// So many keys of one limit may have terms of their own.
+// So many keys of one limit may have terms of their own, and so many more may have a plan.
 constexpr std::size_t kKeyTermsMax = 10'000;
+constexpr std::size_t kPlanKeysMax = 100'000;
 constexpr std::size_t kKeyMax = 1024;  // bytes of such a key
 
 struct Plan {

@@ -144,6 +144,14 @@ std::span<const Pattern> patterns_of(std::span<const Pattern> sorted, Family fam
   });
 }
 
+std::size_t bytes_of(std::span<const Pattern> patterns) {
+  std::size_t bytes = 0;
+  for (const Pattern& one : patterns) {
+    bytes += kPatternBytes + one.prefix.size();
+  }
+  return bytes;
+}
+
 // Each value of a joined key follows its length and a colon. Empty if there is no such value.
 std::string_view part_of(std::string_view key, std::uint32_t part) {
   std::string_view value;
@@ -194,6 +202,7 @@ class Patterns::Index {
       : patterns(std::move(sorted)),
         groups(std::move(terms)),
         part(key_part),
+        bytes(bytes_of(patterns)),
         ipv4_(patterns_of(patterns, Family::kIpv4)),
         ipv6_(patterns_of(patterns, Family::kIpv6)),
         prefixes_(patterns_of(patterns, Family::kPrefix)) {}
@@ -213,6 +222,7 @@ class Patterns::Index {
   const std::vector<Pattern> patterns;
   const std::vector<KeyTerms> groups;
   const std::uint32_t part;
+  const std::size_t bytes;
 
  private:
   RangeTable<std::uint32_t> ipv4_;
@@ -249,6 +259,10 @@ std::span<const KeyTerms> Patterns::groups() const {
 
 std::uint32_t Patterns::part() const {
   return empty() ? 0 : index_->part;
+}
+
+std::size_t Patterns::bytes() const {
+  return empty() ? 0 : index_->bytes;
 }
 
 const Pattern* Patterns::find(std::string_view key) const {

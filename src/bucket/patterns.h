@@ -31,7 +31,9 @@ struct Pattern {
   // "range 10.0.0.0/8" or "prefix trial-"
   [[nodiscard]] std::string text() const;
 };
-constexpr std::size_t kPatternsMax = 50'000;
+// The largest limit must fit into one page of a backup, of 1 MiB.
+constexpr std::size_t kPatternsMax = 25'000;
+constexpr std::size_t kPatternBytes = 24;  // in a message, without the text of a prefix
 constexpr std::size_t kPatternGroupsMax = 1000;
 constexpr std::uint32_t kKeyPartsMax = 32;
 
@@ -57,6 +59,9 @@ class Patterns {
   // 0: the patterns apply to the whole key. Otherwise to this value, from 1, of a key that joins
   // several as Envoy's nested rules do: "4:free8:10.0.0.1". Other keys then match nothing.
   [[nodiscard]] std::uint32_t part() const;
+
+  // About what list() takes in a message.
+  [[nodiscard]] std::size_t bytes() const;
 
   // The pattern that holds for this key; null: none. Allocates nothing.
   [[nodiscard]] const Pattern* find(std::string_view key) const;

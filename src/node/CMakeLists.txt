@@ -7,6 +7,8 @@ brigade_room(node
     admin/cluster_status.cc
     admin/explain_command.cc
     admin/key_commands.cc
+    admin/key_plan.cc
+    admin/key_survey.cc
     admin/largest_users_command.cc
     admin/lifecycle.cc
     admin/limit_copies.cc

@@ -229,6 +229,11 @@ void put(EncodeOptions options, Builder to, const node::SurveyRequest& message) 
     put_texts(to.initLimits(size_of(message.limits)), message.limits);
   }
   to.setBusiest(message.busiest);
+  to.setKeysPerShard(message.keys_per_shard);
+  if (message.keys_from != node::LedgerId{}) {
+    put(options, to.initKeysFrom(), message.keys_from);
+  }
+  to.setOnlyOverrides(message.only_overrides);
   to.setExplain(text(message.explain));
   to.setExplainKey(message.explain_key);
   to.setUsers(text(message.users));
@@ -243,6 +248,9 @@ void get(Reader from, node::SurveyRequest& message, Checks& checks) {
   message.partial = from.getPartial();
   get_texts(from.getLimits(), message.limits, checks);
   message.busiest = from.getBusiest();
+  message.keys_per_shard = from.getKeysPerShard();
+  get(from.getKeysFrom(), message.keys_from, checks);
+  message.only_overrides = from.getOnlyOverrides();
   message.explain = to_text(from.getExplain());
   message.explain_key = from.getExplainKey();
   message.users = to_text(from.getUsers());
@@ -369,6 +377,9 @@ void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   put_each(options, to.initOverrides(size_of(message.overrides)), message.overrides);
   put_each(options, to.initChanges(size_of(message.changes)), message.changes);
   put_each(options, to.initKeys(size_of(message.keys)), message.keys);
+  if (message.keys_end != node::LedgerId{}) {
+    put(options, to.initKeysEnd(), message.keys_end);
+  }
   put_each(options, to.initRefused(size_of(message.refused.keys)), message.refused.keys);
   to.setRefusedOthers(message.refused.others);
   if (message.explained.answered) {
@@ -395,6 +406,7 @@ void get(Reader from, node::SurveyReply& message, Checks& checks) {
   get_each(from.getOverrides(), message.overrides, checks);
   get_each(from.getChanges(), message.changes, checks);
   get_each(from.getKeys(), message.keys, checks);
+  get(from.getKeysEnd(), message.keys_end, checks);
   get_each(from.getRefused(), message.refused.keys, checks);
   message.refused.others = from.getRefusedOthers();
   if (from.hasExplained()) {

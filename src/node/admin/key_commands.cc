@@ -1,7 +1,6 @@
 #include "node/admin/key_commands.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "bucket/limit_kind.h"
@@ -51,13 +50,35 @@ LedgerId KeyCommands::only(const ListOverrides& wanted) const {
           .key = wanted.key.empty() ? KeyHash{} : KeySpace(wanted.limit, seed_).hash(wanted.key)};
 }
 
-std::vector<KeyRecord> wanted_keys(const std::vector<KeyRecord>& all, const LedgerId& only) {
-  std::vector<KeyRecord> some;
-  std::copy_if(all.begin(), all.end(), std::back_inserter(some), [&](const KeyRecord& one) {
-    return (only.limit.empty() || one.id.limit == only.limit) &&
-           (only.key == KeyHash{} || one.id.key == only.key);
+void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, SurveyReply& reply) {
+  const LedgerId& only = request.only;
+  if (only.key != KeyHash{}) {
+    const KeyRecord* const one = keys.record(only.key);
+    if (one != nullptr && (only.limit.empty() || one->id.limit == only.limit)) {
+      reply.keys.push_back(*one);
+    }
+    return;
+  }
+  // Passing over a key is far cheaper than sending it.
+  constexpr std::size_t kSendCost = 16;
+  const std::size_t room =
+      request.keys_per_shard == 0 ? SIZE_MAX : kSendCost * request.keys_per_shard;
+  std::size_t used = 0;
+  keys.walk(std::max(only, request.keys_from), [&](const KeyRecord& one) {
+    if (!only.limit.empty() && one.id.limit != only.limit) {
+      return false;
+    }
+    if (used >= room) {
+      reply.keys_end = reply.has_more_keys() ? std::min(reply.keys_end, one.id) : one.id;
+      return false;
+    }
+    const bool wanted = !request.only_overrides || one.by_hand.terms;
+    used += wanted ? kSendCost : 1;
+    if (wanted) {
+      reply.keys.push_back(one);
+    }
+    return true;
   });
-  return some;
 }
 
 std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec) {

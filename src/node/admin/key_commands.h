@@ -7,9 +7,11 @@
 #include <string_view>
 #include <vector>
 
+#include "node/store/key_limits.h"
 #include "node/types/admin.h"
 #include "node/types/commands.h"
 #include "node/types/key_space.h"
+#include "node/types/messages.h"
 
 namespace brigade::node {
 
@@ -42,8 +44,8 @@ class KeyCommands {
   std::uint32_t shards_;
 };
 
-// Of these, those that a survey wants to hear of.
-std::vector<KeyRecord> wanted_keys(const std::vector<KeyRecord>& all, const LedgerId& only);
+// Adds the keys of one shard that a survey asks for.
+void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, SurveyReply& reply);
 // Why it is refused; nullopt: it is not. Null: no such limit is declared.
 std::optional<Refusal> mistake_in_key(const std::string& limit, const bucket::LimitSpec* spec);
 std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitSpec* spec);

@@ -14,7 +14,6 @@ namespace {
 
 constexpr Duration kEntryPatience = base::seconds(10);
 constexpr Duration kServedPatience = base::seconds(5);
-constexpr Duration kKeysPatience = base::seconds(2);
 // An unanswered entry is proposed again after a pause that doubles: a leader that is only slow
 // applies each repetition.
 constexpr Duration kFirstRepeat = base::milliseconds(300);
@@ -25,6 +24,14 @@ constexpr Duration kNewLeaderPause = base::milliseconds(5);
 constexpr Duration kServedEvery = base::milliseconds(10);  // gossip wakes nobody
 // Limits that a node applies for one batch, in all of its replicas together.
 constexpr std::size_t kAppliedPerBatch = 2048;
+
+KeyChange declaration(const bucket::LimitSpec& limit, std::size_t at, const KeySpace& space) {
+  const bucket::NamedKeyTerms& one = limit.keys[at];
+  return {.act = KeyChange::Act::kDeclare,
+          .id = {.limit = limit.name, .key = space.hash(one.key)},
+          .key = one.key,
+          .rule = {.terms = one.terms}};
+}
 
 class DeleteLimitCommand final : public LimitOperation {
  public:
@@ -96,7 +103,7 @@ void LimitOperation::on_propose_reply(NodeId from, const ProposeReply& reply, In
   }
   if (outcome.applied == Applied::kRefused) {
     const std::string why = outcome.reason.empty() ? "refused by the token store" : outcome.reason;
-    if (!outcome.version) {
+    if (!outcome.version && step_ != Step::kKeys) {
       // The plan found room, so the shard still has copies of deleted limits. Its leader drops
       // them within a second.
       COVERED("a shard refuses limits for which the cluster has room");
@@ -106,7 +113,7 @@ void LimitOperation::on_propose_reply(NodeId from, const ProposeReply& reply, In
     refusal_ = Refusal::conflict(why);  // it took the limits, but not all of their keys
   }
   entries_.erase(entry);
-  if (step_ != Step::kCopy) {
+  if (step_ != Step::kCopy && step_ != Step::kKeys) {
     decided(shard, outcome.version);
   }
   if (entries_.empty()) {
@@ -115,10 +122,7 @@ void LimitOperation::on_propose_reply(NodeId from, const ProposeReply& reply, In
 }
 
 void LimitOperation::on_survey_reply(NodeId /*from*/, const SurveyReply& survey) {
-  if (step_ == Step::kSurvey && survey.ticket == survey_) {
-    plan_.heard(survey);
-    timer_.wake_at = plan_.knows_keys() ? TimePoint{} : timer_.wake_at;
-  }
+  keys_.on_reply(survey);
 }
 
 void LimitOperation::on_limits_served(NodeId member, const ConfigHint& hint) {
@@ -166,27 +170,25 @@ bool LimitOperation::catch_up(Instant now) {
     timer_.wake_at = now.slow + kServedEvery;
     return false;
   }
-  begin(plan_.key_survey() ? Step::kSurvey : Step::kCompare, kKeysPatience, now);
+  std::set<std::string> keyed = plan_.keyed_limits();
+  begin(keyed.empty() ? Step::kCompare : Step::kSurvey, kEntryPatience, now);
+  if (!keyed.empty()) {
+    keys_.start(std::move(keyed), false, now);
+  }
   return true;
 }
 
 // A shard without a leader does not keep the others from changing.
 bool LimitOperation::await_keys(Instant now) {
-  auto survey = plan_.key_survey();
-  if (!survey || plan_.knows_keys() || timer_.expired(now)) {
-    begin(Step::kCompare, kEntryPatience, now);
-    return true;
+  if (auto page = keys_.next_page(now)) {
+    plan_.heard(*std::move(page));
   }
-  survey_ = survey_ == 0 ? node_.outbox.new_ticket() : survey_;
-  survey->ticket = survey_;
-  node_.outbox.send(node_.config.id, *survey);
-  for (const auto& [id, peer] : node_.members.peers()) {
-    if (peer.live) {
-      node_.outbox.send(id, survey_for(peer, *survey));
-    }
+  if (keys_.running()) {
+    return false;
   }
-  timer_.wake_at = now.slow + kFirstRepeat;
-  return false;
+  plan_.missed(keys_.silent());
+  begin(Step::kCompare, kEntryPatience, now);
+  return true;
 }
 
 bool LimitOperation::compare(Instant now) {
@@ -206,24 +208,38 @@ bool LimitOperation::compare(Instant now) {
 // ---- batches ----
 
 // Keys that end come before the new ones, which may need their places.
-void LimitOperation::add(const PlannedLimit& limit, ShardId shard, Configure& command) const {
+void LimitOperation::add(PlannedLimit& limit, ShardId shard, Configure& command) const {
   if (!limit.change.after) {
     command.dropped.push_back(limit.name());
     return;
   }
-  command.limits.push_back(*limit.change.after);
+  bucket::LimitSpec& after = *limit.change.after;
+  command.limits.push_back(limit.in_steps ? without_keys(after) : after);
+  if (keeps_plans_) {
+    command.limits.back().plans = plans_of_both(*limit.change.before, after);
+  }
   if (shard != limit.home) {
     command.versions.push_back(limit.version);
   }
+  if (limit.in_steps) {
+    return;
+  }
   const std::uint64_t placement = ShardMap::placement(limit.name());
-  for (const KeyChange& ended : limit.ended_keys) {
+  for (const KeyChange& ended : limit.keys.ended) {
     if (ShardMap::home_of(placement, ended.id.key, node_.config.shards) == shard) {
       command.keys.push_back(ended);
     }
   }
 }
 
+bool LimitOperation::is_in_steps() {
+  return first_ < end_ && plan_.limits()[first_].in_steps;
+}
+
 void LimitOperation::finish_entries() {
+  if (is_in_steps()) {
+    return;
+  }
   const KeyCommands keys(node_.config.key_seed, node_.config.shards);
   for (auto& [shard, entry] : entries_) {
     keys.declare(entry.command, shard);
@@ -234,6 +250,7 @@ void LimitOperation::finish_entries() {
 void LimitOperation::begin_batch(Instant now) {
   std::vector<PlannedLimit>& limits = plan_.limits();
   first_ = end_;
+  keys_sent_ = 0;
   if (first_ == limits.size()) {
     begin(Step::kServe, kServedPatience, now);
     for (const auto& [shard, version] : versions_) {
@@ -248,10 +265,18 @@ void LimitOperation::begin_batch(Instant now) {
        end_ < limits.size() && size < most && limits[end_].change.after.has_value() == declares;
        ++end_) {
     PlannedLimit& limit = limits[end_];
+    if (end_ > first_ && (limit.in_steps || limits[first_].in_steps)) {
+      break;
+    }
+    if (limit.in_steps && limit.change.before) {
+      const std::size_t both =
+          plans_of_both(*limit.change.before, *limit.change.after).list().size();
+      keeps_plans_ = both > limit.change.after->plans.list().size() && both <= bucket::kPlansMax;
+    }
     limit.state = PlannedLimit::State::kProposed;
     add(limit, limit.home, entries_[limit.home].command);
     const std::size_t keys = declares ? limit.change.after->keys.size() : 0;
-    size += 1 + (keys + limit.ended_keys.size()) / node_.config.shards;
+    size += 1 + (keys + limit.keys.ended.size()) / node_.config.shards;
   }
   finish_entries();
 }
@@ -261,13 +286,43 @@ void LimitOperation::begin_copies(Instant now) {
   for (std::uint32_t i = 0; i < node_.config.shards; ++i) {
     const ShardId shard(i);
     for (std::size_t at = first_; at < end_ && !behind_.contains(shard); ++at) {
-      const PlannedLimit& limit = plan_.limits()[at];
+      PlannedLimit& limit = plan_.limits()[at];
       if (limit.home != shard && limit.state == PlannedLimit::State::kDecided) {
         add(limit, shard, entries_[shard].command);
       }
     }
   }
   finish_entries();
+}
+
+bool LimitOperation::begin_key_step(Instant now) {
+  PlannedLimit& limit = plan_.limits()[first_];
+  const KeyDifferences& keys = limit.keys;
+  const std::size_t count = keys.ended.size() + keys.changed.size();
+  if (keys_sent_ == count) {
+    if (!std::exchange(keeps_plans_, false)) {
+      return false;
+    }
+    begin(Step::kDecide, kEntryPatience, now);
+    add(limit, limit.home, entries_[limit.home].command);
+    return true;
+  }
+  if (!behind_.empty()) {
+    refusal_ = no_leader_commits(*behind_.begin());  // it may lack the plans of its keys
+    return true;
+  }
+  begin(Step::kKeys, kEntryPatience, now);
+  const KeySpace space(limit.name(), node_.config.key_seed);
+  const std::size_t end = std::min(count, keys_sent_ + kKeysPerStep);
+  for (; keys_sent_ < end; ++keys_sent_) {
+    KeyChange change =
+        keys_sent_ < keys.ended.size()
+            ? keys.ended[keys_sent_]
+            : declaration(*limit.change.after, keys.changed[keys_sent_ - keys.ended.size()], space);
+    const ShardId shard = space.home(change.id.key, node_.config.shards);
+    entries_[shard].command.keys.push_back(std::move(change));
+  }
+  return true;
 }
 
 void LimitOperation::give_up_entries() {
@@ -309,7 +364,7 @@ bool LimitOperation::await_entries(Instant now) {
     }
   } else if (step_ == Step::kDecide) {
     begin_copies(now);
-  } else {
+  } else if (!is_in_steps() || !begin_key_step(now)) {
     if (end_ < plan_.limits().size()) {
       hint_members(plan_.limits()[first_].home);  // members take the limits batch by batch, too
     }
@@ -322,6 +377,11 @@ bool LimitOperation::await_entries(Instant now) {
 
 std::optional<AdminReply> LimitOperation::outcome(Instant now) {
   if (refusal_ && entries_.empty()) {
+    if (is_in_steps() && plan_.limits()[first_].state == PlannedLimit::State::kDecided) {
+      plan_.limits()[first_].state = PlannedLimit::State::kProposed;  // its keys are not all there
+      refusal_->message += "; some keys of " + plan_.limits()[first_].name() +
+                           " may be changed: send the request again for the rest";
+    }
     const ChangedLimits& changed = refusal_->changed = plan_.changed();
     const std::size_t listed = static_cast<std::size_t>(
         std::count_if(changed.listed.begin(), changed.listed.end(),

@@ -6,6 +6,8 @@
 // 2. LimitPlan finds what changes, or why the request is refused. Nothing has changed until here.
 // 3. The changes go out in batches: first to the shards of their names, then to all others. One
 //    batch is under way at a time, so no turn of any node grows with the size of the request.
+//    A limit with many keys and plans is a batch of its own, and its keys follow in steps. It keeps
+//    the plans that it loses until the last step, so no key is without its plan in between.
 // 4. The answer waits until the live members serve the result.
 //
 // Threads: single-threaded (owner: AdminOperations).
@@ -21,6 +23,7 @@
 #include <vector>
 
 #include "node/admin/admin_command.h"
+#include "node/admin/key_survey.h"
 #include "node/admin/limit_plan.h"
 #include "node/admin/served_versions.h"
 
@@ -43,7 +46,16 @@ class LimitOperation : public AdminCommand {
   [[nodiscard]] bool changes_limits() const override { return true; }
 
  private:
-  enum class Step : std::uint8_t { kProbe, kCatchUp, kSurvey, kCompare, kDecide, kCopy, kServe };
+  enum class Step : std::uint8_t {
+    kProbe,
+    kCatchUp,
+    kSurvey,
+    kCompare,
+    kDecide,
+    kCopy,
+    kKeys,
+    kServe
+  };
   struct Entry {
     Configure command;
     Ticket ticket = 0;
@@ -59,7 +71,10 @@ class LimitOperation : public AdminCommand {
   void begin(Step step, Duration patience, Instant now);
   void begin_batch(Instant now);
   void begin_copies(Instant now);
-  void add(const PlannedLimit& limit, ShardId shard, Configure& command) const;
+  // False: the batch has no more steps.
+  bool begin_key_step(Instant now);
+  [[nodiscard]] bool is_in_steps();
+  void add(PlannedLimit& limit, ShardId shard, Configure& command) const;
   void finish_entries();
   void decided(ShardId shard, Version version);
   void give_up_entries();
@@ -75,7 +90,9 @@ class LimitOperation : public AdminCommand {
   std::map<ShardId, Entry> entries_;  // that are not committed yet
   std::size_t first_ = 0;             // the batch, in the plan's limits
   std::size_t end_ = 0;
-  Ticket survey_ = 0;
+  std::size_t keys_sent_ = 0;  // of a batch in steps
+  bool keeps_plans_ = false;   // its limit is declared with the plans that it loses
+  KeySurvey keys_{node_, timer_};
   std::map<ShardId, Version> versions_;  // of the shards that decide
   ServedVersions served_;
   std::set<ShardId> behind_;  // did not take a copy: their leaders catch up by themselves

@@ -5,22 +5,20 @@
 #include <utility>
 
 #include "bucket/limit_kind.h"
+#include "node/admin/survey_step.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
 namespace {
 
 void sort_keys(bucket::LimitSpec& limit) {
-  std::sort(limit.keys.begin(), limit.keys.end(),
-            [](const auto& a, const auto& b) { return a.key < b.key; });
+  if (!std::ranges::is_sorted(limit.keys, {}, &bucket::NamedKeyTerms::key)) {
+    std::ranges::sort(limit.keys, {}, &bucket::NamedKeyTerms::key);
+  }
 }
 
-// Requires: its keys are sorted.
-bool declares_key(const bucket::LimitSpec& limit, const std::string& key) {
-  const auto found = std::lower_bound(
-      limit.keys.begin(), limit.keys.end(), key,
-      [](const bucket::NamedKeyTerms& one, const std::string& wanted) { return one.key < wanted; });
-  return found != limit.keys.end() && found->key == key;
+bool has_many_plan_keys(const bucket::LimitSpec& limit, std::size_t keys) {
+  return !limit.plans.empty() && keys > kKeysPerStep;
 }
 
 }  // namespace
@@ -38,88 +36,53 @@ LimitPlan::LimitPlan(const NodeContext& node, const ConfigsByName& served, PutLi
   for (const std::string& name : request_.dropped) {
     homes_.insert(ShardMap::home_of(name, shards));
   }
-  one_entry_ = !request_.prune && homes_.size() <= 1 &&
+  const bool in_steps = std::ranges::any_of(
+      request_.limits, [](const auto& one) { return has_many_plan_keys(one, one.keys.size()); });
+  one_entry_ = !request_.prune && !in_steps && homes_.size() <= 1 &&
                (request_.limits.empty() || request_.dropped.empty()) &&
                request_.limits.size() + request_.dropped.size() <= batch;
 }
 
 // ---- keys with terms of their own ----
 
-std::optional<SurveyRequest> LimitPlan::key_survey() const {
-  const auto& limits = request_.limits;
-  const bool matter = std::any_of(limits.begin(), limits.end(), [&](const bucket::LimitSpec& one) {
+std::set<std::string> LimitPlan::keyed_limits() const {
+  std::set<std::string> names;
+  for (const bucket::LimitSpec& one : request_.limits) {
     const auto found = one.per_key ? served_.find(one.name) : served_.end();
-    return found != served_.end() && found->second.spec.per_key;
-  });
-  if (!matter) {
-    return std::nullopt;
-  }
-  SurveyRequest survey{.keys = true, .partial = true};
-  if (limits.size() == 1) {
-    survey.only.limit = limits.front().name;
-  }
-  return survey;
-}
-
-void LimitPlan::heard(const SurveyReply& survey) {
-  for (const ReplicaReport& replica : survey.replicas) {
-    if (replica.leads && replica.shard.value() < node_.config.shards) {
-      told_.insert(replica.shard);
+    if (found != served_.end() && found->second.spec.per_key) {
+      names.insert(one.name);
     }
   }
-  for (const KeyRecord& record : survey.keys) {
-    keys_[record.id.limit].insert_or_assign(record.key, record);
+  return names;
+}
+
+void LimitPlan::heard(std::vector<KeyRecord> keys) {
+  for (KeyRecord& record : keys) {
+    keys_[record.id.limit].insert_or_assign(std::move(record.key),
+                                            KnownKey{.hash = record.id.key,
+                                                     .declared = std::move(record.declared),
+                                                     .by_hand = std::move(record.by_hand.terms)});
   }
 }
 
-// Keys in a shard that has not told its own count as unchanged: no event may invent a change.
 void LimitPlan::compare_keys(PlannedLimit& planned) {
-  bucket::LimitSpec& before = *planned.change.before;
   const bucket::LimitSpec& after = *planned.change.after;
-  if (const auto known = keys_.find(after.name); known != keys_.end()) {
-    check_key_count(after, known->second);
-    for (const auto& [key, record] : known->second) {
-      if (record.declared) {
-        before.keys.push_back({.key = key, .terms = *record.declared});
-      }
-      if (record.declared && !declares_key(after, key)) {
-        planned.ended_keys.push_back(
-            {.act = KeyChange::Act::kDeclare, .id = record.id, .key = key});
-      }
-    }
-  }
-  if (!knows_keys()) {
-    const KeySpace space(after.name, node_.config.key_seed);
-    for (const bucket::NamedKeyTerms& one : after.keys) {
-      if (!told_.contains(space.home(space.hash(one.key), node_.config.shards))) {
-        before.keys.push_back(one);
-      }
-    }
-    sort_keys(before);
-  }
-}
-
-// Keys that were set by hand stay, and take places beside those of the file.
-void LimitPlan::check_key_count(const bucket::LimitSpec& limit, const Keys& known) {
-  if (limit.keys.size() + known.size() <= bucket::kKeyTermsMax) {
+  std::optional<bucket::LimitSpec>& before = planned.change.before;
+  const bool was_keyed = before && before->per_key;
+  auto heard = keys_.extract(after.name);
+  const KnownKeys known = heard && was_keyed ? std::move(heard.mapped()) : KnownKeys();
+  const KeyPlan keys(after, known, node_.config.key_seed, node_.config.shards);
+  planned.keys = keys.differences();
+  planned.in_steps = has_many_plan_keys(after, std::max(after.keys.size(), known.size())) ||
+                     (was_keyed && has_many_plan_keys(*before, known.size()));
+  if (!was_keyed) {
     return;
   }
-  const KeySpace space(limit.name, node_.config.key_seed);
-  std::map<ShardId, std::size_t> counts;
-  const auto count = [&](const std::string& key) {
-    if (++counts[space.home(space.hash(key), node_.config.shards)] > bucket::kKeyTermsMax) {
-      refusal_ = Refusal::conflict(
-          limit.name + " would have terms for more than " + std::to_string(bucket::kKeyTermsMax) +
-          " keys, with those that were set by hand (`brigade override list`); nothing was changed");
-    }
-  };
-  for (const bucket::NamedKeyTerms& one : limit.keys) {
-    count(one.key);
-  }
-  for (const auto& [key, record] : known) {
-    if (record.by_hand.terms && !declares_key(limit, key)) {
-      count(key);
-    }
+  before->keys = keys.keys_before(silent_);
+  refusal_ = keys.check_plans(*before, silent_);
+  refusal_ = refusal_ ? refusal_ : keys.check_count();
+  if (planned.in_steps && !silent_.empty()) {
+    refusal_ = no_leader_answers(*silent_.begin());  // only differences are sent
   }
 }
 
@@ -171,14 +134,16 @@ void LimitPlan::compare(bucket::LimitSpec limit) {
       after.spread = bucket::Spread::kOnRequest;  // applying the file again keeps node overrides
     }
     const bool keyed = planned.change.before.emplace(found->second.spec).per_key && after.per_key;
-    if (keyed) {
+    if (after.per_key) {
       compare_keys(planned);
     }
     planned.differs = *planned.change.before != after;
-    if (!planned.differs && !one_entry_ && !(keyed && !knows_keys()) &&
+    if (!planned.differs && !one_entry_ && !(keyed && !silent_.empty()) &&
         !lacks_copy(found->second)) {
       return;
     }
+  } else if (after.per_key) {
+    compare_keys(planned);
   }
   check_version(after);
   planned_.push_back(std::move(planned));
@@ -229,7 +194,41 @@ bool LimitPlan::compare() {
   planned_ = std::move(sorted);
   request_ = {};
   listed_ = {};
+  refusal_ = check_patterns();
   return true;
+}
+
+// A request that adds nothing always passes, so that a cluster above the maximum can get below it.
+std::optional<Refusal> LimitPlan::check_patterns() const {
+  const auto exceeds = [&](std::size_t most, const auto& size_of) {
+    std::size_t added = 0;
+    std::size_t removed = 0;
+    for (const PlannedLimit& one : planned_) {
+      added += one.change.after ? size_of(*one.change.after) : 0;
+      removed += one.change.before ? size_of(*one.change.before) : 0;
+    }
+    if (added <= removed) {
+      return false;
+    }
+    for (const auto& [name, config] : served_) {
+      added += size_of(config.spec);
+    }
+    return added - removed > most;
+  };
+  if (exceeds(kAllPatternsMax * bucket::kPatternBytes,
+              [](const bucket::LimitSpec& limit) { return limit.match.bytes(); })) {
+    return Refusal::conflict("all limits together would have more than " +
+                             std::to_string(kAllPatternsMax) +
+                             " entries of `match`; nothing was changed");
+  }
+  if (exceeds(kAllGroupsMax, [](const bucket::LimitSpec& limit) {
+        return limit.plans.list().size() + limit.match.groups().size();
+      })) {
+    return Refusal::conflict("all limits together would have more than " +
+                             std::to_string(kAllGroupsMax) +
+                             " plans and different terms in `match`; nothing was changed");
+  }
+  return std::nullopt;
 }
 
 std::optional<Refusal> LimitPlan::check_count(const std::vector<const LimitPlan*>& others) const {

@@ -13,6 +13,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "node/admin/key_plan.h"
 #include "node/cluster/outbox.h"
 #include "node/types/admin.h"
 
@@ -23,7 +24,9 @@ struct PlannedLimit {
   ChangedLimit change;
   bool differs = true;  // false: it is declared as it is, in case some shard lacks it
   ShardId home;
-  std::vector<KeyChange> ended_keys;  // that were declared and are no more
+  KeyDifferences keys = {};
+  // It has too many keys for one entry in each shard: those that differ follow it in steps.
+  bool in_steps = false;
   enum class State : std::uint8_t { kPlanned, kProposed, kDecided };
   State state = State::kPlanned;
   Version version;  // of its shard, once it is decided
@@ -36,6 +39,10 @@ struct PlannedLimit {
 class LimitPlan {
  public:
   static constexpr std::size_t kComparedMax = 1000;
+  // Of all limits together. Every replica has a copy of each pattern, and a table for each group:
+  // for a plan, or for the patterns that have the same terms.
+  static constexpr std::size_t kAllPatternsMax = 100'000;
+  static constexpr std::size_t kAllGroupsMax = 20'000;
 
   // `served` must outlive this. `batch`: how many limits one log entry may carry.
   LimitPlan(const NodeContext& node, const ConfigsByName& served, PutLimits request,
@@ -47,11 +54,12 @@ class LimitPlan {
   // unchanged, so it does not depend on this node's limits being up to date.
   [[nodiscard]] bool is_one_entry() const { return one_entry_; }
 
-  // Only the leaders of the shards know the keys with terms of their own. Nullopt: these do not
-  // matter to the request.
-  [[nodiscard]] std::optional<SurveyRequest> key_survey() const;
-  void heard(const SurveyReply& survey);
-  [[nodiscard]] bool knows_keys() const { return told_.size() == node_.config.shards; }
+  // The limits of the request that may have keys with terms now. Only the leaders of their shards
+  // know those.
+  [[nodiscard]] std::set<std::string> keyed_limits() const;
+  void heard(std::vector<KeyRecord> keys);
+  // The leaders of these shards have not told all of their keys.
+  void missed(const std::set<ShardId>& shards) { silent_ = shards; }
 
   // Compares the next limits with those that are served. True: the plan is complete, or refused.
   bool compare();
@@ -66,11 +74,9 @@ class LimitPlan {
   [[nodiscard]] ChangedLimits changed() const;
 
  private:
-  using Keys = std::map<std::string, KeyRecord>;  // by key
-
   void compare(bucket::LimitSpec limit);
   void compare_keys(PlannedLimit& planned);
-  void check_key_count(const bucket::LimitSpec& limit, const Keys& known);
+  [[nodiscard]] std::optional<Refusal> check_patterns() const;
   void check_version(const bucket::LimitSpec& limit);
   [[nodiscard]] bool lacks_copy(const ConfigRecord& served) const;
   void add_deletions();
@@ -80,8 +86,8 @@ class LimitPlan {
   PutLimits request_;
   std::set<ShardId> homes_;
   bool one_entry_ = false;
-  std::map<std::string, Keys> keys_;  // by limit
-  std::set<ShardId> told_;            // whose leaders have told their keys
+  std::map<std::string, KnownKeys> keys_;  // by limit
+  std::set<ShardId> silent_;
   std::size_t compared_ = 0;
   std::unordered_set<std::string> listed_;
   std::vector<PlannedLimit> planned_;

@@ -118,11 +118,6 @@ void LimitViews::read(NodeId member, const SurveyReply& survey) {
   for (const BucketReport& bucket : survey.buckets) {
     reports_[bucket.ledger.limit].buckets.emplace_back(member, &bucket);
   }
-  for (const KeyRecord& key : survey.keys) {
-    if (key.declared) {
-      reports_[key.id.limit].keys.emplace(key.key, *key.declared);
-    }
-  }
 }
 
 void LimitViews::add(const bucket::LimitSpec& spec) {
@@ -152,9 +147,6 @@ void LimitViews::add(const bucket::LimitSpec& spec) {
   }
   std::sort(limit.buckets.begin(), limit.buckets.end(),
             [](const BucketView& a, const BucketView& b) { return a.node < b.node; });
-  for (const auto& [key, terms] : reports.keys) {
-    limit.spec.keys.push_back({.key = std::string(key), .terms = terms});
-  }
 }
 
 bool LimitViews::build(const ConfigsByName& limits, std::size_t& left) {

@@ -59,7 +59,6 @@ class LimitViews {
     std::optional<WatchStatus> watch;
     SlotsStatus slots;
     std::vector<std::pair<NodeId, const BucketReport*>> buckets;
-    std::map<std::string_view, bucket::KeyTerms> keys;  // that it declares
   };
 
   void read(NodeId member, const SurveyReply& survey);

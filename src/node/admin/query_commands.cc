@@ -1,37 +1,38 @@
 // Commands that only read: status, the list of overrides, and the most refused keys.
 #include <algorithm>
+#include <map>
 #include <tuple>
 #include <utility>
 
 #include "bucket/key_policy.h"
 #include "node/admin/commands.h"
+#include "node/admin/key_survey.h"
 #include "node/admin/limit_views.h"
-#include "node/admin/survey_step.h"
 
 namespace brigade::node {
 namespace {
 
 // Surveys the members, then builds the limits' views over several turns. If more limits match than
 // were asked for, an extra survey first finds the busiest.
-class StatusCommand final : public SurveyingCommand {
+class StatusCommand final : public KeyListingCommand {
  public:
   StatusCommand(AdminContext& context, GetStatus request)
-      : SurveyingCommand(context), request_(std::move(request)) {}
+      : KeyListingCommand(context), request_(std::move(request)) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
     ticket_ = ticket;
     chosen_ = matching_limits(request_, context_.limits.configs());
     ranking_ = chosen_ && chosen_->names.size() > request_.most;
-    start_survey(now);
+    ask_members(now);
     return std::nullopt;
   }
 
   std::optional<AdminReply> result(Instant now) override {
-    return views_ ? build_status(now) : SurveyingCommand::result(now);
+    return views_ ? build_status(now) : KeyListingCommand::result(now);
   }
 
  private:
-  void start_survey(Instant now) {
+  void ask_members(Instant now) {
     SurveyRequest survey{.ticket = ticket_};
     survey.keys = request_.keys;
     survey.only.limit = request_.limit;
@@ -41,7 +42,7 @@ class StatusCommand final : public SurveyingCommand {
     } else if (chosen_ && request_.buckets) {
       survey.limits = chosen_->names;
     }
-    survey_.start(std::move(survey), now);
+    start_survey(std::move(survey), now);
   }
 
   // Keys with their own terms may be in any shard.
@@ -53,10 +54,27 @@ class StatusCommand final : public SurveyingCommand {
            });
   }
 
-  std::optional<AdminReply> surveyed(Instant now) override {
+  void take_keys(const std::vector<KeyRecord>& keys) override {
+    for (const KeyRecord& key : keys) {
+      if (key.declared) {
+        keys_[key.id.limit].emplace(key.key, *key.declared);
+      }
+    }
+  }
+
+  void add_keys(bucket::LimitSpec& limit) {
+    if (auto found = keys_.extract(limit.name)) {
+      limit.keys.reserve(found.mapped().size());
+      for (auto& [key, terms] : found.mapped()) {
+        limit.keys.push_back({.key = key, .terms = std::move(terms)});
+      }
+    }
+  }
+
+  std::optional<AdminReply> listed(Instant now) override {
     if (std::exchange(ranking_, false)) {
       keep_busiest(*chosen_, survey_.replies(), request_.most);
-      start_survey(now);
+      ask_members(now);
       timer_.poll(now);
       return std::nullopt;
     }
@@ -75,6 +93,9 @@ class StatusCommand final : public SurveyingCommand {
                                    .load = context_.load,
                                    .draining = context_.lifecycle.draining()});
     views_->move_to(status);
+    for (LimitView& limit : status.limits) {
+      add_keys(limit.spec);
+    }
     status.changes = context_.changes.events();
     if (request_.matches && !request_.matches(std::string(bucket::kThrottleName))) {
       status.throttle.reset();
@@ -87,17 +108,19 @@ class StatusCommand final : public SurveyingCommand {
   std::optional<ChosenLimits> chosen_;  // nullopt: all limits
   bool ranking_ = false;                // the survey in flight looks for the busiest limits
   std::optional<LimitViews> views_;     // set once the members have replied
+  std::map<std::string, std::map<std::string, bucket::KeyTerms>> keys_;  // declared; by limit
 };
 
-class ListOverridesCommand final : public SurveyingCommand {
+class ListOverridesCommand final : public KeyListingCommand {
  public:
   ListOverridesCommand(AdminContext& context, ListOverrides request)
-      : SurveyingCommand(context), request_(std::move(request)) {}
+      : KeyListingCommand(context), request_(std::move(request)) {}
 
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
     SurveyRequest survey{.ticket = ticket, .keys = true, .partial = true};
     survey.only = context_.keys().only(request_);
-    survey_.start(std::move(survey), now);
+    survey.only_overrides = true;
+    start_survey(std::move(survey), now);
     return std::nullopt;
   }
 
@@ -114,15 +137,16 @@ class ListOverridesCommand final : public SurveyingCommand {
     return (spec != nullptr && spec->per_key) || context_.home_of(request_.limit) == shard;
   }
 
-  std::optional<AdminReply> surveyed(Instant /*now*/) override {
+  void take_keys(const std::vector<KeyRecord>& keys) override { add_overrides(keys, of_keys_); }
+
+  std::optional<AdminReply> listed(Instant /*now*/) override {
     const Members& members = context_.node.members;
-    std::vector<Override> all;
+    std::vector<Override> all = std::move(of_keys_);
     for (const auto& [id, survey] : survey_.replies()) {
       for (const SetOverride& o : survey.overrides) {
         all.push_back(
             {.limit = o.limit, .node = o.node ? members.name_of(o.node) : "", .rule = o.rule});
       }
-      add_overrides(survey.keys, all);
     }
     if (!request_.limit.empty()) {
       std::erase_if(all, [&](const Override& one) { return one.limit != request_.limit; });
@@ -130,9 +154,9 @@ class ListOverridesCommand final : public SurveyingCommand {
     std::sort(all.begin(), all.end(), [](const Override& a, const Override& b) {
       return std::tie(a.limit, a.node, a.key) < std::tie(b.limit, b.node, b.key);
     });
-    // Every shard has the pin of a limit with `per: key`.
+    // Every shard has the pin of a limit with `per: key`. A key may come from two leaders.
     const auto copies = std::ranges::unique(all, [](const Override& a, const Override& b) {
-      return a.limit == b.limit && b.node.empty() && b.key.empty();
+      return a.limit == b.limit && b.node.empty() && a.key == b.key;
     });
     all.erase(copies.begin(), copies.end());
     for (Override& one : all) {
@@ -144,6 +168,7 @@ class ListOverridesCommand final : public SurveyingCommand {
   }
 
   ListOverrides request_;
+  std::vector<Override> of_keys_;
 };
 
 class ListRefusedCommand final : public SurveyingCommand {

@@ -93,14 +93,8 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
       for (const auto& [name, value] : replica->store().overrides()) {
         answer.overrides.push_back(value);
       }
-      if (request.keys && request.only.key != KeyHash{}) {
-        if (const KeyRecord* one = replica->store().key_limits().record(request.only.key)) {
-          answer.keys.push_back(*one);
-        }
-      } else if (request.keys) {
-        for (KeyRecord& one : wanted_keys(replica->store().key_limits().records(), request.only)) {
-          answer.keys.push_back(std::move(one));
-        }
+      if (request.keys) {
+        add_wanted_keys(replica->store().key_limits(), request, answer);
       }
     }
   }

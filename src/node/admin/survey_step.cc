@@ -10,6 +10,12 @@ constexpr Duration kLeadersTimeout = base::seconds(2);
 
 }  // namespace
 
+Refusal no_leader_answers(ShardId shard) {
+  return Refusal::unavailable("shard " + std::to_string(shard.value()) +
+                              " has no leader that answers: what is set for its keys and limits is "
+                              "not known now; look at `brigade shards`");
+}
+
 void SurveyStep::start(SurveyRequest request, Instant now) {
   const NodeContext& node = context_.node;
   request_ = std::move(request);
@@ -53,10 +59,7 @@ std::optional<ShardId> SurveyStep::missing_leader(
 
 std::optional<Refusal> SurveyStep::await_leader(ShardId shard, Instant now) {
   if (now.slow >= give_up_at_) {
-    return Refusal::unavailable(
-        "shard " + std::to_string(shard.value()) +
-        " has no leader that answers: what is set for its keys and limits is "
-        "not known now; look at `brigade shards`");
+    return no_leader_answers(shard);
   }
   if (timer_.expired(now)) {
     start(request_, now);

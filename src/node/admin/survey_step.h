@@ -14,6 +14,8 @@
 
 namespace brigade::node {
 
+[[nodiscard]] Refusal no_leader_answers(ShardId shard);
+
 class SurveyStep {
  public:
   // How long one round waits for silent members.

@@ -79,16 +79,6 @@ std::vector<KeyHash> KeyLimits::of(std::string_view limit) const {
              : std::vector<KeyHash>(found->second.begin(), found->second.end());
 }
 
-std::vector<KeyRecord> KeyLimits::records() const {
-  std::vector<KeyRecord> all;
-  for (const auto& [limit, keys] : by_limit_) {
-    for (const KeyHash& key : keys) {
-      all.push_back(look_up(key)->record);
-    }
-  }
-  return all;
-}
-
 std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms) const {
   std::vector<KeyChange> all;
   for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms; ++it) {

@@ -23,6 +23,9 @@ namespace brigade::node {
 
 class KeyLimits {
  public:
+  // Of one limit, with a plan or with terms of their own.
+  static constexpr std::size_t kKeysMax = bucket::kPlanKeysMax + bucket::kKeyTermsMax;
+
   // The policy of this key; null: it has its limit's.
   [[nodiscard]] const ConfigRecord* find(const KeyHash& key) const {
     const One* one = keys_.empty() ? nullptr : look_up(key);
@@ -52,7 +55,19 @@ class KeyLimits {
 
   // The keys of this limit, in the same order on every replica.
   [[nodiscard]] std::vector<KeyHash> of(std::string_view limit) const;
-  [[nodiscard]] std::vector<KeyRecord> records() const;
+  // Visits the records from there on, by limit and hash, until `visit(record)` returns false.
+  template <class Visit>
+  void walk(const LedgerId& from, const Visit& visit) const {
+    for (auto limit = by_limit_.lower_bound(from.limit); limit != by_limit_.end(); ++limit) {
+      const std::set<KeyHash>& keys = limit->second;
+      auto key = limit->first == from.limit ? keys.lower_bound(from.key) : keys.begin();
+      for (; key != keys.end(); ++key) {
+        if (!visit(*record(*key))) {
+          return;
+        }
+      }
+    }
+  }
   template <class Visit>
   void for_each(const Visit& visit) const {
     for (const auto& [limit, keys] : by_limit_) {

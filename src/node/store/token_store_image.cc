@@ -24,9 +24,10 @@ void TokenStore::visit_others(const RecordVisit& visit) const {
   visit_all(nodes_.all());
   visit_all(slot_marks_.all());
   visit_all(learned_.all());
-  for (const KeyRecord& record : catalog_.key_limits().records()) {
+  catalog_.key_limits().walk({}, [&](const KeyRecord& record) {
     visit(record);
-  }
+    return true;
+  });
 }
 
 bool TokenStore::visit_records(RecordPosition& from, std::size_t most,

@@ -354,6 +354,10 @@ struct SurveyRequest {
   std::uint64_t explain_key = 0;  // the refusal of this key (DecisionHistory::id_of); 0: of any
   std::string users = {};         // also the largest users of this limit
   std::int64_t users_since_ms = 0;
+  // A page of the keys: so many of each shard, from there on. 0: all. Older programs ignore these.
+  std::uint32_t keys_per_shard = 0;
+  LedgerId keys_from = {};
+  bool only_overrides = false;  // keys without an override may be left out
 };
 struct BucketReport {
   LedgerId ledger;
@@ -424,6 +428,9 @@ struct SurveyReply {
   ThrottleReport throttle = {};            // zero from a program before kCustomersVersion
   ExplainReport explained = {};
   UsersReport users = {};
+  LedgerId keys_end = {};  // `keys` may lack this one and later ones; no limit: it lacks none
+
+  [[nodiscard]] bool has_more_keys() const { return !keys_end.limit.empty(); }
 };
 
 // ---- backups (protocol 11.1) ----
