@@ -19,11 +19,17 @@ std::uint32_t matched_level(std::span<const std::string> levels) {
 
 }  // namespace
 
-bool note_terms_field(std::string_view name, const api::YamlNode& value, api::TermsNodes& nodes) {
-  const api::YamlNode** const field = name == "plans"        ? &nodes.plans
-                                      : name == "keys"       ? &nodes.keys
-                                      : name == "match"      ? &nodes.match
-                                      : name == "match_part" ? &nodes.match_part
+bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNodes& nodes) {
+  if (name == "time_zone" || name == "starts_on") {
+    if (!value.is_nothing()) {
+      (name == "time_zone" ? nodes.start.time_zone() : nodes.start.starts_on())(value);
+    }
+    return true;
+  }
+  const api::YamlNode** const field = name == "plans"        ? &nodes.keys.plans
+                                      : name == "keys"       ? &nodes.keys.keys
+                                      : name == "match"      ? &nodes.keys.match
+                                      : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
     *field = &value;
@@ -31,13 +37,14 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, api::Te
   return field != nullptr;
 }
 
-api::Mistakes read_rule_terms(const api::TermsNodes& nodes,
-                              std::span<const std::string> open_levels, bucket::LimitSpec& spec) {
+api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::string> open_levels,
+                              bucket::LimitSpec& spec) {
   api::YamlFields reader(api::YamlFields::Nulls::kLeftOut);
-  api::read_terms(reader, nodes, {.default_part = matched_level(open_levels)}, spec);
-  if (nodes.match_part != nullptr &&
+  nodes.start.read(reader, spec);
+  api::read_terms(reader, nodes.keys, {.default_part = matched_level(open_levels)}, spec);
+  if (nodes.keys.match_part != nullptr &&
       (open_levels.size() < 2 || spec.match.part() > open_levels.size())) {
-    reader.fail(*nodes.match_part,
+    reader.fail(*nodes.keys.match_part,
                 "match_part: expected the number of one of several levels without a `value`");
   }
   return reader.mistakes();

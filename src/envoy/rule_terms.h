@@ -1,5 +1,5 @@
-// `plans`, `keys` and `match` in the metadata of a rule (docs/envoy.md). They are written as in a
-// limits file.
+// `plans`, `keys`, `match`, `time_zone` and `starts_on` in the metadata of a rule (docs/envoy.md).
+// They are written as in a limits file.
 #pragma once
 
 #include <span>
@@ -8,17 +8,25 @@
 
 #include "api/config/mistakes.h"
 #include "api/config/terms_file.h"
+#include "api/config/window_fields.h"
 #include "bucket/limit_spec.h"
 
 namespace brigade::envoy {
 
+struct RuleNodes {
+  api::TermsNodes keys;
+  api::WindowStartFields start;
+
+  [[nodiscard]] bool any() const { return keys.any() || start.any(); }
+};
+
 // Notes the value if `name` is one of these fields. Returns whether it is.
-bool note_terms_field(std::string_view name, const api::YamlNode& value, api::TermsNodes& nodes);
+bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNodes& nodes);
 
 // Reads the fields into `spec`, and returns their mistakes. `open_levels` are the keys of the
 // levels whose values make up the limit's keys. With several, `match` applies to the last one that
 // holds the client's address, or else to the last one.
-api::Mistakes read_rule_terms(const api::TermsNodes& nodes,
-                              std::span<const std::string> open_levels, bucket::LimitSpec& spec);
+api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::string> open_levels,
+                              bucket::LimitSpec& spec);
 
 }  // namespace brigade::envoy

@@ -199,7 +199,7 @@ struct Metadata {
   bool charges = false;  // hits are known after the response
   bool steady = false;   // no calendar windows
   RuleSlots slots;
-  api::TermsNodes terms;
+  RuleNodes terms;
 };
 
 // Quotas of a day and longer are those of the calendar, as in the reference.
@@ -233,9 +233,9 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
 
 // `metadata` may hold anything; what is under `brigade` is ours.
 Metadata read_metadata(FieldReader& in, const YamlNode& node) {
-  static const std::vector<std::string> kKnown{"burst", "charge", "window",    "in_flight",
-                                               "hold",  "adapt",  "fairness",  "plans",
-                                               "keys",  "match",  "match_part"};
+  static const std::vector<std::string> kKnown{
+      "burst", "charge", "window", "in_flight",  "hold",      "adapt",    "fairness",
+      "plans", "keys",   "match",  "match_part", "time_zone", "starts_on"};
   Metadata ours;
   if (!node.is_map()) {
     if (!node.is_nothing()) {
@@ -406,7 +406,9 @@ class RulesReader {
       rule->limit = &keep(node, said, path);
     }
     if (valid && said.ours.terms.any() && (rule->limit == nullptr || !rule->limit->spec)) {
-      in_.fail(node, "plans, keys and match: expected only beside a `rate_limit` above 0");
+      in_.fail(node,
+               "plans, keys, match, time_zone and starts_on: expected only beside a `rate_limit` "
+               "above 0");
     }
     read_list(said.below, *rule, path);
     open_.resize(open_above);

@@ -95,9 +95,12 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
       {rule("metadata: {brigade: {charge: before}}"),
        "a.yaml:3: expected `charge: after`, got 'before'"},
       {rule("metadata: {brigade: {window: day}}"), "a.yaml:3: expected `window: none`, got 'day'"},
+      {rule(
+           "rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {time_zone: CET}}"),
+       "a.yaml:3: time_zone: expected only with `window`"},
       {rule("metadata: {brigade: {brust: 5}}"),
        "a.yaml:3: unknown key 'brust' here; expected one of burst, charge, window, in_flight, "
-       "hold, adapt, fairness; did you mean "
+       "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on; did you mean "
        "`burst`?"}};
   for (const auto& [text, expected] : rows) {
     CAPTURE(text);

@@ -18,6 +18,7 @@ class WindowStartFields {
   YamlFields::Field starts_on() {
     return [this](const YamlNode& node) { starts_on_ = &node; };
   }
+  [[nodiscard]] bool any() const { return time_zone_ != nullptr || starts_on_ != nullptr; }
   void read(YamlFields& reader, bucket::LimitSpec& spec) const;
 
  private:
