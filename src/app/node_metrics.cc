@@ -59,7 +59,10 @@ void add_limits(const node::Node& node, std::vector<api::SampledFamily>& familie
   api::SampledFamily burst = gauge("brigade_limit_burst", "Burst in tokens, as declared.", {});
   api::SampledFamily shadow =
       gauge("brigade_limit_shadow", "1 for limits in shadow, which refuse nothing.", {});
+  double unknown_zones = 0;
   for (const auto& [name, config] : node.limits()) {
+    const bucket::WindowStart& start = config.spec.window_start;
+    unknown_zones += !start.zone.empty() && start.rules == nullptr ? 1 : 0;
     if (!config.spec.has_only_slots()) {
       add_of_limit(rate, name, config.spec.rate.as_double());
       add_of_limit(burst, name, config.spec.burst.as_double());
@@ -69,6 +72,9 @@ void add_limits(const node::Node& node, std::vector<api::SampledFamily>& familie
   families.push_back(std::move(rate));
   families.push_back(std::move(burst));
   families.push_back(std::move(shadow));
+  families.push_back(gauge("brigade_limits_with_unknown_zone",
+                           "Limits whose time zone this program lacks.",
+                           {{.labels = {}, .value = unknown_zones}}));
 }
 
 // Above zero: others live on what this node could spare.

@@ -9,6 +9,8 @@
 
 #include <unistd.h>
 
+#include "zones/database.h"
+
 namespace brigade::app {
 namespace {
 
@@ -41,8 +43,11 @@ std::vector<api::SampledFamily> sample_process() {
   };
   api::SampledFamily build = gauge("brigade_build_info", "1, with the version of this node.", 1);
   build.samples.front().labels = {{"version", BRIGADE_VERSION}};
+  api::SampledFamily tzdata =
+      gauge("brigade_tzdata_info", "1, with the release of the tz database in this program.", 1);
+  tzdata.samples.front().labels = {{"version", std::string(zones::version())}};
   const double started = std::chrono::duration<double>(kProcessStarted.time_since_epoch()).count();
-  return {std::move(build),
+  return {std::move(build), std::move(tzdata),
           gauge("process_start_time_seconds", "When this process started, since 1970.", started),
           gauge("process_open_fds", "Files and connections that are open.", open_files()),
           gauge("process_resident_memory_bytes", "Memory in use.", resident_bytes())};
