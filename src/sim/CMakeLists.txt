@@ -51,6 +51,7 @@ brigade_room(sim_cluster
     cluster/world_reserve.cc
     cluster/world_throttle.cc
     cluster/world_windows.cc
+    cluster/zone_loads.cc
     policies/policies.cc
   DEPS brigade_node brigade_wire)
 # Services behind adaptive limits.

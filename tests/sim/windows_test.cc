@@ -7,6 +7,8 @@
 
 #include "sim/cluster/campaign.h"
 #include "sim/cluster/world.h"
+#include "sim/cluster/zone_loads.h"
+#include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
@@ -25,6 +27,56 @@ TEST_CASE("each window admits its quota once, whatever the clocks of the leaders
 
 TEST_CASE("a window that begins twice is caught") {
   CHECK_FALSE(try_cluster({.windows = true, .bug = node::Bug::kWindowAgain}).held);
+}
+
+TEST_CASE("a change of zone that refills is caught") {
+  CHECK(caught({.windows = true, .bug = node::Bug::kZoneChangeRefills, .lasts = base::seconds(8)},
+               1, 5));
+}
+
+// The day's quota is spent under one leader. The others' tz database lets that day begin three
+// hours later. Returns why the bound broke; empty if it held.
+std::string same_day_by_two_databases(node::Bug bug) {
+  constexpr std::int64_t kNoonMs = 20'000 * bucket::kMsPerDay + bucket::kMsPerDay / 2;
+  const wire::StoreCodec codec;
+  const OtherZonesCodec later(OtherZonesCodec::Database::kDaysBeginLater);
+  World world(
+      {.machines = 3, .founders = 3, .shards = 1, .bug = bug, .codecs = {&codec, &later, &later}},
+      codec);
+  const auto run = [&](std::int64_t seconds) {
+    return world.run(world.now() + base::seconds(seconds));
+  };
+  bucket::LimitSpec daily;
+  daily.name = "daily";
+  daily.window = bucket::Window::kDay;
+  daily.set_quota(Tokens::whole(20));
+  world.declare(daily);
+  world.set_wall_clocks(kNoonMs);
+  REQUIRE(run(4));
+  daily.window_start = {.zone = "Europe/Berlin"};
+  world.change(daily);
+  for (int tries = 0; run(5) && world.leader(node::ShardId(0)) != 0U; ++tries) {
+    REQUIRE(tries < 20);
+    world.crash_leader(node::ShardId(0));
+  }
+  world.set_wall_clocks(kNoonMs + bucket::kMsPerDay);
+  world.load({.limit = daily.name,
+              .per_second = 30,
+              .around = true,
+              .from = world.now(),
+              .until = world.now() + base::seconds(10)});
+  REQUIRE(run(3));
+  world.crash(0);
+  if (run(7)) {
+    CHECK(world.leader(node::ShardId(0)).has_value());
+    CHECK(world.totals().admitted == daily.burst);
+  }
+  return world.broken();
+}
+
+TEST_CASE("leaders with different tz databases begin a day once, and a second time is caught") {
+  CHECK(same_day_by_two_databases(node::Bug::kNone) == "");
+  CHECK(same_day_by_two_databases(node::Bug::kWindowByTime).find("exceeds") != std::string::npos);
 }
 
 enum class Outage : std::uint8_t { kCrash, kStop, kLeaderCrash };

@@ -46,6 +46,11 @@ void CalendarWindows::scan(std::int64_t wall_ms) {
   store_.key_limits().for_each(look_at);
 }
 
+std::int64_t CalendarWindows::number_at(const bucket::LimitSpec& spec, std::int64_t wall_ms) const {
+  const bucket::WindowSpan present = spec.calendar().at(wall_ms);
+  return bug_ == Bug::kWindowByTime ? present.begins_ms : present.number;
+}
+
 std::optional<std::int64_t> CalendarWindows::logged(const bucket::LimitSpec& spec) const {
   if (!spec.has_windows() || spec.blocked()) {
     return std::nullopt;
@@ -61,7 +66,7 @@ std::optional<std::int64_t> CalendarWindows::unlogged(const bucket::LimitSpec& s
   if (!last) {
     return std::nullopt;
   }
-  const std::int64_t window = spec.calendar().at(wall_ms).number;
+  const std::int64_t window = number_at(spec, wall_ms);
   return window > *last ? std::optional(window) : std::nullopt;
 }
 
@@ -106,7 +111,7 @@ void CalendarWindows::add_due(std::vector<AheadSpend>& spends, std::size_t most,
       spends.push_back({.ledger = {.limit = name, .key = {}},
                         .implicit = {},
                         .amount = {},
-                        .window = config->spec.calendar().at(wall_ms).number});
+                        .window = number_at(config->spec, wall_ms)});
     }
   }
 }

@@ -55,6 +55,7 @@ class CalendarWindows {
   void failed() { needs_scan_ = true; }
 
  private:
+  [[nodiscard]] std::int64_t number_at(const bucket::LimitSpec& spec, std::int64_t wall_ms) const;
   // The window that the log has of this limit; 0: none yet. Nothing: the limit has no buckets.
   [[nodiscard]] std::optional<std::int64_t> logged(const bucket::LimitSpec& spec) const;
   // The window of `wall_ms`, if the log is behind it.

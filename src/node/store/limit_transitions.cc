@@ -188,7 +188,8 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
   } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
     buckets_.declare(name, terms_of(*after), meta_.stamp);
-    if (before == nullptr || !before->has_windows_of(*after)) {
+    if (before == nullptr || before->window != after->window ||
+        (before->window_start != after->window_start && bug_ != Bug::kZoneChangeRefills)) {
       buckets_.begin_window(name, after->per_key, 0, meta_.stamp);
     }
   }

@@ -67,6 +67,8 @@ enum class Bug : std::uint8_t {
   kDebtUnbounded,          // a cost known afterwards is charged however deep the debt is
   kWindowAgain,            // a window that began before begins again
   kWindowUnlogged,         // a new leader decides before it has looked at the calendar
+  kWindowByTime,           // a window's number is its start time, on which tz databases differ
+  kZoneChangeRefills,      // a limit keeps its window's number when its zone or start day changes
   kAdmittedInDebt,         // requests of a known cost are taken below zero, too
   kDebtForgotten,          // a new leader takes keys for empty that may be in debt
   kChangeMissed,           // one node's replicas take changes of limits for entries without effect

@@ -60,6 +60,8 @@ constexpr std::array kBugs{
     std::pair{"reset-twice", node::Bug::kResetTwice},
     std::pair{"same-request-id", node::Bug::kSameRequestId},
     std::pair{"window-again", node::Bug::kWindowAgain},
+    std::pair{"window-by-time", node::Bug::kWindowByTime},
+    std::pair{"zone-change-refills", node::Bug::kZoneChangeRefills},
     std::pair{"window-unlogged", node::Bug::kWindowUnlogged},
     std::pair{"debt-unbounded", node::Bug::kDebtUnbounded},
     std::pair{"admitted-in-debt", node::Bug::kAdmittedInDebt},

@@ -9,6 +9,7 @@
 #include "sim/cluster/price_loads.h"
 #include "sim/cluster/recovery.h"
 #include "sim/cluster/slot_world.h"
+#include "sim/cluster/zone_loads.h"
 #include "wire/store_codec.h"
 
 namespace brigade::sim {
@@ -356,7 +357,7 @@ void load_charges(World& world, TimePoint begin, Duration lasts) {
 }
 
 // Quotas of a day, which takes five seconds here.
-void load_windows(World& world, TimePoint begin, Duration lasts) {
+void load_windows(World& world, const ClockChange& change, TimePoint begin, Duration lasts) {
   constexpr Duration kDay = base::seconds(5);
   constexpr std::int64_t kOfADay = 60;
   for (const char* key : {"", "alice"}) {
@@ -378,8 +379,9 @@ void load_windows(World& world, TimePoint begin, Duration lasts) {
       }
     }
   }
+  load_zones(world, begin, lasts);
   if (world.run(begin)) {
-    world.run_wall_clocks(kDay);
+    world.run_wall_clocks(kDay, change.before_ms);
   }
 }
 
@@ -436,7 +438,7 @@ void load_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
   } else if (seed_run.keys) {
     load_own_terms(world, begin, seed_run.lasts);
   } else if (seed_run.windows) {
-    load_windows(world, begin, seed_run.lasts);
+    load_windows(world, clock_change(seed_run.seed), begin, seed_run.lasts);
   } else if (seed_run.charges) {
     load_charges(world, begin, seed_run.lasts);
   } else if (seed_run.quotas) {
@@ -445,6 +447,22 @@ void load_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
     load_prices(world, kMachines, begin, seed_run.lasts);
   } else {
     load_keys(world, seed_run, begin);
+  }
+}
+
+// What operators do while the load lasts. Runs the world meanwhile.
+void change_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
+  if (seed_run.changes) {
+    change_bursts(world, begin, seed_run.lasts);
+  }
+  if (seed_run.keys) {
+    change_terms(world, begin, seed_run.lasts);
+  }
+  if (seed_run.prices) {
+    shake_prices(world, kMachines, seed_run.seed, begin + seed_run.lasts);
+  }
+  if (seed_run.windows) {
+    change_zones(world, clock_change(seed_run.seed), begin, seed_run.lasts);
   }
 }
 
@@ -472,6 +490,8 @@ Verdict try_cluster(const SeedRun& seed_run) {
     config.faults = all_faults(seed_run.seed);
   }
   config.faults.stop_every = seed_run.stops ? base::seconds(2) : Duration{0};
+  const MixedZoneDatabases databases;
+  config.codecs = seed_run.windows ? databases.codecs() : config.codecs;
   World world(config, codec);
   bucket::LimitSpec limit;
   limit.name = "api";
@@ -492,15 +512,7 @@ Verdict try_cluster(const SeedRun& seed_run) {
     load_slow(world, begin, seed_run.lasts);
     change_slow(world, begin, seed_run.lasts);
   }
-  if (seed_run.changes) {
-    change_bursts(world, begin, seed_run.lasts);
-  }
-  if (seed_run.keys) {
-    change_terms(world, begin, seed_run.lasts);
-  }
-  if (seed_run.prices) {
-    shake_prices(world, kMachines, seed_run.seed, begin + seed_run.lasts);
-  }
+  change_by_kind(world, seed_run, begin);
   if (seed_run.members && world.run(begin + seed_run.lasts / 6)) {
     world.destroy(1);
     world.remove(1);

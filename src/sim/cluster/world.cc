@@ -89,6 +89,10 @@ Duration World::exponential(Duration mean) {
 
 // ---- machines ----
 
+const node::Codec& World::codec_of(const Machine& machine) const {
+  return config_.codecs.empty() ? codec_ : *config_.codecs[machine.number % config_.codecs.size()];
+}
+
 void World::boot(Machine& machine) {
   ++machine.life;
   machine.committing = false;
@@ -111,7 +115,7 @@ void World::boot(Machine& machine) {
   config.replace_after = config_.replace_after;
   config.check_every = config_.check_every;
   machine.node.begin(
-      std::make_unique<node::Node>(std::move(config), codec_, Prng(rng_.next()), now));
+      std::make_unique<node::Node>(std::move(config), codec_of(machine), Prng(rng_.next()), now));
   boot_replicas(machine, now);
   if (machine.wall_clock.known()) {
     machine.node->wall_clock(machine.wall_clock.ms_at(now), now);

@@ -60,6 +60,7 @@ struct WorldConfig {
   bool counts_bytes = false;      // of messages, as they are encoded
   Faults faults;
   node::Bug bug = node::Bug::kNone;
+  std::vector<const node::Codec*> codecs = {};  // of the machines in turn; none: the world's
 };
 
 class Checkers;
@@ -139,8 +140,9 @@ class World {
   void reset(const BucketProbe& of);
   [[nodiscard]] const std::optional<Tokens>& looked() const { return looked_; }
   // world_windows.cc
-  // From now on wall clocks show a day in so much time, and some of them jump now and then.
-  void run_wall_clocks(Duration day);
+  // From now on wall clocks show a day in so much time, and some of them jump now and then. They
+  // start at this Unix time.
+  void run_wall_clocks(Duration day, std::int64_t wall_ms);
   // All wall clocks show this now, also those of machines that are down, and go on in true time.
   void set_wall_clocks(std::int64_t wall_ms);
   // Who leads this shard now, if anybody.
@@ -210,6 +212,7 @@ class World {
     }
   };
 
+  [[nodiscard]] const node::Codec& codec_of(const Machine& machine) const;
   void boot(Machine& machine);
   void found(Machine& machine);
   void boot_replicas(Machine& machine, Instant now);

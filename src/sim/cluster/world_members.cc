@@ -65,7 +65,7 @@ void World::boot_replicas(Machine& machine, Instant now) {
                                       .entries = group.entries,
                                       .applied = raft::Index(group.applied)}};
     for (const auto& [key, record] : group.records) {
-      BRIGADE_CHECK(codec_.decode(record, state.records.emplace_back()));
+      BRIGADE_CHECK(codec_of(machine).decode(record, state.records.emplace_back()));
     }
     machine.node->add_replica(machine.node->replica_config(shard, self), std::move(state), now);
   }

@@ -6,12 +6,14 @@ namespace brigade::sim {
 namespace {
 
 constexpr Duration kLookEvery = base::milliseconds(300);
-constexpr std::int64_t kSomeTimeMs = 1'700'000'000'000;
-constexpr std::int64_t kDayMs = 86'400'000;
 
 }  // namespace
 
-void World::run_wall_clocks(Duration day) {
+void World::run_wall_clocks(Duration day, std::int64_t wall_ms) {
+  const auto after = [&](Duration time) {
+    return wall_ms +
+           time / base::milliseconds(1) * bucket::kMsPerDay / (day / base::milliseconds(1));
+  };
   for (const auto& machine : machines_) {
     if (rng_.below(20) == 0) {
       machine->wall_ahead = some(4 * day) - 2 * day;
@@ -19,12 +21,10 @@ void World::run_wall_clocks(Duration day) {
       machine->wall_ahead = Duration{0};
     }
     if (now_ >= machine->paused_until) {
-      const Duration shown = now_.time_since_epoch() + machine->wall_ahead;
-      show_wall_clock(*machine, kSomeTimeMs + shown / base::milliseconds(1) * kDayMs /
-                                                  (day / base::milliseconds(1)));
+      show_wall_clock(*machine, after(machine->wall_ahead));
     }
   }
-  at(now_ + kLookEvery, [this, day] { run_wall_clocks(day); });
+  at(now_ + kLookEvery, [this, day, next = after(kLookEvery)] { run_wall_clocks(day, next); });
 }
 
 void World::set_wall_clocks(std::int64_t wall_ms) {

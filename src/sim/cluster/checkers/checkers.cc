@@ -121,6 +121,7 @@ void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
       decisions_.applied(settle);
     }
   } else if (const auto* change = std::get_if<node::Configure>(&command)) {
+    windows_.configure(shard, *change);
     for (const bucket::LimitSpec& spec : change->limits) {
       lowerings_.note_burst(spec.name, spec.burst);
     }

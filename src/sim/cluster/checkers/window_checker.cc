@@ -3,6 +3,14 @@
 #include <algorithm>
 
 namespace brigade::sim {
+namespace {
+
+// Windows whose numbers are only hours apart are the same one, by two tz databases.
+bool is_later_date(std::int64_t window, std::int64_t than) {
+  return window - than > bucket::kMsPerDay * 2 / 3;
+}
+
+}  // namespace
 
 // What is spent of a window that has ended by its owner's clock comes on top of the next quota.
 void WindowChecker::check_admission(const Bucket& bucket) {
@@ -23,18 +31,40 @@ void WindowChecker::check_admission(const Bucket& bucket) {
         !replica->second->owned()->in_authority(now)) {
       continue;
     }
-    const auto* logged = replica->second->store().buckets().find(bucket.limit, key);
-    const auto shown = spec->calendar().at(machine->wall_clock.ms_at(now));
-    if (logged != nullptr && logged->window < shown.number) {
+    // The leader's own copy of the limit has the zone's rules that this machine knows.
+    const node::TokenStore& store = replica->second->store();
+    const node::ConfigRecord* config = store.limit(bucket.limit);
+    const auto* logged = store.buckets().find(bucket.limit, key);
+    if (config == nullptr || logged == nullptr) {
+      continue;
+    }
+    const auto shown = config->spec.calendar().at(machine->wall_clock.ms_at(now));
+    if (is_later_date(shown.number, logged->window)) {
       scene_.fail(machine->name + " admitted of " + bucket.limit +
                   " in a window that it has not logged");
     }
   }
 }
 
+void WindowChecker::configure(node::ShardId shard, const node::Configure& change) {
+  for (std::size_t i = 0; i < change.limits.size(); ++i) {
+    const bucket::LimitSpec& spec = change.limits[i];
+    Logged& logged = windows_[{shard, spec.name}];
+    if (!change.versions.empty()) {
+      if (change.versions[i] <= logged.copied) {
+        continue;
+      }
+      logged.copied = change.versions[i];
+    }
+    if (logged.window != spec.window || logged.start != spec.window_start) {
+      logged = {.window = spec.window, .start = spec.window_start, .copied = logged.copied};
+    }
+  }
+}
+
 bool WindowChecker::begin(node::ShardId shard, const std::string& limit, std::int64_t window) {
-  std::int64_t& last = windows_[{shard, limit}];
-  const bool later = last != 0 && window > last;
+  std::int64_t& last = windows_[{shard, limit}].latest;
+  const bool later = last != 0 && is_later_date(window, last);
   last = std::max(last, window);
   scene_.totals().windows += later ? 1 : 0;
   return later;

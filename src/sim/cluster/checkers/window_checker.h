@@ -18,14 +18,25 @@ class WindowChecker {
 
   // Checks an admission of this moment.
   void check_admission(const Bucket& bucket);
+  // Notes that a shard applied this entry. After a change of calendar the next window grants
+  // nothing.
+  void configure(node::ShardId shard, const node::Configure& change);
   // Notes that a shard logged this window. Returns whether a later window than the last one has
   // begun: only that grants another burst.
   bool begin(node::ShardId shard, const std::string& limit, std::int64_t window);
 
  private:
+  // What one shard has of one limit.
+  struct Logged {
+    bucket::Window window = bucket::Window::kNone;
+    bucket::WindowStart start;
+    node::Version copied;     // the newest copy from the limit's home shard
+    std::int64_t latest = 0;  // the number of the latest window; 0: none of this calendar
+  };
+
   Scene& scene_;
   const KnownLimits& limits_;
-  std::map<std::pair<node::ShardId, std::string>, std::int64_t> windows_;  // the latest, by limit
+  std::map<std::pair<node::ShardId, std::string>, Logged> windows_;
 };
 
 }  // namespace brigade::sim
