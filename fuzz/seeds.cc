@@ -229,6 +229,7 @@ void texts(const std::string& root) {
       "x-a: &a {name: a, window: day, burst: 1,000,000}\nlimits: [*a]\n---\n"
       "limits:\n- {<<: *a, name: b, per: key, keys: {\"\\ud83d\\ude00\\_\": {burst: 1k}}}\n");
   limits.add(R"({"limits": [{"name": "a", "in_flight": 5, "adapt": {"min": 1.0}, "hold": null}]})");
+  limits.add("limits: [{name: a, burst: 5, window: week, time_zone: Asia/Tokyo, starts_on: sun}]");
   Corpus users(root, "users");
   const std::string secret = "sha256:" + std::string(64, 'a');
   users.add("anonymous: [metrics]\nusers:\n  - name: a\n    secrets: [\"" + secret +

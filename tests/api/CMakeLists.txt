@@ -4,6 +4,7 @@ brigade_test(api
     config/limits_file_test.cc
     config/limits_input_test.cc
     config/users_file_test.cc
+    config/window_fields_test.cc
     config/yaml_tree_test.cc
     http/check_visitors_test.cc
     http/http_acquire_test.cc

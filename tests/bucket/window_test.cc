@@ -35,6 +35,28 @@ TEST_CASE("windows are those of the calendar in UTC") {
   CHECK(Calendar{Window::kWeek}.at(ms(2028, 3, 5)).begins_ms == ms(2028, 2, 28));  // a Sunday
 }
 
+TEST_CASE("a window starts on its day, or on the last day of a shorter month") {
+  const auto dates = [](Window window, std::uint8_t starts_on, std::int64_t now) {
+    const WindowSpan span = Calendar{.window = window, .starts_on = starts_on}.at(now);
+    return std::tuple(span.begins_ms, span.ends_ms);
+  };
+  using std::tuple;
+  CHECK(dates(Window::kMonth, 15, ms(2028, 1, 14)) == tuple(ms(2027, 12, 15), ms(2028, 1, 15)));
+  CHECK(dates(Window::kMonth, 31, ms(2028, 2, 28)) == tuple(ms(2028, 1, 31), ms(2028, 2, 29)));
+  CHECK(dates(Window::kMonth, 31, ms(2028, 3, 30)) == tuple(ms(2028, 2, 29), ms(2028, 3, 31)));
+  CHECK(dates(Window::kMonth, 29, ms(2027, 2, 28)) == tuple(ms(2027, 2, 28), ms(2027, 3, 29)));
+  CHECK(dates(Window::kWeek, 7, ms(2028, 3, 4)) == tuple(ms(2028, 2, 27), ms(2028, 3, 5)));
+}
+
+TEST_CASE("a start day must fit its window, and a zone needs a window") {
+  CHECK(validate({.zone = "Mars/Olympus", .day = 31}, Window::kMonth));
+  CHECK_FALSE(validate({.zone = {}, .day = 8}, Window::kWeek));
+  CHECK_FALSE(validate({.zone = {}, .day = 0}, Window::kMonth));
+  CHECK_FALSE(validate({.zone = {}, .day = 2}, Window::kDay));
+  CHECK_FALSE(validate({.zone = "Europe/Berlin"}, Window::kNone));
+  CHECK_FALSE(validate({.zone = "a\nb"}, Window::kDay));
+}
+
 TEST_CASE("a limit with windows has an owner that mints nothing in between") {
   LimitSpec spec;
   spec.name = "quota";

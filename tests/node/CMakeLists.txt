@@ -28,6 +28,7 @@ brigade_test(node
     decide/unanswered_test.cc
     decide/waits_test.cc
     decide/windows_test.cc
+    decide/zones_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc
     lease/session_client_test.cc

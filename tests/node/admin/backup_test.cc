@@ -239,6 +239,28 @@ TEST_CASE("a restore counts the time since the backup") {
   }
 }
 
+TEST_CASE("a restore begins the windows that have passed in the limit's own zone") {
+  bucket::LimitSpec day = quota("day", bucket::Window::kDay);
+  day.window_start = {.zone = "America/Phoenix"};  // its days begin at 07:00 UTC
+  Site old(2, 1);
+  old.pass(base::seconds(10));
+  old.declare({day});
+  old.spend("day", "acme", 600);
+  const Pages pages = old.back_up();
+
+  Site before_midnight(3, 2, kNoon + 18 * kHourMs);
+  before_midnight.restore(pages);
+  CHECK(before_midnight.left("day", "acme") == 400);
+  before_midnight.node().wall_clock(kNoon + 19 * kHourMs, before_midnight.now());
+  CHECK(before_midnight.left("day", "acme") == 1000);
+
+  Site after_midnight(3, 2, kNoon + 19 * kHourMs);
+  after_midnight.restore(pages);
+  after_midnight.spend("day", "acme", 1000);
+  after_midnight.run(2000);
+  CHECK(after_midnight.left("day", "acme") == 0);
+}
+
 TEST_CASE("a backup has the true levels of slow keys: without credit, with unlogged spends") {
   constexpr int kKeys = 5000;  // several pages
   Site old(1, 1);
