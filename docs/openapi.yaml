@@ -1220,6 +1220,12 @@ components:
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
         window: {type: string, enum: [day, week, month, year]}
+        time_zone: {type: string, description: 'An IANA name such as `Europe/Berlin`. Needs `window`. Replies leave it out for UTC.'}
+        starts_on:
+          description: The first day of a weekly or monthly window. Replies leave it out for Monday and for 1.
+          oneOf:
+            - {type: string, enum: [monday, tuesday, wednesday, thursday, friday, saturday, sunday]}
+            - {type: integer, minimum: 1, maximum: 31}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:
