@@ -78,8 +78,19 @@ std::string_view state_name(const Explanation& explanation) {
   return explanation.terms->policy.exempt ? "exempt" : "ok";
 }
 
-ordered_json explained_terms_json(const Explanation& explanation) {
-  const node::ExplainedTerms& terms = *explanation.terms;
+ordered_json override_or_null(const std::optional<node::OverrideRule>& rule) {
+  if (!rule) {
+    return nullptr;
+  }
+  ordered_json out{
+      {"author", rule->author}, {"reason", rule->reason}, {"expires_ms", rule->expires_ms}};
+  if (rule->pin) {
+    out["pin"] = rule->pin->as_double();
+  }
+  return out;
+}
+
+ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   const bucket::LimitSpec& policy = terms.policy;
   const bool blocked = policy.blocked() && !policy.exempt;
   const bool limited = !policy.exempt && !blocked;
@@ -96,10 +107,7 @@ ordered_json explained_terms_json(const Explanation& explanation) {
   out["blocked"] = blocked;
   out["exempt"] = policy.exempt;
   out["override"] =
-      terms.by_hand.terms
-          ? override_json(
-                {.limit = explanation.limit, .rule = terms.by_hand, .key = explanation.key})
-          : ordered_json();
+      override_or_null(terms.by_hand.terms ? std::optional(terms.by_hand) : std::nullopt);
   return out;
 }
 
@@ -125,7 +133,7 @@ ordered_json last_refusal_json(const Explanation& explanation) {
           {"shadow", last.shadow}};
 }
 
-ordered_json explained_share_json(const std::string& limit, const node::ExplainedShare& share) {
+ordered_json explained_share_json(const node::ExplainedShare& share) {
   ordered_json out;
   out["node"] = share.node;
   out["size"] = share.size.as_double();
@@ -136,9 +144,7 @@ ordered_json explained_share_json(const std::string& limit, const node::Explaine
       share.planned ? ordered_json(share.planned->size.as_double()) : ordered_json();
   out["cause"] = share.planned ? ordered_json(cause_name(share.planned->cause)) : ordered_json();
   out["why"] = share_sentence(share);
-  out["override"] =
-      share.by_hand ? override_json({.limit = limit, .node = share.node, .rule = *share.by_hand})
-                    : ordered_json();
+  out["override"] = override_or_null(share.by_hand);
   return out;
 }
 
@@ -157,10 +163,8 @@ ordered_json explanation_json(const Explanation& explanation) {
   out["shadow"] = spec != nullptr && spec->shadow;
   out["state"] = state_name(explanation);
   out["summary"] = summary_sentence(explanation);
-  out["terms"] = terms ? explained_terms_json(explanation) : ordered_json();
-  out["pin"] = explanation.pin
-                   ? override_json({.limit = explanation.limit, .rule = *explanation.pin})
-                   : ordered_json();
+  out["terms"] = terms ? explained_terms_json(*terms) : ordered_json();
+  out["pin"] = override_or_null(explanation.pin);
   out["left"] = explanation.level ? explained_level_json(*explanation.level, explanation.as_of_ms)
                                   : ordered_json();
   out["ban"] = nullptr;
@@ -174,7 +178,7 @@ ordered_json explanation_json(const Explanation& explanation) {
                        {"leader", name_or_null(explanation.leader)}};
   out["shares"] = ordered_json::array();
   for (const node::ExplainedShare& share : explanation.shares) {
-    out["shares"].push_back(explained_share_json(explanation.limit, share));
+    out["shares"].push_back(explained_share_json(share));
   }
   if (explanation.view) {
     add_adaptation(out, *explanation.view);
