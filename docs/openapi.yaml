@@ -600,6 +600,31 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/explain/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+    get:
+      operationId: explain
+      tags: [state]
+      summary: Show the terms of a limit or key, what is left, and its last refusal
+      x-permission: read
+      parameters:
+        - name: key
+          in: query
+          description: Without a key, the limit as a whole is explained.
+          schema: {type: string, minLength: 1, maxLength: 1024}
+      responses:
+        "200":
+          description: The explanation. A field is null if it does not apply or is not known.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Explanation"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/events:
     get:
       operationId: listEvents
@@ -1676,6 +1701,99 @@ components:
               cut: {type: boolean, description: "Present and true if the key has more than 1024 bytes. `key` is then its beginning, followed by `...`."}
               refused: {type: integer, format: int64}
               at_least: {type: integer, format: int64}
+    Explanation:
+      type: object
+      required: [limit, key, as_of_ms, kind, shadow, state, summary, terms, pin, left, ban, last_refusal, refusals_since_ms,
+                 silent_nodes, decided_by, shares]
+      properties:
+        limit: {type: string}
+        key: {type: string, nullable: true}
+        as_of_ms: {type: integer, format: int64}
+        kind: {type: string, nullable: true, description: "`spread`, `in-memory`, `slow`, `strict` or `slots`."}
+        shadow: {type: boolean}
+        state:
+          description: What a request of cost 1 would be told now, apart from shadow mode.
+          type: string
+          enum: [ok, exempt, unknown, empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full]
+        summary: {type: string, description: The state as a sentence.}
+        terms:
+          type: object
+          nullable: true
+          required: [source, plan, pattern, rate, burst, window, in_flight, blocked, exempt, override]
+          properties:
+            source: {type: string, enum: [limit, keys, pattern, override]}
+            plan: {type: string, nullable: true}
+            pattern: {type: string, nullable: true, example: prefix trial-}
+            rate: {type: string, nullable: true}
+            burst: {type: number, nullable: true}
+            window: {type: string, nullable: true}
+            in_flight: {type: integer, nullable: true}
+            blocked: {type: boolean}
+            exempt: {type: boolean}
+            override: {$ref: "#/components/schemas/ExplainedOverride"}
+        pin: {$ref: "#/components/schemas/ExplainedOverride"}
+        left:
+          type: object
+          nullable: true
+          required: [remaining, next_in_ms, full_in_ms, window_ends_ms, slots, free_slots]
+          properties:
+            remaining: {type: number, nullable: true, description: Negative in debt.}
+            next_in_ms: {type: integer, format: int64, nullable: true}
+            full_in_ms: {type: integer, format: int64, nullable: true}
+            window_ends_ms: {type: integer, format: int64, nullable: true}
+            slots: {type: integer, nullable: true}
+            free_slots: {type: integer, nullable: true}
+        ban:
+          type: object
+          nullable: true
+          required: [ends_ms]
+          properties:
+            ends_ms: {type: integer, format: int64, nullable: true}
+        last_refusal:
+          type: object
+          nullable: true
+          required: [at_ms, reason, cost, node, shadow]
+          properties:
+            at_ms: {type: integer, format: int64}
+            reason: {$ref: "#/components/schemas/Reason"}
+            cost: {type: number}
+            node: {type: string, description: The node that the client asked.}
+            shadow: {type: boolean, description: Shadow mode admitted the request.}
+        refusals_since_ms: {type: integer, format: int64, description: No later refusal has been forgotten.}
+        silent_nodes: {type: array, items: {type: string}, description: Members whose refusals are not known.}
+        decided_by:
+          type: object
+          required: [shard, leader]
+          properties:
+            shard: {type: integer, nullable: true}
+            leader: {type: string, nullable: true}
+        shares:
+          description: Of a spread limit.
+          type: array
+          items:
+            type: object
+            required: [node, size, rate_per_s, level, offered_per_s, planned_size, cause, why, override]
+            properties:
+              node: {type: string}
+              size: {type: number}
+              rate_per_s: {type: number}
+              level: {type: number}
+              offered_per_s: {type: number}
+              planned_size: {type: number, nullable: true}
+              cause: {type: string, nullable: true, example: demand}
+              why: {type: string}
+              override: {$ref: "#/components/schemas/ExplainedOverride"}
+        slots: {$ref: "#/components/schemas/SlotsState"}
+        adapt: {$ref: "#/components/schemas/AdaptState"}
+    ExplainedOverride:
+      type: object
+      nullable: true
+      required: [author, reason, expires_ms]
+      properties:
+        author: {type: string}
+        reason: {type: string}
+        expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}
+        pin: {type: number, description: Only if the override has one.}
     Events:
       type: object
       required: [events]

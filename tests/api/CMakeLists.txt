@@ -12,6 +12,7 @@ brigade_test(api
     http/http_browser_rules_test.cc
     http/http_check_test.cc
     http/http_done_test.cc
+    http/http_explain_test.cc
     http/http_request_reader_test.cc
     http/http_session_test.cc
     http/http_users_test.cc

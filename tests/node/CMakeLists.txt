@@ -1,6 +1,7 @@
 brigade_test(node
   SOURCES
     admin/backup_test.cc
+    admin/explain_test.cc
     admin/limit_copies_test.cc
     admin/many_limits_test.cc
     admin/override_checks_test.cc
@@ -18,6 +19,7 @@ brigade_test(node
     decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
+    decide/largest_users_test.cc
     decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/prices_test.cc
