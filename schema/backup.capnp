@@ -2,6 +2,7 @@
 # The pages of a backup file. Users keep these for years: every later release must read them.
 
 using Cxx = import "/capnp/c++.capnp";
+using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using Records = import "records.capnp";
@@ -19,6 +20,7 @@ struct BackupPage {
   keys @8 :List(Records.KeyRecord);
   buckets @9 :List(Commands.SavedBuckets);
   ids @10 :List(Commands.SavedId);
+  bans @11 :List(Bans.BanRecord);
 }
 
 # ---- between nodes ----
@@ -35,6 +37,7 @@ struct BackupPosition {
     keys @2;
     reservations @3;
     ids @4;
+    bans @5;
   }
 }
 

@@ -2,6 +2,7 @@
 # Commands of the token store: the payload of Raft entries, kept on disk for as long as a log is.
 
 using Cxx = import "/capnp/c++.capnp";
+using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Slots = import "slots.capnp";
 $Cxx.namespace("brigade::schema");
@@ -24,6 +25,7 @@ struct Command {
     checkState @13 :CheckState;
     stateChecked @14 :StateChecked;
     markSlots @15 :Slots.MarkSlots;
+    changeBans @16 :Bans.ChangeBans;
   }
 }
 
@@ -202,6 +204,8 @@ struct Handover {
   reservations @4 :List(Reservation);
   credits @5 :List(LimitCredits);
   slots @6 :List(Slots.HandedSlots);
+  refusals @7 :List(Bans.CountedRefusals);
+  bans @8 :List(Bans.BanRecord);
 
   struct Session {
     account @0 :UInt64;
@@ -289,6 +293,7 @@ struct Restore {
   ids @4 :List(SavedId);
   overrides @5 :List(SavedOverride);
   age @6 :Int64;
+  bans @7 :List(Bans.BanRecord);
 
   enum Step {
     clear @0;

@@ -4,6 +4,7 @@
 using Cxx = import "/capnp/c++.capnp";
 using Adapt = import "adapt.capnp";
 using Backup = import "backup.capnp";
+using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using History = import "history.capnp";
@@ -289,6 +290,7 @@ struct DecisionReply {
   overdraft @11 :Int64;
   slots @12 :Slots.SlotAnswer;  # null: the limit has none
   reason @13 :Reason;
+  bannedFor @14 :Int64;
 }
 
 struct DecisionRequests {
@@ -317,6 +319,7 @@ struct DecisionRequests {
     slot @13 :Slots.SlotAsk;  # null: none is wanted
     formerId @14 :Common.Bits128;  # null: zero
     keyText @15 :Data;  # null: the owner needs only the hash
+    ban @16 :Bans.BanAsk;  # null: all its fields are zero
   }
 }
 
@@ -425,6 +428,7 @@ struct SurveyRequest {
   keysPerShard @11 :UInt32;  # 0: all
   keysFrom @12 :Common.LedgerId;  # null: the first
   onlyOverrides @13 :Bool;
+  bans @14 :Bans.BansQuery;  # null: none are asked for
 }
 
 struct SurveyReply {
@@ -446,6 +450,7 @@ struct SurveyReply {
   explained @15 :History.ExplainReport;  # null unless it was asked for, like the next
   users @16 :History.UsersReport;
   keysEnd @17 :Common.LedgerId;  # null: no key is left out
+  bans @18 :List(Bans.BanRecord);
 
   struct Refused {
     key @0 :Text;

@@ -2,6 +2,7 @@
 # Records of a shard's token store: kept on disk, shipped in snapshots.
 
 using Cxx = import "/capnp/c++.capnp";
+using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using Slots = import "slots.capnp";
@@ -24,6 +25,7 @@ struct StateRecord {
     key @12 :KeyRecord;
     slotMark @13 :Slots.SlotMark;
     learnedSlots @14 :Slots.LearnedSlots;
+    ban @15 :Bans.BanRecord;
   }
 }
 

@@ -22,6 +22,7 @@ brigade_room(api
     metrics/cluster_history.cc
     socket/connection_limiter.cc
     ${CMAKE_CURRENT_BINARY_DIR}/dashboard_assets.cc
+    config/ban_field.cc
     config/input_file.cc
     config/json_events.cc
     config/limits_file.cc
@@ -38,6 +39,7 @@ brigade_room(api
     http/http_acquire.cc
     http/http_admin.cc
     http/http_backup.cc
+    http/http_bans.cc
     http/http_browser_rules.cc
     http/http_check.cc
     http/http_done.cc

@@ -31,9 +31,9 @@ constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
 // Requests that have no audit events, or whose events come from the reply (limit_events).
 template <class Request>
 concept NoIntendedEvents =
-    base::OneOf<Request, node::GetStatus, node::ListOverrides, node::ListRefused, node::ListUsage,
-                node::Explain, node::PutLimits, node::DeleteLimit, node::Transfer, node::Drain,
-                node::Leave, node::Remove, node::ReadBackup>;
+    base::OneOf<Request, node::GetStatus, node::ListOverrides, node::ListRefused, node::ListBans,
+                node::ListUsage, node::Explain, node::PutLimits, node::DeleteLimit, node::Transfer,
+                node::Drain, node::Leave, node::Remove, node::ReadBackup>;
 
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields);
 

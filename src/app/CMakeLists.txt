@@ -2,6 +2,7 @@ brigade_room(app
   SOURCES
     adaptation_metrics.cc
     admin_gateway.cc
+    ban_metrics.cc
     check_files.cc
     client_certificate.cc
     client_listeners.cc

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "app/adaptation_metrics.h"
+#include "app/ban_metrics.h"
 
 namespace brigade::app {
 namespace {
@@ -216,6 +217,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   std::vector<api::SampledFamily> families;
   add_limits(node, families);
   add_adaptation_metrics(node, now, families);
+  add_ban_metrics(node, families);
   const BucketReports buckets = node.buckets(now);
   families.push_back(tokens(buckets));
   families.push_back(offered(buckets));

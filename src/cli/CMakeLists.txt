@@ -5,6 +5,7 @@ brigade_room(cli
     api_call.cc
     backup_commands.cc
     backup_contents.cc
+    ban_commands.cc
     command_tree.cc
     commands.cc
     completions.cc

@@ -10,6 +10,7 @@ void BackupContents::add(const node::BackupPage& page) {
   limits_ += page.limits.size();
   overrides_ += page.overrides.size();
   ids_ += page.ids.size();
+  bans_ += page.bans.size();
   for (const node::KeyRecord& key : page.keys) {
     own_terms_ += key.declared ? 1 : 0;
     overrides_ += key.by_hand.terms ? 1 : 0;
@@ -25,7 +26,7 @@ std::string BackupContents::text() const {
   };
   return count(limits_, "limit") + ", " + count(buckets_, "bucket") + ", " +
          count(own_terms_, "key") + " with own terms, " + count(overrides_, "override") + ", " +
-         count(ids_, "request id");
+         count(ids_, "request id") + (bans_ > 0 ? ", " + count(bans_, "ban") : "");
 }
 
 std::string BackupContents::time_text() const {
@@ -37,8 +38,13 @@ std::string BackupContents::time_text() const {
 }
 
 json BackupContents::as_json() const {
-  return {{"taken_ms", taken_ms_},   {"limits", limits_},       {"buckets", buckets_},
-          {"own_terms", own_terms_}, {"overrides", overrides_}, {"request_ids", ids_}};
+  return {{"taken_ms", taken_ms_},
+          {"limits", limits_},
+          {"buckets", buckets_},
+          {"own_terms", own_terms_},
+          {"overrides", overrides_},
+          {"request_ids", ids_},
+          {"bans", bans_}};
 }
 
 }  // namespace brigade::cli

@@ -26,6 +26,7 @@ class BackupContents {
   std::uint64_t own_terms_ = 0;  // declared with their limit
   std::uint64_t overrides_ = 0;  // of keys and of nodes
   std::uint64_t ids_ = 0;
+  std::uint64_t bans_ = 0;
 };
 
 }  // namespace brigade::cli

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/config/limits_file.h"
+#include "bucket/limit_spec.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
@@ -211,8 +212,8 @@ void add_override(CLI::App& app, int& exit_code) {
 }
 
 void add_reset(CLI::App& app, int& exit_code) {
-  CLI::App* command =
-      app.add_subcommand("reset", "refill a bucket, which grants up to one extra burst");
+  CLI::App* command = app.add_subcommand(
+      "reset", "refill a bucket, which grants up to one extra burst, and lift its ban");
   const auto subject = std::make_shared<Subject>();
   command->add_option("LIMIT", subject->limit, "name of the limit")->required();
   command->add_option("--key", subject->key, "the key to reset, for a per-key limit");
@@ -224,11 +225,12 @@ void add_reset(CLI::App& app, int& exit_code) {
       body["key"] = subject->key;
       what += " for the key " + subject->key;
     }
+    what = subject->limit.starts_with(bucket::kImplicitNames)
+               ? "ban of the key " + subject->key + " in " + subject->limit + " is lifted"
+               : what + " is full again";
     exit_code =
         run(*flags, {.ask = {.method = "POST", .target = "/v1/reset", .body = text_of(body)},
-                     .show = [what = what + " is full again"](const json& answer) {
-                       return done_outcome(what, answer);
-                     }});
+                     .show = [what](const json& answer) { return done_outcome(what, answer); }});
   });
 }
 

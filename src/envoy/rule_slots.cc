@@ -63,6 +63,9 @@ base::Status RuleSlots::apply_to(bucket::LimitSpec& spec) const {
         "fairness: expected only with `in_flight`, in a rule without `value`: the descriptor's "
         "value names the tenant"};
   }
+  if (tenants && spec.ban.enabled()) {
+    return base::Error{"ban: expected only without `fairness`: tenants share one limit"};
+  }
   if (in_flight > 0 && spec.charges) {
     return base::Error{"in_flight: expected only without `charge: after`: use two rules"};
   }

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 
+#include "api/config/ban_field.h"
+
 namespace brigade::envoy {
 namespace {
 
@@ -29,6 +31,7 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
   const api::YamlNode** const field = name == "plans"        ? &nodes.keys.plans
                                       : name == "keys"       ? &nodes.keys.keys
                                       : name == "match"      ? &nodes.keys.match
+                                      : name == "ban"        ? &nodes.ban
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -46,6 +49,11 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
       (open_levels.size() < 2 || spec.match.part() > open_levels.size())) {
     reader.fail(*nodes.keys.match_part,
                 "match_part: expected the number of one of several levels without a `value`");
+  }
+  if (nodes.ban != nullptr && open_levels.empty()) {
+    reader.fail(*nodes.ban, "ban: expected a level without a `value`: its values are the keys");
+  } else if (nodes.ban != nullptr) {
+    reader.within("ban", [&] { api::ban_field(reader, spec.ban)(*nodes.ban); });
   }
   return reader.mistakes();
 }

@@ -3,6 +3,7 @@ brigade_room(node
     admin/admin_operations.cc
     admin/backup_command.cc
     admin/backup_step.cc
+    admin/ban_commands.cc
     admin/bucket_commands.cc
     admin/cluster_status.cc
     admin/explain_command.cc
@@ -48,11 +49,13 @@ brigade_room(node
     decide/reservation_client.cc
     decide/sessions.cc
     decide/slot_client.cc
+    leader/ban_gate.cc
     leader/report_cycles.cc
     leader/reported_limit.cc
     leader/reported_limits.cc
     leader/rotation.cc
     leader/shard_backup.cc
+    leader/shard_bans.cc
     leader/shard_status.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
@@ -80,12 +83,14 @@ brigade_room(node
     shard/state_check.cc
     shard/voter_changes.cc
     shard/voter_placement.cc
+    store/ban_table.cc
     store/key_limits.cc
     store/limit_transitions.cc
     store/node_table.cc
     store/override_table.cc
     store/session_table.cc
     store/shard_restore.cc
+    store/token_store_bans.cc
     store/token_store_image.cc
     types/backup_page.cc
     types/adapt_messages.cc

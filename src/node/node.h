@@ -130,6 +130,7 @@ class Node {
   [[nodiscard]] NodeId leader_of(ShardId shard) const { return outbox_.leaders().leader(shard); }
   // Requests decided here as a shard's leader, for this node and for others, since it began.
   [[nodiscard]] std::uint64_t decided() const { return replica_host_.decided(); }
+  [[nodiscard]] BanTotals ban_totals() const { return replica_host_.ban_totals(); }
   [[nodiscard]] const ConfigsByName& limits() const { return limits_.configs(); }
   // The bucket of this ledger here, if there is one.
   [[nodiscard]] const SharedLimit* bucket(const LedgerId& id) const { return limits_.bucket(id); }

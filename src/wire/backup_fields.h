@@ -19,6 +19,9 @@ void put(EncodeOptions options, Builder to, const node::BackupPage& page) {
   put_each(options, to.initKeys(size_of(page.keys)), page.keys);
   put_each(options, to.initBuckets(size_of(page.buckets)), page.buckets);
   put_each(options, to.initIds(size_of(page.ids)), page.ids);
+  if (!page.bans.empty()) {
+    put_each(options, to.initBans(size_of(page.bans)), page.bans);
+  }
 }
 // Whether it makes sense is for node::validate to say.
 template <class Reader>
@@ -34,6 +37,7 @@ void get(Reader from, node::BackupPage& page, Checks& checks) {
   get_each(from.getKeys(), page.keys, checks);
   get_each(from.getBuckets(), page.buckets, checks);
   get_each(from.getIds(), page.ids, checks);
+  get_each(from.getBans(), page.bans, checks);
 }
 
 template <class Builder>
@@ -45,7 +49,7 @@ void put(EncodeOptions /*options*/, Builder to, const node::BackupPosition& posi
 template <class Reader>
 void get(Reader from, node::BackupPosition& position, Checks& checks) {
   position.part =
-      checks.choice(from.getPart(), node::BackupPosition::Part::kIds, "part of a backup");
+      checks.choice(from.getPart(), node::BackupPosition::Part::kBans, "part of a backup");
   position.limit = to_text(from.getLimit());
   position.key = get_hash(from);
 }

@@ -54,6 +54,9 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     if (!ask.key_text.empty()) {
       one.setKeyText(blob(ask.key_text));
     }
+    if (ask.ban != node::BanAsk()) {
+      put(options, one.initBan(), ask.ban);
+    }
     if (ask.slot.wanted) {
       put(options, one.initSlot(), ask.slot);
     }
@@ -107,6 +110,9 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.former_id = get_former_id(one);
     ask.key_text = to_blob(one.getKeyText());
     checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");
+    if (one.hasBan()) {
+      get(one.getBan(), ask.ban, checks);
+    }
     if (one.hasSlot()) {
       get(one.getSlot(), ask.slot, checks);
     }

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "node/types/commands.h"
+#include "wire/ban_fields.h"
 #include "wire/common_fields.h"
 #include "wire/restore_fields.h"
 #include "wire/slot_fields.h"
@@ -493,6 +494,12 @@ void put(EncodeOptions options, Builder to, const node::Handover& command) {
   put_each(options, to.initReservations(size_of(command.reservations)), command.reservations);
   put_each(options, to.initCredits(size_of(command.credits)), command.credits);
   put_each(options, to.initSlots(size_of(command.slots)), command.slots);
+  if (!command.refusals.empty()) {
+    put_each(options, to.initRefusals(size_of(command.refusals)), command.refusals);
+  }
+  if (!command.bans.empty()) {
+    put_each(options, to.initBans(size_of(command.bans)), command.bans);
+  }
 }
 template <class Reader>
 void get(Reader from, node::Handover& command, Checks& checks) {
@@ -503,6 +510,8 @@ void get(Reader from, node::Handover& command, Checks& checks) {
   get_each(from.getReservations(), command.reservations, checks);
   get_each(from.getCredits(), command.credits, checks);
   get_each(from.getSlots(), command.slots, checks);
+  get_each(from.getRefusals(), command.refusals, checks);
+  get_each(from.getBans(), command.bans, checks);
 }
 
 // ---- Command ----
@@ -530,6 +539,7 @@ struct CommandPut {
   void operator()(const node::CheckState& c) { put(options, to.initCheckState(), c); }
   void operator()(const node::StateChecked& c) { put(options, to.initStateChecked(), c); }
   void operator()(const node::MarkSlots& c) { put(options, to.initMarkSlots(), c); }
+  void operator()(const node::ChangeBans& c) { put(options, to.initChangeBans(), c); }
 };
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::Command& command) {
@@ -575,6 +585,8 @@ void get(Reader from, node::Command& command, Checks& checks) {
       return get(from.getStateChecked(), command.emplace<node::StateChecked>(), checks);
     case Schema::MARK_SLOTS:
       return get(from.getMarkSlots(), command.emplace<node::MarkSlots>(), checks);
+    case Schema::CHANGE_BANS:
+      return get(from.getChangeBans(), command.emplace<node::ChangeBans>(), checks);
   }
   checks.refuse_unknown("command", from.which());
 }

@@ -56,6 +56,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setReason(static_cast<decltype(to.getReason())>(message.reason));
   to.setRemaining(message.remaining.micro());
   to.setRetryAfter(message.retry_after.count());
+  to.setBannedFor(message.banned_for.count());
   to.setAgain(message.again);
   put_own(to, message);
   if (message.slots.allowed > 0) {
@@ -69,6 +70,7 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.reason = checks.choice(from.getReason(), node::Reason::kUnavailable, "reason");
   message.remaining = checks.tokens(from.getRemaining());
   message.retry_after = checks.wait(from.getRetryAfter());
+  message.banned_for = checks.span(from.getBannedFor());
   message.again = from.getAgain();
   get_own(from, message, checks);
   if (from.hasSlots()) {
@@ -234,6 +236,9 @@ void put(EncodeOptions options, Builder to, const node::SurveyRequest& message) 
     put(options, to.initKeysFrom(), message.keys_from);
   }
   to.setOnlyOverrides(message.only_overrides);
+  if (message.bans.most > 0) {
+    put(options, to.initBans(), message.bans);
+  }
   to.setExplain(text(message.explain));
   to.setExplainKey(message.explain_key);
   to.setUsers(text(message.users));
@@ -251,6 +256,7 @@ void get(Reader from, node::SurveyRequest& message, Checks& checks) {
   message.keys_per_shard = from.getKeysPerShard();
   get(from.getKeysFrom(), message.keys_from, checks);
   message.only_overrides = from.getOnlyOverrides();
+  get(from.getBans(), message.bans, checks);
   message.explain = to_text(from.getExplain());
   message.explain_key = from.getExplainKey();
   message.users = to_text(from.getUsers());
@@ -393,6 +399,9 @@ void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   to.setThrottleOffered(message.throttle.offered.nano_per_second());
   put_each(options, to.initSlots(size_of(message.slots)), message.slots);
   put_each(options, to.initWatches(size_of(message.watches)), message.watches);
+  if (!message.bans.empty()) {
+    put_each(options, to.initBans(size_of(message.bans)), message.bans);
+  }
   if (!message.adapting.empty()) {
     put_each(options, to.initAdapting(size_of(message.adapting)), message.adapting);
   }
@@ -421,6 +430,7 @@ void get(Reader from, node::SurveyReply& message, Checks& checks) {
   get_each(from.getSlots(), message.slots, checks);
   get_each(from.getWatches(), message.watches, checks);
   get_each(from.getAdapting(), message.adapting, checks);
+  get_each(from.getBans(), message.bans, checks);
 }
 
 }  // namespace brigade::wire

@@ -269,6 +269,7 @@ struct RecordPut {
   void operator()(const node::KeyRecord& r) { put(options, to.initKey(), r); }
   void operator()(const node::SlotMark& r) { put(options, to.initSlotMark(), r); }
   void operator()(const node::LearnedSlots& r) { put(options, to.initLearnedSlots(), r); }
+  void operator()(const node::BanRecord& r) { put(options, to.initBan(), r); }
 };
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::StateRecord& record) {
@@ -309,6 +310,8 @@ void get(Reader from, node::StateRecord& record, Checks& checks) {
       return get(from.getSlotMark(), record.emplace<node::SlotMark>(), checks);
     case Schema::LEARNED_SLOTS:
       return get(from.getLearnedSlots(), record.emplace<node::LearnedSlots>(), checks);
+    case Schema::BAN:
+      return get(from.getBan(), record.emplace<node::BanRecord>(), checks);
   }
   checks.refuse_unknown("record", from.which());
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/types/restore.h"
+#include "wire/ban_fields.h"
 #include "wire/common_fields.h"
 
 namespace brigade::wire {
@@ -101,6 +102,9 @@ void put(EncodeOptions options, Builder to, const node::Restore& step) {
   put_each(options, to.initBuckets(size_of(step.buckets)), step.buckets);
   put_each(options, to.initIds(size_of(step.ids)), step.ids);
   put_each(options, to.initOverrides(size_of(step.overrides)), step.overrides);
+  if (!step.bans.empty()) {
+    put_each(options, to.initBans(size_of(step.bans)), step.bans);
+  }
 }
 template <class Reader>
 void get(Reader from, node::Restore& step, Checks& checks) {
@@ -111,6 +115,7 @@ void get(Reader from, node::Restore& step, Checks& checks) {
   get_each(from.getBuckets(), step.buckets, checks);
   get_each(from.getIds(), step.ids, checks);
   get_each(from.getOverrides(), step.overrides, checks);
+  get_each(from.getBans(), step.bans, checks);
 }
 
 }  // namespace brigade::wire

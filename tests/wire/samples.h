@@ -68,7 +68,7 @@ constexpr auto last(node::RestoreState::Phase) {
   return node::RestoreState::Phase::kLoading;
 }
 constexpr auto last(node::BackupPosition::Part) {
-  return node::BackupPosition::Part::kIds;
+  return node::BackupPosition::Part::kBans;
 }
 constexpr auto last(raft::ChangeKind) {
   return raft::ChangeKind::kTouch;
@@ -296,6 +296,15 @@ class Sampler {
   void fill(node::UsersReport& value) {
     fill_fields(value);
     value = value.answered ? value : node::UsersReport();
+  }
+  void fill(node::BanAsk& value) {
+    value = {.wait = make<base::Duration>(),
+             .counts = rng_.chance(1, 2),
+             .block = make<base::Duration>()};
+  }
+  void fill(node::BansQuery& value) {
+    fill_fields(value);
+    value = value.most > 0 ? value : node::BansQuery();
   }
   void fill(node::SlotAsk& value) {
     fill_fields(value);

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "api/config/ban_field.h"
 #include "api/config/terms_file.h"
 #include "api/config/window_fields.h"
 #include "api/config/yaml_fields.h"
@@ -131,23 +132,6 @@ Reader::Field adapt(Reader& reader, bucket::AdaptSpec& spec) {
   };
 }
 
-Reader::Field ban(Reader& reader, bucket::BanSpec& spec) {
-  return [&](const YamlNode& node) {
-    if (node.is_nothing()) {
-      return;
-    }
-    const std::size_t before = reader.mistakes().count();
-    reader.map(node, "after: 20",
-               {{"after", reader.count(spec.after, 1, bucket::kBanAfterMax)},
-                {"within", reader.duration(spec.within)},
-                {"for", reader.duration(spec.lasts)}});
-    const bool complete = spec.enabled() && spec.within.count() > 0 && spec.lasts.count() > 0;
-    if (reader.mistakes().count() == before && !complete) {
-      reader.fail(node, "expected three values above 0, as in {after: 20, within: 1m, for: 15m}");
-    }
-  };
-}
-
 // Beside `in_flight`, rate and burst may both be left out.
 void check_complete(Reader& reader, const YamlNode& node, const LimitSpec& spec,
                     std::set<std::string> missing) {
@@ -233,7 +217,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
       {"hold", reader.duration(spec.hold)},
       {"adapt", adapt(reader, spec.adapt)},
-      {"ban", ban(reader, spec.ban)}};
+      {"ban", ban_field(reader, spec.ban)}};
   TermsNodes terms;
   add_terms_fields(terms, fields);
   const bool known = reader.map(node, "name: api", fields);

@@ -29,6 +29,11 @@ std::optional<std::string_view> behind_scheme(std::string_view header, std::stri
   return header;
 }
 
+// Users are given all limits of CL.THROTTLE under one name.
+std::string name_for_access(const std::string& limit) {
+  return limit.starts_with(bucket::kImplicitNames) ? std::string(access::kThrottleLimit) : limit;
+}
+
 // Whether a user may change something; what concerns no limit by name concerns them all.
 struct Authorizer {
   const User& user;
@@ -79,7 +84,15 @@ struct Authorizer {
     return key(one.override_.limit, one.override_.key);
   }
   Answer operator()(const node::DeleteOverride& one) const { return key(one.limit, one.key); }
-  Answer operator()(const node::ResetBucket& one) const { return key(one.limit, one.key); }
+  Answer operator()(const node::ResetBucket& one) const {
+    return key(name_for_access(one.limit), one.key);
+  }
+  // seen_by() filters the reply.
+  Answer operator()(const node::ListBans& list) const {
+    const node::BansQuery& query = list.query;
+    return query.limit.empty() ? access::key_refusal(user, query.key)
+                               : key(name_for_access(query.limit), query.key);
+  }
   Answer operator()(const node::Transfer& one) const { return limit(one.limit); }
   Answer operator()(const node::Drain&) const { return access::all_limits_refusal(user); }
   Answer operator()(const node::Leave&) const { return access::all_limits_refusal(user); }
@@ -209,6 +222,11 @@ node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {
   } else if (auto* overrides = std::get_if<std::vector<node::Override>>(&seen)) {
     std::erase_if(*overrides, [&](const node::Override& one) {
       return !access::matches(user.limits, one.limit) || access::key_refusal(user, one.key);
+    });
+  } else if (auto* list = std::get_if<node::BanList>(&seen)) {
+    std::erase_if(list->bans, [&](const node::BanRecord& ban) {
+      return !access::matches(user.limits, name_for_access(ban.id.limit)) ||
+             (ban.key.empty() ? !user.keys.empty() : !access::matches(user.keys, ban.key));
     });
   } else if (auto* refused = std::get_if<node::RefusedReport>(&seen)) {
     std::erase_if(refused->keys, [&](const node::RefusedKey& one) {

@@ -24,6 +24,7 @@ enum class Route : std::uint8_t {
   kDeleteLimit,
   kBuckets,
   kRefused,
+  kBans,
   kUsage,
   kExplain,
   kOverrides,

@@ -292,8 +292,8 @@ NamedKeys keys_named_by(const node::AdminRequest& request) {
         return NamedKeys{.changed = std::pair(reset.limit, reset.key)};
       },
       [](const base::OneOf<node::GetStatus, node::DeleteLimit, node::DeleteOverride,
-                           node::ListOverrides, node::ListRefused, node::ListUsage, node::Explain,
-                           node::Transfer, node::Drain, node::Leave, node::Remove,
+                           node::ListOverrides, node::ListRefused, node::ListBans, node::ListUsage,
+                           node::Explain, node::Transfer, node::Drain, node::Leave, node::Remove,
                            node::RecoverShard, node::ReadBackup, node::RestoreBackup> auto&) {
         return NamedKeys{};
       }};

@@ -15,6 +15,9 @@ using node::Tokens;
 
 constexpr const char* kThrottleForm =
     "CL.THROTTLE key max_burst>=0 count>0 period_seconds>0 [quantity>=0], whole numbers";
+constexpr const char* kThrottleBanForm =
+    "ERR expected BAN after within_ms for_ms, or BLOCK for_ms, behind the quantity: whole numbers "
+    "from 1, to 1000000 refusals and to 3650 days";
 
 const char* refusal_text(node::Verdict verdict) {
   switch (verdict) {
@@ -58,11 +61,38 @@ base::Duration time_for(Tokens amount, std::int64_t count, std::int64_t period_s
       static_cast<std::int64_t>(std::min<base::Wide>(ns, base::Duration::max().count())));
 }
 
+bool to_ban_time(std::string_view text, base::Duration& out) {
+  std::int64_t ms = 0;
+  const bool fine =
+      to_integer(text, ms) && ms > 0 && ms <= bucket::kBanTimeMax / base::milliseconds(1);
+  out = base::milliseconds(fine ? ms : 0);
+  return fine;
+}
+
+// Reads what follows the quantity of CL.THROTTLE.
+bool read_ban_option(std::span<const std::string_view> words, node::ThrottleRequest& request) {
+  if (same(words[0], "BLOCK")) {
+    return words.size() == 2 && to_ban_time(words[1], request.block);
+  }
+  std::int64_t after = 0;
+  if (words.size() != 4 || !to_integer(words[1], after) || after < 1 ||
+      after > bucket::kBanAfterMax) {
+    return false;
+  }
+  request.ban.after = static_cast<std::uint32_t>(after);
+  return to_ban_time(words[2], request.ban.within) && to_ban_time(words[3], request.ban.lasts);
+}
+
 }  // namespace
 
 void RedisSession::throttle() {
   node::ThrottleRequest request;
-  if (args_.size() != 5 && args_.size() != 6) {
+  if (args_.size() > 6 && (same(args_[6], "BAN") || same(args_[6], "BLOCK"))) {
+    if (!read_ban_option(std::span(args_).subspan(6), request)) {
+      add_error(kThrottleBanForm);
+      return;
+    }
+  } else if (args_.size() != 5 && args_.size() != 6) {
     add_error(std::string("ERR wrong number of arguments: expected ") + kThrottleForm);
     return;
   }
@@ -161,12 +191,21 @@ void RedisSession::reply_settle(const node::SettleReply& settled) {
 }
 
 void RedisSession::reply_throttle(const node::Decision& decision, const Refill& refill) {
+  if (decision.verdict == node::Verdict::kBadRequest) {
+    add_error(
+        "ERR BAN and BLOCK need cluster version 9, and a member runs an older program: see "
+        "`brigade members`");
+    return;
+  }
   if (const char* refusal = refusal_text(decision.verdict)) {
     add_error(refusal);
     return;
   }
   // From the client's own numbers, which may be no whole nano-tokens a second.
-  const auto full = time_for(decision.burst - decision.remaining, refill.count, refill.period_s);
+  auto full = time_for(decision.burst - decision.remaining, refill.count, refill.period_s);
+  if (decision.reason == node::Reason::kBanned) {
+    full = std::max(full, decision.retry_after);
+  }
   add_numbers({decision.admitted() ? 0 : 1, decision.burst.floor(),
                std::max<std::int64_t>(0, decision.remaining.floor()),
                decision.refused() ? wait_seconds(decision.retry_after) : -1, seconds_up(full)});

@@ -46,7 +46,7 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
     text.remove_prefix(kCursorDigits);
   }
   const auto [restore, shard, part, high, low] = numbers;
-  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kIds)) {
+  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kBans)) {
     return std::nullopt;
   }
   return BackupCursor{.restore = restore,
@@ -65,7 +65,8 @@ std::optional<BackupCursor> cursor_after(BackupCursor cursor, const BackupReply&
   } else if (cursor.shard.value() + 1 < shards) {
     cursor.shard = ShardId(cursor.shard.value() + 1);
     cursor.position = {.part = part};
-  } else if (part != BackupPart::kIds) {
+  } else if (part <
+             (reply.page.version >= kCustomersVersion ? BackupPart::kBans : BackupPart::kIds)) {
     cursor.shard = ShardId(0);
     cursor.position = {.part = static_cast<BackupPart>(static_cast<int>(part) + 1)};
   } else {

@@ -94,6 +94,10 @@ class LoadSteps {
       step(shard).buckets.emplace_back(without_keys).buckets.keys = std::move(keys);
     }
   }
+  void add(const BanRecord& ban) {
+    step(ShardMap::home_of(ShardMap::placement(ban.id.limit), ban.id.key, shards_))
+        .bans.push_back(ban);
+  }
   // An id does not tell its key, so every shard that may have the key remembers it.
   void add(const SavedId& id) {
     for (const ShardId shard : heirs_) {
@@ -144,6 +148,7 @@ void bring_forward(BackupPage& page, std::int64_t wall_ms, Drift drift) {
   for (SavedBuckets& saved : page.buckets) {
     refill_saved(saved, elapsed, pass_windows(saved, page.taken_ms, wall_ms));
   }
+  std::erase_if(page.bans, [&](const BanRecord& ban) { return ban.ends_ms <= wall_ms; });
   std::erase_if(page.ids,
                 [&](const SavedId& id) { return id.age + elapsed > RequestIds::kWindow; });
 }
@@ -161,6 +166,7 @@ std::map<ShardId, Configure> load_steps(const BackupPage& page, std::uint64_t re
   add_all(page.keys);
   add_all(page.buckets);
   add_all(page.ids);
+  add_all(page.bans);
   return steps.take();
 }
 

@@ -1,5 +1,7 @@
 #include "node/admin/survey_responder.h"
 
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string_view>
@@ -21,6 +23,13 @@ std::vector<SlotsStatus> slots_of(const Replicas& replicas) {
     all.push_back(std::move(status));
   }
   return all;
+}
+
+void keep_first_bans(std::vector<BanRecord>& bans, std::size_t most) {
+  const auto key_of = [](const BanRecord& ban) { return ban.id.key; };
+  std::ranges::sort(bans, {}, key_of);
+  bans.erase(std::ranges::unique(bans, {}, key_of).begin(), bans.end());
+  bans.resize(std::min({bans.size(), most, std::size_t{BansQuery::kMost}}));
 }
 
 void SurveyResponder::report_limits(const SurveyRequest& request, Instant now,
@@ -90,6 +99,8 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
   for (const auto& [shard, replica] : replicas_) {
     answer.replicas.push_back(replica->report(now));
     if (replica->serves()) {
+      std::ranges::move(replica->store().bans().select(request.bans),
+                        std::back_inserter(answer.bans));
       for (const auto& [name, value] : replica->store().overrides()) {
         answer.overrides.push_back(value);
       }
@@ -98,6 +109,7 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
       }
     }
   }
+  keep_first_bans(answer.bans, request.bans.most);
   return answer;
 }
 

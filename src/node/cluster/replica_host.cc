@@ -113,6 +113,7 @@ Replica* ReplicaHost::find(ShardId shard) const {
 void ReplicaHost::retire(ShardId shard) {
   if (const auto replica = replicas_.extract(shard)) {
     decided_ += replica.mapped()->decided();
+    ban_totals_ += replica.mapped()->ban_totals();
   }
 }
 
@@ -120,6 +121,14 @@ std::uint64_t ReplicaHost::decided() const {
   return std::accumulate(
       replicas_.begin(), replicas_.end(), decided_,
       [](std::uint64_t sum, const auto& one) { return sum + one.second->decided(); });
+}
+
+BanTotals ReplicaHost::ban_totals() const {
+  BanTotals totals = ban_totals_;
+  for (const auto& [shard, replica] : replicas_) {
+    totals += replica->ban_totals();
+  }
+  return totals;
 }
 
 void ReplicaHost::end(ShardId shard) {

@@ -62,6 +62,7 @@ class ReplicaHost {
 
   // Requests decided here as a shard's leader, for this node and for others, since it began.
   [[nodiscard]] std::uint64_t decided() const;
+  [[nodiscard]] BanTotals ban_totals() const;
 
   // What placement may do with this node.
   [[nodiscard]] Eligibility eligibility(const MemberInfo& peer, Instant now) const;
@@ -85,6 +86,7 @@ class ReplicaHost {
   std::map<ShardId, ReplicaSlot> slots_;  // of replicas here, and of removed ones
   std::vector<GroupWrite> slot_writes_;
   std::uint64_t decided_ = 0;                 // by replicas that are here no more
+  BanTotals ban_totals_;                      // likewise
   std::map<NodeId, TimePoint> missed_since_;  // with replicas, but not live; slow line
   TimePoint next_placement_{};
   TimePoint next_balance_{};

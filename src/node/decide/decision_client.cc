@@ -138,8 +138,12 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                             .cost = request.cost,
                             .priority = request.priority,
                             .peek = true};
-  const Question question{.spec = spec, .keys = served.keys, .request = look};
-  if (Decision decision; decide_as_owner(question, now, decision)) {
+  static constexpr BanAsk kCounts{.counts = true};
+  const Question question{.spec = spec,
+                          .keys = served.keys,
+                          .request = look,
+                          .ban = spec.ban.enabled() && !request.peek ? &kCounts : nullptr};
+  if (Decision decision; question.ban == nullptr && decide_as_owner(question, now, decision)) {
     return decision;
   }
   return begin_part(question, part, now);
@@ -194,7 +198,7 @@ DecisionTerms DecisionClient::terms_of(const Question& question) {
 // ---- decided here ----
 
 bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out) {
-  const auto& [spec, keys, request, implicit, never, patience] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
   if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_slots()) {
     return false;
   }
@@ -235,7 +239,7 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
 }
 
 bool DecisionClient::decide_from_leases(const Question& question, Instant now, Decision& out) {
-  const auto& [spec, keys, request, implicit, never, patience] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
   // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
   // may come back to a bucket must have been taken from it.
   if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_windows() || spec.has_slots() ||
@@ -257,6 +261,7 @@ bool DecisionClient::decide_from_leases(const Question& question, Instant now, D
   const bool blocked = decided->retry_after == Duration::max();
   out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
   out.source = decided->taken ? Source::kBorrowed : Source::kHome;
+  out.reason = decided->banned ? Reason::kBanned : Reason::kNone;
   out.remaining = decided->remaining;
   out.retry_after = blocked || decided->taken
                         ? Duration::zero()
@@ -284,7 +289,7 @@ void DecisionClient::run_keys(Instant now) {
 // ---- asked of leaders ----
 
 PendingDecision DecisionClient::pending_for(const Question& question, Instant now) {
-  const auto& [spec, keys, request, implicit, never, patience] = question;
+  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
   const KeyHash key = keys.hash(request.key);
   PendingDecision pending{.request = {.ledger = {.limit = spec.name, .key = key},
                                       .cost = request.cost,
@@ -302,7 +307,8 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .terms = terms_of(question)};
   pending.request.shard = keys.home(key, node_.config.shards);
   pending.request.seed_generation = node_.config.seed_generation;
-  if (spec.needs_key_text()) {
+  pending.request.ban = ban != nullptr ? *ban : BanAsk();
+  if (spec.needs_key_text() || ban != nullptr) {
     pending.request.key_text = request.key.substr(0, bucket::kKeyMax);
   }
   if (request.wait > Duration::zero()) {
@@ -365,6 +371,7 @@ void DecisionClient::ask(PendingDecision& pending, Instant now) {
   ++pending.unanswered;
   pending.request.slot.waited = now.slow - pending.begun;
   pending.request.slot.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
+  pending.request.ban.wait = pending.request.slot.wait;
   ask_at(pending, now.slow + kAskAgain);
   node_.outbox.send_to_leader(pending.request.shard, pending.request);
 }
@@ -417,7 +424,9 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
                  .cost = pending.request.cost,
                  // What a class never gets, others may.
                  .never = decision.verdict == Verdict::kNever && !pending.terms.never &&
-                          pending.terms.reserved == 0});
+                          pending.terms.reserved == 0,
+                 .banned_for = reply.banned_for,
+                 .retry_after = pending.terms.reserved == 0 ? reply.retry_after : Duration::max()});
   }
   const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
                        reply.retry_after <= pending.wait_until - now.slow;

@@ -90,9 +90,12 @@ class DecisionClient {
     const ThrottleLimit* implicit = nullptr;  // no declared limit but CL.THROTTLE's
     bool never = false;  // the cost is above the burst: only what is left is asked for
     Duration patience = kPendingPatience;
+    const BanAsk* ban = nullptr;  // of a peek that must reach the leader as a message
   };
 
   [[nodiscard]] static DecisionTerms terms_of(const Question& question);
+  // CL.THROTTLE with BAN or BLOCK.
+  bool throttle_with_ban(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
   // What was used above a reservation.
   void charge(const ReservationClient::Overdraft& used, Instant now);
   // Decides here. False: the leader was asked.

@@ -70,7 +70,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
     out.overdraft = reply.overdraft;
   }
   out.retry_after = reply.verdict == Verdict::kTooManyKeys ? kRoomForKeys : wait;
-  if (terms.calendar.window != bucket::Window::kNone && wait > Duration::zero() &&
+  if (terms.calendar.window != bucket::Window::kNone && wait > reply.banned_for &&
       reply.slots.allowed == 0) {
     out.window_left = wait;  // the owner's calendar counts, not this node's
   }

@@ -13,6 +13,7 @@ namespace {
   spec.name = std::string(bucket::kImplicitNames) + std::to_string(request.max_burst) + "/" +
               std::to_string(request.count) + "/" + std::to_string(request.period_s);
   spec.per_key = true;
+  spec.ban = request.ban;
   spec.burst = Tokens::whole(request.max_burst + 1);
   spec.set_rate(
       {.amount = Tokens::whole(request.count), .period = base::seconds(request.period_s)});
@@ -23,13 +24,15 @@ namespace {
 }  // namespace
 
 std::size_t ThrottleLimits::Hash::operator()(const Terms& terms) const {
-  const std::string_view bytes(reinterpret_cast<const char*>(&terms), sizeof(terms));
-  return base::hash_key(bytes, 0).low;
+  const std::string_view bytes(reinterpret_cast<const char*>(&terms), offsetof(Terms, ban));
+  return base::hash_key(bytes, 0).low ^ static_cast<std::size_t>(terms.ban.lasts.count());
 }
 
 const ThrottleLimit& ThrottleLimits::of(const ThrottleRequest& request) {
-  const Terms terms{
-      .max_burst = request.max_burst, .count = request.count, .period_s = request.period_s};
+  const Terms terms{.max_burst = request.max_burst,
+                    .count = request.count,
+                    .period_s = request.period_s,
+                    .ban = request.ban};
   if (const auto found = known_.find(terms); found != known_.end()) {
     return found->second;
   }

@@ -37,6 +37,7 @@ class ThrottleLimits {
     std::int64_t max_burst = 0;
     std::int64_t count = 0;
     std::int64_t period_s = 0;
+    bucket::BanSpec ban;
     friend bool operator==(const Terms&, const Terms&) = default;
   };
   struct Hash {

@@ -36,6 +36,7 @@ struct LeaderCounters {
   std::uint64_t next_ticket = 1;  // of proposals and read rounds
   std::uint64_t decided = 0;      // requests, for this node and for others
   SlotTotalsByLimit slots;
+  BanTotals bans;
 };
 
 // All references outlive the leader.

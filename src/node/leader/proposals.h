@@ -23,6 +23,7 @@ struct Proposal {
   bool rotation = false;  // a Handover or its cancellation
   bool ahead = false;     // the prepaid buckets'
   bool marks = false;     // of slots
+  bool bans = false;
 };
 
 class Proposals {

@@ -63,6 +63,9 @@ class PageReader {
       case BackupPosition::Part::kIds:
         store_.request_ids().walk(from.key, [&](const StrictIdRecord& id) { return add_id(id); });
         break;
+      case BackupPosition::Part::kBans:
+        read_bans(from.key);
+        break;
     }
     return std::move(reply_);
   }
@@ -275,6 +278,17 @@ class PageReader {
       if (made.reserved > Tokens{}) {
         add_id({.id = made.id, .applied = made.since, .remaining = made.remaining});
       }
+    }
+  }
+
+  void read_bans(const KeyHash& from) {
+    const BanTable::ByKey& all = store_.bans().all();
+    for (auto ban = all.lower_bound(from); ban != all.end(); ++ban) {
+      if (full()) {
+        return stop_at({}, ban->first);
+      }
+      reply_.page.bans.push_back(ban->second);
+      used_ += kIdCost + ban->second.key.size() / kBytesPerCost;
     }
   }
 

@@ -39,7 +39,8 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
                        .drift = context.rules.drift,
                        .bug = context.rules.bug},
              now),
-      slots_(context_, owned_, handover, now),
+      bans_(context_, handover, now),
+      slots_(context_, owned_, bans_, handover, now),
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
       held_(std::move(held)) {
@@ -77,6 +78,8 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
     returned->stamp = stamp;
   } else if (auto* remove = std::get_if<RemoveNode>(&command)) {
     remove->stamp = stamp;
+  } else if (auto* bans = std::get_if<ChangeBans>(&command)) {
+    *bans = {.lifted = std::move(bans->lifted)};  // only a leader begins bans
   } else if (!std::holds_alternative<SetOverride>(command) &&
              !std::holds_alternative<ClearOverride>(command)) {
     COVERED("a command that only a leader may issue is refused");
@@ -91,7 +94,8 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
 }
 
 void ShardLeader::on(NodeId from, const LeaseRequest& request, Instant now) {
-  if (!rotating() && owned_.in_authority(now) && decides_keys_of(request.seed_generation)) {
+  if (!rotating() && owned_.in_authority(now) && decides_keys_of(request.seed_generation) &&
+      !bans_.watches(request.ledger, request.implicit.get(), now)) {
     context_.work.sends.push_back(
         {.to = from, .message = owned_.lend(from, request, now), .expires = owned_.until()});
   }
@@ -114,6 +118,7 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   bool taken = false;
   if (!rotating()) {
     const ConfigRecord* config = context_.store.policy_of(request.ledger.limit, request.ledger.key);
+    bans_.screen(held.request, config, now);
     switch (kind_of(config)) {
       case bucket::LimitKind::kStrict:
         taken = decide_strict(from, request, config->spec, now);
@@ -157,8 +162,9 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
   if (slots_.decides(request)) {
     return slots_.decide(from, request, now);
   }
-  const auto reply = owned_.decide(request, now);
+  auto reply = owned_.decide(request, now);
   if (reply) {
+    bans_.review(request, *reply, now);
     ++context_.counters.decided;
     send(from, *reply, owned_.until());
   }
@@ -310,7 +316,8 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   if (change != nullptr || changes_pin(command)) {
     slots_.follow_limits(now);
   }
-  answer(ours, outcome);
+  bans_.applied(command, ours.bans);
+  answer(ours, outcome, now);
   if (ours.rotation) {
     take_step(hands_over ? rotation_.handover_applied(now) : Rotation::Step::kResume, now);
   }
@@ -350,6 +357,9 @@ void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
 void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   answer_not_here(proposal, unknown);
   end(proposal);
+  if (proposal.bans) {
+    bans_.refused();
+  }
   if (proposal.marks) {
     slots_.refused();
   }
@@ -359,7 +369,7 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   }
 }
 
-void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome) {
+void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Instant now) {
   if (proposal.submitted) {
     send(proposal.submitted->node,
          ProposeReply{.ticket = proposal.submitted->ticket, .outcome = outcome});
@@ -370,7 +380,11 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome) {
       send(proposal.takes[i].node, not_here<DecisionReply>(proposal.takes[i].ticket, false));
       continue;
     }
-    send(proposal.takes[i].node, StrictBatches::reply_to(proposal.takes[i].ticket, one));
+    DecisionReply reply = StrictBatches::reply_to(proposal.takes[i].ticket, one);
+    if (proposal.takes[i].watched) {
+      bans_.review(*proposal.takes[i].watched, reply, now);
+    }
+    send(proposal.takes[i].node, reply);
     ++context_.counters.decided;
   }
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
@@ -401,6 +415,7 @@ void ShardLeader::run(Instant now) {
     }
     flush_strict(now);
     run_slots(now);
+    flush_bans(now);
     begin_read(now);
   }
   flush_changes(now);
@@ -473,7 +488,8 @@ void ShardLeader::flush_changes(Instant now) {
     auto [origin, change] = std::move(changes_.front());
     changes_.pop_front();
     if (auto mistake = context_.store.mistake_in(change)) {
-      answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)});
+      answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)},
+             now);
       continue;
     }
     list_cleared_limits(context_.store.limits(), context_.store.meta().restore, change);
@@ -523,6 +539,7 @@ void ShardLeader::take_step(Rotation::Step step, Instant now) {
       Handover handover = sessions_.hand_over(now.slow);
       owned_.hand_over(handover, now);
       slots_.hand_over(handover, now);
+      bans_.hand_over(handover, now);
       propose(std::move(handover), {.rotation = true}, now);
       break;
     }
@@ -544,6 +561,7 @@ base::TimePoint ShardLeader::next_deadline(Instant now) const {
   }
   base::TimePoint next = std::min(
       {sessions_.next_deadline(), slots_.next_deadline(now),
+       owned_.change_under_way() ? base::kNever : bans_.next_deadline(),
        owned_.has_entries_under_way() ? base::kNever : rotation_.due(),
        rounds_.next_deadline({.owners = owned_.wanted(now), .sessions = sessions_.wants_round()})});
   if (now.slow < rotation_.due()) {

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/leader/ban_gate.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
@@ -65,6 +66,9 @@ class ShardLeader {
   // Decides at once, for a client of this node. Returns nothing if the request must wait, and has
   // to be sent like another node's. Requires: owned().in_authority(now).
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
+    if (bans_.may_concern(take) && !restoring()) [[unlikely]] {
+      return decide_beside_bans(take, now);
+    }
     auto reply = restoring() ? std::nullopt : owned_.decide(take, now);
     context_.counters.decided += reply ? 1 : 0;
     return reply;
@@ -97,6 +101,7 @@ class ShardLeader {
   void expire_overrides(std::int64_t wall_ms);
   void follow_calendar(const WallClock& clock, Instant now) {
     owned_.ahead().windows().follow(clock, now);
+    bans_.follow_clock(clock);
   }
   // The node's memory has room for so many more keys.
   void make_room(std::size_t more_keys) { owned_.make_room(more_keys); }
@@ -131,6 +136,7 @@ class ShardLeader {
     return !restoring() && (seed_generation >= context_.store.meta().seed.generation ||
                             context_.rules.bug == Bug::kOldSeedDecided);
   }
+  std::optional<DecisionReply> decide_beside_bans(const KeyRequest& take, Instant now);
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   // These return false if the request must wait in held_.
   bool decide_owned(NodeId from, HeldRequest& held, Instant now);
@@ -143,11 +149,12 @@ class ShardLeader {
   void refuse_held();
 
   void propose(Command command, Proposal proposal, Instant now);
-  void answer(const Proposal& proposal, const Outcome& outcome);
+  void answer(const Proposal& proposal, const Outcome& outcome, Instant now);
   void answer_not_here(const Proposal& proposal, bool unknown);
   // The next one of its kind may follow.
   void end(const Proposal& proposal);
   void flush_strict(Instant now);
+  void flush_bans(Instant now);
   void flush_changes(Instant now);
   void flush_ahead(Instant now);
   void run_slots(Instant now);
@@ -167,6 +174,7 @@ class ShardLeader {
   LeaderContext context_;
   SessionServer sessions_;
   OwnedBuckets owned_;
+  BanGate bans_;
   SlotServer slots_;
   StrictBatches strict_;
   Rotation rotation_;

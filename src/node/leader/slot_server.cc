@@ -18,10 +18,11 @@ SlotOwner& taken_over(SlotOwner& owner, const Handover* handover, Instant now) {
 
 }  // namespace
 
-SlotServer::SlotServer(const LeaderContext& context, OwnedBuckets& buckets,
+SlotServer::SlotServer(const LeaderContext& context, OwnedBuckets& buckets, BanGate& bans,
                        const Handover* handover, Instant now)
     : context_(context),
       buckets_(buckets),
+      bans_(bans),
       term_(context.core.term().value()),
       owner_(context.store, context.counters.slots, context.rules.drift, context.rules.bug),
       recovery_(taken_over(owner_, handover, now), context.shard, term_, context.rules.bug) {}
@@ -38,7 +39,9 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
   }
   if (!request.peek && ended_.contains(request.id)) {
     COVERED("a late copy of a request takes no slot");
-    refuse({.from = from, .request = request}, Verdict::kRefused, now);
+    SlotRequest late{.from = from, .request = request};
+    late.request.ban = {};  // no client hears this refusal
+    refuse(late, Verdict::kRefused, now);
     return true;
   }
   const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger);
@@ -52,7 +55,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     return true;
   }
   owner_.dequeue(*pool, request.id);
-  const std::optional<DecisionReply> tokens =
+  std::optional<DecisionReply> tokens =
       spec.has_only_slots() ? DecisionReply{.ticket = request.ticket, .verdict = Verdict::kAdmitted}
                             : buckets_.decide(request, now);
   if (!tokens) {
@@ -62,6 +65,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
   if (tokens->verdict == Verdict::kAdmitted && !request.peek) {
     admit(from, request, *tokens, *pool, now);
   } else {
+    bans_.review(request, *tokens, now);
     send(from, *tokens, pool);
   }
   return true;
@@ -109,6 +113,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
     reply.remaining = buckets_.level(ledger, now);
   }
   ++context_.counters.decided;
+  bans_.review(asked.request, reply, now);
   send(asked.from, reply, pool);
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/leader/ban_gate.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
 #include "node/leader/slot_recovery.h"
@@ -18,9 +19,9 @@ namespace brigade::node {
 
 class SlotServer {
  public:
-  // `context` and `buckets` must outlive this.
-  SlotServer(const LeaderContext& context, OwnedBuckets& buckets, const Handover* handover,
-             Instant now);
+  // `context`, `buckets` and `bans` must outlive this.
+  SlotServer(const LeaderContext& context, OwnedBuckets& buckets, BanGate& bans,
+             const Handover* handover, Instant now);
 
   // Whether the request is for this class, and not for the buckets alone.
   [[nodiscard]] bool decides(const DecisionRequest& request) const {
@@ -79,6 +80,7 @@ class SlotServer {
 
   const LeaderContext& context_;
   OwnedBuckets& buckets_;
+  BanGate& bans_;
   std::uint64_t term_;
   SlotOwner owner_;
   SlotRecovery recovery_;

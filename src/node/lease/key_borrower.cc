@@ -16,12 +16,13 @@ constexpr Duration kReturnBefore = base::milliseconds(25);
 // Leases that end so soon do not count when there is to be enough.
 constexpr Duration kRenewBefore = base::milliseconds(60);
 
-bool may_be_leased(const bucket::LimitSpec& spec) {
-  return spec.per_key && spec.lend.enabled && !spec.charges &&
-         bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
-}
-
 }  // namespace
+
+bool KeyBorrower::may_be_leased(const bucket::LimitSpec& spec) const {
+  return spec.per_key && spec.lend.enabled && !spec.charges &&
+         bucket::kind_of(spec) == bucket::LimitKind::kInMemory &&
+         (!spec.ban.enabled() || bug_ == Bug::kBannedKeyLent);
+}
 
 // ---- decisions ----
 
@@ -44,6 +45,12 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   key.unit = cost;
   key.used = now.slow;
   key.held.expire(now.fast);
+  if (key.ban && now.fast < key.ban->believed_until) [[unlikely]] {
+    return cost == key.ban->cost && demand.may_be_refused
+               ? std::optional(Decided{
+                     .retry_after = key.ban->retry_at - now.fast, .own = key.own, .banned = true})
+               : std::nullopt;
+  }
   const Tokens has = key.held.available(0);
   if (key.leased && is_little(key, has - cost)) {
     look_again(std::max(now.slow, key.ask_again));
@@ -56,7 +63,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   const base::Rate rate = key.own.size > Tokens{} ? key.own.rate : demand.spec.rate;
   const Duration ago = now.fast - std::max(key.level_at, now.fast - kBelieved);
   const Tokens most = has + key.level + rate.over(ago);
-  if (ago >= kBelieved || !demand.may_be_refused) {
+  if (ago >= kBelieved || !demand.may_be_refused || demand.spec.ban.enabled()) {
     return std::nullopt;
   }
   if (key.never && cost >= *key.never) {
@@ -80,6 +87,16 @@ void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
   known.level_at = word.asked;
   known.level_took = word.took;
   known.own = word.own;
+  known.ban.reset();
+  if (word.banned_for > Duration::zero()) {
+    known.level_at = TimePoint::min();  // a banned key is told a level of zero
+    if (word.retry_after < bucket::kBanTimeMax * 2) {
+      known.ban = {.believed_until = word.asked + std::min(word.banned_for, kBelieved),
+                   .cost = word.cost,
+                   .retry_at = word.asked + word.took + word.retry_after};
+    }
+    return;
+  }
   if (word.never) {
     known.never = std::min(known.never.value_or(word.cost), word.cost);
   } else if (known.never && word.cost >= *known.never) {
@@ -90,12 +107,14 @@ void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
 void KeyBorrower::doubt(const KeyHash& key) {
   if (const auto found = keys_.find(key); found != keys_.end()) {
     found->second.level_at = TimePoint::min();
+    found->second.ban.reset();
   }
 }
 
 void KeyBorrower::doubt_all() {
   for (auto& [hash, key] : keys_) {
     key.level_at = TimePoint::min();
+    key.ban.reset();
   }
 }
 

@@ -8,7 +8,8 @@
 //
 // The leader's answers tell a key's level. It can have risen by minting only, so a cost above that
 // is refused here. What else raises a level is rare (a refund, a returned lease): no level is
-// believed for longer than kBelieved.
+// believed for longer than kBelieved. The same holds for a ban. A key of a limit with `ban` is not
+// leased, and is refused here only while it is banned: its leader counts all other refusals.
 //
 // Threads: single-threaded (owner: node). Limits: kMost keys; requests for others go to their
 // leader, one by one. Time: whoever takes reads the clock again before the admission leaves
@@ -66,6 +67,7 @@ class KeyBorrower {
     Duration retry_after{0};               // until the key can have so much
     TimePoint valid_until = base::kNever;  // of what was taken, fast line
     BucketTerms own;  // of a key with terms of its own; a size of 0: it has none
+    bool banned = false;
   };
   // Nothing: the key's leader must be asked.
   std::optional<Decided> decide(const KeyDemand& demand, Instant now);
@@ -78,6 +80,8 @@ class KeyBorrower {
     BucketTerms own;   // as in Decided
     Tokens cost;
     bool never = false;  // the key can never have so much
+    Duration banned_for{0};
+    Duration retry_after{0};  // with `banned_for`: for this cost, whatever its class
   };
   void heard(const KeyHash& key, const OwnerReport& word);
   // Tokens may have come back to this key, or to any: their limits changed.
@@ -101,6 +105,12 @@ class KeyBorrower {
   void check_invariants() const;
 
  private:
+  // Times are on the fast line.
+  struct KnownBan {
+    TimePoint believed_until;
+    Tokens cost;
+    TimePoint retry_at;  // for that cost
+  };
   struct Key {
     LedgerId id;
     ShardId shard;
@@ -112,8 +122,9 @@ class KeyBorrower {
     Duration level_took{0};                 // the leader had that level at most this much later
     BucketTerms own;                        // at its leader
     std::optional<Tokens> never;            // the least cost that it refused for good
-    NodeId giver;                           // of the latest lease
-    std::uint64_t asked = 0;                // the request that is not answered yet; zero: none
+    std::optional<KnownBan> ban;
+    NodeId giver;             // of the latest lease
+    std::uint64_t asked = 0;  // the request that is not answered yet; zero: none
     Instant asked_at;
     TimePoint ask_again;  // slow line: not before
     Duration pause = kPauseMin;
@@ -126,6 +137,7 @@ class KeyBorrower {
   using Keys = std::unordered_map<KeyHash, Key, base::KeyHashed>;
 
   std::optional<Decided> decide(Key& key, const KeyDemand& demand, Instant now);
+  [[nodiscard]] bool may_be_leased(const bucket::LimitSpec& spec) const;
   void add(const KeyDemand& demand, Instant now);
   // False when nothing is left to do for the key.
   bool step(Key& key, Instant now, std::vector<Request>& requests, std::vector<Send>& returns);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <utility>
 
 #include "node/types/messages.h"
@@ -12,6 +13,8 @@ namespace brigade::node {
 struct Requester {
   NodeId node;
   Ticket ticket = 0;
+  // Of a strict limit with `ban`: the request, for the review of its reply. Else null.
+  std::shared_ptr<const DecisionRequest> watched = {};
   friend bool operator==(const Requester&, const Requester&) = default;
 };
 

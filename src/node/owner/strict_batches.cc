@@ -34,15 +34,19 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
-  takes_.emplace_back(Requester{.node = from, .ticket = request.ticket},
-                      StrictTake{.ledger = request.ledger,
-                                 .id = id_in_store(request, store),
-                                 .cost = request.cost,
-                                 .floor = floor,
-                                 .peek = request.peek,
-                                 .reserve = request.reserve,
-                                 .holder = request.ticket,
-                                 .charge = request.charge});
+  const bool watched = request.ban.finding != BanAsk::Finding::kUnconcerned;
+  takes_.emplace_back(
+      Requester{.node = from,
+                .ticket = request.ticket,
+                .watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr},
+      StrictTake{.ledger = request.ledger,
+                 .id = id_in_store(request, store),
+                 .cost = request.cost,
+                 .floor = floor,
+                 .peek = request.peek,
+                 .reserve = request.reserve,
+                 .holder = request.ticket,
+                 .charge = request.charge});
 }
 
 void StrictBatches::settle(NodeId from, const SettlementRequest& request, const TokenStore& store) {

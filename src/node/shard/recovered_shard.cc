@@ -64,6 +64,7 @@ void keep(const StateRecord& record, const TokenStore& store, Version begin,
   } else if (std::holds_alternative<SetOverride>(record) ||
              std::holds_alternative<KeyRecord>(record) ||
              std::holds_alternative<SlotMark>(record) ||
+             std::holds_alternative<BanRecord>(record) ||
              std::holds_alternative<StrictIdRecord>(record)) {
     kept.push_back(record);
   }

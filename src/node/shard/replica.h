@@ -62,6 +62,7 @@ class Replica {
   [[nodiscard]] ShardLeader* leading() { return leader_ ? &*leader_ : nullptr; }
   // Requests decided as this shard's leader, for this node and for others.
   [[nodiscard]] std::uint64_t decided() const { return counters_.decided; }
+  [[nodiscard]] const BanTotals& ban_totals() const { return counters_.bans; }
   // This node drains: leadership goes to another voter that is fit for it and up to date, as soon
   // as there is one; until then this replica goes on leading. Where the process ends and no voter
   // is fit, its Handover is for whoever leads next, perhaps this replica when it is back.

@@ -49,9 +49,9 @@ Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
 }
 
 std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
-  for (PendingWrites* part :
-       {&catalog_.writes(), &sessions_.writes(), &ledgers_.writes(), &strict_.writes(),
-        &overrides_.writes(), &nodes_.writes(), &slot_marks_.writes(), &learned_.writes()}) {
+  for (PendingWrites* part : {&catalog_.writes(), &sessions_.writes(), &ledgers_.writes(),
+                              &strict_.writes(), &overrides_.writes(), &nodes_.writes(),
+                              &slot_marks_.writes(), &learned_.writes(), &bans_.writes()}) {
     writes_.take_from(*part);
   }
   std::vector<RecordWrite> taken = writes_.take(codec);
@@ -128,15 +128,21 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   if (auto mistake = mistake_in(command)) {
     return {.applied = Applied::kRefused, .reason = *std::move(mistake)};
   }
+  const bool lifted = lift_bans_reset_by(command);
   LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_);
   Outcome outcome = transitions.apply(index, command);
+  if (lifted && command.keys.size() == 1) {
+    outcome = {.version = meta_.config_version};  // also if the key has no bucket to refill
+  }
   if (command.restore) {
+    restore_bans(*command.restore);
     // Keys that the transitions refuse are skipped: their limit was declared during the backup.
     const Applied applied = apply_restore(
         index, *command.restore, {meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_});
     outcome = {.applied = applied, .version = meta_.config_version};
   }
   learned_.follow(catalog_);
+  bans_.follow(catalog_);
   sweep(SweepPace::full(meta_.version >= kManyLimitsVersion
                             ? command.limits.size() + transitions.deleted()
                             : buckets_.limits()));
@@ -207,6 +213,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const StrictBatch& command) {
 // ahead for nothing comes back whoever that is: its leader spends nothing of it from here on.
 Outcome TokenStore::apply_one(std::uint64_t, const Handover& command) {
   advance(command.stamp);
+  begin_bans(command.bans);
   buckets_.put_back(command.credits, meta_.stamp);
   return {};
 }

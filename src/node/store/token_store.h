@@ -1,6 +1,7 @@
 // The replicated state machine of one shard. It dispatches each command to the parts that own the
 // state: LimitCatalog, SessionTable, ShareLedgers, LoggedBuckets, StrictLimits, OverrideTable,
-// SlotMarks and NodeTable. No part keeps a reference to another, so a store can be copied.
+// SlotMarks, BanTable and NodeTable. No part keeps a reference to another, so a store can be
+// copied.
 //
 // Applying a command is deterministic and total: whatever is in the log, every replica ends alike,
 // and a command that would break an invariant is refused at apply, whoever sent it (protocol 3.1).
@@ -14,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/store/ban_table.h"
 #include "node/store/learned_limits.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
@@ -79,6 +81,7 @@ class TokenStore {
   [[nodiscard]] const Reservations& reservations() const { return strict_.reservations(); }
   [[nodiscard]] const SlotMarks::ByHolder& slot_marks() const { return slot_marks_.all(); }
   [[nodiscard]] const LearnedLimits::ByLimit& learned_limits() const { return learned_.all(); }
+  [[nodiscard]] const BanTable& bans() const { return bans_; }
 
   // ---- nodes ----
   // A replica with this id was placed: the ids up to it are used up.
@@ -137,6 +140,7 @@ class TokenStore {
   Outcome apply_one(std::uint64_t index, const SpendAhead& command);
   Outcome apply_one(std::uint64_t index, const RaiseVersion& command);
   Outcome apply_one(std::uint64_t index, const MarkSlots& command);
+  Outcome apply_one(std::uint64_t index, const ChangeBans& command);
   // The replica sees to these: they change nothing.
   static Outcome apply_one(std::uint64_t, const CancelHandover&) { return {}; }
   static Outcome apply_one(std::uint64_t, const CheckState&) { return {}; }
@@ -148,6 +152,11 @@ class TokenStore {
   // Sweeps before a command that can add so many keys.
   void sweep_buckets(std::size_t spends);
   void sweep(const SweepPace::Budget& budget);
+  void begin_bans(const std::vector<BanRecord>& begun);
+  // Call before the command's resets are remembered. Returns whether a ban was lifted.
+  bool lift_bans_reset_by(const Configure& command);
+  // Call before the step changes the phase of the restore.
+  void restore_bans(const Restore& step);
   void visit_others(const RecordVisit& visit) const;
 
   ShardId shard_;
@@ -163,6 +172,7 @@ class TokenStore {
   OverrideTable overrides_;
   SlotMarks slot_marks_;
   LearnedLimits learned_;
+  BanTable bans_;
   NodeTable nodes_;
   PendingWrites writes_;  // of meta_
 };

@@ -24,6 +24,7 @@ void TokenStore::visit_others(const RecordVisit& visit) const {
   visit_all(nodes_.all());
   visit_all(slot_marks_.all());
   visit_all(learned_.all());
+  visit_all(bans_.all());
   catalog_.key_limits().walk({}, [&](const KeyRecord& record) {
     visit(record);
     return true;
@@ -104,6 +105,8 @@ bool TokenStore::restore(const StateRecord& record) {
     return slot_marks_.restore(*mark);
   } else if (const auto* learned = std::get_if<LearnedSlots>(&record)) {
     return learned_.restore(*learned);
+  } else if (const auto* ban = std::get_if<BanRecord>(&record)) {
+    return bans_.restore(*ban);
   }
   return true;
 }

@@ -182,6 +182,14 @@ struct RecoverShard {
 struct ListRefused {
   std::string limit;
 };
+// One page of the bans that are in force.
+struct ListBans {
+  BansQuery query;
+};
+struct BanList {
+  std::vector<BanRecord> bans;
+  std::optional<KeyHash> next = {};  // BansQuery::after of the next page; nullopt: this is the last
+};
 // One page of a backup. Without a cursor it is the first.
 struct ReadBackup {
   std::string cursor;
@@ -207,7 +215,7 @@ struct GetStatus {
 using AdminRequest =
     std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride, ListOverrides,
                  Transfer, Drain, Leave, Remove, ResetBucket, ListRefused, RecoverShard, ReadBackup,
-                 RestoreBackup, ListUsage, Explain>;
+                 RestoreBackup, ListUsage, Explain, ListBans>;
 
 // A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
 struct ChangedLimit {
@@ -256,7 +264,8 @@ struct Restored {
   std::vector<std::string> skipped = {};  // what of the page has no place in this cluster, and why
 };
 
-using AdminReply = std::variant<Refusal, Done, StatusView, Transferred, std::vector<Override>,
-                                RefusedReport, EncodedPage, Restored, UsageView, Explanation>;
+using AdminReply =
+    std::variant<Refusal, Done, StatusView, Transferred, std::vector<Override>, RefusedReport,
+                 EncodedPage, Restored, UsageView, Explanation, BanList>;
 
 }  // namespace brigade::node

@@ -66,6 +66,12 @@ base::Status validate(const BackupPage& page) {
       return base::Error{"the terms of a key are invalid"};
     }
   }
+  for (const BanRecord& ban : page.bans) {
+    if (!is_storable_name(ban.id.limit) || KeySpace::is_whole(ban.id.key) ||
+        !is_date(ban.ends_ms)) {
+      return base::Error{"a ban is invalid"};
+    }
+  }
   for (const SavedBuckets& saved : page.buckets) {
     if (auto status = validate(saved); !status) {
       return status;

@@ -18,7 +18,8 @@ struct BackupPosition {
     kLimits,  // with their node overrides, and the buckets of those without keys
     kKeys,
     kReservations,  // the request ids of strict reservations
-    kIds
+    kIds,
+    kBans  // from kCustomersVersion on
   };
   Part part = Part::kSummary;
   std::string limit = {};
@@ -39,9 +40,10 @@ struct BackupPage {
   std::vector<KeyRecord> keys = {};  // with terms of their own
   std::vector<SavedBuckets> buckets = {};
   std::vector<SavedId> ids = {};
+  std::vector<BanRecord> bans = {};
 
   [[nodiscard]] bool has_contents() const {
-    return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty();
+    return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty() || !bans.empty();
   }
 };
 

@@ -12,6 +12,8 @@
 #include "bucket/key_buckets.h"
 #include "bucket/limit_kind.h"
 #include "bucket/limit_spec.h"
+#include "bucket/refusal_counter.h"
+#include "node/types/bans.h"
 #include "node/types/reservations.h"
 #include "node/types/restore.h"
 #include "node/types/rights.h"
@@ -222,6 +224,9 @@ struct Handover {
   std::vector<LimitCredits> credits;
   // Of a limit or key that has marks and is not listed, the holders are asked (protocol 9.5).
   std::vector<HandedSlots> slots = {};
+  // Counts towards bans, and bans that no entry has yet (protocol 12.2).
+  std::vector<bucket::CountedRefusals> refusals = {};
+  std::vector<BanRecord> bans = {};
 };
 struct CancelHandover {};
 
@@ -273,7 +278,7 @@ struct StateChecked {
 using Command =
     std::variant<OpenSession, ReturnSession, ReclaimSession, ChangeShares, Configure, StrictBatch,
                  SetOverride, ClearOverride, Handover, CancelHandover, RemoveNode, SpendAhead,
-                 RaiseVersion, CheckState, StateChecked, MarkSlots>;
+                 RaiseVersion, CheckState, StateChecked, MarkSlots, ChangeBans>;
 
 // Whether the command has to do with `in_flight` or `adapt`.
 [[nodiscard]] bool needs_slots_version(const Command& command);

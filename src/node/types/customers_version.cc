@@ -34,9 +34,20 @@ bool has_window_starts(const Configure& change) {
          (change.restore && std::ranges::any_of(change.restore->buckets, has_one));
 }
 
+bool has_bans(const Command& command) {
+  const auto* change = std::get_if<Configure>(&command);
+  const auto* handover = std::get_if<Handover>(&command);
+  return std::holds_alternative<ChangeBans>(command) ||
+         (change != nullptr && change->restore && !change->restore->bans.empty()) ||
+         (handover != nullptr && (!handover->bans.empty() || !handover->refusals.empty()));
+}
+
 }  // namespace
 
 bool needs_customers_version(const Command& command) {
+  if (has_bans(command)) {
+    return true;
+  }
   if (const auto* change = std::get_if<Configure>(&command)) {
     return has_plans_or_patterns(*change) || has_window_starts(*change) ||
            std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);

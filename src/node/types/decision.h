@@ -12,6 +12,7 @@
 #include "base/key_hash.h"
 #include "base/time.h"
 #include "base/tokens.h"
+#include "bucket/ban_spec.h"
 #include "bucket/outcome.h"
 #include "node/types/reason.h"
 
@@ -129,7 +130,7 @@ struct Decision {
   [[nodiscard]] Reason why() const;
   // Until the limit is full again if nothing more is taken, as far as this node can tell, likewise.
   [[nodiscard]] Duration reset_after() const {
-    if (slots > 0 && rate == base::Rate{}) {
+    if (reason == Reason::kBanned || (slots > 0 && rate == base::Rate{})) {
       return retry_after;
     }
     if (window_left > Duration::zero() && remaining < burst) {
@@ -158,6 +159,8 @@ struct ThrottleRequest {
   std::int64_t quantity = 1;   // >= 0; 0 peeks
   bool peek = false;           // answer as if, take nothing
   bool charge = false;         // used already: takes what is there of it
+  bucket::BanSpec ban = {};
+  Duration block{0};  // bans the key at once, for this long
 };
 
 // Ends a reservation or a slot. Views live only for the call.

@@ -107,6 +107,9 @@ enum class Bug : std::uint8_t {
   kSpreadRestoredFull,     // B5: a spread limit is declared without its level
   kOldSeedDecided,         // B6: an owner decides keys that were hashed with the old seed
   kThrottlesRestoredFull,  // B7: keys of CL.THROTTLE that a backup lacks start full
+  // Bans:
+  kBanForgotten,   // N2: a new leader admits its own node's clients without a look at the bans
+  kBannedKeyLent,  // N3: the keys of a limit with `ban` are leased
 };
 
 // What a lease table has to do about it, on either side.

@@ -188,6 +188,7 @@ struct DecisionRequest {
   // The first bucket::kKeyMax bytes of the key, if the asking node knows that the limit
   // needs_key_text(). Otherwise empty.
   std::string key_text = {};
+  BanAsk ban = {};
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -215,6 +216,7 @@ struct DecisionReply {
   BucketTerms own;     // of a key with terms of its own; a size of 0: it has its limit's
   Tokens overdraft;    // of a charge: what was not taken
   SlotAnswer slots = {};
+  base::Duration banned_for{0};  // with kBanned: the rest of the ban; at most `retry_after`
 };
 // What one turn asks of one node, or answers to it.
 template <class One>
@@ -354,6 +356,7 @@ struct SurveyRequest {
   std::uint64_t explain_key = 0;  // the refusal of this key (DecisionHistory::id_of); 0: of any
   std::string users = {};         // also the largest users of this limit
   std::int64_t users_since_ms = 0;
+  BansQuery bans = {};
   // A page of the keys: so many of each shard, from there on. 0: all. Older programs ignore these.
   std::uint32_t keys_per_shard = 0;
   LedgerId keys_from = {};
@@ -428,6 +431,7 @@ struct SurveyReply {
   ThrottleReport throttle = {};            // zero from a program before kCustomersVersion
   ExplainReport explained = {};
   UsersReport users = {};
+  std::vector<BanRecord> bans = {};  // of the shards led here, if they were asked for
   LedgerId keys_end = {};  // `keys` may lack this one and later ones; no limit: it lacks none
 
   [[nodiscard]] bool has_more_keys() const { return !keys_end.limit.empty(); }

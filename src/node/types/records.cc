@@ -61,6 +61,7 @@ struct KeyOf {
   std::string operator()(const SetOverride& r) const {
     return key_of('o', r.limit, r.node.value());
   }
+  std::string operator()(const BanRecord& r) const { return key_of('x', r.id); }
   std::string operator()(const LearnedSlots& r) const { return key_of('q', r.limit); }
   std::string operator()(const SlotMark& r) const {
     return key_of('p', r.ledger, r.holder.node.value(), r.holder.boot);

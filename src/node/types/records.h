@@ -119,7 +119,7 @@ struct NodeRecord {
 using StateRecord =
     std::variant<MetaRecord, ConfigRecord, std::monostate, SessionRecord, LedgerRecord,
                  StrictRefundsRecord, StrictIdRecord, SetOverride, NodeRecord, Reservation,
-                 BucketsRecord, BucketRecord, KeyRecord, SlotMark, LearnedSlots>;
+                 BucketsRecord, BucketRecord, KeyRecord, SlotMark, LearnedSlots, BanRecord>;
 
 // The order-preserving name of a record inside its shard: kind byte, then its identity.
 std::string record_key(const StateRecord& record);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bucket/key_buckets.h"
+#include "node/types/bans.h"
 #include "node/types/rights.h"
 
 namespace brigade::node {
@@ -77,6 +78,7 @@ struct Restore {
   std::vector<SavedBuckets> buckets = {};
   std::vector<SavedId> ids = {};
   std::vector<SavedOverride> overrides = {};
+  std::vector<BanRecord> bans = {};
 };
 
 }  // namespace brigade::node

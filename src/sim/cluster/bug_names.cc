@@ -101,6 +101,8 @@ constexpr std::array kBugs{
     std::pair{"spread-restored-full", node::Bug::kSpreadRestoredFull},
     std::pair{"old-seed-decided", node::Bug::kOldSeedDecided},
     std::pair{"throttles-restored-full", node::Bug::kThrottlesRestoredFull},
+    std::pair{"ban-forgotten", node::Bug::kBanForgotten},
+    std::pair{"banned-key-lent", node::Bug::kBannedKeyLent},
 };
 
 // What release b7c2029 called some of them.

@@ -1,0 +1,92 @@
+// bans: the keys that are banned now.
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <ctime>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cli/commands.h"
+#include "cli/flags.h"
+#include "cli/table.h"
+
+namespace brigade::cli {
+namespace {
+
+struct WantedBans {
+  std::string limit;
+  std::string key;
+};
+
+std::string ban_time_text(const json& ban, const char* field) {
+  const auto seconds = static_cast<std::time_t>(number_at(ban, field) / 1000);
+  std::tm utc{};
+  gmtime_r(&seconds, &utc);
+  std::array<char, 32> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &utc)};
+}
+
+std::string bans_text(const std::vector<json>& bans) {
+  Table table(
+      {{.title = "LIMIT"}, {.title = "KEY"}, {.title = "SINCE (UTC)"}, {.title = "UNTIL (UTC)"}});
+  for (const json& ban : bans) {
+    const std::string key = text_at(ban, "key");
+    table.row({text_at(ban, "limit"),
+               key.empty() ? "(hash " + text_at(ban, "hash") + ")" : shown_key(key),
+               ban_time_text(ban, "began_ms"), ban_time_text(ban, "ends_ms")});
+  }
+  return table.empty() ? "no key is banned\n" : table.text();
+}
+
+// Reads all pages, and shows the newest ban first.
+Outcome list_bans(const NodeFlags& flags, const WantedBans& wanted) {
+  const auto access = access_by(flags);
+  if (!access) {
+    return failed(access.error().message);
+  }
+  std::vector<json> bans;
+  std::string after;
+  const ApiCall call{.ask = {}, .show = [&](const json& page) {
+                       const std::vector<json>& more = list_at(page, "bans");
+                       bans.insert(bans.end(), more.begin(), more.end());
+                       after = text_at(page, "next");
+                       return Outcome{};
+                     }};
+  const HttpPatience patience{.answering = base::milliseconds(milliseconds_of(flags.timeout))};
+  do {
+    ClientRequest ask{.target = "/v1/bans?limit=" + percent_encoded(wanted.limit) +
+                                "&key=" + percent_encoded(wanted.key) +
+                                (after.empty() ? "" : "&after=" + percent_encoded(after))};
+    ask.token = access->token;
+    ask.trust = access->trust;
+    const auto reply = http_request(access->address, ask, patience);
+    if (!reply) {
+      return failed(reply.error().message);
+    }
+    after.clear();
+    if (outcome_of(call, *reply, false).exit_code != kOk) {
+      return outcome_of(call, *reply, flags.as_json);
+    }
+  } while (!after.empty());
+  std::ranges::sort(bans, std::greater(),
+                    [](const json& ban) { return number_at(ban, "began_ms"); });
+  return {.exit_code = kOk,
+          .out = flags.as_json ? json{{"bans", bans}}.dump() + "\n" : bans_text(bans),
+          .err = {}};
+}
+
+}  // namespace
+
+void add_ban_commands(CLI::App& app, int& exit_code) {
+  CLI::App* command =
+      app.add_subcommand("bans", "the keys that are banned now; `reset` lifts a ban");
+  const auto wanted = std::make_shared<WantedBans>();
+  command->add_option("LIMIT", wanted->limit, "only this limit, or cl.throttle");
+  command->add_option("--key", wanted->key, "only this key");
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, wanted, &exit_code] { exit_code = tell(list_bans(*flags, *wanted)); });
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,97 @@
+// The commands that list bans, and lift one of CL.THROTTLE (protocol 12.3).
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "node/admin/commands.h"
+#include "node/admin/propose_step.h"
+#include "node/admin/survey_step.h"
+
+namespace brigade::node {
+namespace {
+
+class ListBansCommand final : public SurveyingCommand {
+ public:
+  ListBansCommand(AdminContext& context, ListBans request)
+      : SurveyingCommand(context), query_(std::move(request.query)) {}
+
+  std::optional<Refusal> start(Ticket ticket, Instant now) override {
+    const std::string& limit = query_.limit;
+    if (!limit.empty() && limit != bucket::kThrottleName &&
+        !limit.starts_with(bucket::kImplicitNames)) {
+      if (auto mistake = mistake_in_key(limit, context_.declared(limit))) {
+        return mistake;
+      }
+    }
+    query_.hash = KeySpace(limit, context_.node.config.key_seed).hash(query_.key);
+    SurveyRequest survey{.ticket = ticket, .partial = true};
+    survey.bans = query_;
+    survey_.start(std::move(survey), now);
+    return std::nullopt;
+  }
+
+ private:
+  [[nodiscard]] bool needs_leader(ShardId shard) const override {
+    if (query_.limit.empty() || query_.limit == bucket::kThrottleName || query_.key.empty()) {
+      return true;
+    }
+    return ShardMap::home_of(ShardMap::placement(query_.limit), query_.hash, context_.shards()) ==
+           shard;
+  }
+
+  std::optional<AdminReply> surveyed(Instant /*now*/) override {
+    BanList list;
+    for (auto& [id, survey] : survey_.take_replies()) {
+      std::ranges::move(survey.bans, std::back_inserter(list.bans));
+    }
+    keep_first_bans(list.bans, query_.most);
+    if (list.bans.size() == query_.most) {
+      list.next = list.bans.back().id.key;
+    }
+    return list;
+  }
+
+  BansQuery query_;
+};
+
+// The bucket stays as it is: no log entry knows the in-memory buckets of CL.THROTTLE.
+class LiftThrottleBanCommand final : public ProposingCommand {
+ public:
+  LiftThrottleBanCommand(AdminContext& context, ResetBucket request)
+      : ProposingCommand(context), request_(std::move(request)) {}
+
+  std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
+    if (request_.key.empty() || request_.limit == bucket::kThrottleName) {
+      return Refusal::bad_request(
+          "of CL.THROTTLE only a ban can be lifted: expected its limit and its key (--key), as "
+          "`brigade bans cl.throttle` lists them");
+    }
+    const KeySpace space(request_.limit, context_.node.config.key_seed);
+    const KeyHash key = space.hash(request_.key);
+    entries_.propose(space.home(key, context_.shards()), ChangeBans{.lifted = {key}}, now);
+    return std::nullopt;
+  }
+
+  std::optional<AdminReply> result(Instant now) override {
+    if (entries_.had_no_effect()) {
+      return Refusal::not_found(request_.limit + " has no ban of the key " + request_.key +
+                                ", and a bucket of CL.THROTTLE cannot be reset");
+    }
+    return entries_.result(now);
+  }
+
+ private:
+  ResetBucket request_;
+};
+
+}  // namespace
+
+CommandPtr make_command(AdminContext& context, const ListBans& request) {
+  return std::make_unique<ListBansCommand>(context, request);
+}
+
+CommandPtr make_throttle_reset(AdminContext& context, const ResetBucket& request) {
+  return std::make_unique<LiftThrottleBanCommand>(context, request);
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,247 @@
+#include "node/leader/ban_gate.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include "base/coverage.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr std::size_t kBansInEntry = 512;
+// Also the pause before an entry that Raft refused is proposed again.
+constexpr Duration kBanEntriesApart = base::milliseconds(1);
+constexpr Duration kBanSweepsApart = base::seconds(1);
+
+// Whether the limit's bucket or its slots said no, and the client will hear of it.
+bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply) {
+  const bool waits = reply.reason != Reason::kNoSlot && request.ban.wait > Duration::zero() &&
+                     reply.retry_after <= request.ban.wait;
+  return reply.verdict == Verdict::kRefused && !waits && (!request.peek || request.ban.counts);
+}
+
+}  // namespace
+
+BanGate::BanGate(const LeaderContext& context, const Handover* handover, Instant now)
+    : context_(context) {
+  for (const auto& [name, config] : context.store.limits()) {
+    if (config.spec.ban.enabled() && context.rules.bug != Bug::kBanForgotten) {
+      mark(name);
+    }
+  }
+  for (const auto& [key, ban] : context.store.bans().all()) {
+    if (ban.id.limit.starts_with(bucket::kImplicitNames)) {
+      mark(ban.id.limit);
+    }
+  }
+  if (handover != nullptr) {
+    counter_.load(handover->refusals, now.slow);
+  }
+}
+
+// ---- decisions ----
+
+Duration BanGate::left_of(const KeyHash& key, Instant now) const {
+  const auto fresh = unlogged_.find(key);
+  const BanRecord* ban =
+      fresh != unlogged_.end() ? &fresh->second : context_.store.bans().find(key);
+  if (ban == nullptr) {
+    return Duration::zero();
+  }
+  constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
+  return base::milliseconds(
+      std::clamp<std::int64_t>(ban->ends_ms - clock_.ms_at(now), 0, kLongestMs));
+}
+
+bool BanGate::watches(const LedgerId& id, const bucket::LimitSpec* implicit, Instant now) const {
+  if (const ConfigRecord* declared = context_.store.limit(id.limit)) {
+    return declared->spec.ban.enabled() && context_.rules.bug != Bug::kBannedKeyLent;
+  }
+  return (implicit != nullptr && implicit->ban.enabled()) ||
+         left_of(id.key, now) > Duration::zero();
+}
+
+bool BanGate::was_admitted(const KeyHash& strict_id) const {
+  const Reservation* reserved = context_.store.reservations().find(strict_id);
+  return reserved != nullptr ? reserved->reserved > Tokens{}
+                             : context_.store.request_ids().find(strict_id).has_value();
+}
+
+void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now) {
+  BanAsk& ask = request.ban;
+  if (ask.finding == BanAsk::Finding::kBanned || request.charge) {
+    return;
+  }
+  // A strict limit repeats its answer to an id that it has admitted.
+  if (policy != nullptr &&
+      (!applies_to(policy->spec) || (is_clients(request.id) && was_admitted(request.id)))) {
+    ask.finding = BanAsk::Finding::kUnconcerned;
+    return;
+  }
+  if (policy == nullptr && ask.block > Duration::zero()) {
+    begin(request, std::exchange(ask.block, Duration::zero()), now);
+  }
+  ask.finding = BanAsk::Finding::kWatched;
+  if (left_of(request.ledger.key, now) > Duration::zero()) {
+    ask.finding = BanAsk::Finding::kBanned;
+    request.peek = true;
+    request.reserve = false;
+  }
+}
+
+void BanGate::review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now) {
+  const bool was_banned = request.ban.finding == BanAsk::Finding::kBanned;
+  const KeyHash& key = request.ledger.key;
+  if (!was_banned && is_final_refusal(request, reply) && left_of(key, now) == Duration::zero()) {
+    count(request, now);
+  }
+  // A screened request took nothing, so it is refused even if its ban has just ended.
+  const Duration left =
+      std::max(left_of(key, now), was_banned ? base::milliseconds(1) : Duration::zero());
+  if (left > Duration::zero() && (was_banned || reply.verdict == Verdict::kRefused)) {
+    overrule(reply, left);
+  }
+}
+
+void BanGate::overrule(DecisionReply& reply, Duration left) {
+  const bool refused = reply.verdict == Verdict::kRefused;
+  if (!refused && reply.verdict != Verdict::kAdmitted && reply.verdict != Verdict::kTooManyKeys) {
+    return;
+  }
+  COVERED("a banned key is refused");
+  reply.verdict = Verdict::kRefused;
+  reply.reason = Reason::kBanned;
+  reply.banned_for = left;
+  reply.retry_after = std::max(left, refused ? reply.retry_after : Duration::zero());
+  reply.remaining = std::min(reply.remaining, Tokens{});
+}
+
+void BanGate::count(const DecisionRequest& request, Instant now) {
+  const ConfigRecord* declared = context_.store.limit(request.ledger.limit);
+  const bucket::LimitSpec* spec = declared != nullptr ? &declared->spec : request.implicit.get();
+  const KeyHash ticket{.high = request.ticket, .low = request.ticket};
+  if (spec == nullptr || !spec->ban.enabled() || counted_.contains(ticket)) {
+    return;
+  }
+  counted_.add(ticket, now.slow);
+  if (counter_.count(request.ledger.key, spec->ban, now.slow)) {
+    begin(request, spec->ban.lasts, now);
+  }
+}
+
+void BanGate::begin(const DecisionRequest& request, Duration lasts, Instant now) {
+  const LedgerId& id = request.ledger;
+  const BanTable& table = context_.store.bans();
+  const ConfigRecord* declared = context_.store.limit(id.limit);
+  if (!BanTable::may_ban(id.limit, declared)) {
+    return;
+  }
+  if (table.find(id.key) == nullptr && !unlogged_.contains(id.key) &&
+      !table.has_room(id.limit, unlogged_.size())) {
+    ++context_.counters.bans.skipped;
+    return;
+  }
+  ++context_.counters.bans.begun;
+  counter_.forget(id.key);
+  mark(id.limit);
+  const std::int64_t wall_ms = clock_.ms_at(now);
+  const auto lasts_ms =
+      std::chrono::ceil<std::chrono::milliseconds>(std::min(lasts, bucket::kBanTimeMax));
+  unlogged_.insert_or_assign(id.key, BanRecord{.id = id,
+                                               .key = request.key_text,
+                                               .began_ms = wall_ms,
+                                               .ends_ms = wall_ms + lasts_ms.count()});
+}
+
+// ---- the log ----
+
+std::optional<ChangeBans> BanGate::next_entry(Instant now) {
+  if (proposed_ || !may_log() || now.slow < next_entry_) {
+    return std::nullopt;
+  }
+  ChangeBans entry{.ended_by_ms = std::max<std::int64_t>(0, clock_.ms_at(now))};
+  if (unlogged_.empty() &&
+      (now.slow < next_sweep_ || !context_.store.bans().has_ended(entry.ended_by_ms))) {
+    return std::nullopt;
+  }
+  for (auto ban = unlogged_.begin(); ban != unlogged_.end() && entry.begun.size() < kBansInEntry;
+       ++ban) {
+    entry.begun.push_back(ban->second);
+  }
+  proposed_ = true;
+  next_entry_ = now.slow + kBanEntriesApart;
+  next_sweep_ = now.slow + kBanSweepsApart;
+  return entry;
+}
+
+base::TimePoint BanGate::next_deadline() const {
+  return !proposed_ && !unlogged_.empty() && may_log() ? next_entry_ : base::kNever;
+}
+
+void BanGate::applied(const Command& command, bool ours) {
+  proposed_ = proposed_ && !ours;
+  if (const auto* entry = std::get_if<ChangeBans>(&command)) {
+    for (const KeyHash& key : entry->lifted) {
+      forget(key);
+    }
+    logged(entry->begun);
+  } else if (const auto* handover = std::get_if<Handover>(&command)) {
+    logged(handover->bans);
+  } else if (const auto* change = std::get_if<Configure>(&command)) {
+    follow(*change);
+  }
+}
+
+// BLOCK may have replaced a ban since it was proposed: that one is still to be logged.
+void BanGate::logged(const std::vector<BanRecord>& bans) {
+  for (const BanRecord& ban : bans) {
+    if (const auto found = unlogged_.find(ban.id.key);
+        found != unlogged_.end() && found->second == ban) {
+      unlogged_.erase(found);
+    }
+  }
+}
+
+void BanGate::forget(const KeyHash& key) {
+  counter_.forget(key);
+  unlogged_.erase(key);
+}
+
+void BanGate::follow(const Configure& change) {
+  for (const bucket::LimitSpec& spec : change.limits) {
+    if (spec.ban.enabled()) {
+      mark(spec.name);
+    }
+  }
+  for (const KeyChange& one : change.keys) {
+    if (one.act == KeyChange::Act::kReset) {
+      forget(one.id.key);
+    }
+  }
+  if (change.restore && context_.store.meta().restore.unfinished()) {
+    counter_ = bucket::RefusalCounter(kCountedKeys);
+    unlogged_.clear();
+    for (const BanRecord& ban : change.restore->bans) {
+      mark(ban.id.limit);
+    }
+  }
+  std::erase_if(unlogged_, [&](const auto& one) {
+    const std::string& limit = one.second.id.limit;
+    return !BanTable::may_ban(limit, context_.store.limit(limit));
+  });
+}
+
+void BanGate::hand_over(Handover& handover, Instant now) const {
+  if (!may_log()) {
+    return;
+  }
+  handover.refusals = counter_.list(kHandedOver, now.slow);
+  for (auto ban = unlogged_.begin(); ban != unlogged_.end() && handover.bans.size() < kBansInEntry;
+       ++ban) {
+    handover.bans.push_back(ban->second);
+  }
+}
+
+}  // namespace brigade::node

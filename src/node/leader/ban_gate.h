@@ -1,0 +1,109 @@
+// Stands around a leader's decisions: it counts the refusals of keys, begins their bans, and keeps
+// a banned key from taking anything (protocol 12).
+//
+// A request passes screen() before it is decided, and its reply passes review(). The request of a
+// banned key is decided as a peek, so that every kind of limit can tell how long the cost itself
+// would have to wait.
+//
+// A ban holds from the refusal that begins it. It is kept here until its log entry is applied.
+//
+// Threads: single-threaded (owner: ShardLeader). Limits: kCountedKeys keys have counts; a Handover
+// has kHandedOver of their entries. Bans are bounded by BanTable.
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "bucket/refusal_counter.h"
+#include "node/leader/leader_context.h"
+#include "node/leader/recent_ids.h"
+#include "node/types/wall_clock.h"
+
+namespace brigade::node {
+
+class BanGate {
+ public:
+  static constexpr std::size_t kCountedKeys = 16'384;
+  static constexpr std::size_t kHandedOver = 8192;
+
+  // `context` must outlive this.
+  BanGate(const LeaderContext& context, const Handover* handover, Instant now);
+
+  // ---- decisions ----
+
+  // False for nearly all limits that have neither `ban` nor bans, at the cost of testing one bit.
+  [[nodiscard]] bool may_concern(const KeyRequest& take) const {
+    return limits_[take.limit.hash % kLimitBits] ||
+           (take.implicit != nullptr && take.implicit->ban.enabled());
+  }
+  // Whether a key with this policy can be banned.
+  [[nodiscard]] static bool applies_to(const bucket::LimitSpec& policy) {
+    return policy.ban.enabled() && !policy.exempt && !policy.blocked();
+  }
+  // Zero if the key is not banned.
+  [[nodiscard]] base::Duration left_of(const KeyHash& key, Instant now) const;
+  // Turns what the key's bucket has answered into the refusal of a ban that lasts for `left`.
+  static void overrule(DecisionReply& reply, base::Duration left);
+  // Whether the key's requests must reach its leader: then none of its tokens may be lent.
+  [[nodiscard]] bool watches(const LedgerId& id, const bucket::LimitSpec* implicit,
+                             Instant now) const;
+  // `policy` is that of the request's key; null if no such limit is declared.
+  void screen(DecisionRequest& request, const ConfigRecord* policy, Instant now) {
+    if (policy != nullptr ? policy->spec.ban.enabled() : concerns_throttle(request)) [[unlikely]] {
+      screen_closely(request, policy, now);
+    }
+  }
+  // Counts a final refusal, and turns the reply into the refusal of a ban if there is one.
+  void review(const DecisionRequest& request, DecisionReply& reply, Instant now) {
+    if (request.ban.finding != BanAsk::Finding::kUnconcerned) [[unlikely]] {
+      review_closely(request, reply, now);
+    }
+  }
+
+  // ---- the log ----
+
+  void follow_clock(const WallClock& clock) { clock_ = clock; }
+  // The entry to propose now, if any. Call applied() or refused() before there is another.
+  std::optional<ChangeBans> next_entry(Instant now);
+  // Call for every command that the store has applied. `ours`: it came from next_entry().
+  void applied(const Command& command, bool ours);
+  void refused() { proposed_ = false; }
+  void hand_over(Handover& handover, Instant now) const;
+  [[nodiscard]] base::TimePoint next_deadline() const;
+
+ private:
+  static constexpr std::size_t kLimitBits = 4096;
+
+  [[nodiscard]] bool concerns_throttle(const DecisionRequest& request) const {
+    return request.implicit &&
+           (request.implicit->ban.enabled() || request.ban.block > base::Duration::zero() ||
+            !unlogged_.empty() || !context_.store.bans().all().empty());
+  }
+  void screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now);
+  void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now);
+  [[nodiscard]] bool was_admitted(const KeyHash& strict_id) const;
+  void count(const DecisionRequest& request, Instant now);
+  void begin(const DecisionRequest& request, base::Duration lasts, Instant now);
+  void forget(const KeyHash& key);
+  void follow(const Configure& change);
+  void logged(const std::vector<BanRecord>& bans);
+  void mark(std::string_view limit) { limits_.set(base::HashedName(limit).hash % kLimitBits); }
+  [[nodiscard]] bool may_log() const { return context_.store.meta().version >= kCustomersVersion; }
+
+  const LeaderContext& context_;
+  std::bitset<kLimitBits> limits_;  // by the hash of the name; no bit is cleared within a term
+  WallClock clock_;
+  bucket::RefusalCounter counter_{kCountedKeys};
+  RecentIds counted_;  // tickets, so that a repeated request counts once
+  std::map<KeyHash, BanRecord> unlogged_;
+  bool proposed_ = false;
+  base::TimePoint next_entry_{};
+  base::TimePoint next_sweep_{};
+};
+
+}  // namespace brigade::node
