@@ -1278,15 +1278,32 @@ components:
         shadow: {type: boolean, default: false}
         overdraft: {type: string, enum: [free, charge], default: free}
         max_keys: {type: integer, minimum: 1, default: 1000000}
+        plans:
+          description: Named terms that keys and patterns can have.
+          type: object
+          additionalProperties: {$ref: "#/components/schemas/Terms"}
         keys:
-          description: Rates and slots for single keys. Each needs `rate`, `in_flight`, or both. With `window`, `burst` alone is enough.
+          description: For single keys, the name of a plan or terms of their own.
           type: object
           additionalProperties:
+            oneOf:
+              - {type: string}
+              - {$ref: "#/components/schemas/Terms"}
+        match:
+          description: Terms for all keys in a `range` of addresses, or with a `prefix`. Each entry has one of the two.
+          type: array
+          maxItems: 25000
+          items:
             type: object
             properties:
+              range: {type: string, example: 10.0.0.0/8}
+              prefix: {type: string, minLength: 1, maxLength: 1024}
               in_flight: {type: integer, minimum: 1, maximum: 100000}
               rate: {$ref: "#/components/schemas/Rate"}
               burst: {$ref: "#/components/schemas/Tokens"}
+              plan: {type: string, maxLength: 64}
+              exempt: {type: boolean}
+        match_part: {type: integer, minimum: 1, maximum: 32, description: Which value of a joined key of Envoy the patterns apply to.}
         priorities:
           description: For each class, the fraction of the bucket that it must leave to the others.
           type: object
@@ -1323,10 +1340,19 @@ components:
           type: array
           items: {type: string}
         warnings: {$ref: "#/components/schemas/Warnings"}
+    Terms:
+      description: It needs `rate`, `in_flight` or both, or else `plan` or `exempt` alone. With `window`, `burst` alone is enough.
+      type: object
+      properties:
+        in_flight: {type: integer, minimum: 1, maximum: 100000}
+        rate: {$ref: "#/components/schemas/Rate"}
+        burst: {$ref: "#/components/schemas/Tokens"}
+        plan: {type: string, maxLength: 64}
+        exempt: {type: boolean}
 
     # ---- overrides ----
     KeyOverrideRequest:
-      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. For a calendar quota, send `burst` without `rate`. Send at most one of `for_ms` and `expires_ms`.
+      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`. Send at most one of `for_ms` and `expires_ms`.
       type: object
       additionalProperties: false
       required: [reason]
@@ -1334,6 +1360,8 @@ components:
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
         block: {type: boolean}
+        plan: {type: string, maxLength: 64, description: One of the limit's plans.}
+        exempt: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         reason: {type: string, minLength: 1, maxLength: 1024}
         author: {type: string, maxLength: 128, description: Replaced by the token's user if there is one.}
@@ -1368,11 +1396,14 @@ components:
         expires_ms: {$ref: "#/components/schemas/UnixMs"}
     KeyOverride:
       type: object
-      description: It has `rate` and `burst` unless it sets only `in_flight`.
+      description: It has `rate` and `burst` unless it sets only `in_flight`, `plan` or `exempt`.
       required: [limit, key, author, reason, expires_ms]
       properties:
         limit: {type: string}
         key: {type: string}
+        plan: {type: string}
+        plan_missing: {type: boolean, description: Present and true if the limit has no such plan any more.}
+        exempt: {type: boolean}
         in_flight: {type: integer}
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}

@@ -136,6 +136,11 @@ void settings(const std::string& root) {
   for (const char* value : {"1.5k requests per 1h30m", "1,000,000 rps", "512 MiB", "85%", "010"}) {
     values.add(value);
   }
+  Corpus addresses(root, "addresses");
+  for (const char* key :
+       {"10.1.2.3", "::ffff:10.1.2.3", "[fe80::1%a]", "2001:db8::/64", "1:a3:::1"}) {
+    addresses.add(std::string(key) + "\n10.0.0.0/8\n10.1.0.0/16\n2001:db8::/32\n::/0");
+  }
   Corpus config(root, "config");
   config.add("# a\nname = \"a\\\"#\" ; b\nseed=[\n 'a:1', # c\n b:2\n]\npeer=[::1]:1\ninsecure\n");
 }
@@ -228,6 +233,9 @@ void texts(const std::string& root) {
   limits.add(
       "x-a: &a {name: a, window: day, burst: 1,000,000}\nlimits: [*a]\n---\n"
       "limits:\n- {<<: *a, name: b, per: key, keys: {\"\\ud83d\\ude00\\_\": {burst: 1k}}}\n");
+  limits.add(
+      "limits:\n- {name: a, per: key, rate: 1/s, burst: 1, plans: {p: {rate: 0}}, keys: {k: p},\n"
+      "  match: [{range: '::1', exempt: true}, {prefix: t, plan: p}], match_part: 2}\n");
   limits.add(R"({"limits": [{"name": "a", "in_flight": 5, "adapt": {"min": 1.0}, "hold": null}]})");
   limits.add("limits: [{name: a, burst: 5, window: week, time_zone: Asia/Tokyo, starts_on: sun}]");
   Corpus users(root, "users");

@@ -3,6 +3,7 @@ brigade_test(api
     adapt_events_test.cc
     config/limits_file_test.cc
     config/limits_input_test.cc
+    config/terms_file_test.cc
     config/users_file_test.cc
     config/window_fields_test.cc
     config/yaml_tree_test.cc

@@ -7,7 +7,7 @@ brigade_test(envoy
     messages_test.cc
     quota_stream_test.cc
     rate_limit_service_test.cc
-    rules_files_test.cc
+    rule_terms_test.cc rules_files_test.cc
     rules_subscription_test.cc
     rules_test.cc
     slots_test.cc

@@ -331,7 +331,9 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
     terms.burst = {};
   } else if (quota && written.burst && !written.rate) {
     // A quota of 0 blocks the key.
-    terms.rate = {.amount = terms.burst, .period = bucket::usual_length(window)};
+    const bool blocks = terms.burst == Tokens{};
+    terms.rate = {.amount = terms.burst,
+                  .period = blocks ? base::seconds(1) : bucket::usual_length(window)};
   } else if (written.rate ? !written.burst : written.burst || terms.sets_rate()) {
     return Error{quota ? "expected burst, which is the key's quota, or `rate: 0`, or in_flight"
                        : "expected rate and burst, or `rate: 0`, or in_flight"};

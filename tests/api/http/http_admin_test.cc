@@ -225,6 +225,26 @@ TEST_CASE("a key is overridden by its rate and burst, or blocked") {
   CHECK(shown["key"] == "big one");
 }
 
+TEST_CASE("a key is overridden by a plan or an exemption, and by nothing beside it") {
+  const auto put = [](const char* body) {
+    return request<node::PutOverride>("PUT", "/v1/overrides/a", body, "key=k").override_;
+  };
+  node::Override one = put(R"({"plan":"gold","reason":"x"})");
+  CHECK(one.rule.terms == bucket::KeyTerms{.plan = "gold"});
+  CHECK(put(R"({"exempt":true,"reason":"x"})").rule.terms == bucket::KeyTerms{.exempt = true});
+  for (const char* body : {R"({"plan":"gold","block":true,"reason":"x"})",
+                           R"({"plan":"gold","exempt":true,"reason":"x"})",
+                           R"({"exempt":true,"burst":5,"reason":"x"})"}) {
+    CHECK(refused("PUT", "/v1/overrides/a", body, "key=k").ends_with("no other terms beside it"));
+  }
+  one.plan_missing = true;
+  const json shown =
+      json::parse(rendered(std::vector{one}, "GET", "/v1/overrides/a", "", "key=k").body);
+  CHECK(shown["plan"] == "gold");
+  CHECK(shown["plan_missing"] == true);
+  CHECK_FALSE(shown.contains("rate"));
+}
+
 TEST_CASE("a bucket is reset, and who is refused most is told") {
   const auto reset = request<node::ResetBucket>("POST", "/v1/reset", R"({"limit":"a","key":"k"})");
   CHECK(reset.limit == "a");
