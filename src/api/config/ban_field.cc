@@ -12,7 +12,7 @@ YamlFields::Field ban_field(YamlFields& reader, bucket::BanSpec& ban) {
     const auto count = [](std::string_view text) {
       return base::parse_whole(text, 1, bucket::kBanAfterMax);
     };
-    const auto time = [](std::string_view text) { return base::read_duration(text); };
+    const auto time = [](std::string_view text) { return base::read_period(text); };
     const std::size_t before = reader.mistakes().count();
     reader.map(node, "after: 20",
                {{"after", reader.parsed(ban.after, "a number of refusals", count)},
