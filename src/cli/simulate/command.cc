@@ -27,7 +27,9 @@
 namespace brigade::simulate {
 namespace {
 
-constexpr std::size_t kTogetherMax = 32;  // as in one request to a node
+constexpr std::size_t kTogetherMax = 32;                   // as in one request to a node
+constexpr Duration kLongestLog = std::chrono::years(100);  // so that the end of a ban fits a time
+constexpr Duration kSpreadsheet1970 = std::chrono::days(25'569);  // spreadsheets count from 1900
 
 struct Flags {
   std::string log;
@@ -136,6 +138,12 @@ base::Result<Traffic> read_traffic(const Flags& flags, const std::vector<Candida
     return trace.error();
   }
   cli::tell({.out = {}, .err = cli::reading_notes(trace->report, "simulate")});
+  if (trace->requests.back().at > kLongestLog) {
+    return base::Error{"the log spans more than 100 years: check its times, and --time-unit"};
+  }
+  if (!start && options.time_unit == std::chrono::days(1) && trace->start >= kSpreadsheet1970) {
+    start = trace->start - kSpreadsheet1970;
+  }
   return Traffic(std::move(*trace), options.priorities, start);
 }
 

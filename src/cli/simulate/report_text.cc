@@ -142,7 +142,10 @@ std::string details_text(const std::string& label, const Refusals& refusals, con
 std::string search_text(const TriedLimit& limit, std::size_t allowed) {
   const std::string goal = "refuses at most " + count_text(allowed, "request");
   if (!limit.found) {
-    return "\nNo limit of this form " + goal + ". The largest is " + limit.label + ".\n";
+    return "\nNo limit of this form " + goal + ". The largest is " + limit.label + ".\n" +
+           (limit.spec.blocked()
+                ? ""
+                : "No rate helps requests that arrive at once: raise --burst, or leave it out.\n");
   }
   const std::string doubt =
       "The requests differ in cost, so a much smaller limit might also pass. "
