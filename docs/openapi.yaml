@@ -1278,6 +1278,7 @@ components:
         shadow: {type: boolean, default: false}
         overdraft: {type: string, enum: [free, charge], default: free}
         max_keys: {type: integer, minimum: 1, default: 1000000}
+        keep_keys: {type: boolean, default: true, description: "With `window` and `per: key`. Shown only if false."}
         plans:
           description: Named terms that keys and patterns can have.
           type: object

@@ -6,6 +6,7 @@ using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using Records = import "records.capnp";
+using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
 struct BackupPage {
@@ -21,6 +22,7 @@ struct BackupPage {
   buckets @9 :List(Commands.SavedBuckets);
   ids @10 :List(Commands.SavedId);
   bans @11 :List(Bans.BanRecord);
+  usage @12 :List(Usage.SavedUsage);
 }
 
 # ---- between nodes ----
@@ -38,6 +40,7 @@ struct BackupPosition {
     reservations @3;
     ids @4;
     bans @5;
+    usage @6;
   }
 }
 

@@ -5,6 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Slots = import "slots.capnp";
+using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
 struct Command {
@@ -162,6 +163,7 @@ struct StrictBatch {
     reserve @7 :Bool;
     holder @8 :UInt64;
     charge @9 :Bool;
+    keyText @10 :Data;
   }
   struct Settle {
     ledger @0 :Common.LedgerId;
@@ -218,6 +220,8 @@ struct SpendAhead {
   spends @1 :List(Spend);
   spent @2 :List(LimitCredits);
   allowances @3 :List(Allowance);
+  texts @4 :List(Usage.KeyText);
+  corrections @5 :List(Usage.WindowCorrections);
 
   struct Allowance {
     limit @0 :Text;
@@ -269,6 +273,7 @@ struct CheckState {
     reservations @1;
     ids @2;
     buckets @3;
+    usage @4;
   }
 }
 
@@ -294,6 +299,7 @@ struct Restore {
   overrides @5 :List(SavedOverride);
   age @6 :Int64;
   bans @7 :List(Bans.BanRecord);
+  usage @8 :List(Usage.SavedUsage);
 
   enum Step {
     clear @0;

@@ -95,6 +95,7 @@ struct LimitSpec {
   match @23 :Patterns;  # null: none
   ban @24 :BanTerms;  # null: none
   windowStart @25 :WindowStart;  # null: UTC, and the first day
+  keepKeys @26 :Bool = true;
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -12,6 +12,7 @@ using Records = import "records.capnp";
 using Raft = import "raft.capnp";
 using Reports = import "reports.capnp";
 using Slots = import "slots.capnp";
+using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
 struct Frame {
@@ -57,6 +58,8 @@ struct Frame {
     adaptNotices @36 :Reports.AdaptNotices;
     backupRequest @37 :Backup.BackupRequest;
     backupReply @38 :Backup.BackupReply;
+    usageRequest @39 :Usage.UsageRequest;
+    usageReply @40 :Usage.UsageReply;
   }
 }
 

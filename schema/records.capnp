@@ -6,6 +6,7 @@ using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using Slots = import "slots.capnp";
+using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
 struct StateRecord {
@@ -26,6 +27,9 @@ struct StateRecord {
     slotMark @13 :Slots.SlotMark;
     learnedSlots @14 :Slots.LearnedSlots;
     ban @15 :Bans.BanRecord;
+    usageTable @16 :Usage.UsageTableRecord;
+    usage @17 :Usage.UsageRecord;
+    countedBucket @18 :Usage.CountedBucketRecord;
   }
 }
 

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -132,7 +133,7 @@ bool KeySlots<Value>::place(const KeyHash& key, const Value& value) {
     return false;
   }
   for (std::size_t j = free; j > i; --j) {
-    slots_[j] = slots_[j - 1];
+    slots_[j] = std::move(slots_[j - 1]);
   }
   slots_[i] = Slot{key, value};
   ++count_;
@@ -165,7 +166,7 @@ void KeySlots<Value>::rebuild(std::size_t homes) {
   slots_.resize(homes + spare(homes));
   // Ascending, so every slot's run only ever extends to the right: one linear pass.
   std::size_t next = 0;
-  for (const Slot& slot : old) {
+  for (Slot& slot : old) {
     if (!slot.in_use()) {
       continue;
     }
@@ -173,7 +174,7 @@ void KeySlots<Value>::rebuild(std::size_t homes) {
     if (next + 1 >= slots_.size()) {
       extend();
     }
-    slots_[next++] = slot;
+    slots_[next++] = std::move(slot);
   }
 }
 
@@ -182,7 +183,7 @@ void KeySlots<Value>::erase_at(std::size_t index) {
   BRIGADE_CHECK(slots_[index].in_use());
   std::size_t i = index;
   while (slots_[i + 1].in_use() && home(slots_[i + 1].key) <= i) {
-    slots_[i] = slots_[i + 1];
+    slots_[i] = std::move(slots_[i + 1]);
     ++i;
   }
   slots_[i] = Slot{};

@@ -109,7 +109,8 @@ struct LimitSpec {
   BanSpec ban = {};
   Plans plans = {};
   Patterns match = {};
-  bool exempt = false;  // only in a key's policy (key_policy.h): never declared or sent
+  bool keep_keys = true;  // with windows: the text of each key is stored beside its use
+  bool exempt = false;    // only in a key's policy (key_policy.h): never declared or sent
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }
@@ -127,7 +128,7 @@ struct LimitSpec {
   [[nodiscard]] bool has_windows() const { return window != Window::kNone; }
   // Whether a key's owner needs the key's text, and not only its hash.
   [[nodiscard]] bool needs_key_text() const {
-    return ban.enabled() || !match.empty() || (per_key && has_windows());
+    return ban.enabled() || !match.empty() || (per_key && has_windows() && keep_keys);
   }
   [[nodiscard]] Calendar calendar() const { return Calendar::of(window, window_start); }
   // Whether their windows begin at the same times.

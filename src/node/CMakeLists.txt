@@ -59,6 +59,7 @@ brigade_room(node
     leader/shard_status.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
+    leader/usage_reader.cc
     leader/service_watchers.cc
     lease/peer_table.cc
     lease/quota_share.cc
@@ -73,6 +74,7 @@ brigade_room(node
     owner/slot_pool.cc
     owner/slot_queue.cc
     owner/strict_batches.cc
+    owner/usage_notes.cc
     shard/converted_entry.cc
     shard/recovered_shard.cc
     shard/replica_checks.cc
@@ -92,6 +94,7 @@ brigade_room(node
     store/shard_restore.cc
     store/token_store_bans.cc
     store/token_store_image.cc
+    store/usage_tables.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc
@@ -130,5 +133,6 @@ brigade_room(node
     store/strict_limits.cc
     store/sweep_pace.cc
     store/token_store.cc
+    store/usage_tables.cc
     types/records.cc
   DEPS brigade_base brigade_adapt brigade_bucket brigade_forecast brigade_raft brigade_gossip)

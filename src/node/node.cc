@@ -294,6 +294,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       [&](const SurveyRequest& m) { admin_.on(from, m, now); },
       [&](const SurveyReply& m) { admin_.on(from, m); },
       [&](const BackupReply& m) { admin_.on(m); },
+      [&](const UsageReply& m) { admin_.on(m); },
       [&](const TransferRequest& m) { admin_.on(from, m, now); },
       [&](const TransferReply& m) { admin_.on(m, now); },
       [&](const ReplicaGone& m) { replica_host_.on(from, m); },

@@ -9,6 +9,7 @@
 #include "wire/restore_fields.h"
 #include "wire/slot_fields.h"
 #include "wire/state_check_fields.h"
+#include "wire/usage_fields.h"
 
 namespace brigade::wire {
 
@@ -306,6 +307,9 @@ void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
   to.setReserve(take.reserve);
   to.setHolder(take.holder);
   to.setCharge(take.charge);
+  if (!take.key_text.empty()) {
+    to.setKeyText(blob(take.key_text));
+  }
 }
 template <class Reader>
 void get(Reader from, node::StrictTake& take, Checks& checks) {
@@ -317,6 +321,7 @@ void get(Reader from, node::StrictTake& take, Checks& checks) {
   take.reserve = from.getReserve();
   take.holder = from.getHolder();
   take.charge = from.getCharge();
+  take.key_text = to_key_text(from.getKeyText(), checks);
   checks.expect(take.cost >= base::Tokens{}, "a cost is negative");
 }
 
@@ -464,6 +469,8 @@ void put(EncodeOptions options, Builder to, const node::SpendAhead& command) {
   put_each(options, to.initSpends(size_of(command.spends)), command.spends);
   put_each(options, to.initSpent(size_of(command.spent)), command.spent);
   put_each(options, to.initAllowances(size_of(command.allowances)), command.allowances);
+  put_if_any(options, command.corrections, [&](unsigned n) { return to.initCorrections(n); });
+  put_if_any(options, command.texts, [&](unsigned n) { return to.initTexts(n); });
 }
 template <class Reader>
 void get(Reader from, node::SpendAhead& command, Checks& checks) {
@@ -471,6 +478,8 @@ void get(Reader from, node::SpendAhead& command, Checks& checks) {
   get_each(from.getSpends(), command.spends, checks);
   get_each(from.getSpent(), command.spent, checks);
   get_each(from.getAllowances(), command.allowances, checks);
+  get_each(from.getCorrections(), command.corrections, checks);
+  get_each(from.getTexts(), command.texts, checks);
 }
 
 // ---- planned rotation ----

@@ -199,6 +199,7 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setMaxWaiting(spec.queue.max_waiting);
   to.setShadow(spec.shadow);
   to.setMaxKeys(spec.max_keys);
+  to.setKeepKeys(spec.keep_keys);
   to.setCharges(spec.charges);
   to.setKeepWhenIsolated(spec.keep_when_isolated);
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
@@ -241,6 +242,7 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.queue.max_waiting = from.getMaxWaiting();
   spec.shadow = from.getShadow();
   spec.max_keys = from.getMaxKeys();
+  spec.keep_keys = from.getKeepKeys();
   spec.charges = from.getCharges();
   spec.keep_when_isolated = from.getKeepWhenIsolated();
   spec.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");

@@ -50,6 +50,8 @@ struct PeerPut {
   }
   void operator()(const node::BackupRequest& m) { put(options, to.initBackupRequest(), m); }
   void operator()(const node::BackupReply& m) { put(options, to.initBackupReply(), m); }
+  void operator()(const node::UsageRequest& m) { put(options, to.initUsageRequest(), m); }
+  void operator()(const node::UsageReply& m) { put(options, to.initUsageReply(), m); }
   void operator()(const node::DecisionRequests& m) { put(options, to.initDecisionRequests(), m); }
   void operator()(const node::DecisionReplies& m) { put(options, to.initDecisionReplies(), m); }
   void operator()(const node::SlotSettleRequest& m) { put(options, to.initSlotSettleRequest(), m); }
@@ -162,6 +164,10 @@ void get(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
       return read<node::ForwardedSettleRequest>(from.getForwardedSettleRequest(), frame, checks);
     case Schema::FORWARDED_SETTLE_REPLY:
       return read<node::ForwardedSettleReply>(from.getForwardedSettleReply(), frame, checks);
+    case Schema::USAGE_REQUEST:
+      return read<node::UsageRequest>(from.getUsageRequest(), frame, checks);
+    case Schema::USAGE_REPLY:
+      return read<node::UsageReply>(from.getUsageReply(), frame, checks);
     case Schema::BACKUP_REQUEST:
       return read<node::BackupRequest>(from.getBackupRequest(), frame, checks);
     case Schema::BACKUP_REPLY:

@@ -223,6 +223,9 @@ template <class Builder>
 void put_balance(Builder to, const node::BucketRecord& record) {
   to.setFullAt(record.balance.full_at);
   to.setOwed(record.balance.owed);
+  if constexpr (requires { to.getPeriod(); }) {
+    put_tally(to, record.tally);
+  }
 }
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::BucketRecord& record) {
@@ -233,6 +236,10 @@ template <class Reader>
 void get(Reader from, node::BucketRecord& record, Checks& checks) {
   get(from.getId(), record.id, checks);
   record.balance = {.full_at = from.getFullAt(), .owed = from.getOwed()};
+  if constexpr (requires { from.getPeriod(); }) {
+    record.tally = get_tally(from, checks);
+    checks.expect(record.tally.period != 0, "a tally has no period");
+  }
 }
 
 // ---- nodes ----
@@ -265,7 +272,12 @@ struct RecordPut {
   void operator()(const node::NodeRecord& r) { put(options, to.initNode(), r); }
   void operator()(const node::Reservation& r) { put(options, to.initReservation(), r); }
   void operator()(const node::BucketsRecord& r) { put(options, to.initBuckets(), r); }
-  void operator()(const node::BucketRecord& r) { put(options, to.initBucket(), r); }
+  void operator()(const node::BucketRecord& r) {
+    r.tally.period == 0 ? put(options, to.initBucket(), r)
+                        : put(options, to.initCountedBucket(), r);
+  }
+  void operator()(const node::UsageTableRecord& r) { put(options, to.initUsageTable(), r); }
+  void operator()(const node::UsageRecord& r) { put(options, to.initUsage(), r); }
   void operator()(const node::KeyRecord& r) { put(options, to.initKey(), r); }
   void operator()(const node::SlotMark& r) { put(options, to.initSlotMark(), r); }
   void operator()(const node::LearnedSlots& r) { put(options, to.initLearnedSlots(), r); }
@@ -304,6 +316,12 @@ void get(Reader from, node::StateRecord& record, Checks& checks) {
       return get(from.getBuckets(), record.emplace<node::BucketsRecord>(), checks);
     case Schema::BUCKET:
       return get(from.getBucket(), record.emplace<node::BucketRecord>(), checks);
+    case Schema::COUNTED_BUCKET:
+      return get(from.getCountedBucket(), record.emplace<node::BucketRecord>(), checks);
+    case Schema::USAGE_TABLE:
+      return get(from.getUsageTable(), record.emplace<node::UsageTableRecord>(), checks);
+    case Schema::USAGE:
+      return get(from.getUsage(), record.emplace<node::UsageRecord>(), checks);
     case Schema::KEY:
       return get(from.getKey(), record.emplace<node::KeyRecord>(), checks);
     case Schema::SLOT_MARK:

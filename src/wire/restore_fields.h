@@ -4,6 +4,7 @@
 #include "node/types/restore.h"
 #include "wire/ban_fields.h"
 #include "wire/common_fields.h"
+#include "wire/usage_fields.h"
 
 namespace brigade::wire {
 
@@ -105,6 +106,7 @@ void put(EncodeOptions options, Builder to, const node::Restore& step) {
   if (!step.bans.empty()) {
     put_each(options, to.initBans(size_of(step.bans)), step.bans);
   }
+  put_if_any(options, step.usage, [&](unsigned n) { return to.initUsage(n); });
 }
 template <class Reader>
 void get(Reader from, node::Restore& step, Checks& checks) {
@@ -116,6 +118,7 @@ void get(Reader from, node::Restore& step, Checks& checks) {
   get_each(from.getIds(), step.ids, checks);
   get_each(from.getOverrides(), step.overrides, checks);
   get_each(from.getBans(), step.bans, checks);
+  get_each(from.getUsage(), step.usage, checks);
 }
 
 }  // namespace brigade::wire

@@ -1,6 +1,7 @@
 #include "wire/store_codec.h"
 
 #include <optional>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -14,10 +15,11 @@ namespace {
 
 // The message of a limit's bucket records. They come by the thousand and differ only in numbers, so
 // the message is built once and the numbers are overwritten.
+template <class Record>
 class BucketMessage {
  public:
   explicit BucketMessage(const node::BucketRecord& first)
-      : limit_(first.id.limit), record_(message_.initRoot<schema::StateRecord>().initBucket()) {
+      : limit_(first.id.limit), record_(init(message_.initRoot<schema::StateRecord>())) {
     put(EncodeOptions(), record_, first);
     id_ = record_.getId();
   }
@@ -34,11 +36,28 @@ class BucketMessage {
  private:
   static constexpr unsigned kWords = 64;  // enough for the longest name of a limit
 
+  static typename Record::Builder init(schema::StateRecord::Builder root) {
+    if constexpr (std::is_same_v<Record, schema::BucketRecord>) {
+      return root.initBucket();
+    } else {
+      return root.initCountedBucket();
+    }
+  }
+
   std::string limit_;
   capnp::MallocMessageBuilder message_{kWords};
-  schema::BucketRecord::Builder record_;
+  typename Record::Builder record_;
   schema::LedgerId::Builder id_{nullptr};
 };
+
+template <class Record>
+std::string encode_bucket(const node::BucketRecord& bucket) {
+  thread_local std::optional<BucketMessage<Record>> last;
+  if (!last || last->limit() != bucket.id.limit) {
+    last.emplace(bucket);
+  }
+  return last->encode(bucket);
+}
 
 }  // namespace
 
@@ -48,11 +67,8 @@ std::string StoreCodec::encode(const node::Command& command) const {
 
 std::string StoreCodec::encode(const node::StateRecord& record) const {
   if (const auto* bucket = std::get_if<node::BucketRecord>(&record)) {
-    thread_local std::optional<BucketMessage> last;
-    if (!last || last->limit() != bucket->id.limit) {
-      last.emplace(*bucket);
-    }
-    return last->encode(*bucket);
+    return bucket->tally.period == 0 ? encode_bucket<schema::BucketRecord>(*bucket)
+                                     : encode_bucket<schema::CountedBucketRecord>(*bucket);
   }
   return encode_root<schema::StateRecord>(record, Packing::kPacked);
 }

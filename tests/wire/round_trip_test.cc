@@ -45,7 +45,7 @@ TEST_SUITE("wire/round_trip") {
     CHECK(kFields<node::LeaseRequest> == 13);
     CHECK(kFields<node::DemandReport> == 4);
     CHECK(kFields<node::LedgerId> == 2);
-    CHECK(kFields<bucket::LimitSpec> == 26);
+    CHECK(kFields<bucket::LimitSpec> == 27);
     CHECK(kFields<raft::TimeoutNow> == 1);
   }
 

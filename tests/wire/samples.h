@@ -59,7 +59,10 @@ constexpr auto last(node::KeyChange::Act) {
   return node::KeyChange::Act::kReset;
 }
 constexpr auto last(node::RecordPosition::Part) {
-  return node::RecordPosition::Part::kBuckets;
+  return node::RecordPosition::Part::kUsage;
+}
+constexpr auto last(node::UsageTableRecord::Pass) {
+  return node::UsageTableRecord::Pass::kTidy;
 }
 constexpr auto last(node::Restore::Step) {
   return node::Restore::Step::kFinish;
@@ -68,7 +71,7 @@ constexpr auto last(node::RestoreState::Phase) {
   return node::RestoreState::Phase::kLoading;
 }
 constexpr auto last(node::BackupPosition::Part) {
-  return node::BackupPosition::Part::kBans;
+  return node::BackupPosition::Part::kUsage;
 }
 constexpr auto last(raft::ChangeKind) {
   return raft::ChangeKind::kTouch;
@@ -189,6 +192,15 @@ class Sampler {
   }
 
   // ---- structs with rules ----
+  void fill(node::CountedWindow& value) {
+    fill_fields(value);
+    value.number = up_to(std::int64_t{1} << 47);
+  }
+  // A tally without a period is none.
+  void fill(node::Tally& value) {
+    fill_fields(value);
+    value = value.period == 0 ? node::Tally{} : value;
+  }
   void fill(node::LoadReport& value) {
     fill_fields(value);
     value.offered_per_s = std::floor(value.offered_per_s);

@@ -214,6 +214,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"shadow", reader.flag(spec.shadow)},
       {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
       {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
+      {"keep_keys", reader.flag(spec.keep_keys)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
       {"hold", reader.duration(spec.hold)},
       {"adapt", adapt(reader, spec.adapt)},

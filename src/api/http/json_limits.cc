@@ -375,6 +375,9 @@ ordered_json limit_json(const LimitSpec& spec) {
     limit["overdraft"] = "charge";
   }
   limit["max_keys"] = spec.max_keys;
+  if (!spec.keep_keys) {
+    limit["keep_keys"] = false;
+  }
   add_terms(spec, limit);
   return limit;
 }

@@ -87,6 +87,7 @@ class AdminCommand {
   virtual void on_propose_reply(NodeId /*from*/, const ProposeReply& /*reply*/, Instant /*now*/) {}
   virtual void on_survey_reply(NodeId /*from*/, const SurveyReply& /*reply*/) {}
   virtual void on_backup_reply(const BackupReply& /*reply*/) {}
+  virtual void on_usage_reply(const UsageReply& /*reply*/) {}
   // Only the command that asked sees this one.
   virtual void on_transfer_reply(const TransferReply& /*reply*/) {}
   // A member now serves this version of a shard's limits.

@@ -62,6 +62,12 @@ void AdminOperations::on(NodeId from, const SurveyReply& reply) {
   }
 }
 
+void AdminOperations::on(const UsageReply& reply) {
+  for (const auto& [ticket, command] : commands_) {
+    command->on_usage_reply(reply);
+  }
+}
+
 void AdminOperations::on(const BackupReply& reply) {
   for (const auto& [ticket, command] : commands_) {
     command->on_backup_reply(reply);

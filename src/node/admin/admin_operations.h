@@ -37,6 +37,7 @@ class AdminOperations {
   void on(NodeId from, const SurveyRequest& request, Instant now);
   void on(NodeId from, const SurveyReply& reply);
   void on(const BackupReply& reply);
+  void on(const UsageReply& reply);
   void on(NodeId from, const TransferRequest& request, Instant now);
   void on(const TransferReply& reply, Instant now);
   // Takes the answers to the commands' own peeks out of `answers`.

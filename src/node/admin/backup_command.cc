@@ -46,7 +46,7 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
     text.remove_prefix(kCursorDigits);
   }
   const auto [restore, shard, part, high, low] = numbers;
-  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kBans)) {
+  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kUsage)) {
     return std::nullopt;
   }
   return BackupCursor{.restore = restore,
@@ -60,13 +60,14 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
 std::optional<BackupCursor> cursor_after(BackupCursor cursor, const BackupReply& reply,
                                          std::uint32_t shards) {
   const BackupPart part = cursor.position.part;
+  const BackupPart last =
+      reply.page.version >= kCustomersVersion ? BackupPart::kUsage : BackupPart::kIds;
   if (reply.more) {
     cursor.position = reply.next;
   } else if (cursor.shard.value() + 1 < shards) {
     cursor.shard = ShardId(cursor.shard.value() + 1);
     cursor.position = {.part = part};
-  } else if (part <
-             (reply.page.version >= kCustomersVersion ? BackupPart::kBans : BackupPart::kIds)) {
+  } else if (part < last) {
     cursor.shard = ShardId(0);
     cursor.position = {.part = static_cast<BackupPart>(static_cast<int>(part) + 1)};
   } else {

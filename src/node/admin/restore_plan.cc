@@ -98,6 +98,19 @@ class LoadSteps {
     step(ShardMap::home_of(ShardMap::placement(ban.id.limit), ban.id.key, shards_))
         .bans.push_back(ban);
   }
+  void add(const SavedUsage& saved) {
+    std::map<ShardId, std::vector<KeyUse>> by_shard;
+    const std::uint64_t placement = ShardMap::placement(saved.limit);
+    for (const KeyUse& key : saved.keys) {
+      by_shard[ShardMap::home_of(placement, key.key, shards_)].push_back(key);
+    }
+    for (auto& [shard, keys] : by_shard) {
+      step(shard).usage.push_back({.limit = saved.limit,
+                                   .present = saved.present,
+                                   .previous = saved.previous,
+                                   .keys = std::move(keys)});
+    }
+  }
   // An id does not tell its key, so every shard that may have the key remembers it.
   void add(const SavedId& id) {
     for (const ShardId shard : heirs_) {
@@ -167,6 +180,7 @@ std::map<ShardId, Configure> load_steps(const BackupPage& page, std::uint64_t re
   add_all(page.buckets);
   add_all(page.ids);
   add_all(page.bans);
+  add_all(page.usage);
   return steps.take();
 }
 

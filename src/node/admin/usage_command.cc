@@ -1,24 +1,370 @@
-// The command that lists what the keys of a limit with windows have used.
+// The command that lists what the keys of a limit with windows have used (protocol 6.16).
+//
+// A round asks every shard for its next keys in the order of their hashes. A page is one round, up
+// to the first key that some shard did not reach, so its cursor is one position for all shards and
+// no node keeps state between pages. For the largest users the rounds go on to the end.
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <iterator>
+#include <map>
 #include <memory>
+#include <string_view>
+#include <tuple>
 #include <utility>
 
+#include "base/hex.h"
+#include "base/int128.h"
 #include "node/admin/commands.h"
+#include "node/owner/chunk_sizes.h"
 
 namespace brigade::node {
 namespace {
+
+constexpr std::size_t kKeysPerRound = 2048;  // of all shards: one node may lead them all
+constexpr std::size_t kKeysPerShardMin = 16;
+constexpr Duration kRoundTimeout = base::seconds(10);
+constexpr Duration kAskForUseAgain = base::milliseconds(100);
+constexpr int kUsageCursorDigits = 16;
+
+struct UsageCursor {
+  std::uint64_t restore = 0;  // another restore brings other hashes
+  std::int64_t window = 0;    // its number
+  KeyHash from;
+};
+
+std::string usage_cursor_text(const UsageCursor& cursor) {
+  std::string text;
+  for (const std::uint64_t number : {cursor.restore, static_cast<std::uint64_t>(cursor.window),
+                                     cursor.from.high, cursor.from.low}) {
+    text += base::hex(number, kUsageCursorDigits);
+  }
+  return text;
+}
+
+std::optional<UsageCursor> parse_usage_cursor(std::string_view text) {
+  std::array<std::uint64_t, 4> numbers{};
+  if (text.size() != numbers.size() * kUsageCursorDigits) {
+    return std::nullopt;
+  }
+  for (std::uint64_t& number : numbers) {
+    const char* const end = text.data() + kUsageCursorDigits;
+    if (std::from_chars(text.data(), end, number, 16).ptr != end) {
+      return std::nullopt;
+    }
+    text.remove_prefix(kUsageCursorDigits);
+  }
+  const auto [restore, window, high, low] = numbers;
+  return UsageCursor{.restore = restore,
+                     .window = static_cast<std::int64_t>(window),
+                     .from = {.high = high, .low = low}};
+}
+
+// A position after `from` and not after `next`, with as few of the bits of `next` as will do: that
+// may be the hash of a key that the user must not see.
+KeyHash boundary(const KeyHash& from, const KeyHash& next) {
+  constexpr unsigned kFinerBits = 8;  // so that a page loses less than 1 % of its keys
+  if (from.high == next.high) {
+    return next;
+  }
+  const auto width = static_cast<unsigned>(std::bit_width(next.high - from.high));
+  const unsigned dropped = width - std::min(width, kFinerBits);
+  return {.high = next.high >> dropped << dropped, .low = 0};
+}
+
+bool uses_more(const KeyUsage& a, const KeyUsage& b) {
+  return std::tuple(b.used, b.previous, a.hash) < std::tuple(a.used, a.previous, b.hash);
+}
+
+// What the shards say of one window.
+struct WindowDoubts {
+  bool known = false;
+  bool lost = false;
+  bool estimated = false;
+  bool recovered = false;
+  Tokens deducted;
+
+  void add(const CountedWindow& window) {
+    known = true;
+    lost = lost || window.losses > 0;
+    estimated = estimated || window.estimated;
+    recovered = recovered || window.recovered;
+    deducted = std::max(deducted, window.deducted);
+  }
+  void add_notes(const std::string& which, UsageView& view) const {
+    view.exact = view.exact && !lost && !estimated && !recovered;
+    if (lost) {
+      view.notes.push_back("In " + which +
+                           " a leader was lost while keys were in use. Their use may be too high "
+                           "or too low by the error that each key shows.");
+    }
+    if (deducted > Tokens{}) {
+      view.notes.push_back("In " + which + " a crash took up to " +
+                           std::to_string(-(-deducted).floor()) +
+                           " from the quota of keys, also of idle ones. This is not counted as "
+                           "use.");
+    }
+    if (estimated) {
+      view.notes.push_back("Use in " + which +
+                           " is partly estimated from what the buckets had spent: counting began, "
+                           "or the limit's calendar changed, after the window had begun.");
+    }
+    if (recovered) {
+      view.notes.push_back("In " + which +
+                           " a shard was recovered from an old copy. Use after that copy is "
+                           "missing, and the shard's keys lost the rest of their quota.");
+    }
+  }
+};
 
 class WindowUsageCommand final : public AdminCommand {
  public:
   WindowUsageCommand(AdminContext& context, ListUsage request)
       : AdminCommand(context), request_(std::move(request)) {}
 
-  std::optional<Refusal> start(Ticket /*ticket*/, Instant /*now*/) override {
-    return Refusal::not_found("no usage is counted for " + request_.limit);
+  std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
+    const bucket::LimitSpec* spec = context_.declared(request_.limit);
+    if (spec == nullptr || !spec->has_windows()) {
+      return Refusal::not_found("no limit with a window is named " + request_.limit);
+    }
+    for (const auto& [id, peer] : context_.node.members.peers()) {
+      if (peer.live && peer.version < kCustomersVersion) {
+        return too_old();
+      }
+    }
+    calendar_ = spec->calendar();
+    view_ = {.limit = request_.limit, .per_key = spec->per_key};
+    view_.window = calendar_.at(request_.wall_ms);
+    if (!request_.cursor.empty()) {
+      cursor_ = parse_usage_cursor(request_.cursor);
+      if (!cursor_) {
+        return Refusal::bad_request("cursor: expected the `next` of the previous page");
+      }
+    }
+    ask_all(cursor_ ? cursor_->from : KeyHash{}, now);
+    return std::nullopt;
   }
-  std::optional<AdminReply> result(Instant /*now*/) override { return std::nullopt; }
+
+  void on_usage_reply(const UsageReply& reply) override {
+    const auto asked = waiting_.find(reply.shard);
+    if (asked != waiting_.end() && asked->second.ticket == reply.ticket) {
+      waiting_.erase(asked);
+      replies_.push_back(reply);
+      timer_.wake_at = waiting_.empty() ? TimePoint{} : timer_.wake_at;
+    }
+  }
+
+  std::optional<AdminReply> result(Instant now) override {
+    if (waiting_.empty()) {
+      std::vector<UsageReply> replies = std::exchange(replies_, {});
+      if (auto refusal = check(replies)) {
+        return *std::move(refusal);
+      }
+      if (request_.top == 0) {
+        return page(replies);
+      }
+      for (UsageReply& reply : replies) {
+        add_largest(reply, now);
+      }
+      if (waiting_.empty()) {
+        std::ranges::sort(view_.keys, uses_more);
+        return finished();
+      }
+    }
+    if (timer_.expired(now)) {
+      return Refusal::unavailable("shard " + std::to_string(waiting_.begin()->first.value()) +
+                                  " has no leader that answers; look at `brigade shards`");
+    }
+    for (const auto& [shard, request] : waiting_) {
+      context_.node.outbox.send_to_leader(shard, request);
+    }
+    timer_.wake_at = now.slow + kAskForUseAgain;
+    return std::nullopt;
+  }
 
  private:
+  static Refusal too_old() {
+    return Refusal::conflict("use is counted from version " + std::to_string(kCustomersVersion) +
+                             " of the cluster on, and a member runs an older program: see "
+                             "`brigade members`");
+  }
+
+  void ask(ShardId shard, const KeyHash& from, Instant now) {
+    const bool full = request_.top != 0 && view_.keys.size() == request_.top;
+    waiting_[shard] = {.shard = shard,
+                       .ticket = context_.node.outbox.new_ticket(),
+                       .limit = request_.limit,
+                       .from = from,
+                       .most = static_cast<std::uint32_t>(
+                           std::max(kKeysPerShardMin, kKeysPerRound / context_.shards())),
+                       .at_least = full ? view_.keys.front().used : Tokens{}};
+    timer_.start(kRoundTimeout, now);
+  }
+
+  void ask_all(const KeyHash& from, Instant now) {
+    if (!view_.per_key) {
+      return ask(context_.home_of(request_.limit), from, now);
+    }
+    for (std::uint32_t shard = 0; shard < context_.shards(); ++shard) {
+      ask(ShardId(shard), from, now);
+    }
+  }
+
+  // The first round sets the window: the log's, if a leader's clock is ahead of this node's.
+  std::optional<Refusal> check(const std::vector<UsageReply>& replies) {
+    UsageCursor found{.restore = 0, .window = view_.window.number, .from = {}};
+    for (const UsageReply& reply : replies) {
+      if (!reply.counts) {
+        return too_old();
+      }
+      if (reply.restoring) {
+        return Refusal::conflict(kUnfinishedRestore);
+      }
+      found.restore = std::max(found.restore, reply.restore);
+      if (reply.present.number > found.window) {
+        found.window = calendar_.numbered(reply.present.number).number;
+      }
+    }
+    cursor_ = cursor_.value_or(found);
+    if (found.restore != cursor_->restore || found.window != cursor_->window) {
+      return Refusal::conflict(
+          "the window has ended, or a backup was restored, since the first page: list again");
+    }
+    view_.window = calendar_.numbered(found.window);
+    return std::nullopt;
+  }
+
+  // Notes the shard's doubts, and returns its keys before `end` as seen from the view's window.
+  std::vector<KeyUsage> keys_of(UsageReply& reply, const std::optional<KeyHash>& end) {
+    // A shard is behind until its leader has logged the window, which it omits for a blocked limit.
+    const bool behind = reply.present.number != 0 && reply.present.number < view_.window.number;
+    const CountedWindow present = behind ? CountedWindow{} : reply.present;
+    const CountedWindow& last = behind ? reply.present : reply.previous;
+    const std::int64_t wanted = calendar_.numbered(view_.window.number - 1).number;
+    const bool has_last = last.number == wanted;
+    present_.add(present);
+    if (has_last) {
+      previous_.add(last);
+    } else if (last.number != 0 && last.number < wanted && !last.estimated) {
+      previous_.add({});  // nothing was decided in it
+    }
+    std::vector<KeyUsage> keys;
+    for (UsageRow& row : reply.rows) {
+      if (behind) {
+        row.use.before = std::exchange(row.use.used, Tokens{});
+        row.remaining = std::min(row.quota, row.remaining + row.quota);
+      }
+      row.use.before = has_last ? row.use.before : Tokens{};
+      const bool has_use = row.use.used + row.use.before > Tokens{};
+      if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
+        keys.push_back(usage_of(std::move(row), present.losses, has_last ? last.losses : 0));
+      }
+    }
+    return keys;
+  }
+
+  // Nobody can tell whose key a bare hash is.
+  [[nodiscard]] bool is_visible(const KeyUse& use) const {
+    return !request_.matches || (!use.text.empty() && request_.matches(use.text));
+  }
+
+  [[nodiscard]] KeyUsage usage_of(UsageRow row, std::uint32_t losses,
+                                  std::uint32_t losses_before) const {
+    // A key that is blocked now had some other quota when it was used.
+    const Tokens loss = largest_loss(std::max({row.quota, row.use.used, row.use.before}));
+    const auto error = [&](std::uint32_t times) {
+      const base::Wide sum = static_cast<base::Wide>(loss.micro()) * times;
+      return Tokens::micro(static_cast<std::int64_t>(std::min<base::Wide>(sum, Tokens::kMaxMicro)));
+    };
+    const bool cut =
+        row.use.text.size() == bucket::kKeyMax &&
+        KeySpace(request_.limit, context_.node.config.key_seed).hash(row.use.text) != row.use.key;
+    KeyUsage one{.key = std::move(row.use.text),
+                 .hash = view_.per_key ? std::optional(row.use.key) : std::nullopt,
+                 .used = row.use.used,
+                 .error = error(losses),
+                 .cut = cut,
+                 .previous = row.use.before,
+                 .previous_error = error(losses_before)};
+    if (!row.exempt) {
+      one.quota = row.quota;
+      one.remaining = row.remaining;
+      one.runs_out_ms = runs_out(one.used, row.remaining);
+    }
+    return one;
+  }
+
+  [[nodiscard]] std::optional<std::int64_t> runs_out(Tokens used, Tokens remaining) const {
+    const std::int64_t now_ms = std::max(request_.wall_ms, view_.window.begins_ms + 1);
+    if (remaining <= Tokens{}) {
+      return now_ms;
+    }
+    if (used == Tokens{}) {
+      return std::nullopt;
+    }
+    const base::Wide lasts_ms =
+        static_cast<base::Wide>(now_ms - view_.window.begins_ms) * remaining.micro() / used.micro();
+    return lasts_ms < view_.window.ends_ms - now_ms
+               ? std::optional(now_ms + static_cast<std::int64_t>(lasts_ms))
+               : std::nullopt;
+  }
+
+  AdminReply page(std::vector<UsageReply>& replies) {
+    std::optional<KeyHash> end;
+    for (const UsageReply& reply : replies) {
+      if (reply.more) {
+        end = std::min(end.value_or(reply.next), reply.next);
+      }
+    }
+    if (end) {
+      end = boundary(cursor_->from, *end);
+      view_.next =
+          usage_cursor_text({.restore = cursor_->restore, .window = cursor_->window, .from = *end});
+    }
+    for (UsageReply& reply : replies) {
+      std::ranges::move(keys_of(reply, end), std::back_inserter(view_.keys));
+    }
+    std::ranges::sort(view_.keys, {}, &KeyUsage::hash);
+    return finished();
+  }
+
+  // view_.keys is a heap with the smallest user in front.
+  void add_largest(UsageReply& reply, Instant now) {
+    for (KeyUsage& one : keys_of(reply, std::nullopt)) {
+      view_.keys.push_back(std::move(one));
+      std::ranges::push_heap(view_.keys, uses_more);
+      if (view_.keys.size() > request_.top) {
+        std::ranges::pop_heap(view_.keys, uses_more);
+        view_.keys.pop_back();
+      }
+    }
+    if (reply.more) {
+      ask(reply.shard, reply.next, now);
+    }
+  }
+
+  AdminReply finished() {
+    present_.add_notes("this window", view_);
+    previous_.add_notes("the previous window", view_);
+    if (previous_.known) {
+      view_.previous_window = calendar_.numbered(view_.window.number - 1);
+    } else {
+      for (KeyUsage& one : view_.keys) {
+        one.previous.reset();
+      }
+    }
+    return std::move(view_);
+  }
+
   ListUsage request_;
+  bucket::Calendar calendar_;
+  std::optional<UsageCursor> cursor_;
+  std::map<ShardId, UsageRequest> waiting_;
+  std::vector<UsageReply> replies_;
+  WindowDoubts present_;
+  WindowDoubts previous_;
+  UsageView view_;
 };
 
 }  // namespace

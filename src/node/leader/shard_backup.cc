@@ -9,6 +9,7 @@
 
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_leader.h"
+#include "node/leader/usage_reader.h"
 
 namespace brigade::node {
 namespace {
@@ -56,6 +57,9 @@ class PageReader {
       case BackupPosition::Part::kLimits:
       case BackupPosition::Part::kKeys:
         read_by_name(from);
+        break;
+      case BackupPosition::Part::kUsage:
+        read_usage(from);
         break;
       case BackupPosition::Part::kReservations:
         read_reservations(from.key);
@@ -270,6 +274,32 @@ class PageReader {
     }
   }
 
+  void read_usage(const BackupPosition& from) {
+    const UsageTables& all = store_.buckets().usage();
+    std::size_t room = kPageRoom;
+    for (const auto* usage = all.first_from(from.limit); usage != nullptr && !reply_.more;
+         usage = all.first_from(usage->head.limit + '\0')) {
+      const UsageTableRecord& head = usage->head;
+      std::vector<UsageRow> rows;
+      const KeyHash first = head.limit == from.limit ? from.key : KeyHash{};
+      if (room == 0) {
+        stop_at(head.limit, first);
+      } else if (const auto next = UsageReader(store_, owned_.ahead(), *usage, now_)
+                                       .read(first, room, {}, rows)) {
+        stop_at(head.limit, *next);
+      }
+      if (rows.empty()) {
+        continue;
+      }
+      room -= std::min(room, kTableCost);
+      SavedUsage& saved = reply_.page.usage.emplace_back(
+          SavedUsage{.limit = head.limit, .present = head.present, .previous = head.previous});
+      for (UsageRow& row : rows) {
+        saved.keys.push_back(std::move(row.use));
+      }
+    }
+  }
+
   // A reservation cannot be settled after a restore, but a retry must not be charged again.
   void read_reservations(const KeyHash& from) {
     const auto& all = store_.reservations().all();
@@ -321,7 +351,8 @@ class PageReader {
 // The node that asked adds the page's time and cursor, and the names of members.
 void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
   owned_.want(now);
-  if (owned_.in_authority(now)) {
+  if (request.from.part == BackupPosition::Part::kUsage ? knows_use(now)
+                                                        : owned_.in_authority(now)) {
     BackupReply reply =
         PageReader(context_.store, owned_, context_.rules.bug, now).read(request.from);
     reply.ticket = request.ticket;

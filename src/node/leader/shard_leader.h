@@ -57,6 +57,7 @@ class ShardLeader {
   void on(NodeId from, const SlotSettleRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now) { slots_.on(from, report, now); }
   void on(NodeId from, const BackupRequest& request, Instant now);
+  void on(NodeId from, const UsageRequest& request, Instant now);
   void on(NodeId from, const AdaptReports& reports, Instant now) {
     reported_.on(from, reports, now.slow, context_.work.sends);
   }
@@ -137,6 +138,8 @@ class ShardLeader {
                             context_.rules.bug == Bug::kOldSeedDecided);
   }
   std::optional<DecisionReply> decide_beside_bans(const KeyRequest& take, Instant now);
+  // Whether the log and this leader's memory add up to what each key has used.
+  [[nodiscard]] bool knows_use(Instant now);
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   // These return false if the request must wait in held_.
   bool decide_owned(NodeId from, HeldRequest& held, Instant now);

@@ -83,6 +83,21 @@ class Allowances {
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
 
   [[nodiscard]] bool empty() const { return open_.map().empty() && inherited_.empty(); }
+  // Visits those of a declared limit and of the tables that are named after it.
+  template <class Visit>
+  void for_each_of(std::string_view limit, const Visit& visit) const {
+    for (auto one = open_.map().lower_bound(limit);
+         one != open_.end() && KeyLimits::limit_of(one->first) == limit; ++one) {
+      visit(one->second);
+    }
+  }
+  // Whether this key of a declared limit has unlogged spends.
+  [[nodiscard]] bool lists(std::string_view limit, const KeyHash& key) const {
+    bool listed = false;
+    for_each_of(limit,
+                [&](const Allowance& one) { listed = listed || one.levels().contains(key); });
+    return listed;
+  }
   // Keys with unlogged spends.
   [[nodiscard]] std::size_t keys() const;
 

@@ -49,6 +49,13 @@ class ChunkSizes {
   [[nodiscard]] Tokens last(const KeyHash& key) const;
   // Adds the keys of this limit that had a chunk lately to `out`.
   void list(std::string_view limit, std::vector<LedgerId>& out) const;
+  // Visits the LedgerId of every key that had a chunk lately.
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (const auto& [key, recent] : recent_) {
+      visit(recent.id);
+    }
+  }
   // Forgets the keys that have not needed the log for kIdleAfter, and adds them to `out`.
   void take_idle(base::TimePoint now, std::vector<LedgerId>& out);
 

@@ -34,7 +34,7 @@ class OwnedBuckets {
  public:
   using Names = LimitNames;
   // Keys in one entry, about 40 bytes each: what fits one append. Beyond, fresh buckets have less.
-  static constexpr std::size_t kHandoverKeys = 32'768;
+  static constexpr std::size_t kHandoverKeys = Handover::kKeysMax;
   // Reservations, settled ones included; the oldest becomes spent.
   static constexpr std::size_t kReservations = 32'768;
   // Of them in one handover, the newest that may still refund something; the others become spent.

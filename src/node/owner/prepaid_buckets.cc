@@ -207,6 +207,9 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
   } else {
     reply.verdict = Verdict::kAdmitted;
   }
+  if (spec.has_windows() && !looks && after < total) {
+    usage_notes_.spends(take.limit.text, take.key, take.text);
+  }
   const Tokens left = take.peek ? total : after;
   reply.remaining = spec.charges ? left : std::max(Tokens{}, left);
   return true;
@@ -339,13 +342,15 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     add_returns(command, now);
     add_idle_returns(command, now);
     allowances_.add_batch(command, now);
+    usage_notes_.add_to(command, waiting, *this, now);
   }
-  const bool stamp_due = keeps_time() && now.slow >= next_stamp_;
+  const bool stamp_due = (keeps_time() && now.slow >= next_stamp_) || !command.texts.empty();
   if (command.spends.empty() && command.spent.empty() && command.allowances.empty() && !stamp_due) {
     return std::nullopt;
   }
   in_flight_ = true;
-  next_stamp_ = next_on_grid(now.slow, kStampEvery);
+  next_stamp_ =
+      next_on_grid(now.slow, store_.buckets().usage().has_work() ? kPassStampEvery : kStampEvery);
   return command;
 }
 
@@ -430,6 +435,7 @@ void PrepaidBuckets::answered() {
 void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
   answered();
   allowances_.applied(command, outcome, stamp(now));
+  usage_notes_.applied(command);
   if (limits_.size() > store_.buckets().limits()) {
     std::erase_if(limits_, [&](const std::string& name) {
       return store_.limit(name) == nullptr && store_.buckets().find(name, kSomeKey) == nullptr;

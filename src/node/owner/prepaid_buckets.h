@@ -19,6 +19,7 @@
 // on its way. A credit lives in its bucket and no longer: memory has room for one place for both.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -34,6 +35,7 @@
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/shard_clock.h"
+#include "node/owner/usage_notes.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
@@ -48,6 +50,8 @@ class PrepaidBuckets {
   // While a key is not full, shard time is logged this often: what was minted since is lost with
   // the leader.
   static constexpr base::Duration kStampEvery = base::seconds(1);
+  // The pace of entries while the usage tables have a pass to finish.
+  static constexpr base::Duration kPassStampEvery = base::milliseconds(100);
 
   // A key that has used half of the allowance is logged within this time, together with others.
   static constexpr base::Duration kGatherFor = base::milliseconds(100);
@@ -110,6 +114,20 @@ class PrepaidBuckets {
   // For checkers, of a declared limit's key: all that it has, and the credit alone.
   [[nodiscard]] Tokens spendable(const LedgerId& id, Instant now) const;
   [[nodiscard]] Tokens credit(const LedgerId& id, Instant now) const;
+  // What a key has spent beyond the log; below zero, its credit.
+  [[nodiscard]] Tokens unlogged(const LedgerId& id, Instant now) const {
+    const auto view =
+        allowances_.inherited(id.limit) > Tokens{} ? std::nullopt : look(id.limit, id.key, {}, now);
+    return view ? view->level - total(id.limit, id.key, *view, now) : Tokens{};
+  }
+  // Visits the LedgerId of each key that may have credit, some more than once.
+  template <class Visit>
+  void for_each_with_credit(const Visit& visit) const {
+    chunks_.for_each(visit);
+    std::for_each(idle_.begin(), idle_.end(), visit);
+    std::for_each(asked_.begin(), asked_.end(), visit);
+  }
+  [[nodiscard]] const UsageNotes& usage_notes() const { return usage_notes_; }
 
  private:
   // What a key has at the moment of a decision.
@@ -163,7 +181,8 @@ class PrepaidBuckets {
                   Instant now);
   // Whether a crash would lose minting that matters, unless shard time is logged.
   [[nodiscard]] bool keeps_time() const {
-    return store_.buckets().keys() > 0 || !allowances_.empty();
+    return store_.buckets().keys() > 0 || !allowances_.empty() ||
+           store_.buckets().usage().has_work();
   }
   void answered();
   [[nodiscard]] Tokens take_back(const bucket::KeyBuckets& keys, const KeyHash& key, Instant now);
@@ -175,6 +194,7 @@ class PrepaidBuckets {
   CalendarWindows windows_;
   Allowances allowances_;
   ChunkSizes chunks_;
+  UsageNotes usage_notes_{store_};
   Limits limits_;
   std::map<LedgerId, BucketTerms> soon_;  // for an entry at soon_at_
   base::TimePoint soon_at_ = base::kNever;

@@ -47,6 +47,10 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
                  .reserve = request.reserve,
                  .holder = request.ticket,
                  .charge = request.charge});
+  if (!request.key_text.empty() && !request.peek &&
+      store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key)) {
+    takes_.back().second.key_text = request.key_text;
+  }
 }
 
 void StrictBatches::settle(NodeId from, const SettlementRequest& request, const TokenStore& store) {

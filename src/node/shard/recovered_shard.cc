@@ -99,6 +99,9 @@ RecoveredShard recovered(const LastCopy& copy, NodeId self, const std::vector<No
       keep(record, copy.store, Version(begin.index.value()), next.state.records);
     }
   });
+  if (copy.bug != Bug::kRecoveredFull) {
+    copy.store.buckets().usage().add_recovered(next.state.records);
+  }
   for (StateRecord& record : next.state.records) {
     if (auto* meta = std::get_if<MetaRecord>(&record);
         meta != nullptr && meta->seed.generation < copy.seed.generation) {

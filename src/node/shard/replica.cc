@@ -169,7 +169,7 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
     return;
   }
   if (entry.data.empty()) {
-    return;  // a leader's first entry
+    return store_.begin_term();  // a leader's first entry
   }
   Command command;
   if (!codec_.decode(entry.data.view(), command)) {

@@ -105,6 +105,7 @@ void LoggedBuckets::end(std::string_view limit, bool per_key, ShardTime now, Rat
 
 bool LoggedBuckets::begin_window(std::string_view limit, bool per_key, std::int64_t window,
                                  ShardTime now) {
+  usage_.begin_window(limit, window);
   const auto found = limits_.find(View(limit, per_key));
   if (found == limits_.end() || (window != 0 && window <= found->second.window)) {
     return false;
@@ -212,8 +213,10 @@ bool LoggedBuckets::spend(const LedgerId& id, Tokens amount, Tokens over, std::s
 void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, ShardTime now) {
   const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
   if (found != limits_.end() && amount > Tokens{} && found->second.keys.contains(id.key)) {
+    const Tokens back = std::min(amount, found->second.keys.spent(id.key, at(now)).spent);
     touch(*found, [&](bucket::KeyBuckets& keys) { keys.put(id.key, amount, at(now)); });
     write(*found, id.key);
+    usage_.count({id.limit, found->second.window, id.key, -back}, *this);
   }
 }
 
@@ -383,8 +386,9 @@ bool LoggedBuckets::spend_ahead(const AheadSpend& spend, const LimitCatalog& cat
   }
   const ConfigRecord* config = catalog.limit(spend.ledger.limit);
   const Tokens debt = config == nullptr ? Tokens{} : config->spec.debt();
-  return this->spend(spend.ledger, spend.amount, overdraft(view->terms) + debt,
-                     catalog.max_keys(spend.ledger.limit), meta.stamp);
+  usage_.note_chunk(spend.ledger.limit, meta.stamp);
+  return use(spend.ledger, spend.amount, overdraft(view->terms) + debt,
+             catalog.max_keys(spend.ledger.limit), meta.stamp);
 }
 
 void LoggedBuckets::change_allowance(const AllowanceChange& change, const LimitCatalog& catalog,
@@ -407,6 +411,7 @@ void LoggedBuckets::change_allowance(const AllowanceChange& change, const LimitC
   const Tokens open = std::exchange(found->second.allowance, change.amount);
   touch(*found, [&](bucket::KeyBuckets& keys) {
     if (change.deduct) {
+      usage_.note_deduction(change.limit, open);
       for (const KeyHash& key : keys.deduct(std::min(open, keys.terms().size), at(now))) {
         write(*found, key);
       }
@@ -427,6 +432,7 @@ void LoggedBuckets::log_spent(const LimitCredits& spent, ShardTime now) {
       if (amount > Tokens{} && KeySpace::is_whole(one.key) != per_key) {
         keys.spend(one.key, amount, at(now));
         write(*found, one.key);
+        usage_.count({spent.limit, found->second.window, one.key, amount}, *this);
       }
     }
   });
@@ -474,6 +480,9 @@ void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& wr
   const auto add = [&](const StateRecord& record, bool there) {
     writes.push_back(there ? write_of(record, codec) : RecordWrite{.key = record_key(record)});
   };
+  for (const auto& [limit, key] : usage_.changed_carriers(*this)) {
+    changed_[Name(limit, !KeySpace::is_whole(key))].push_back(key);
+  }
   for (auto& [name, keys] : std::exchange(changed_, {})) {
     const auto found = limits_.find(name);
     const bool known = found != limits_.end();
@@ -489,9 +498,11 @@ void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& wr
       const bool there = known && found->second.keys.contains(key);
       one.id.key = key;
       one.balance = there ? found->second.keys.balance(key) : one.balance;
+      one.tally = usage_.take_carried(name.first, key, there);
       add(record, there);
     }
   }
+  usage_.take_writes(*this, codec, writes);
 }
 
 bool LoggedBuckets::visit_records(Position& from, std::size_t most,
@@ -512,7 +523,9 @@ bool LoggedBuckets::visit_records(Position& from, std::size_t most,
         from.key = key;
         return false;
       }
-      visit(BucketRecord{.id = {.limit = name, .key = key}, .balance = keys.balance(key)});
+      visit(BucketRecord{.id = {.limit = name, .key = key},
+                         .balance = keys.balance(key),
+                         .tally = usage_.carried(name, key)});
       --most;
       return true;
     });
@@ -549,7 +562,7 @@ bool LoggedBuckets::restore(const BucketRecord& record) {
   }
   ++keys_;
   keys_ahead_ += found->second.ahead ? 1 : 0;
-  return true;
+  return record.tally.period == 0 || usage_.restore_carried(record.id, record.tally);
 }
 
 void LoggedBuckets::check_invariants() const {
@@ -561,6 +574,7 @@ void LoggedBuckets::check_invariants() const {
     ahead += limit.ahead ? limit.keys.size() : 0;
   }
   BRIGADE_CHECK(keys == keys_ && ahead == keys_ahead_);
+  usage_.check_invariants();
 }
 
 }  // namespace brigade::node

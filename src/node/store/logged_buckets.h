@@ -34,6 +34,7 @@
 #include "base/cached_map.h"
 #include "bucket/key_buckets.h"
 #include "node/store/limit_catalog.h"
+#include "node/store/usage_tables.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 
@@ -118,6 +119,14 @@ class LoggedBuckets {
   // Takes `amount` out of a key that has it, or all but `over`. False: nothing changed, because the
   // limit is not known, has not as much, or no room for one more key among `max_keys`.
   bool spend(const LedgerId& id, Tokens amount, Tokens over, std::size_t max_keys, ShardTime now);
+  // Like spend(), and counts it as the key's use.
+  bool use(const LedgerId& id, Tokens amount, Tokens over, std::size_t max_keys, ShardTime now) {
+    const bool spent = spend(id, amount, over, max_keys, now);
+    if (spent && !usage_.empty()) {
+      usage_.count({id.limit, find(id.limit, id.key)->window, id.key, amount}, *this);
+    }
+    return spent;
+  }
   // Of what was spent; a key that is full again gets nothing.
   void put_back(const LedgerId& id, Tokens amount, ShardTime now);
   void set(const LedgerId& id, const bucket::Spent& spent, ShardTime now);
@@ -173,6 +182,22 @@ class LoggedBuckets {
   [[nodiscard]] std::size_t limits() const { return limits_.size(); }
   [[nodiscard]] std::size_t implicit_limits() const { return implicit_; }
 
+  // Visits a limit's own table and those that are named after it, from the name `from` on, until
+  // `visit(name, table)` returns false.
+  template <class Visit>
+  void walk_tables(const std::string& limit, const std::string& from, bool per_key,
+                   const Visit& visit) const {
+    for (auto one = limits_.map().lower_bound(View(std::max(limit, from), false));
+         one != limits_.end() && KeyLimits::limit_of(one->first.first) == limit; ++one) {
+      if (one->first.second == per_key && !visit(one->first.first, one->second)) {
+        return;
+      }
+    }
+  }
+  // What the keys of limits with windows have used. Spends and returns here are counted in it.
+  [[nodiscard]] const UsageTables& usage() const { return usage_; }
+  [[nodiscard]] UsageTables& usage() { return usage_; }
+
   // What was logged of keys and not spent: known to whoever leads, who begins without any.
   void forget_prepaid() const;
 
@@ -216,6 +241,7 @@ class LoggedBuckets {
 
   Bug bug_;
   Limits limits_;
+  UsageTables usage_;
   std::size_t keys_ = 0;
   std::size_t keys_ahead_ = 0;
   std::size_t implicit_ = 0;

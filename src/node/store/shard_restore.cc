@@ -32,8 +32,10 @@ Applied clear_some(const RestoredParts& shard) {
     return Applied::kNotYet;
   }
   shard.buckets.erase_some(kClearedAtOnce);
+  shard.buckets.usage().erase_some(kClearedAtOnce);
   shard.strict.forget_ids(kClearedAtOnce, shard.meta.stamp);
-  if (shard.buckets.limits() > 0 || shard.strict.ids().count() > 0) {
+  if (shard.buckets.limits() > 0 || !shard.buckets.usage().empty() ||
+      shard.strict.ids().count() > 0) {
     return Applied::kNotYet;
   }
   shard.meta.restore.phase = RestorePhase::kLoading;
@@ -139,6 +141,9 @@ void load_step(const Restore& step, const RestoredParts& shard) {
       load_saved(saved, shard);
     }
   }
+  for (const SavedUsage& saved : step.usage) {
+    shard.buckets.usage().load(saved);
+  }
   for (const SavedId& saved : step.ids) {
     shard.strict.remember(
         {.id = saved.id, .applied = shard.meta.stamp, .remaining = saved.remaining});
@@ -205,6 +210,7 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
     return Applied::kDone;
   }
   meta.restore.phase = RestorePhase::kFinished;
+  shard.buckets.usage().adopt_all(shard.buckets);
   meta.seed = {.generation = step.number, .value = step.seed};
   meta.config_version = Version(index);  // a node that serves this version has the seed
   return Applied::kDone;

@@ -141,7 +141,8 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   }
   StrictRefundsRecord refunds = cut_refundable(id, spec.burst, shard);
   const Tokens cost = std::min(take.cost, level + spec.debt());
-  shard.buckets.spend(id, cost, spec.debt(), most_keys, shard.now);
+  shard.buckets.use(id, cost, spec.debt(), most_keys, shard.now);
+  shard.buckets.usage().name(id.limit, id.key, take.key_text);
   answer.remaining = level - cost;
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;

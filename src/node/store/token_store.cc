@@ -141,6 +141,13 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
         index, *command.restore, {meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_});
     outcome = {.applied = applied, .version = meta_.config_version};
   }
+  std::vector<std::string_view> declared;
+  declared.reserve(command.limits.size());
+  for (const bucket::LimitSpec& limit : command.limits) {
+    declared.emplace_back(limit.name);
+  }
+  follow_usage(declared);
+  note_returned(command.buckets, command.credits);
   learned_.follow(catalog_);
   bans_.follow(catalog_);
   sweep(SweepPace::full(meta_.version >= kManyLimitsVersion
@@ -163,6 +170,26 @@ Outcome TokenStore::apply_one(std::uint64_t, const ClearOverride& command) {
 }
 
 // ---- buckets ----
+
+void TokenStore::follow_usage(const std::vector<std::string_view>& declared) {
+  if (meta_.version >= kCustomersVersion) {
+    buckets_.usage().follow(declared, catalog_, buckets_);
+  }
+}
+
+void TokenStore::note_returned(const std::vector<LimitBuckets>& buckets,
+                               const std::vector<LimitCredits>& credits) {
+  std::size_t keys = 0;
+  for (const LimitBuckets& limit : buckets) {
+    keys += limit.buckets.keys.size();
+  }
+  for (const LimitCredits& limit : credits) {
+    keys += limit.keys.size();
+  }
+  if (keys >= Handover::kKeysMax) {
+    buckets_.usage().note_loss({}, meta_.stamp);
+  }
+}
 
 void TokenStore::sweep(const SweepPace::Budget& budget) {
   for (const LedgerId& key : buckets_.sweep(meta_.swept, budget, meta_.stamp)) {
@@ -190,6 +217,10 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   for (const LimitCredits& spent : command.spent) {
     buckets_.log_spent(spent, meta_.stamp);
   }
+  UsageTables& usage = buckets_.usage();
+  for (const WindowCorrections& window : command.corrections) {
+    usage.correct(window, buckets_);
+  }
   Outcome outcome;
   outcome.changes.reserve(command.spends.size());
   for (const AheadSpend& spend : command.spends) {
@@ -198,6 +229,10 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
     const bool done = !stale && buckets_.spend_ahead(spend, catalog_, meta_);
     outcome.changes.push_back(done ? Applied::kDone : Applied::kRefused);
   }
+  for (const KeyText& one : command.texts) {
+    usage.name(one.id.limit, one.id.key, one.text);
+  }
+  usage.work(catalog_, buckets_);
   return outcome;
 }
 
@@ -215,6 +250,8 @@ Outcome TokenStore::apply_one(std::uint64_t, const Handover& command) {
   advance(command.stamp);
   begin_bans(command.bans);
   buckets_.put_back(command.credits, meta_.stamp);
+  note_returned(command.limits, command.credits);
+  buckets_.usage().note_settled();
   return {};
 }
 
@@ -235,6 +272,12 @@ Outcome TokenStore::apply_one(std::uint64_t, const RaiseVersion& command) {
   if (command.version > meta_.version) {
     meta_.version = command.version;
     writes_.touch(meta_);
+    std::vector<std::string_view> declared;
+    declared.reserve(catalog_.limits().size());
+    for (const auto& [name, config] : catalog_.limits()) {
+      declared.emplace_back(name);
+    }
+    follow_usage(declared);
   }
   return {};
 }

@@ -43,6 +43,8 @@ class TokenStore {
 
   // Applies the command at this log index. What changed is in take_writes() afterwards.
   Outcome apply(std::uint64_t index, const Command& command);
+  // Applies the first entry of a term. What the last leader had not logged is lost.
+  void begin_term() { buckets_.usage().note_loss(buckets_.allowances(), meta_.stamp); }
   // Replaces everything by these records (what storage kept). False: they are not consistent, and
   // the store is of no use.
   bool restore(const std::vector<StateRecord>& records);
@@ -157,6 +159,11 @@ class TokenStore {
   bool lift_bans_reset_by(const Configure& command);
   // Call before the step changes the phase of the restore.
   void restore_bans(const Restore& step);
+  // Counts the use of these limits if they have windows, and stops counting those that have none.
+  void follow_usage(const std::vector<std::string_view>& declared);
+  // A leader has given its credit back with these. Notes the loss if they had no room for all.
+  void note_returned(const std::vector<LimitBuckets>& buckets,
+                     const std::vector<LimitCredits>& credits);
   void visit_others(const RecordVisit& visit) const;
 
   ShardId shard_;

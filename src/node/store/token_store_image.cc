@@ -25,6 +25,7 @@ void TokenStore::visit_others(const RecordVisit& visit) const {
   visit_all(slot_marks_.all());
   visit_all(learned_.all());
   visit_all(bans_.all());
+  buckets_.usage().visit_heads(visit);
   catalog_.key_limits().walk({}, [&](const KeyRecord& record) {
     visit(record);
     return true;
@@ -66,7 +67,17 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kBuckets};
   }
-  return buckets_.visit_records(from.bucket, most, visit);
+  if (from.part == Part::kUsage) {
+    return buckets_.usage().visit_keys(buckets_, from.bucket, most, visit);
+  }
+  if (buckets_.visit_records(from.bucket, most, visit)) {
+    return true;
+  }
+  if (buckets_.usage().keys() == 0) {
+    return false;
+  }
+  from = {.part = Part::kUsage};
+  return buckets_.usage().visit_keys(buckets_, from.bucket, most, visit);
 }
 
 std::vector<StateRecord> TokenStore::records() const {
@@ -101,6 +112,10 @@ bool TokenStore::restore(const StateRecord& record) {
     return buckets_.restore(*limit);
   } else if (const auto* key = std::get_if<BucketRecord>(&record)) {
     return buckets_.restore(*key);
+  } else if (const auto* table = std::get_if<UsageTableRecord>(&record)) {
+    return buckets_.usage().restore(*table);
+  } else if (const auto* usage = std::get_if<UsageRecord>(&record)) {
+    return buckets_.usage().restore(*usage);
   } else if (const auto* mark = std::get_if<SlotMark>(&record)) {
     return slot_marks_.restore(*mark);
   } else if (const auto* learned = std::get_if<LearnedSlots>(&record)) {

@@ -19,7 +19,8 @@ struct BackupPosition {
     kKeys,
     kReservations,  // the request ids of strict reservations
     kIds,
-    kBans  // from kCustomersVersion on
+    kBans,  // this and the next from kCustomersVersion on
+    kUsage
   };
   Part part = Part::kSummary;
   std::string limit = {};
@@ -41,9 +42,11 @@ struct BackupPage {
   std::vector<SavedBuckets> buckets = {};
   std::vector<SavedId> ids = {};
   std::vector<BanRecord> bans = {};
+  std::vector<SavedUsage> usage = {};
 
   [[nodiscard]] bool has_contents() const {
-    return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty() || !bans.empty();
+    return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty() || !bans.empty() ||
+           !usage.empty();
   }
 };
 

@@ -18,6 +18,7 @@
 #include "node/types/restore.h"
 #include "node/types/rights.h"
 #include "node/types/slots.h"
+#include "node/types/usage.h"
 #include "node/types/versions.h"
 #include "raft/ids.h"
 
@@ -150,9 +151,10 @@ struct StrictTake {
   Tokens cost;   // >= 0
   Tokens floor;  // the class's reserve
   bool peek = false;
-  bool reserve = false;      // what is not used comes back by a settlement of this id
-  std::uint64_t holder = 0;  // the request that is charged: the requester's ticket
-  bool charge = false;       // taken below zero, too
+  bool reserve = false;       // what is not used comes back by a settlement of this id
+  std::uint64_t holder = 0;   // the request that is charged: the requester's ticket
+  bool charge = false;        // taken below zero, too
+  std::string key_text = {};  // if the store needs it, and from kCustomersVersion on
 };
 // Ends the reservation of this id, once; an id that is not known is called off.
 struct StrictSettle {
@@ -186,12 +188,15 @@ struct AllowanceChange {
   bool deduct = false;   // first takes the open allowance from every key
 };
 // One log entry for all keys of a turn; without any, it moves shard time on, so that what was
-// minted until now survives this leader. Applied in the order: allowances, spent, spends.
+// minted until now survives this leader. Applied in the order: allowances, spent, corrections,
+// spends, texts.
 struct SpendAhead {
   ShardTime stamp{0};
   std::vector<AheadSpend> spends;
   std::vector<LimitCredits> spent = {};  // from open allowances
   std::vector<AllowanceChange> allowances = {};
+  std::vector<WindowCorrections> corrections = {};  // of the windows that `spends` end
+  std::vector<KeyText> texts = {};
 };
 
 // Also what is stored of it.
@@ -213,6 +218,9 @@ struct HandoverSession {
   base::Duration remaining{0};
 };
 struct Handover {
+  // The most keys of `limits` and `credits` together, also in a Configure.
+  static constexpr std::size_t kKeysMax = 32'768;
+
   ShardTime stamp{0};
   std::vector<HandoverSession> sessions;  // one that is not listed waits in full
   std::vector<LimitBuckets> limits;       // spent in memory; one that is not listed starts empty
@@ -250,10 +258,10 @@ struct RaiseVersion {
 
 // Where a walk through a store's records goes on: among those of which there may be millions.
 struct RecordPosition {
-  enum class Part : std::uint8_t { kOthers, kReservations, kIds, kBuckets };
+  enum class Part : std::uint8_t { kOthers, kReservations, kIds, kBuckets, kUsage };
   Part part = Part::kOthers;
   KeyHash key;
-  // Of kBuckets: at this limit, and if that is begun at this key.
+  // Of kBuckets and kUsage: at this limit, and if that is begun at this key.
   struct Bucket {
     std::string limit;
     bool per_key = false;

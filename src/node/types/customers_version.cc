@@ -25,7 +25,7 @@ bool has_plans_or_patterns(const Configure& change) {
 }
 
 bool limit_needs_customers_version(const bucket::LimitSpec& spec) {
-  return spec.ban.enabled();
+  return !spec.keep_keys || spec.ban.enabled();
 }
 
 bool has_window_starts(const Configure& change) {
@@ -42,10 +42,22 @@ bool has_bans(const Command& command) {
          (handover != nullptr && (!handover->bans.empty() || !handover->refusals.empty()));
 }
 
+bool counts_use(const Command& command) {
+  if (const auto* ahead = std::get_if<SpendAhead>(&command)) {
+    return !ahead->texts.empty() || !ahead->corrections.empty();
+  }
+  if (const auto* batch = std::get_if<StrictBatch>(&command)) {
+    return std::ranges::any_of(batch->takes,
+                               [](const StrictTake& take) { return !take.key_text.empty(); });
+  }
+  const auto* change = std::get_if<Configure>(&command);
+  return change != nullptr && change->restore && !change->restore->usage.empty();
+}
+
 }  // namespace
 
 bool needs_customers_version(const Command& command) {
-  if (has_bans(command)) {
+  if (has_bans(command) || counts_use(command)) {
     return true;
   }
   if (const auto* change = std::get_if<Configure>(&command)) {

@@ -499,7 +499,7 @@ using PeerMessage =
                  SettlementRequest, SettlementReply, LeaseReturn, LoadNotice, TokensFound,
                  ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest, SlotSettleReply,
                  SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
-                 BackupReply>;
+                 BackupReply, UsageRequest, UsageReply>;
 
 // ---- what a node publishes of itself through gossip ----
 

@@ -68,6 +68,9 @@ struct KeyOf {
   }
   std::string operator()(const Reservation& r) const { return key_of('r', r.since, r.id); }
   std::string operator()(const SessionRecord& r) const { return key_of('s', r.account.value()); }
+  // Before all buckets, which carry tallies, and the keys after them.
+  std::string operator()(const UsageTableRecord& r) const { return key_of('U', r.limit); }
+  std::string operator()(const UsageRecord& r) const { return key_of('u', r.id); }
 };
 
 }  // namespace

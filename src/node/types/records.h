@@ -90,6 +90,7 @@ struct BucketsRecord {
 struct BucketRecord {
   LedgerId id;
   bucket::KeyBuckets::Balance balance;
+  Tally tally = {};  // the key's, in the table of a declared limit with windows
   friend bool operator==(const BucketRecord&, const BucketRecord&) = default;
 };
 
@@ -116,10 +117,10 @@ struct NodeRecord {
 };
 
 // std::monostate: older builds wrote what nobody needs any more.
-using StateRecord =
-    std::variant<MetaRecord, ConfigRecord, std::monostate, SessionRecord, LedgerRecord,
-                 StrictRefundsRecord, StrictIdRecord, SetOverride, NodeRecord, Reservation,
-                 BucketsRecord, BucketRecord, KeyRecord, SlotMark, LearnedSlots, BanRecord>;
+using StateRecord = std::variant<MetaRecord, ConfigRecord, std::monostate, SessionRecord,
+                                 LedgerRecord, StrictRefundsRecord, StrictIdRecord, SetOverride,
+                                 NodeRecord, Reservation, BucketsRecord, BucketRecord, KeyRecord,
+                                 SlotMark, LearnedSlots, BanRecord, UsageTableRecord, UsageRecord>;
 
 // The order-preserving name of a record inside its shard: kind byte, then its identity.
 std::string record_key(const StateRecord& record);

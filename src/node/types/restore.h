@@ -9,6 +9,7 @@
 #include "bucket/key_buckets.h"
 #include "node/types/bans.h"
 #include "node/types/rights.h"
+#include "node/types/usage.h"
 
 namespace brigade::node {
 
@@ -79,6 +80,7 @@ struct Restore {
   std::vector<SavedId> ids = {};
   std::vector<SavedOverride> overrides = {};
   std::vector<BanRecord> bans = {};
+  std::vector<SavedUsage> usage = {};
 };
 
 }  // namespace brigade::node

@@ -1,0 +1,138 @@
+#include "node/leader/usage_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/leader/shard_leader.h"
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+// The most keys that one request has a leader look at.
+constexpr std::size_t kUsageLooksMax = 2048;
+
+}  // namespace
+
+std::vector<KeyHash> UsageReader::keys_from(const KeyHash& from, std::size_t most) const {
+  std::vector<KeyHash> keys;
+  std::size_t found = 0;
+  const auto add = [&](const KeyHash& key) {
+    keys.push_back(key);
+    return ++found <= most;
+  };
+  const auto add_all = [&](const bucket::KeyBuckets& source) {
+    found = 0;
+    source.walk(from, add);
+  };
+  usage_.keys.walk(from, [&](const KeyHash& key, const UsageTables::Entry&) { return add(key); });
+  owner_.allowances().for_each_of(usage_.head.limit,
+                                  [&](const Allowance& one) { add_all(one.levels()); });
+  if (usage_.head.pass == UsageTableRecord::Pass::kAdopt) {
+    store_.buckets().walk_tables(usage_.head.limit, {}, usage_.head.per_key,
+                                 [&](const std::string&, const LoggedBuckets::Limit& table) {
+                                   add_all(table.keys);
+                                   return true;
+                                 });
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+std::string_view UsageReader::text_of(const KeyHash& key, const UsageTables::Entry* entry) const {
+  if (usage_.head.keeps_keys && entry != nullptr && !entry->text.empty()) {
+    return entry->text;
+  }
+  if (const KeyRecord* own = store_.key_limits().record(key)) {
+    return own->key;
+  }
+  return usage_.head.keeps_keys ? owner_.usage_notes().text_of(key) : std::string_view();
+}
+
+UsageRow UsageReader::row_of(const KeyHash& key) const {
+  const UsageTableRecord& head = usage_.head;
+  const UsageTables::Entry* entry = usage_.keys.find(key);
+  UsageRow row{.use = {.key = key, .text = std::string(text_of(key, entry))}};
+  const bucket::LimitSpec& spec = store_.policy_of(head.limit, key)->spec;
+  const LedgerId id{.limit = spec.name, .key = key};
+  const bool counted = entry != nullptr && (entry->period == head.period ||
+                                            head.pass != UsageTableRecord::Pass::kAdopt);
+  Tally tally = counted ? entry->tally().in(head.period)
+                        : UsageTables::adopted(usage_, id.limit, key, store_.buckets());
+  row.exempt = spec.exempt;
+  const LoggedBuckets::Limit* table = store_.buckets().find(id.limit, key);
+  if (table != nullptr && !spec.blocked()) {
+    const Tokens unlogged = owner_.unlogged(id, now_);
+    usage_.add(tally, table->window, unlogged);
+    row.quota = spec.burst;
+    row.remaining = table->keys.level(key, base::TimePoint(owner_.stamp(now_))) - unlogged;
+    if (usage_.is_past(table->window)) {
+      row.remaining = std::min(row.quota, row.remaining + row.quota);
+    }
+  }
+  row.use.used = tally.used;
+  row.use.before = tally.before;
+  return row;
+}
+
+std::optional<KeyHash> UsageReader::read(const KeyHash& from, std::size_t& room, Tokens at_least,
+                                         std::vector<UsageRow>& rows) const {
+  for (const KeyHash& key : keys_from(from, room)) {
+    if (room == 0) {
+      return key;
+    }
+    --room;
+    if (KeySpace::is_whole(key) == usage_.head.per_key) {
+      continue;  // from before the limit changed its `per`
+    }
+    UsageRow row = row_of(key);
+    if (row.use.used >= at_least && row.use.used + row.use.before > Tokens{}) {
+      room -= std::min(room, row.use.text.size() / kBytesPerKey);
+      rows.push_back(std::move(row));
+    }
+  }
+  return std::nullopt;
+}
+
+// The credit of a limit is nowhere while a change or a handover takes it back to the log.
+bool ShardLeader::knows_use(Instant now) {
+  owned_.want(now);
+  return owned_.in_authority(now) && !rotating() && !owned_.change_under_way();
+}
+
+void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
+  if (!knows_use(now)) {
+    return;
+  }
+  const TokenStore& store = context_.store;
+  UsageReply reply{.shard = store.shard(),
+                   .ticket = request.ticket,
+                   .counts = store.meta().version >= kCustomersVersion,
+                   .restoring = store.meta().restore.unfinished(),
+                   .restore = store.meta().restore.number};
+  const UsageTables::Table* usage = store.buckets().usage().find(request.limit);
+  if (usage != nullptr && !reply.restoring) {
+    const UsageTableRecord& head = usage->head;
+    const UsageReader reader(store, owned_.ahead(), *usage, now);
+    reply.present = head.present;
+    reply.previous = head.previous;
+    std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
+    if (head.per_key) {
+      const auto next = reader.read(request.from, room, request.at_least, reply.rows);
+      reply.more = next.has_value();
+      reply.next = next.value_or(KeyHash{});
+    } else if (store.is_home(head.limit)) {
+      reply.rows.push_back(reader.row_of(LoggedBuckets::whole_of(head.limit).key));
+    }
+    if (head.pass == UsageTableRecord::Pass::kAdopt) {
+      reply.present.estimated |= std::ranges::any_of(reply.rows, [&](const UsageRow& row) {
+        return !usage->keys.contains(row.use.key) &&
+               !owned_.ahead().allowances().lists(head.limit, row.use.key);
+      });
+    }
+  }
+  send(from, std::move(reply));
+}
+
+}  // namespace brigade::node
