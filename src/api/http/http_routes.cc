@@ -8,7 +8,7 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 41> kEntries{{
+constexpr std::array<RouteEntry, 42> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
