@@ -222,6 +222,12 @@ struct SpendAhead {
   allowances @3 :List(Allowance);
   texts @4 :List(Usage.KeyText);
   corrections @5 :List(Usage.WindowCorrections);
+  moves @6 :List(Move);
+
+  struct Move {
+    from @0 :Common.LedgerId;
+    to @1 :Text;
+  }
 
   struct Allowance {
     limit @0 :Text;
@@ -323,6 +329,7 @@ struct SavedBuckets {
   freshOwed @11 :Int64;
   keys @12 :List(LimitBuckets.Key);
   windowStart @13 :Common.WindowStart;
+  group @14 :UInt64;
 }
 
 struct SavedId {

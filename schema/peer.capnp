@@ -224,6 +224,7 @@ struct LeaseRequest {
   reports @12 :List(LeaseReport);
   implicit @13 :Common.LimitSpec;  # null: the limit is a declared one
   seedGeneration @14 :UInt64;
+  keyText @15 :Data;  # null: the limit has no patterns
 }
 
 struct LeaseReply {
@@ -294,6 +295,7 @@ struct DecisionReply {
   slots @12 :Slots.SlotAnswer;  # null: the limit has none
   reason @13 :Reason;
   bannedFor @14 :Int64;
+  exempt @15 :Bool;
 }
 
 struct DecisionRequests {
@@ -340,6 +342,7 @@ struct SettlementRequest {
   holder @6 :UInt64;
   cost @7 :Int64;
   formerId @8 :Common.Bits128;  # null: zero
+  keyText @9 :Data;
 }
 
 struct SettlementReply {
@@ -385,6 +388,7 @@ struct SlotSettleReply {
   refunded @5 :Int64;
   overdraft @6 :Int64;
   ledger @7 :Common.LedgerId;
+  keyText @8 :Data;
 }
 
 # ---- control plane ----

@@ -60,6 +60,7 @@ struct BucketsRecord {
   unseenOwed @13 :Int64;
   window @14 :Int64;
   allowance @15 :Int64;
+  mixedUntil @16 :Int64;
 }
 
 struct BucketRecord {

@@ -68,7 +68,9 @@ brigade_room(node
     lease/token_borrower.cc
     lease/token_collection.cc
     owner/calendar_windows.cc
+    owner/grouped_limits.cc
     owner/key_lender.cc
+    owner/key_moves.cc
     owner/owned_buckets_changes.cc
     owner/slot_owner.cc
     owner/slot_pool.cc
@@ -86,6 +88,8 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/ban_table.cc
+    store/group_transitions.cc
+    store/key_groups.cc
     store/key_limits.cc
     store/limit_transitions.cc
     store/node_table.cc
@@ -128,6 +132,7 @@ brigade_room(node
     shard/replica.cc
     store/limit_catalog.cc
     store/logged_buckets.cc
+    store/logged_buckets_groups.cc
     store/request_ids.cc
     store/share_ledgers.cc
     store/strict_limits.cc

@@ -307,9 +307,7 @@ void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
   to.setReserve(take.reserve);
   to.setHolder(take.holder);
   to.setCharge(take.charge);
-  if (!take.key_text.empty()) {
-    to.setKeyText(blob(take.key_text));
-  }
+  put_key_text(to, take.key_text);
 }
 template <class Reader>
 void get(Reader from, node::StrictTake& take, Checks& checks) {
@@ -464,6 +462,17 @@ void get(Reader from, node::AllowanceChange& change, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions options, Builder to, const node::KeyMove& move) {
+  put(options, to.initFrom(), move.from);
+  to.setTo(text(move.to));
+}
+template <class Reader>
+void get(Reader from, node::KeyMove& move, Checks& checks) {
+  get(from.getFrom(), move.from, checks);
+  move.to = to_text(from.getTo());
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::SpendAhead& command) {
   to.setStamp(command.stamp.count());
   put_each(options, to.initSpends(size_of(command.spends)), command.spends);
@@ -471,6 +480,7 @@ void put(EncodeOptions options, Builder to, const node::SpendAhead& command) {
   put_each(options, to.initAllowances(size_of(command.allowances)), command.allowances);
   put_if_any(options, command.corrections, [&](unsigned n) { return to.initCorrections(n); });
   put_if_any(options, command.texts, [&](unsigned n) { return to.initTexts(n); });
+  put_if_any(options, command.moves, [&](unsigned n) { return to.initMoves(n); });
 }
 template <class Reader>
 void get(Reader from, node::SpendAhead& command, Checks& checks) {
@@ -480,6 +490,7 @@ void get(Reader from, node::SpendAhead& command, Checks& checks) {
   get_each(from.getAllowances(), command.allowances, checks);
   get_each(from.getCorrections(), command.corrections, checks);
   get_each(from.getTexts(), command.texts, checks);
+  get_each(from.getMoves(), command.moves, checks);
 }
 
 // ---- planned rotation ----

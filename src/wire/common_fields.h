@@ -44,6 +44,14 @@ base::KeyHash get_hash(Reader from) {
 }
 
 // ---- LedgerId ----
+// Leaves the pointer null for most limits, whose owners need no text.
+template <class Builder>
+void put_key_text(Builder to, const std::string& key_text) {
+  if (!key_text.empty()) {
+    to.setKeyText(blob(key_text));
+  }
+}
+
 template <class Builder>
 void put(EncodeOptions, Builder to, const node::LedgerId& id) {
   to.setLimit(text(id.limit));

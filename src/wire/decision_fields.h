@@ -58,6 +58,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setRetryAfter(message.retry_after.count());
   to.setBannedFor(message.banned_for.count());
   to.setAgain(message.again);
+  to.setExempt(message.exempt);
   put_own(to, message);
   if (message.slots.allowed > 0) {
     put(options, to.initSlots(), message.slots);
@@ -72,6 +73,7 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.retry_after = checks.wait(from.getRetryAfter());
   message.banned_for = checks.span(from.getBannedFor());
   message.again = from.getAgain();
+  message.exempt = from.getExempt();
   get_own(from, message, checks);
   if (from.hasSlots()) {
     get(from.getSlots(), message.slots, checks);
@@ -102,6 +104,7 @@ void put(EncodeOptions options, Builder to, const node::SettlementRequest& messa
   to.setActual(message.actual.micro());
   to.setHolder(message.holder);
   put_former_id(to, message.former_id);
+  put_key_text(to, message.key_text);
   to.setCost(message.cost.micro());
 }
 template <class Reader>
@@ -113,6 +116,7 @@ void get(Reader from, node::SettlementRequest& message, Checks& checks) {
   message.actual = checks.held(from.getActual());
   message.holder = from.getHolder();
   message.former_id = get_former_id(from);
+  message.key_text = to_blob(from.getKeyText());
   message.cost = checks.held(from.getCost());
 }
 

@@ -49,6 +49,7 @@ void put(EncodeOptions options, Builder to, const node::LeaseRequest& message) {
   put_each(options, to.initReports(size_of(message.reports)), message.reports);
   put_implicit(options, to, message.implicit);
   to.setSeedGeneration(message.seed_generation);
+  put_key_text(to, message.key_text);
 }
 template <class Reader>
 void get(Reader from, node::LeaseRequest& message, Checks& checks) {
@@ -67,6 +68,7 @@ void get(Reader from, node::LeaseRequest& message, Checks& checks) {
   get_each(from.getReports(), message.reports, checks);
   message.implicit = get_implicit(from, checks);
   message.seed_generation = from.getSeedGeneration();
+  message.key_text = to_blob(from.getKeyText());
 }
 
 template <class Builder>

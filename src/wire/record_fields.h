@@ -189,6 +189,7 @@ void put(EncodeOptions, Builder to, const node::BucketsRecord& record) {
   to.setUnseenOwed(record.unseen_owed.micro());
   to.setWindow(record.window);
   to.setAllowance(record.allowance.micro());
+  to.setMixedUntil(record.mixed_until);
   to.setRate(base.terms.rate.nano_per_second());
   to.setRateParts(base.terms.rate.parts());
   to.setSize(base.terms.size.micro());
@@ -210,6 +211,7 @@ void get(Reader from, node::BucketsRecord& record, Checks& checks) {
   record.unseen_owed = checks.held(from.getUnseenOwed());
   record.window = from.getWindow();
   record.allowance = checks.held(from.getAllowance());
+  record.mixed_until = from.getMixedUntil();
   base.terms = {.rate = checks.rate(from.getRate(), from.getRateParts()),
                 .size = checks.held(from.getSize())};
   base.meter = {.whole = from.getMeter(),

@@ -37,6 +37,7 @@ void put(EncodeOptions options, Builder to, const node::SavedBuckets& saved) {
   to.setImplicit(saved.implicit);
   to.setAhead(saved.ahead);
   to.setOwnTerms(saved.own_terms);
+  to.setGroup(saved.group);
   to.setRate(saved.terms.rate.nano_per_second());
   to.setRateParts(saved.terms.rate.parts());
   to.setSize(saved.terms.size.micro());
@@ -54,6 +55,7 @@ void get(Reader from, node::SavedBuckets& saved, Checks& checks) {
   saved.implicit = from.getImplicit();
   saved.ahead = from.getAhead();
   saved.own_terms = from.getOwnTerms();
+  saved.group = from.getGroup();
   saved.terms = {.rate = checks.rate(from.getRate(), from.getRateParts()),
                  .size = checks.held(from.getSize())};
   saved.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");

@@ -33,6 +33,7 @@ void put(EncodeOptions options, Builder to, const node::SlotSettleReply& message
   to.setRefunded(message.reply.refunded.micro());
   to.setOverdraft(message.reply.overdraft.micro());
   put(options, to.initLedger(), message.ledger);
+  put_key_text(to, message.key_text);
 }
 template <class Reader>
 void get(Reader from, node::SlotSettleReply& message, Checks& checks) {
@@ -42,6 +43,7 @@ void get(Reader from, node::SlotSettleReply& message, Checks& checks) {
       .refunded = checks.held(from.getRefunded()),
       .overdraft = checks.held(from.getOverdraft())};
   get(from.getLedger(), message.ledger, checks);
+  message.key_text = to_blob(from.getKeyText());
 }
 
 template <class Builder>

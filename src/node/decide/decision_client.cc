@@ -230,8 +230,11 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
   fill_decision(out, terms_of(question), *reply, wall_clock_, node_.config.rules.drift, now);
   out.valid_until = owner->until();
   if (reserve && out.admitted()) {
-    const SettlementRequest settlement{
-        .shard = shard, .ledger = {.limit = spec.name, .key = key}, .id = id};
+    const SettlementRequest settlement{.shard = shard,
+                                       .ledger = {.limit = spec.name, .key = key},
+                                       .id = id,
+                                       .key_text = std::string(request.key.substr(
+                                           0, spec.needs_key_text() ? bucket::kKeyMax : 0))};
     out.reservation = reservations_.give_out(
         {.bucket = {}, .request = settlement, .reserved = request.cost}, now);
   }
@@ -253,7 +256,8 @@ bool DecisionClient::decide_from_leases(const Question& question, Instant now, D
                                      .shard = keys.home(key, node_.config.shards),
                                      .cost = request.cost,
                                      .may_be_refused = request.wait == Duration::zero(),
-                                     .implicit = implicit != nullptr},
+                                     .implicit = implicit != nullptr,
+                                     .text = request.key},
                                     now);
   if (!decided) {
     return false;
@@ -359,6 +363,7 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
                                         now);
   pending.request.shard = used.request.shard;
   pending.request.ledger = used.request.ledger;
+  pending.request.key_text = used.request.key_text;
   pending.client = node_.outbox.new_ticket();
   pending.settles = used;
   if (!begin(std::move(pending), now)) {
@@ -403,7 +408,11 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
     --pending.unanswered;
   }
   if (reply.elsewhere || reply.unknown) {
-    // Its leader may only want to be asked again: the limit is decided otherwise now.
+    // Its leader may only want to be asked again: the limit is decided otherwise now, or has got
+    // patterns that this node has not heard of.
+    if (reply.leader == from && !reply.unknown && pending.request.key_text.empty()) {
+      pending.request.key_text = pending.key.substr(0, bucket::kKeyMax);
+    }
     const bool pointed = reply.leader != from && node_.outbox.leaders().redirected(
                                                      pending.request.shard, from, reply.leader);
     // One hint is followed at once; hints that lead nowhere must not chase each other.

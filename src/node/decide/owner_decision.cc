@@ -44,6 +44,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
                    const WallClock& clock, base::Drift drift, base::Instant now) {
   out.verdict = reply.verdict;
   out.source = terms.source;
+  out.exempt = reply.exempt;
   out.remaining = reply.remaining;
   const bool own = reply.own.size > Tokens{};  // of the key
   out.burst = own ? reply.own.size : terms.burst;

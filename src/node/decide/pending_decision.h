@@ -39,7 +39,8 @@ struct PendingDecision {
             .id = request.id,
             .holder = clients_id ? request.ticket : 0,
             .cost = request.reserve ? Tokens{} : request.cost,
-            .former_id = request.former_id};
+            .former_id = request.former_id,
+            .key_text = request.key_text};
   }
   // A request that nobody answered may have been charged, or may be still: its leader can have
   // logged it or can have been cut off with it.

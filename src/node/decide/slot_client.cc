@@ -11,7 +11,7 @@
 namespace brigade::node {
 namespace {
 
-// In the sequence of an id: the admission took no slot, because its limit is in shadow.
+// In the sequence of an id: the admission took no slot, because of `shadow` or `exempt`.
 constexpr std::uint64_t kShadowSlot = ReservationId::kSlot >> 1U;
 constexpr std::uint64_t kShardBits = 0xffff'ffff;
 
@@ -107,12 +107,12 @@ bool SlotClient::heard(PendingDecision& pending, const DecisionReply& reply, Ins
     return true;
   }
   pressure_.granted(request.ledger.key);
-  return held_.add(request, reply.slots, now.slow);
+  return reply.exempt || held_.add(request, reply.slots, now.slow);
 }
 
 ReservationId SlotClient::id_for(const PendingDecision& pending, const Decision& decision) {
   ReservationId id = pending.slot;
-  id.sequence |= decision.source == Source::kShadow ? kShadowSlot : 0;
+  id.sequence |= decision.source == Source::kShadow || decision.exempt ? kShadowSlot : 0;
   return id;
 }
 
@@ -205,7 +205,9 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
     served->admitted -= std::min(served->admitted, told.refunded);
   }
   if (served != nullptr && served->config.spec.charges && told.overdraft > Tokens{}) {
-    charge_({.request = {.shard = settlement.request.shard, .ledger = reply.ledger},
+    charge_({.request = {.shard = settlement.request.shard,
+                         .ledger = reply.ledger,
+                         .key_text = reply.key_text},
              .client = {.node = node_.config.id, .ticket = settlement.client},
              .reply = told},
             now);

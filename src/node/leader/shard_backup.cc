@@ -33,6 +33,12 @@ struct SourceTable {
   bool prepaid = false;
 };
 
+struct SourceKey {
+  KeyHash key;
+  std::size_t table = 0;  // the position of one that has it; behind the last: it has its own terms
+  friend auto operator<=>(const SourceKey&, const SourceKey&) = default;
+};
+
 bucket::Spent storable(const bucket::Spent& spent) {
   constexpr Tokens kMost = Tokens::micro(Tokens::kMaxMicro);
   return {.spent = std::clamp(spent.spent, Tokens{}, kMost), .owed = std::min(spent.owed, kMost)};
@@ -116,11 +122,15 @@ class PageReader {
     }
   }
 
-  // `policy` is the name of the limit, or of the own terms of one of its keys.
+  // `policy` is the name of the limit, of one of its groups, or of the own terms of one of its
+  // keys.
   [[nodiscard]] std::optional<SourceTable> table_of(const std::string& limit,
                                                     const std::string& policy, bool per_key) const {
     const ConfigRecord* config = store_.limit(policy);
-    SourceTable table{.saved = {.limit = limit, .per_key = per_key, .own_terms = policy != limit},
+    SourceTable table{.saved = {.limit = limit,
+                                .per_key = per_key,
+                                .own_terms = KeyLimits::is_one(policy),
+                                .group = KeyGroups::number_of(policy)},
                       .policy = policy,
                       .now = base::TimePoint(stamp_)};
     const auto& tables = owned_.in_memory().tables();
@@ -140,6 +150,9 @@ class PageReader {
       return std::nullopt;
     }
     table.saved.terms = table.keys->terms();
+    if (config == nullptr && table.saved.group != 0 && table.saved.terms.rate == Rate{}) {
+      config = store_.limit(limit);  // a removed group keeps its quota until the window ends
+    }
     if (config != nullptr) {
       table.saved.window = config->spec.window;
       table.saved.window_start = config->spec.window_start;
@@ -211,54 +224,88 @@ class PageReader {
     reply_.spread.push_back(std::move(granted));
   }
 
-  // The first keys from there on: more than fit into the page, unless there are no more.
-  [[nodiscard]] std::vector<KeyHash> keys_from(const std::string& name,
-                                               const std::optional<SourceTable>& table,
-                                               const KeyHash& from) const {
-    std::vector<KeyHash> keys = store_.key_limits().of(name);
-    keys.erase(keys.begin(), std::ranges::lower_bound(keys, from));
-    const auto merge = [&](const bucket::KeyBuckets& source) {
+  // The limit's own table and those of its groups. A table of CL.THROTTLE may be only in memory.
+  [[nodiscard]] std::vector<SourceTable> tables_of(const std::string& name) const {
+    std::vector<std::string> policies = store_.buckets().tables_of(name);
+    if (policies.empty() || policies.front() != name) {
+      policies.insert(policies.begin(), name);
+    }
+    std::vector<SourceTable> tables;
+    for (const std::string& policy : policies) {
+      if (auto table = table_of(name, policy, true)) {
+        table->saved.buckets.fresh = fresh_of(*table);
+        tables.push_back(*std::move(table));
+      }
+    }
+    return tables;
+  }
+
+  // The first keys from there on, in order: more than fit into the page, unless there are no more.
+  [[nodiscard]] std::vector<SourceKey> keys_from(const std::string& name,
+                                                 const std::vector<SourceTable>& tables,
+                                                 const KeyHash& from) const {
+    std::vector<SourceKey> keys;
+    store_.key_limits().walk({.limit = name, .key = from}, [&](const KeyRecord& own) {
+      if (own.id.limit == name) {
+        keys.push_back({.key = own.id.key, .table = tables.size()});
+      }
+      return own.id.limit == name && keys.size() <= kPageRoom;
+    });
+    std::optional<KeyHash> last;  // the page is full before this key
+    const auto merge = [&](const bucket::KeyBuckets& source, std::size_t table) {
       const std::size_t before = keys.size();
       source.walk(from, [&](const KeyHash& key) {
-        keys.push_back(key);
-        return keys.size() - before <= kPageRoom;
+        keys.push_back({.key = key, .table = table});
+        return keys.size() - before <= kPageRoom && (!last || key < *last);
       });
       std::ranges::inplace_merge(keys, keys.begin() + static_cast<std::ptrdiff_t>(before));
+      keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+      for (std::size_t i = kPageRoom; i < keys.size(); ++i) {
+        if (keys[i].key != keys[i - 1].key) {
+          last = keys[i].key;
+          keys.resize(i + 1);
+        }
+      }
     };
-    if (table) {
-      merge(*table->keys);
+    for (std::size_t i = 0; i < tables.size(); ++i) {
+      merge(*tables[i].keys, i);
+      if (const Allowance* allowance = owned_.ahead().allowances().find(tables[i].policy)) {
+        merge(allowance->levels(), i);
+      }
     }
-    if (const Allowance* allowance = owned_.ahead().allowances().find(name)) {
-      merge(allowance->levels());
-    }
-    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
     return keys;
   }
 
-  // One walk covers the keys with and without terms of their own, so none is missed when it gains
-  // or loses them between two pages.
+  // One walk covers the keys of all tables of the limit, so none is missed when it moves from one
+  // to another between two pages.
   void read_keys(const std::string& name, const KeyHash& from) {
-    std::optional<SourceTable> table = table_of(name, name, true);
-    const bucket::Spent fresh = table ? fresh_of(*table) : bucket::Spent{};
-    for (const KeyHash& key : keys_from(name, table, from)) {
-      if (full()) {
+    std::vector<SourceTable> tables = tables_of(name);
+    std::optional<KeyHash> previous;
+    for (const auto& [key, table] : keys_from(name, tables, from)) {
+      const bool again = std::exchange(previous, key) == key;
+      if (full() && !again) {
         stop_at(name, {.high = key.high, .low = key.low + (bug_ == Bug::kBackupSkipsKey ? 1 : 0)});
         break;
       }
       ++used_;
-      if (const KeyRecord* own = store_.key_limits().record(key)) {
+      const KeyRecord* own = store_.key_limits().record(key);
+      if (own != nullptr && !again) {
         read_own_key(*own);
-      } else if (table) {
-        const bucket::Spent spent = spent_of(*table, key);
-        if (spent.spent > fresh.spent || spent.owed > fresh.owed) {
-          table->saved.buckets.keys.push_back({.key = key, .spent = spent});
+      } else if (own == nullptr) {
+        bucket::KeyListing& listing = tables[table].saved.buckets;
+        const bucket::Spent spent = spent_of(tables[table], key);
+        if (spent.spent > listing.fresh.spent || spent.owed > listing.fresh.owed) {
+          listing.keys.push_back({.key = key, .spent = spent});
         }
       }
     }
-    if (table && (!table->saved.buckets.keys.empty() || fresh != bucket::Spent{})) {
-      table->saved.buckets.fresh = bug_ == Bug::kBackupWithoutDefault ? bucket::Spent{} : fresh;
-      reply_.page.buckets.push_back(std::move(table->saved));
-      used_ += kTableCost;
+    for (SourceTable& table : tables) {
+      bucket::KeyListing& listing = table.saved.buckets;
+      if (!listing.keys.empty() || listing.fresh != bucket::Spent{}) {
+        listing.fresh = bug_ == Bug::kBackupWithoutDefault ? bucket::Spent{} : listing.fresh;
+        reply_.page.buckets.push_back(std::move(table.saved));
+        used_ += kTableCost;
+      }
     }
   }
 

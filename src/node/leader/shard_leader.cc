@@ -17,8 +17,10 @@ namespace {
 constexpr base::Duration kHeldForChange = base::milliseconds(100);
 
 // A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
+// They also answer exempt keys, which need no log entry.
 bucket::LimitKind kind_of(const ConfigRecord* config) {
-  return config != nullptr ? bucket::kind_of(config->spec) : bucket::LimitKind::kInMemory;
+  return config != nullptr && !config->spec.exempt ? bucket::kind_of(config->spec)
+                                                   : bucket::LimitKind::kInMemory;
 }
 
 bool changes_pin(const Command& command) {
@@ -117,7 +119,13 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   }
   bool taken = false;
   if (!rotating()) {
-    const ConfigRecord* config = context_.store.policy_of(request.ledger.limit, request.ledger.key);
+    const ConfigRecord* config =
+        context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
+    if (lacks_text(config, request.key_text) && context_.rules.bug != Bug::kMatchedWithoutText) {
+      COVERED("a node is asked for the text of a key");
+      send(from, not_here<DecisionReply>(request.ticket, false));
+      return;
+    }
     bans_.screen(held.request, config, now);
     switch (kind_of(config)) {
       case bucket::LimitKind::kStrict:
@@ -322,7 +330,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
     take_step(hands_over ? rotation_.handover_applied(now) : Rotation::Step::kResume, now);
   }
   if (ours.ahead) {
-    owned_.ahead().applied(std::get<SpendAhead>(command), outcome, now);
+    owned_.applied(std::get<SpendAhead>(command), outcome, now);
     answer_held(now);
   }
   if (ours.marks) {

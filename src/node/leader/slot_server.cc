@@ -44,12 +44,13 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     refuse(late, Verdict::kRefused, now);
     return true;
   }
-  const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger);
+  const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger, request.key_text);
   SlotPool* const pool = owner_.full() ? nullptr : owner_.pool_for(request.ledger, now.slow);
   if (pool == nullptr) {
     refuse({.from = from, .request = request}, Verdict::kTooManyKeys, now);
     return true;
   }
+  owner_.name_key(*pool, request.key_text, now.slow);
   if (!spec.blocked() && !pool->admits(spec.reserved(request.priority), request.slot.tenant)) {
     wait_or_refuse({.from = from, .request = request}, spec, *pool, now);
     return true;
@@ -108,9 +109,9 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   DecisionReply reply{.ticket = asked.request.ticket, .verdict = verdict};
   reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
   reply.retry_after = pool != nullptr ? pool->retry_after(now.slow) : base::milliseconds(1);
-  if (const bucket::LimitSpec* spec = owner_.spec_of(ledger);
+  if (const bucket::LimitSpec* spec = owner_.spec_of(ledger, asked.request.key_text);
       spec != nullptr && !spec->has_only_slots()) {
-    reply.remaining = buckets_.level(ledger, now);
+    reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
   }
   ++context_.counters.decided;
   bans_.review(asked.request, reply, now);
@@ -128,7 +129,12 @@ void SlotServer::send(NodeId to, DecisionReply reply, const SlotPool* pool) {
     reply.slots.allowed = std::max(1U, pool->allowed());
     reply.slots.free = pool->free();
     reply.slots.term = term_;
-    if (const ConfigRecord* own = context_.store.key_limits().find(pool->ledger().key)) {
+    const LedgerId& ledger = pool->ledger();
+    const ConfigRecord* own =
+        pool->key_text().empty()
+            ? context_.store.key_limits().find(ledger.key)
+            : context_.store.policy_of(ledger.limit, ledger.key, pool->key_text());
+    if (own != nullptr) {
       reply.own = {.rate = own->spec.rate, .size = own->spec.burst};
     }
   }
@@ -198,6 +204,7 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
   reply.reply.verdict = SettleVerdict::kSettled;
   reply.ledger = owner_.pool_with(ids.front())->ledger();
   const bucket::LimitSpec* spec = owner_.spec_of(reply.ledger);
+  reply.key_text = key_text_of(reply.ledger);
   for (const KeyHash& id : ids) {
     // Several slots of one name are one request: its outcome and its cost count once.
     const bool first = id == ids.front();
@@ -225,10 +232,18 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
     const Tokens actual = request.all_used ? tokens->reserved : request.actual;
     reply.ledger = {.limit = std::string(KeyLimits::limit_of(tokens->bucket.limit)),
                     .key = tokens->bucket.key};
+    reply.key_text = key_text_of(reply.ledger);
     reply.reply = {.verdict = SettleVerdict::kSettled,
                    .overdraft = std::max(Tokens{}, actual - tokens->reserved)};
     reply.reply.refunded = refund(request.id, actual, now);
   }
+}
+
+std::string SlotServer::key_text_of(const LedgerId& ledger) const {
+  const bucket::LimitSpec* spec = owner_.spec_of(ledger);
+  const auto pool = owner_.pools().find(ledger.key);
+  return spec != nullptr && spec->charges && pool != owner_.pools().end() ? pool->second.key_text()
+                                                                          : std::string();
 }
 
 Tokens SlotServer::refund(const KeyHash& id, std::optional<Tokens> actual, Instant now) {

@@ -25,7 +25,9 @@ class SlotServer {
 
   // Whether the request is for this class, and not for the buckets alone.
   [[nodiscard]] bool decides(const DecisionRequest& request) const {
-    return request.slot.wanted && owner_.spec_of(request.ledger) != nullptr;
+    const bucket::LimitSpec* spec =
+        request.slot.wanted ? owner_.spec_of(request.ledger, request.key_text) : nullptr;
+    return spec != nullptr && !spec->exempt;
   }
 
   // ---- requests ----
@@ -76,6 +78,8 @@ class SlotServer {
   // The same for a slot that has ended already, of which only the reservation may be left.
   void settle_late(const SlotSettleRequest& request, SlotSettleReply& reply, Instant now);
   [[nodiscard]] Tokens refund(const KeyHash& id, std::optional<Tokens> actual, Instant now);
+  // What the holder needs to charge an overdraft.
+  [[nodiscard]] std::string key_text_of(const LedgerId& ledger) const;
   [[nodiscard]] bool is_changing(const KeyHash& id) const;
 
   const LeaderContext& context_;

@@ -40,6 +40,9 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
                                                         Instant now) {
   const Tokens cost = demand.cost;
   key.leased = may_be_leased(demand.spec);  // the limit may have changed
+  if (!demand.spec.match.empty() && key.text.empty()) {
+    key.text = demand.text.substr(0, bucket::kKeyMax);
+  }
   key.demand.offer(cost, now.slow);
   key.offered += key.leased ? cost : Tokens{};
   key.unit = cost;
@@ -120,18 +123,20 @@ void KeyBorrower::doubt_all() {
 
 void KeyBorrower::add(const KeyDemand& demand, Instant now) {
   COVERED("a node decides about a key that another one leads");
-  Key key{.id = {.limit = demand.spec.name, .key = demand.key},
-          .shard = demand.shard,
-          .implicit =
-              demand.implicit ? std::make_shared<const bucket::LimitSpec>(demand.spec) : nullptr,
-          .leased = may_be_leased(demand.spec),
-          .held = bucket::HeldLeases(lease_bug(bug_)),
-          .level = {},
-          .ask_again = now.slow,
-          .demand = bucket::DemandMeter(now.slow),
-          .offered = demand.cost,
-          .unit = demand.cost,
-          .used = now.slow};
+  Key key{
+      .id = {.limit = demand.spec.name, .key = demand.key},
+      .text = std::string(demand.text.substr(0, demand.spec.match.empty() ? 0 : bucket::kKeyMax)),
+      .shard = demand.shard,
+      .implicit =
+          demand.implicit ? std::make_shared<const bucket::LimitSpec>(demand.spec) : nullptr,
+      .leased = may_be_leased(demand.spec),
+      .held = bucket::HeldLeases(lease_bug(bug_)),
+      .level = {},
+      .ask_again = now.slow,
+      .demand = bucket::DemandMeter(now.slow),
+      .offered = demand.cost,
+      .unit = demand.cost,
+      .used = now.slow};
   key.demand.offer(demand.cost, now.slow);
   keys_.emplace(demand.key, std::move(key));
   look_again(now.slow);
@@ -161,7 +166,8 @@ void KeyBorrower::ask(Key& key, Tokens want, Instant now, std::vector<Request>& 
                                   .number = key.asked,
                                   .wants = {.want = want, .least = key.unit, .unit = key.unit},
                                   .reports = key.held.take_reports(key.giver),
-                                  .implicit = key.implicit}});
+                                  .implicit = key.implicit,
+                                  .key_text = key.text}});
 }
 
 bool KeyBorrower::step(Key& key, Instant now, std::vector<Request>& requests,

@@ -21,6 +21,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -43,6 +45,7 @@ struct KeyDemand {
   Tokens cost;                 // > 0
   bool may_be_refused = true;  // false: it waits for tokens, where they are minted
   bool implicit = false;       // CL.THROTTLE's
+  std::string_view text = {};  // the key as its client wrote it
 };
 
 class KeyBorrower {
@@ -113,6 +116,7 @@ class KeyBorrower {
   };
   struct Key {
     LedgerId id;
+    std::string text = {};  // only if its limit has patterns
     ShardId shard;
     std::shared_ptr<const bucket::LimitSpec> implicit;
     bool leased = true;  // its limit lends

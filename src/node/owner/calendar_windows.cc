@@ -44,6 +44,7 @@ void CalendarWindows::scan(std::int64_t wall_ms) {
     look_at(config);
   }
   store_.key_limits().for_each(look_at);
+  store_.key_groups().for_each(look_at);
 }
 
 std::int64_t CalendarWindows::number_at(const bucket::LimitSpec& spec, std::int64_t wall_ms) const {

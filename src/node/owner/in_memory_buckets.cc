@@ -82,7 +82,8 @@ bucket::Spent InMemoryBuckets::implicit_spent(const bucket::LimitSpec& spec, Ins
   if (known != tables_.end()) {
     return &known->second;
   }
-  if (tables_.size() >= kMaxImplicit + TokenStore::kMaxLimits + store_.key_limits().size()) {
+  if (tables_.size() >= kMaxImplicit + TokenStore::kMaxLimits + store_.key_limits().size() +
+                            store_.key_groups().size()) {
     return nullptr;
   }
   bucket::KeyBuckets keys(derated_terms(spec, drift_), implicit_spent(spec, now), now.slow);
@@ -205,12 +206,13 @@ LeaseReply InMemoryBuckets::lend(NodeId holder, const LeaseRequest& request, con
   cut(*table, id.limit, id.key, now);
   const bool lends = spec.lend.enabled && !spec.charges;
   const KeyLender::Offer offer{.reserve = spec.lend.reserve,
-                               .lasts = lends ? lasts : base::Duration::zero()};
+                               .lasts = lends ? lasts : base::Duration::zero(),
+                               .table = id.limit};
   return lender_.lend(holder, request, offer, table->keys, now.slow);
 }
 
 void InMemoryBuckets::hear(NodeId holder, const LeaseReturn& back, Instant now) {
-  const std::string limit = store_.bucket_of(back.ledger).limit;
+  const std::string limit = store_.bucket_of(lender_.bucket_of(back.ledger)).limit;
   if (const auto table = tables_.find(limit); table != tables_.end()) {
     cut(table->second, limit, back.ledger.key, now);
     lender_.hear(holder, back.ledger.key, back.reports, table->second.keys, now.slow);
@@ -302,18 +304,17 @@ void InMemoryBuckets::reconfigure(const LimitNames& changed, Configure& entry, s
   say_all(here, entry.buckets, room, now);
 }
 
-bool InMemoryBuckets::reconfigure_key(const LedgerId& id, Configure& entry, Instant now) {
-  const LedgerId bucket = store_.bucket_of(id);
+bool InMemoryBuckets::reconfigure_key(const LedgerId& bucket, Configure& entry, Instant now) {
   const auto table = tables_.find(bucket.limit);
   if (table == tables_.end()) {
     return false;
   }
-  if (!awaiting_shares_.contains(id.limit)) {
-    cut(table->second, bucket.limit, id.key, now);
-    const bucket::KeyListing::Key spent{.key = id.key,
-                                        .spent = table->second.keys.spent(id.key, now.slow)};
+  if (!awaiting_shares_.contains(bucket.limit)) {
+    cut(table->second, bucket.limit, bucket.key, now);
+    const bucket::KeyListing::Key spent{.key = bucket.key,
+                                        .spent = table->second.keys.spent(bucket.key, now.slow)};
     entry.buckets.push_back({.limit = bucket.limit,
-                             .per_key = !KeySpace::is_whole(id.key),
+                             .per_key = !KeySpace::is_whole(bucket.key),
                              .terms = {},
                              .buckets = {.fresh = {}, .keys = {spent}},
                              .part = true});
@@ -333,8 +334,9 @@ void InMemoryBuckets::follow_all(bool known, Instant now) {
   for (const auto& [name, config] : store_.limits()) {
     follow_limit(config, known, now);
   }
-  store_.key_limits().for_each(
-      [&](const ConfigRecord& config) { follow_limit(config, known, now); });
+  const auto follow_policy = [&](const ConfigRecord& config) { follow_limit(config, known, now); };
+  store_.key_limits().for_each(follow_policy);
+  store_.key_groups().for_each(follow_policy);
 }
 
 void InMemoryBuckets::follow(const std::string& limit, Instant now) {
@@ -374,9 +376,28 @@ void InMemoryBuckets::follow_key(const LedgerId& bucket, Instant now) {
   }
 }
 
+void InMemoryBuckets::follow_move(const KeyMove& move, Instant now) {
+  const KeyHash& key = move.from.key;
+  forget_key(move.from);
+  const auto table = tables_.find(move.to);
+  const LoggedBuckets::Limit* known = store_.buckets().find(move.to, key);
+  if (table != tables_.end() && known != nullptr && known->keys.contains(key)) {
+    const bucket::Spent moved = known->keys.spent(key, base::TimePoint(clock_.stamp(now)));
+    const bucket::Spent here = table->second.keys.spent(key, now.slow);
+    table->second.keys.set(
+        key, {.spent = std::max(moved.spent, here.spent), .owed = std::max(moved.owed, here.owed)},
+        now.slow);
+  }
+}
+
+void InMemoryBuckets::forget_key(const LedgerId& bucket) {
+  if (const auto table = tables_.find(bucket.limit); table != tables_.end()) {
+    table->second.keys.erase(bucket.key);
+  }
+}
+
 void InMemoryBuckets::reload(const std::string& limit, Instant now) {
   if (const auto table = tables_.find(limit); table != tables_.end()) {
-    COVERED("a limit that is not spread any more begins when nodes' shares are back");
     table->second.keys = logged(table->second.spec, true, now);
   }
 }

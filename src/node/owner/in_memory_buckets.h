@@ -75,14 +75,17 @@ class InMemoryBuckets {
   // Adds the buckets of the limits that the entry changes.
   void reconfigure(const LimitNames& changed, Configure& entry, std::size_t& room, Instant now);
   // Adds the bucket of one key. Returns false if that bucket is not kept here.
-  bool reconfigure_key(const LedgerId& id, Configure& entry, Instant now);
+  bool reconfigure_key(const LedgerId& bucket, Configure& entry, Instant now);
   void hand_over(Handover& handover, std::size_t& room, Instant now);
   // Follows the store after a change: for all limits, for one, or for one key's bucket. If `known`
   // is false, a limit that is new here starts empty.
   void follow_all(bool known, Instant now);
   void follow(const std::string& limit, Instant now);
   void follow_key(const LedgerId& bucket, Instant now);
-  // Loads the limit from the log again: its last share has come back.
+  // The log has moved the key's record to another table.
+  void follow_move(const KeyMove& move, Instant now);
+  void forget_key(const LedgerId& bucket);
+  // Loads a table from the log again: its last share has come back, or its limit was regrouped.
   void reload(const std::string& limit, Instant now);
   // Replaces all tables by those that a restore has put into the log. `age` is the backup's.
   void reload_all(base::Duration age, Instant now);

@@ -24,6 +24,11 @@ Tokens KeyLender::out(const KeyHash& key) const {
   return found == keys_.end() ? Tokens{} : found->second.leases.out();
 }
 
+LedgerId KeyLender::bucket_of(const LedgerId& ledger) const {
+  const auto found = keys_.find(ledger.key);
+  return found == keys_.end() ? ledger : LedgerId{.limit = found->second.limit, .key = ledger.key};
+}
+
 void KeyLender::settle(bucket::KeyBuckets* keys, const KeyHash& key, TimePoint now) {
   const auto found = keys_.find(key);
   if (found == keys_.end()) {
@@ -123,7 +128,8 @@ const bucket::GivenLeases::Lease* KeyLender::give(NodeId holder, const LeaseRequ
     return nullptr;  // the limit has no room for another key
   }
   const bool drifts = bug_ != Bug::kLeaseWithoutDrift;
-  return &leases_of(request.ledger)
+  const std::string_view table = offer.table.empty() ? request.ledger.limit : offer.table;
+  return &leases_of({.limit = std::string(table), .key = key})
               .give({.holder = holder,
                      .request = request.number,
                      .amount = amount,

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -34,8 +35,9 @@ class KeyLender {
 
   // What a key's limit permits now.
   struct Offer {
-    Tokens reserve;     // stays in the bucket
-    Duration lasts{0};  // within the authority, on any clock; zero: nothing is lent
+    Tokens reserve;               // stays in the bucket
+    Duration lasts{0};            // within the authority, on any clock; zero: nothing is lent
+    std::string_view table = {};  // that has the key's bucket; empty: its limit's
   };
 
   // `term`: never the same for two terms of one shard.
@@ -56,6 +58,8 @@ class KeyLender {
 
   // What is out of this key, leases that have ended since the last touch included.
   [[nodiscard]] Tokens out(const KeyHash& key) const;
+  // The bucket that the key's leases came from. `ledger` if it has none.
+  [[nodiscard]] LedgerId bucket_of(const LedgerId& ledger) const;
   // The most that the key's bucket may have beside that. May be below zero.
   [[nodiscard]] Tokens ceiling(const KeyHash& key, Tokens size) const {
     return bug_ == Bug::kLeaseNotCounted ? size : size - out(key);

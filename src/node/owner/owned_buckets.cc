@@ -33,7 +33,8 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       authority_(term.bug),
       reservations_(kReservations, false, term.bug),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
-      ahead_(store, term.drift, term.bug, now) {
+      ahead_(store, term.drift, term.bug, now),
+      grouped_(store) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
     inherit(*term.handover, now);
@@ -80,6 +81,7 @@ void OwnedBuckets::resume(Instant now) {
 
 void OwnedBuckets::sweep(Instant now) {
   in_memory_.sweep(now);
+  grouped_.sweep();
   charged_.expire(now.slow);
   reservations_.expire(clock_of(now));
 }
@@ -97,12 +99,11 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   const ConfigRecord* own = store_.key_limits().find(take.key);
   bool decided = !changing(take.limit, take.key);
   if (decided && own == nullptr) {
-    decided = decide_here(take, now, *reply);
+    const GroupedLimits::Limit* const grouped = grouped_.find(take.limit);
+    decided = grouped == nullptr ? decide_here(take, nullptr, now, *reply)
+                                 : decide_grouped(*grouped, take, now, *reply);
   } else if (decided) {
-    KeyRequest renamed = take;
-    renamed.limit = base::HashedName(own->spec.name);
-    reply->own = {.rate = own->spec.rate, .size = own->spec.burst};
-    decided = decide_here(renamed, now, *reply);
+    decided = decide_by(*own, base::HashedName(own->spec.name), take, now, *reply);
   }
   if (!decided) {
     reply.reset();
@@ -110,14 +111,51 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   return reply;
 }
 
-bool OwnedBuckets::decide_here(const KeyRequest& take, Instant now, DecisionReply& reply) {
+bool OwnedBuckets::decide_grouped(const GroupedLimits::Limit& limit, const KeyRequest& take,
+                                  Instant now, DecisionReply& reply) {
+  const GroupedLimits::Group* const group = limit.group_of(take.text);
+  if (limit.mixed &&
+      must_move(group != nullptr ? group->policy : store_.limit(take.limit.text), take.key, now)) {
+    return false;
+  }
+  return group == nullptr
+             ? decide_here(take, nullptr, now, reply)
+             : decide_by(*group->policy, {group->name, group->name_hash}, take, now, reply);
+}
+
+[[gnu::noinline]] bool OwnedBuckets::must_move(const ConfigRecord* policy, const KeyHash& key,
+                                               Instant now) const {
+  return policy != nullptr && spends_tokens(policy->spec) &&
+         !store_.buckets().left_behind(policy->spec.name, key, ahead_.stamp(now)).empty();
+}
+
+bool OwnedBuckets::decide_by(const ConfigRecord& policy, const base::HashedName& name,
+                             const KeyRequest& take, Instant now, DecisionReply& reply) {
+  const bucket::LimitSpec& spec = policy.spec;
+  reply.own = {.rate = spec.rate, .size = spec.burst};
+  if (spec.exempt) {
+    reply.verdict = Verdict::kAdmitted;
+    reply.exempt = true;
+    reply.remaining = spec.burst;
+    reply.slots.allowed = reply.slots.free = take.charge ? 0 : spec.in_flight;
+    return true;
+  }
+  KeyRequest renamed = take;
+  renamed.limit = name;
+  return decide_here(renamed, &policy, now, reply);
+}
+
+bool OwnedBuckets::decide_here(const KeyRequest& take, const ConfigRecord* policy, Instant now,
+                               DecisionReply& reply) {
   const auto answer = [&](Verdict verdict) {
     reply.verdict = verdict;
     return true;
   };
   InMemoryBuckets::Table* table = in_memory_.find(take.limit);
-  const ConfigRecord* config =
-      table != nullptr ? table->config : store_.limit(std::string_view(take.limit));
+  const ConfigRecord* config = table != nullptr ? table->config : policy;
+  if (table == nullptr && policy == nullptr) {
+    config = store_.limit(std::string_view(take.limit));
+  }
   const bucket::LimitSpec* spec = config != nullptr ? &config->spec : take.implicit;
   if (spec == nullptr) {
     return answer(Verdict::kUnknownLimit);
@@ -215,6 +253,18 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
   return reply;
 }
 
+void OwnedBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
+  ahead_.applied(command, outcome, now);
+  for (const auto& [from, planned] : ahead_.moves().planned()) {
+    // Reservations from an earlier stay in the new table must not refund what the key brings.
+    reservations_.cut(planned.move.to, from.key, Tokens{});
+    reservations_.cut(from.limit, from.key, planned.spent);
+    reservations_.move(from, {.limit = planned.move.to, .key = from.key});
+    (void)ahead_.give_up(from, now);
+    in_memory_.follow_move(planned.move, now);
+  }
+}
+
 // ---- reservations ----
 
 void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant now) {
@@ -251,23 +301,25 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
 
 LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instant now) {
   want(now);
-  const LedgerId id = store_.bucket_of(request.ledger);
+  const LedgerId id = store_.bucket_of(request.ledger, request.key_text);
   const ConfigRecord* config = store_.limit(id.limit);
   const bucket::LimitSpec* spec = config != nullptr ? &config->spec : request.implicit.get();
   // A lease that ends unused is lost, and the tokens of a slow key are too few for that.
   if (spec == nullptr || bucket::kind_of(*spec) != bucket::LimitKind::kInMemory ||
-      spec->has_slots()) {
+      spec->has_slots() || spec->exempt || lacks_text(config, request.key_text)) {
     return {.ledger = request.ledger, .number = request.number};
   }
+  // Any change may block a key that has a pattern, and a lease would outlast that.
+  const bool waits = changing(spec->name, id.key) || must_move(config, id.key, now) ||
+                     (change_under_way() && guarded_.contains(request.ledger.limit));
   const base::Duration lasts = std::min(bucket::kLeaseLasts, nested(until() - now.fast, drift_));
-  return in_memory_.lend(holder, request, id, *spec,
-                         changing(spec->name, id.key) ? base::Duration::zero() : lasts, now);
+  return in_memory_.lend(holder, request, id, *spec, waits ? base::Duration::zero() : lasts, now);
 }
 
 // ---- state ----
 
-Tokens OwnedBuckets::level(const LedgerId& of, Instant now) const {
-  const LedgerId id = store_.bucket_of(of);
+Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
+  const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
   return in_memory ? *in_memory : ahead_.spendable(id, now);
 }

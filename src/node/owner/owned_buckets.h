@@ -20,6 +20,7 @@
 
 #include "base/time.h"
 #include "node/owner/authority.h"
+#include "node/owner/grouped_limits.h"
 #include "node/owner/in_memory_buckets.h"
 #include "node/owner/prepaid_buckets.h"
 #include "node/store/token_store.h"
@@ -59,7 +60,7 @@ class OwnedBuckets {
 
   // Decides one take. Requires: in_authority(now). The caller reads its clock again before the
   // answer leaves; past until() it must not. Allocates only for keys and limits not seen before.
-  // Nothing: it waits for the log, for a slow key's chunk or a change of its limit.
+  // Nothing: it waits for the log, for a chunk, a move to the key's group or a change of its limit.
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now);
   // Another node's, which is charged once however often it is repeated.
   std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
@@ -96,6 +97,7 @@ class OwnedBuckets {
   void end_change() {
     changed_.reset();
     changed_keys_.clear();
+    ahead_.moves().set_changing({});
     ahead_.windows().end_change();
     ahead_.allowances().set_changing(false);
   }
@@ -110,6 +112,8 @@ class OwnedBuckets {
            (!changed_keys_.empty() && changed_keys_.contains(key) &&
             bug_ != Bug::kKeySpentWhileChanging);
   }
+  // This leader's entry is applied: the requests that waited for it can be decided.
+  void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
   // The change under way is applied: its keys have the buckets that it gave them. Goes before
   // end_change() and follow().
   void follow_keys(Instant now);
@@ -139,7 +143,7 @@ class OwnedBuckets {
   [[nodiscard]] PrepaidBuckets& ahead() { return ahead_; }
   [[nodiscard]] const PrepaidBuckets& ahead() const { return ahead_; }
   // A key's level (and credit), below zero in debt; zero where the limit is unknown.
-  [[nodiscard]] Tokens level(const LedgerId& id, Instant now) const;
+  [[nodiscard]] Tokens level(const LedgerId& id, Instant now, std::string_view text = {}) const;
   [[nodiscard]] const Reservations& reservations() const { return reservations_; }
   void check_invariants() const;
 
@@ -150,12 +154,24 @@ class OwnedBuckets {
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
   void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now);
   void follow_limits(bool known, Instant now);
+  void reload_regrouped(Instant now);
   void forget_ended_reservations();
   // Keys with terms of their own, or that get them.
-  void say_key(const LedgerId& id, Configure& entry, Instant now);
-  void follow_key(const LedgerId& id, Instant now);
-  // False: it waits for the log.
-  bool decide_here(const KeyRequest& take, Instant now, DecisionReply& reply);
+  void say_key(const LedgerId& id, std::string_view text, Configure& entry, Instant now);
+  void say_bucket(const LedgerId& bucket, Configure& entry, Instant now);
+  void follow_key(const LedgerId& id, std::string_view text, Instant now);
+  // The limits with groups whose buckets the entry changes.
+  [[nodiscard]] Names regrouped_by(const Configure& entry) const;
+  // `policy` is the key's own or its group's, and `name` is that policy's.
+  bool decide_by(const ConfigRecord& policy, const base::HashedName& name, const KeyRequest& take,
+                 Instant now, DecisionReply& reply);
+  bool decide_grouped(const GroupedLimits::Limit& limit, const KeyRequest& take, Instant now,
+                      DecisionReply& reply);
+  // Whether the key's record must first move to the table of this policy.
+  [[nodiscard]] bool must_move(const ConfigRecord* policy, const KeyHash& key, Instant now) const;
+  // False: it waits for the log. `policy` saves looking the limit up, and may be null.
+  bool decide_here(const KeyRequest& take, const ConfigRecord* policy, Instant now,
+                   DecisionReply& reply);
 
   const TokenStore& store_;
   Drift drift_;
@@ -168,9 +184,16 @@ class OwnedBuckets {
   Names awaiting_shares_;
   InMemoryBuckets in_memory_;
   PrepaidBuckets ahead_;
+  GroupedLimits grouped_;
   std::optional<Names> changed_;  // limits whose buckets the change under way changes
-  // Keys whose buckets it moves or changes: of each, its limit's name.
-  std::unordered_map<KeyHash, std::string, base::KeyHashed> changed_keys_;
+  // Keys whose buckets it moves or changes.
+  struct ChangedKey {
+    std::string limit;
+    std::string text;
+  };
+  std::unordered_map<KeyHash, ChangedKey, base::KeyHashed> changed_keys_;
+  Names guarded_;    // limits in it that have or get groups: they lend nothing
+  Names regrouped_;  // limits with groups whose tables it lists, from begin_change() until follow()
   Names moved_keys_;  // their own policies' names, from follow_keys() until follow()
 };
 

@@ -1,10 +1,11 @@
 // What an owner says of its buckets when limits change, or keys get terms of their own, and how it
-// goes on from what the log made of that (protocol 4.5, 4.9).
+// goes on from what the log made of that (protocol 4.5, 4.9, 4.11).
 #include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
 
+#include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/owner/owned_buckets.h"
 
@@ -22,52 +23,115 @@ OwnedBuckets::Names OwnedBuckets::changed_by(const Configure& entry) const {
   return names;
 }
 
+OwnedBuckets::Names OwnedBuckets::regrouped_by(const Configure& entry) const {
+  Names names;
+  for (const std::string& name : store_.deleted_by(entry)) {
+    if (store_.has_groups(name)) {
+      names.insert(name);
+    }
+  }
+  for (std::size_t i = 0; i < entry.limits.size(); ++i) {
+    const bucket::LimitSpec& spec = entry.limits[i];
+    const ConfigRecord* known = store_.limit(spec.name);
+    if (guarded_.contains(spec.name) &&
+        GroupTransitions::changes_buckets(known != nullptr ? &known->spec : nullptr, &spec) &&
+        (known == nullptr || i >= entry.versions.size() || known->version < entry.versions[i])) {
+      names.insert(spec.name);
+    }
+  }
+  return names;
+}
+
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   changed_ = changed_by(entry);
   ahead_.windows().begin_change();
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
-    changed_keys_.emplace(change.id.key, change.id.limit);
+    changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key});
   }
   for (const std::string& name : *changed_) {
     // Keys with terms of their own follow their limit when it ends or changes its kind.
     for (const KeyHash& key : store_.key_limits().of(name)) {
-      changed_keys_.emplace(key, name);
+      changed_keys_.emplace(key, ChangedKey{name, {}});
     }
   }
+  guarded_.clear();
+  for (const bucket::LimitSpec& spec : entry.limits) {
+    if (!spec.match.empty() || !spec.plans.empty() || store_.has_groups(spec.name)) {
+      guarded_.insert(spec.name);
+      changed_->erase(spec.name);  // an outdated copy must not list some tables and not others
+    }
+  }
+  regrouped_ = regrouped_by(entry);
+  for (const std::string& limit : regrouped_) {
+    changed_->insert(limit);
+    for (const ConfigRecord& group : store_.key_groups().of(limit)) {
+      changed_->insert(group.spec.name);
+    }
+  }
+  ahead_.moves().set_changing(regrouped_);
   std::size_t room = kHandoverKeys;
   in_memory_.reconfigure(*changed_, entry, room, now);
   if (bug_ != Bug::kSpentWhileChanging) {
     entry.credits = ahead_.give_up(*changed_, room, now);
   }
-  for (const auto& [key, limit] : changed_keys_) {
-    say_key({.limit = limit, .key = key}, entry, now);
+  for (const auto& [key, changed] : changed_keys_) {
+    say_key({.limit = changed.limit, .key = key}, changed.text, entry, now);
+  }
+  if (bug_ == Bug::kSpentWhileRegrouping) {
+    std::erase_if(*changed_, [&](const std::string& name) { return regrouped_.contains(name); });
   }
 }
 
-void OwnedBuckets::say_key(const LedgerId& id, Configure& entry, Instant now) {
-  if (in_memory_.reconfigure_key(id, entry, now)) {
+void OwnedBuckets::say_key(const LedgerId& id, std::string_view text, Configure& entry,
+                           Instant now) {
+  const LedgerId bucket = store_.bucket_of(id, text);
+  say_bucket(bucket, entry, now);
+  const ConfigRecord* policy = store_.limit(bucket.limit);
+  if (KeyGroups::is_one(bucket.limit) && !spends_tokens(policy->spec)) {
+    // The key last spent from some other table, perhaps after the log heard of that one.
+    for (std::string& table : store_.buckets().tables_of(id.limit)) {
+      if (table != bucket.limit) {
+        say_bucket({.limit = std::move(table), .key = id.key}, entry, now);
+      }
+    }
+  }
+}
+
+void OwnedBuckets::say_bucket(const LedgerId& bucket, Configure& entry, Instant now) {
+  if (in_memory_.reconfigure_key(bucket, entry, now)) {
     return;
   }
-  const LedgerId bucket = store_.bucket_of(id);
   if (const Tokens credit = ahead_.give_up(bucket, now); credit > Tokens{}) {
-    entry.credits.push_back({.limit = bucket.limit, .keys = {{.key = id.key, .amount = credit}}});
+    entry.credits.push_back(
+        {.limit = bucket.limit, .keys = {{.key = bucket.key, .amount = credit}}});
   }
 }
 
 void OwnedBuckets::follow_keys(Instant now) {
-  for (const auto& [key, limit] : changed_keys_) {
-    const LedgerId id{.limit = limit, .key = key};
-    follow_key(id, now);
+  for (const auto& [key, changed] : changed_keys_) {
+    const LedgerId id{.limit = changed.limit, .key = key};
+    follow_key(id, changed.text, now);
     moved_keys_.insert(KeyLimits::name_of(id));
   }
 }
 
 // Its bucket is where the log has it now, and has spent what the log says.
-void OwnedBuckets::follow_key(const LedgerId& id, Instant now) {
-  const LedgerId next = store_.bucket_of(id);
+void OwnedBuckets::follow_key(const LedgerId& id, std::string_view text, Instant now) {
+  const LedgerId next = store_.bucket_of(id, text);
   const LedgerId own{.limit = KeyLimits::name_of(id), .key = id.key};
-  reservations_.move(next == own ? id : own, next);
+  const ConfigRecord* const group = store_.key_groups().find(id.limit, text);
+  const LedgerId shared{.limit = group != nullptr ? group->spec.name : id.limit, .key = id.key};
+  reservations_.move(next == own ? shared : own, next);
+  if (!text.empty() && store_.has_groups(id.limit)) {
+    for (std::string& table : store_.buckets().tables_of(id.limit)) {
+      if (const LedgerId other{.limit = std::move(table), .key = id.key}; other != next) {
+        reservations_.cut(other.limit, other.key, Tokens{});
+        (void)ahead_.give_up(other, now);
+        in_memory_.forget_key(other);
+      }
+    }
+  }
   // A chunk that was on its way when the key left this bucket: what it took is forgotten there.
   (void)ahead_.give_up(next, now);
   in_memory_.follow_key(next, now);
@@ -75,8 +139,19 @@ void OwnedBuckets::follow_key(const LedgerId& id, Instant now) {
 
 void OwnedBuckets::follow(Instant now) {
   moved_keys_.clear();
+  grouped_.follow();
   ahead_.follow();
   follow_limits(true, now);
+  reload_regrouped(now);
+}
+
+// The log has all their in-memory tables as this leader listed them, with default levels carried.
+void OwnedBuckets::reload_regrouped(Instant now) {
+  for (const std::string& limit : std::exchange(regrouped_, {})) {
+    for (const std::string& table : store_.buckets().tables_of(limit)) {
+      in_memory_.reload(table, now);
+    }
+  }
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
@@ -92,17 +167,31 @@ void OwnedBuckets::follow(const Configure& change, Instant now) {
       names.insert(KeyLimits::name_of({.limit = spec.name, .key = key}));
     }
   }
+  for (const Names* limits : {&guarded_, &regrouped_}) {
+    for (const std::string& limit : *limits) {
+      for (std::string& former : grouped_.groups_of(limit)) {
+        names.insert(std::move(former));
+      }
+      for (const ConfigRecord& group : store_.key_groups().of(limit)) {
+        names.insert(group.spec.name);
+      }
+    }
+  }
+  grouped_.follow();
   ahead_.follow();
   forget_ended_reservations();
   for (const std::string& name : names) {
     in_memory_.follow(name, now);
   }
+  reload_regrouped(now);
   follow_shares(now);
 }
 
 void OwnedBuckets::forget_ended_reservations() {
   reservations_.forget_limits([&](const std::string& name) {
-    const ConfigRecord* config = store_.limit(name);
+    // Those in the table of a removed group move with their keys.
+    const ConfigRecord* config =
+        store_.limit(KeyGroups::is_one(name) ? KeyLimits::limit_of(name) : name);
     return config == nullptr ? !name.starts_with(bucket::kImplicitNames)
                              : !bucket::is_owned(bucket::kind_of(config->spec));
   });
@@ -124,6 +213,7 @@ void OwnedBuckets::follow_shares(Instant now) {
   }
   for (const std::string& limit : before) {
     if (!awaiting_shares_.contains(limit)) {
+      COVERED("a limit that is not spread any more begins when nodes' shares are back");
       in_memory_.reload(limit, now);
     }
   }

@@ -26,6 +26,7 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       clock_(store.meta().stamp, drift, now),
       windows_(store, bug, now),
       allowances_(store, bug, now),
+      moves_(store),
       next_stamp_(now.slow + kStampEvery) {
   store_.buckets().forget_prepaid();  // of an earlier term
 }
@@ -277,7 +278,10 @@ std::map<LedgerId, PrepaidBuckets::Need> PrepaidBuckets::needs(const HeldRequest
                                                                Instant now) {
   std::map<LedgerId, Need> all;
   for (const auto& [who, one] : waiting) {
-    const LedgerId id = store_.bucket_of(one.request.ledger);
+    const LedgerId id = store_.bucket_of(one.request.ledger, one.request.key_text);
+    if (moves_.holds_back(one.request, id, stamp(now))) {
+      continue;
+    }
     Need& need = all[id];
     if (const ConfigRecord* config = one.request.charge ? store_.limit(id.limit) : nullptr) {
       need.debt = config->spec.debt();
@@ -324,6 +328,7 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     return std::nullopt;
   }
   SpendAhead command{.stamp = stamp(now), .spends = {}};
+  moves_.begin_entry();
   if (!allowances_.add_deductions(command)) {
     windows_.add_due(command.spends, kSpendsMax, now);
     const std::map<LedgerId, Need> all = needs(waiting, now);
@@ -339,12 +344,14 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
     for (const AllowanceChange& opening : command.allowances) {
       chunks_.list(opening.limit, idle_);
     }
+    add_moves(command, now);
     add_returns(command, now);
     add_idle_returns(command, now);
     allowances_.add_batch(command, now);
     usage_notes_.add_to(command, waiting, *this, now);
   }
-  const bool stamp_due = (keeps_time() && now.slow >= next_stamp_) || !command.texts.empty();
+  const bool stamp_due =
+      (keeps_time() && now.slow >= next_stamp_) || !command.texts.empty() || moves_.needs_entry();
   if (command.spends.empty() && command.spent.empty() && command.allowances.empty() && !stamp_due) {
     return std::nullopt;
   }
@@ -352,6 +359,16 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
   next_stamp_ =
       next_on_grid(now.slow, store_.buckets().usage().has_work() ? kPassStampEvery : kStampEvery);
   return command;
+}
+
+// A refund may have given the key credit in the table that it leaves.
+void PrepaidBuckets::add_moves(SpendAhead& command, Instant now) {
+  for (const auto& [from, planned] : moves_.planned()) {
+    command.moves.push_back(planned.move);
+    if (const bucket::Prepaid* credit = credit_of(from); credit != nullptr && !credit->wanted()) {
+      add_return(from, *store_.buckets().find(from.limit, from.key), command, now);
+    }
+  }
 }
 
 void PrepaidBuckets::add_idle_returns(SpendAhead& command, Instant now) {

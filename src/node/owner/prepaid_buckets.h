@@ -34,6 +34,7 @@
 #include "node/owner/calendar_windows.h"
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
+#include "node/owner/key_moves.h"
 #include "node/owner/shard_clock.h"
 #include "node/owner/usage_notes.h"
 #include "node/store/token_store.h"
@@ -81,6 +82,7 @@ class PrepaidBuckets {
   [[nodiscard]] CalendarWindows& windows() { return windows_; }
   [[nodiscard]] Allowances& allowances() { return allowances_; }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
+  [[nodiscard]] KeyMoves& moves() { return moves_; }
   // Credits what was taken: the requests that waited for it can be decided.
   void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
   // It is in no log.
@@ -175,6 +177,7 @@ class PrepaidBuckets {
   void add_chunk(const LedgerId& id, const Need& need, SpendAhead& command, Instant now);
   [[nodiscard]] Tokens chunk_for(const LedgerId& id, const Need& need, Tokens unlogged,
                                  Instant now);
+  void add_moves(SpendAhead& command, Instant now);
   void add_idle_returns(SpendAhead& command, Instant now);
   void add_returns(SpendAhead& command, Instant now);
   void add_return(const LedgerId& id, const LoggedBuckets::Limit& limit, SpendAhead& command,
@@ -193,6 +196,7 @@ class PrepaidBuckets {
   ShardClock clock_;
   CalendarWindows windows_;
   Allowances allowances_;
+  KeyMoves moves_;
   ChunkSizes chunks_;
   UsageNotes usage_notes_{store_};
   Limits limits_;

@@ -21,8 +21,9 @@ bool differs_much(const adapt::Learned& logged, const adapt::Learned& present) {
 
 }  // namespace
 
-const bucket::LimitSpec* SlotControllers::adapting_spec(const LedgerId& ledger) const {
-  const ConfigRecord* config = store_.policy_of(ledger.limit, ledger.key);
+const bucket::LimitSpec* SlotControllers::adapting_spec(const LedgerId& ledger,
+                                                        std::string_view key_text) const {
+  const ConfigRecord* config = store_.policy_of(ledger.limit, ledger.key, key_text);
   const bool adapts = config != nullptr && config->spec.adapts_slots() &&
                       config->spec.per_key != KeySpace::is_whole(ledger.key);
   return adapts ? &config->spec : nullptr;
@@ -69,8 +70,9 @@ void SlotControllers::erase(const LedgerId& ledger) {
   }
 }
 
-SlotController* SlotControllers::attach(const LedgerId& ledger, TimePoint now) {
-  const bucket::LimitSpec* spec = adapting_spec(ledger);
+SlotController* SlotControllers::attach(const LedgerId& ledger, TimePoint now,
+                                        std::string_view key_text) {
+  const bucket::LimitSpec* spec = adapting_spec(ledger, key_text);
   if (spec == nullptr) {
     erase(ledger);
     return nullptr;

@@ -32,7 +32,7 @@ class SlotControllers {
 
   // The controller for a pool, with the present settings and pin. It stays valid until the next
   // attach() or detach() of this ledger. Null if its slots do not adapt.
-  SlotController* attach(const LedgerId& ledger, TimePoint now);
+  SlotController* attach(const LedgerId& ledger, TimePoint now, std::string_view key_text = {});
   // The ledger's pool is gone.
   void detach(const LedgerId& ledger);
   // Limits or pins have changed. Requires: every pool was attached again since.
@@ -70,7 +70,8 @@ class SlotControllers {
   };
 
   // Null unless the ledger's slots adapt.
-  [[nodiscard]] const bucket::LimitSpec* adapting_spec(const LedgerId& ledger) const;
+  [[nodiscard]] const bucket::LimitSpec* adapting_spec(const LedgerId& ledger,
+                                                       std::string_view key_text = {}) const;
   // From the log's record, if there is one.
   [[nodiscard]] adapt::Controller first_controller(const std::string& limit,
                                                    const bucket::LimitSpec& spec,

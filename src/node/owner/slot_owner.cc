@@ -15,8 +15,8 @@ constexpr Duration kCrowdedReviewEvery = base::milliseconds(250);
 
 }  // namespace
 
-const bucket::LimitSpec* SlotOwner::spec_of(const LedgerId& ledger) const {
-  const ConfigRecord* config = store_.policy_of(ledger.limit, ledger.key);
+const bucket::LimitSpec* SlotOwner::spec_of(const LedgerId& ledger, std::string_view text) const {
+  const ConfigRecord* config = store_.policy_of(ledger.limit, ledger.key, text);
   const bool has_slots = config != nullptr && config->spec.has_slots() &&
                          config->spec.per_key != KeySpace::is_whole(ledger.key);
   return has_slots ? &config->spec : nullptr;
@@ -31,8 +31,8 @@ void SlotOwner::follow(TimePoint now) {
 }
 
 void SlotOwner::follow(SlotPool& pool, TimePoint now) {
-  const bucket::LimitSpec* spec = spec_of(pool.ledger());
-  pool.follow(spec, controllers_.attach(pool.ledger(), now), now);
+  const bucket::LimitSpec* spec = spec_of(pool.ledger(), pool.key_text());
+  pool.follow(spec, controllers_.attach(pool.ledger(), now, pool.key_text()), now);
   while (spec == nullptr && !pool.slots().empty()) {
     COVERED("a limit loses its slots while some are open");
     unindex(pool.call_off(pool.slots().begin()->first));
@@ -62,6 +62,13 @@ SlotPool* SlotOwner::pool_for(const LedgerId& ledger, TimePoint now) {
     return nullptr;
   }
   return &make_pool(ledger, now);
+}
+
+void SlotOwner::name_key(SlotPool& pool, std::string_view text, TimePoint now) {
+  if (!text.empty() && pool.key_text().empty() && !KeySpace::is_whole(pool.ledger().key)) {
+    pool.set_key_text(text);
+    follow(pool, now);
+  }
 }
 
 void SlotOwner::erase(const SlotPool& pool) {

@@ -41,7 +41,8 @@ class SlotOwner {
   ~SlotOwner() = default;
 
   // The settings of this limit or key; null if it has no slots.
-  [[nodiscard]] const bucket::LimitSpec* spec_of(const LedgerId& ledger) const;
+  [[nodiscard]] const bucket::LimitSpec* spec_of(const LedgerId& ledger,
+                                                 std::string_view text = {}) const;
   // Limits or pins were changed.
   void follow(TimePoint now);
 
@@ -50,6 +51,8 @@ class SlotOwner {
   // Finds or makes the pool, which lasts until the next run(). Null: there is no room for another.
   // Requires: spec_of(ledger).
   SlotPool* pool_for(const LedgerId& ledger, TimePoint now);
+  // The pool has the slots of the key's pattern from now on, if it matches one.
+  void name_key(SlotPool& pool, std::string_view text, TimePoint now);
   // The pool that has this slot, or null.
   [[nodiscard]] SlotPool* pool_with(const KeyHash& id) const;
   [[nodiscard]] std::vector<KeyHash> named(const KeyHash& name) const;

@@ -8,6 +8,8 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -104,6 +106,9 @@ class SlotPool {
   // ---- state ----
 
   [[nodiscard]] const LedgerId& ledger() const { return ledger_; }
+  // Empty until a request in this term has had it.
+  [[nodiscard]] const std::string& key_text() const { return key_text_; }
+  void set_key_text(std::string_view text) { key_text_ = text; }
   [[nodiscard]] TimePoint next_deadline() const;
   // Nothing would be lost with it.
   [[nodiscard]] bool unused() const { return holders_.empty() && queue_.size() == 0; }
@@ -121,6 +126,7 @@ class SlotPool {
   void drop_idle_holders();
 
   LedgerId ledger_;
+  std::string key_text_;
   Drift drift_;
   Bug bug_;
   std::uint32_t ceiling_ = 0;  // `in_flight`

@@ -47,8 +47,11 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
                  .reserve = request.reserve,
                  .holder = request.ticket,
                  .charge = request.charge});
-  if (!request.key_text.empty() && !request.peek &&
-      store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key)) {
+  const ConfigRecord* limit =
+      request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
+  if (limit != nullptr && (!limit->spec.match.empty() ||
+                           (!request.peek && store.buckets().usage().lacks_text(
+                                                 request.ledger.limit, request.ledger.key)))) {
     takes_.back().second.key_text = request.key_text;
   }
 }
@@ -105,9 +108,10 @@ void StrictBatches::add_window_waits(const StrictBatch& batch, const TokenStore&
   for (std::size_t i = 0; i < batch.takes.size(); ++i) {
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
-    const ConfigRecord* config = one.retry_after == base::Duration::max()
-                                     ? store.policy_of(take.ledger.limit, take.ledger.key)
-                                     : nullptr;
+    const ConfigRecord* config =
+        one.retry_after == base::Duration::max()
+            ? store.policy_of(take.ledger.limit, take.ledger.key, take.key_text)
+            : nullptr;
     if (config == nullptr || !config->spec.has_windows() || config->spec.blocked()) {
       continue;
     }

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/store/key_groups.h"
 #include "node/types/records.h"
 
 namespace brigade::node {
@@ -39,13 +40,14 @@ class KeyLimits {
   [[nodiscard]] const ConfigRecord* named(std::string_view name) const;
   // The name that a key's policy has, or would have. No declared limit's contains a '#'.
   [[nodiscard]] static std::string name_of(const LedgerId& id);
-  // The declared limit's name, of a key's policy or of the limit itself.
+  // The declared limit's name, of a key's or a group's policy, or of the limit itself.
   [[nodiscard]] static std::string_view limit_of(std::string_view name) {
     return name.substr(0, name.find('#'));
   }
   // Whether a limit of this name is a key's.
   [[nodiscard]] static bool is_one(std::string_view name) {
-    return name.find('#') != std::string_view::npos;
+    const std::size_t at = name.find('#');
+    return at != std::string_view::npos && !name.substr(at).starts_with(KeyGroups::kSeparator);
   }
 
   // Requires: record.in_force(); `limit` is the key's.

@@ -12,7 +12,11 @@ const ConfigRecord* LimitCatalog::declared(std::string_view name) const {
 
 const ConfigRecord* LimitCatalog::limit(std::string_view name) const {
   const auto found = limits_.find(name);
-  return found == limits_.end() ? key_limits_.named(name) : &found->second;
+  if (found != limits_.end()) {
+    return &found->second;
+  }
+  const ConfigRecord* own = key_limits_.named(name);
+  return own != nullptr ? own : key_groups_.named(name);
 }
 
 std::size_t LimitCatalog::max_keys(std::string_view limit) const {
@@ -92,11 +96,13 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command,
 
 void LimitCatalog::put(const ConfigRecord& config) {
   limits_.edit().insert_or_assign(config.spec.name, config);
+  key_groups_.put(config);
   writes_.touch(config);
 }
 
 void LimitCatalog::erase(const std::string& name) {
   const auto found = limits_.find(name);
+  key_groups_.erase(name);
   writes_.drop(found->second);
   limits_.erase(found);
 }
@@ -116,8 +122,11 @@ void LimitCatalog::erase_key(const KeyHash& key) {
 }
 
 bool LimitCatalog::restore(const ConfigRecord& record) {
-  return limits_.edit().emplace(record.spec.name, record).second &&
-         bucket::validate(record.spec).has_value();
+  if (!limits_.edit().emplace(record.spec.name, record).second || !bucket::validate(record.spec)) {
+    return false;
+  }
+  key_groups_.put(record);
+  return true;
 }
 
 bool LimitCatalog::restore(const KeyRecord& record) {

@@ -1,5 +1,6 @@
-// The policies that a shard knows: the declared limits, and the keys with terms of their own.
-// It holds configuration only. LimitTransitions adjusts buckets and ledgers when a policy changes.
+// The policies that a shard knows: the declared limits, their groups, and keys with their own
+// terms. It holds configuration only. LimitTransitions adjusts buckets and ledgers when a policy
+// changes.
 //
 // Threads: single-threaded (owner: token store). Limits: kMaxLimits; see mistake_in().
 #pragma once
@@ -36,18 +37,26 @@ class LimitCatalog {
   }
   [[nodiscard]] const ConfigsByName& limits() const { return limits_.map(); }
   [[nodiscard]] const KeyLimits& key_limits() const { return key_limits_; }
+  [[nodiscard]] const KeyGroups& key_groups() const { return key_groups_; }
   // A declared limit.
   [[nodiscard]] const ConfigRecord* declared(std::string_view name) const;
-  // A declared limit, or the policy of a key with terms of its own, by the policy's name.
+  // A declared limit, or the policy of a group or of a key with its own terms, by its name.
   [[nodiscard]] const ConfigRecord* limit(std::string_view name) const;
-  // The policy of a key: its own or its limit's.
-  [[nodiscard]] const ConfigRecord* policy_of(std::string_view limit, const KeyHash& key) const {
-    const ConfigRecord* own = key_limits_.find(key);
-    return own != nullptr ? own : this->limit(limit);
+  // The policy of a key: its own, its pattern's or its limit's. Without `text` no pattern matches.
+  [[nodiscard]] const ConfigRecord* policy_of(std::string_view limit, const KeyHash& key,
+                                              std::string_view text = {}) const {
+    if (const ConfigRecord* own = key_limits_.find(key)) {
+      return own;
+    }
+    const ConfigRecord* whole = this->limit(limit);
+    const bool has_patterns = whole != nullptr && !whole->spec.match.empty();
+    const ConfigRecord* group = has_patterns ? key_groups_.find(limit, text) : nullptr;
+    return group != nullptr ? group : whole;
   }
   // The name of a key's bucket: that of its policy.
-  [[nodiscard]] LedgerId bucket_of(const LedgerId& id) const {
+  [[nodiscard]] LedgerId bucket_of(const LedgerId& id, std::string_view text = {}) const {
     const ConfigRecord* own = key_limits_.find(id.key);
+    own = own != nullptr || text.empty() ? own : key_groups_.find(id.limit, text);
     return {.limit = own != nullptr ? own->spec.name : id.limit, .key = id.key};
   }
   // The limit's `max_keys`, or the default if it is not declared.
@@ -89,6 +98,7 @@ class LimitCatalog {
   Bug bug_;
   base::CachedMap<ConfigsByName> limits_;
   KeyLimits key_limits_;
+  KeyGroups key_groups_;
   PendingWrites writes_;
 };
 

@@ -1,6 +1,7 @@
 #include "node/store/limit_transitions.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -129,6 +130,7 @@ void LimitTransitions::copy_limit(const ConfigRecord& decided) {
 void LimitTransitions::set_limit(const ConfigRecord& config) {
   const bucket::LimitSpec& spec = config.spec;
   const ConfigRecord* known = catalog_.declared(spec.name);
+  GroupTransitions groups(group_parts(), spec.name, &spec);
   if (known == nullptr) {
     change_buckets(nullptr, &spec);
   } else {
@@ -151,6 +153,7 @@ void LimitTransitions::set_limit(const ConfigRecord& config) {
     }
   }
   catalog_.put(config);
+  groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
   follow_limit(config);
 }
 
@@ -160,9 +163,11 @@ bool LimitTransitions::drop_limit(std::uint64_t index, const std::string& name) 
     return false;
   }
   const bucket::LimitSpec before = found->spec;
+  GroupTransitions groups(group_parts(), name, nullptr);
   end_keys(name);
   catalog_.erase(name);
   change_buckets(&before, nullptr);
+  groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
   overrides_.drop_all(name);
   overrides_.clear({.limit = name, .node = {}});
   if (catalog_.is_home(name)) {
@@ -251,14 +256,14 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   } else {
     next.by_hand = terms ? change.rule : OverrideRule{};
   }
-  const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key)->spec;
+  const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (next.in_force()) {
     next.version = Version(index);
     catalog_.put_key(next, whole->spec);
   } else if (known != nullptr) {
     catalog_.erase_key(change.id.key);
   }
-  const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key)->spec;
+  const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (before.name != after.name) {
     move_bucket(change.id.key, before, after);
   } else if (!keeps_buckets(before, after)) {
@@ -271,7 +276,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
 std::string LimitTransitions::reset_bucket(const KeyChange& change) {
   // Also one that is refused now has had its effect.
   strict_.remember_reset(change.request, meta_);
-  const ConfigRecord* policy = catalog_.policy_of(change.id.limit, change.id.key);
+  const ConfigRecord* policy = catalog_.policy_of(change.id.limit, change.id.key, change.key);
   if (policy == nullptr) {
     return "no limit is named " + change.id.limit;
   }
@@ -285,7 +290,9 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
   if (policy->spec.has_only_slots()) {
     return "it has no bucket to reset: its slots end when they are settled, or after `hold`";
   }
-  buckets_.set(catalog_.bucket_of(change.id), {}, meta_.stamp);
+  const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
+  buckets_.set(bucket, {}, meta_.stamp);
+  leave_other_tables(bucket, nullptr);
   return {};
 }
 
@@ -329,6 +336,32 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
     buckets_.drop(from.name, true);
   }
   strict_.move_bucket({.limit = from.name, .key = key}, next);
+  if (GroupTransitions::has_groups(catalog_, buckets_, KeyLimits::limit_of(to.name))) {
+    buckets_.erase_key({.limit = from.name, .key = key});
+    // While a key has a table of its own, all that it has spent is there.
+    leave_other_tables(next, KeyLimits::is_one(from.name) ? nullptr : &to);
+    if (!KeyLimits::is_one(to.name) && !spends_tokens(to)) {
+      buckets_.mark_mixed(to.name, meta_.stamp);  // regroups_keys() overlooks such a pattern
+    }
+  }
+}
+
+void LimitTransitions::leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir) {
+  const std::string_view limit = KeyLimits::limit_of(bucket.limit);
+  if (!GroupTransitions::has_groups(catalog_, buckets_, limit)) {
+    return;
+  }
+  for (std::string& table : buckets_.tables_of(limit)) {
+    const LedgerId other{.limit = std::move(table), .key = bucket.key};
+    if (other == bucket) {
+      continue;
+    }
+    strict_.end_refunds(other);
+    if (heir != nullptr) {
+      buckets_.move_key(other, *heir, meta_.stamp);
+    }
+    buckets_.erase_key(other);
+  }
 }
 
 void LimitTransitions::follow_limit(const ConfigRecord& limit) {

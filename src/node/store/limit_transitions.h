@@ -1,5 +1,5 @@
 // Applies one Configure command: it changes the catalog, and moves what was spent between ledgers
-// and buckets when a limit or a key changes its terms or its kind (protocol 4.4 to 4.10).
+// and buckets when a limit or a key changes its terms or its kind (protocol 4.4 to 4.11).
 //
 // It has no state of its own and lives only for that command.
 #pragma once
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "node/store/group_transitions.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/override_table.h"
@@ -56,6 +57,12 @@ class LimitTransitions {
   std::string change_key(std::uint64_t index, const KeyChange& change);
   std::string reset_bucket(const KeyChange& change);
   void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
+  // Erases the key's records in the other tables of a limit with groups. If `heir` is not null, it
+  // is the bucket's policy, and the bucket takes over what they have spent.
+  void leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir);
+  [[nodiscard]] GroupTransitions::Parts group_parts() const {
+    return {catalog_, buckets_, strict_, meta_.stamp, bug_};
+  }
   [[nodiscard]] std::int64_t window_of(const std::string& limit, const KeyHash& key) const;
   // Updates the keys with terms of their own, after their limit changed.
   void follow_limit(const ConfigRecord& limit);

@@ -124,6 +124,9 @@ void LoggedBuckets::erase(Limits::iterator limit) {
   keys_ -= limit->second.keys.size();
   keys_ahead_ -= limit->second.ahead ? limit->second.keys.size() : 0;
   implicit_ -= limit->second.implicit ? 1 : 0;
+  if (limit->second.mixed_until != 0) {
+    mixed_.erase(limit->first.first);
+  }
   changed_.try_emplace(limit->first);
   resized_.insert(limit->first);
   limit->second.keys.for_each([&](const KeyHash& key) { write(*limit, key); });
@@ -250,6 +253,7 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
       write(*limit, key);
       resized_.insert(limit->first);
     }
+    review_mixed(*limit);
     const auto following = std::next(limit);
     if (from != KeyHash{}) {
       next = {.limit = name, .key = from};
@@ -473,7 +477,8 @@ BucketsRecord LoggedBuckets::record_of(const Limits::value_type& named) {
           .unseen_owed = named.second.unseen_owed,
           .window = named.second.window,
           .base = named.second.keys.base(),
-          .allowance = named.second.allowance};
+          .allowance = named.second.allowance,
+          .mixed_until = named.second.mixed_until};
 }
 
 void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& writes) {
@@ -546,11 +551,15 @@ bool LoggedBuckets::restore(const BucketsRecord& record) {
                               .unseen_owed = record.unseen_owed,
                               .window = record.window,
                               .keys = bucket::KeyBuckets(record.base),
-                              .allowance = record.allowance})
+                              .allowance = record.allowance,
+                              .mixed_until = record.mixed_until})
            .second) {
     return false;
   }
   implicit_ += record.implicit ? 1 : 0;
+  if (record.mixed_until != 0) {
+    mixed_.insert(record.limit);
+  }
   resized_.emplace(record.limit, record.per_key);
   return true;
 }

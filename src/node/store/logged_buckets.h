@@ -74,6 +74,9 @@ class LoggedBuckets {
     std::int64_t window = 0;  // which one has begun; 0: not known
     bucket::KeyBuckets keys;
     Tokens allowance = {};  // what any key may have spent beyond its level here
+    // Not 0: the table is mixed. It may have records of keys that belong to another group now,
+    // until its meter has this reading.
+    std::int64_t mixed_until = 0;
   };
 
   // A key's bucket as of some time, whether or not it was ever spent from.
@@ -134,6 +137,22 @@ class LoggedBuckets {
   std::vector<LedgerId> sweep(LedgerId& next, const SweepBudget& budget, ShardTime now);
   // The limits that were declared or erased, or gained or lost keys, since the last call.
   std::set<Name> take_resized() { return std::exchange(resized_, {}); }
+
+  // ---- groups (protocol 4.11); a table is named like its policy ----
+
+  // The tables for keys of the limit itself and of its present and former groups.
+  [[nodiscard]] std::vector<std::string> tables_of(std::string_view limit) const;
+  [[nodiscard]] bool has_group_tables(std::string_view limit) const;
+  [[nodiscard]] std::set<std::string> limits_with_groups() const;
+  // Any key of the table may belong to another group from now on.
+  void mark_mixed(const std::string& table, ShardTime now);
+  [[nodiscard]] const std::set<std::string, std::less<>>& mixed() const { return mixed_; }
+  // The other mixed tables of the same limit in which the key has spent something.
+  [[nodiscard]] std::vector<std::string> left_behind(std::string_view table, const KeyHash& key,
+                                                     ShardTime now) const;
+  // Moves the key's record, if it has one, to this policy's table. What it has spent stays spent.
+  void move_key(const LedgerId& from, const bucket::LimitSpec& to, ShardTime now);
+  void erase_key(const LedgerId& id);
 
   // ---- backups and restores ----
 
@@ -236,6 +255,8 @@ class LoggedBuckets {
     changed_[named.first].push_back(key);
   }
   void erase(Limits::iterator limit);
+  // Ends the mark of a mixed table when all records from before it have drained.
+  void review_mixed(Limits::value_type& named);
   bool begin_window(const AheadSpend& spend, const LimitCatalog& catalog, const MetaRecord& meta);
   [[nodiscard]] static BucketsRecord record_of(const Limits::value_type& named);
 
@@ -247,6 +268,7 @@ class LoggedBuckets {
   std::size_t implicit_ = 0;
   std::map<Name, std::vector<KeyHash>> changed_;  // limits, and their keys
   std::set<Name> resized_;
+  std::set<std::string, std::less<>> mixed_;
 };
 
 }  // namespace brigade::node

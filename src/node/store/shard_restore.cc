@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
+#include "node/store/group_transitions.h"
 #include "node/types/backup_page.h"
 
 namespace brigade::node {
@@ -51,6 +52,8 @@ class BucketLoader {
     if (config != nullptr && config->spec.per_key == saved.per_key && !config->spec.blocked()) {
       spec_ = &config->spec;
       terms_ = {.rate = spec_->steady_rate(), .size = spec_->burst};
+    } else if (config == nullptr && is_quota_of_removed_group()) {
+      terms_ = saved.terms;
     } else {
       terms_ = {.rate = saved.terms.rate, .size = saved.implicit ? saved.terms.size : Tokens{}};
     }
@@ -82,18 +85,30 @@ class BucketLoader {
     return spec_ != nullptr && bucket::has_shares(bucket::kind_of(*spec_));
   }
 
+  [[nodiscard]] bool is_quota_of_removed_group() const {
+    const ConfigRecord* limit = shard_.catalog.declared(saved_.limit);
+    return saved_.group != 0 && limit != nullptr && limit->spec.has_windows() &&
+           saved_.terms.rate == Rate{} && saved_.terms.size > Tokens{};
+  }
+
   // A limit that decides has its table already. Without a rate nothing would ever drain from a new
   // one, so there is none, and its keys are skipped.
   void prepare_table() {
-    if (spec_ == nullptr && terms_.rate > Rate{}) {
+    if (spec_ == nullptr &&
+        (terms_.rate > Rate{} || (is_quota_of_removed_group() && terms_.size > Tokens{}))) {
       shard_.buckets.declare(id_.limit,
                              {.per_key = saved_.per_key,
                               .implicit = saved_.implicit,
                               .ahead = saved_.ahead,
                               .bucket = terms_},
                              shard_.meta.stamp);
-    } else if (spec_ != nullptr && spec_->window == saved_.window &&
-               spec_->window_start == saved_.window_start && saved_.window_began_ms != 0) {
+    }
+    const bucket::LimitSpec* calendar = spec_;
+    if (spec_ == nullptr && is_quota_of_removed_group()) {
+      calendar = &shard_.catalog.declared(saved_.limit)->spec;
+    }
+    if (calendar != nullptr && calendar->window == saved_.window &&
+        calendar->window_start == saved_.window_start && saved_.window_began_ms != 0) {
       shard_.buckets.begin_window(id_.limit, saved_.per_key, saved_.window_began_ms,
                                   shard_.meta.stamp);
     }
@@ -126,7 +141,7 @@ void load_saved(const SavedBuckets& saved, const RestoredParts& shard) {
     }
     return;
   }
-  BucketLoader loader(shard, saved, saved.limit);
+  BucketLoader loader(shard, saved, KeyGroups::name_of(saved.limit, saved.group));
   if (saved.per_key) {
     loader.load_fresh();
   }
@@ -209,6 +224,8 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
     load_step(step, shard);
     return Applied::kDone;
   }
+  GroupTransitions::finish_restore(
+      {shard.catalog, shard.buckets, shard.strict, meta.stamp, shard.bug});
   meta.restore.phase = RestorePhase::kFinished;
   shard.buckets.usage().adopt_all(shard.buckets);
   meta.seed = {.generation = step.number, .value = step.seed};

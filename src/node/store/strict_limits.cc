@@ -98,16 +98,19 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take) {
 }
 
 StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
-  const ConfigRecord* config = shard.catalog.policy_of(take.ledger.limit, take.ledger.key);
+  const ConfigRecord* config =
+      shard.catalog.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
   const bool sound = config != nullptr && take.cost >= Tokens{} && take.floor >= Tokens{};
-  if (!sound || !decided_in_log(config->spec)) {
+  // The limit has changed since the leader queued the take. The leader answers exempt keys itself.
+  if (!sound || !decided_in_log(config->spec) || config->spec.exempt ||
+      (lacks_text(config, take.key_text) && bug_ != Bug::kMatchedWithoutText)) {
     return {.applied = sound ? Applied::kNotStrict : Applied::kRefused};
   }
   const bucket::LimitSpec& spec = config->spec;
   const LedgerId id{.limit = spec.name, .key = take.ledger.key};
   const auto wait_for = [&](Tokens tokens) { return spec.steady_rate().time_for(tokens); };
   StrictAnswer answer{.applied = Applied::kDone};
-  if (KeyLimits::is_one(spec.name)) {
+  if (spec.name != take.ledger.limit) {
     answer.own = {.rate = spec.rate, .size = spec.burst};
   }
   if (auto before = take.peek ? std::nullopt : taken_before(take)) {
@@ -118,6 +121,9 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (spec.blocked()) {
     answer.retry_after = base::Duration::max();
     return answer;
+  }
+  for (const std::string& table : shard.buckets.left_behind(spec.name, id.key, shard.now)) {
+    move_key({.limit = table, .key = id.key}, spec, shard.buckets, shard.now);
   }
   const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
   const auto most_keys = static_cast<std::size_t>(spec.max_keys);
@@ -191,6 +197,25 @@ void StrictLimits::move_bucket(const LedgerId& from, const LedgerId& to) {
   reservations_.move(from, to);
 }
 
+void StrictLimits::end_refunds(const LedgerId& id) {
+  forget_refunds(id);
+  reservations_.cut(id.limit, id.key, Tokens{});
+}
+
+void StrictLimits::move_key(const LedgerId& from, const bucket::LimitSpec& to,
+                            LoggedBuckets& buckets, ShardTime now) {
+  const LoggedBuckets::Limit* source = buckets.find(from.limit, from.key);
+  if (source == nullptr || !source->keys.contains(from.key) || from.limit == to.name) {
+    return;
+  }
+  // Reservations from an earlier stay in the new table must not refund what the key brings.
+  const LedgerId next{.limit = to.name, .key = from.key};
+  end_refunds(next);
+  reservations_.cut(from.limit, from.key, source->keys.spent(from.key, base::TimePoint(now)).spent);
+  move_bucket(from, next);
+  buckets.move_key(from, to, now);
+}
+
 // All at once: there may be many reservations, and many limits that go together.
 void StrictLimits::forget_limits(const std::set<std::string>& limits) {
   if (limits.empty()) {
@@ -238,12 +263,26 @@ StrictRefundsRecord StrictLimits::cut_refundable(const LedgerId& id, Tokens burs
   return refunds;
 }
 
+// A settlement does not say which group its key has: it is the one with a record of the key.
+LedgerId StrictLimits::refunded_bucket(const LedgerId& ledger, const Context& shard) const {
+  LedgerId id = shard.catalog.bucket_of(ledger);
+  if (id.limit == ledger.limit && !refunds_.contains(id)) {
+    for (const ConfigRecord& group : shard.catalog.key_groups().of(ledger.limit)) {
+      id.limit = group.spec.name;
+      if (refunds_.contains(id)) {
+        break;
+      }
+    }
+  }
+  return id;
+}
+
 // An acquire without reservation came to nothing, and nobody waits for its answer. If it arrives
 // only now, its id is known and nothing is charged.
 Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard) {
   const auto taken = ids_.give_back(settle.id, shard.now);
   writes_.touch(*ids_.find(settle.id));
-  const LedgerId id = shard.catalog.bucket_of(settle.ledger);
+  const LedgerId id = refunded_bucket(settle.ledger, shard);
   const ConfigRecord* config = shard.catalog.limit(id.limit);
   if (!taken || config == nullptr || !refunds_.contains(id)) {
     return {};

@@ -50,7 +50,12 @@ class StrictLimits {
   void remember_reset(const KeyHash& id, const MetaRecord& meta);
   // A key's bucket has a new name. Its reservations follow; other refunds are given up.
   void move_bucket(const LedgerId& from, const LedgerId& to);
+  // Moves a key to the table of its group, with its reservations. Also for other kinds of limits.
+  void move_key(const LedgerId& from, const bucket::LimitSpec& to, LoggedBuckets& buckets,
+                ShardTime now);
   void forget_refunds(const LedgerId& id);
+  // Nothing that was taken from this bucket can be given back any more.
+  void end_refunds(const LedgerId& id);
   // Forgets the reservations and refunds of these limits. Their tokens stay spent.
   void forget_limits(const std::set<std::string>& limits);
 
@@ -82,6 +87,7 @@ class StrictLimits {
   std::optional<StrictAnswer> taken_before(const StrictTake& take);
   StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
   void put_refunds(const StrictRefundsRecord& refunds);
+  [[nodiscard]] LedgerId refunded_bucket(const LedgerId& ledger, const Context& shard) const;
   Settled give_back(const StrictSettle& settle, const Context& shard);
   Settled settle_one(const StrictSettle& settle, const Context& shard);
 

@@ -228,6 +228,15 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
     const bool stale = meta_.restore.unfinished() && spend.window == 0;
     const bool done = !stale && buckets_.spend_ahead(spend, catalog_, meta_);
     outcome.changes.push_back(done ? Applied::kDone : Applied::kRefused);
+    if (done && spend.window != 0) {
+      GroupTransitions::begin_window({catalog_, buckets_, strict_, meta_.stamp, bug_},
+                                     KeyLimits::limit_of(spend.ledger.limit), spend.window);
+    }
+  }
+  for (const KeyMove& move : command.moves) {
+    if (const ConfigRecord* to = catalog_.limit(move.to)) {
+      strict_.move_key(move.from, to->spec, buckets_, meta_.stamp);
+    }
   }
   for (const KeyText& one : command.texts) {
     usage.name(one.id.limit, one.id.key, one.text);

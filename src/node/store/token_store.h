@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "node/store/ban_table.h"
+#include "node/store/group_transitions.h"
 #include "node/store/learned_limits.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
@@ -97,12 +98,21 @@ class TokenStore {
 
   // ---- keys with terms of their own ----
   [[nodiscard]] const KeyLimits& key_limits() const { return catalog_.key_limits(); }
-  // The policy of a key: its own or its limit's. Null: there is no such limit.
-  [[nodiscard]] const ConfigRecord* policy_of(std::string_view limit, const KeyHash& key) const {
-    return catalog_.policy_of(limit, key);
+  [[nodiscard]] const KeyGroups& key_groups() const { return catalog_.key_groups(); }
+  // Whether the limit has groups, or tables of groups that it had.
+  [[nodiscard]] bool has_groups(std::string_view limit) const {
+    return GroupTransitions::has_groups(catalog_, buckets_, limit);
+  }
+  // The policy of a key: its own, its pattern's or its limit's. Without `text` no pattern matches.
+  // Null: there is no such limit.
+  [[nodiscard]] const ConfigRecord* policy_of(std::string_view limit, const KeyHash& key,
+                                              std::string_view text = {}) const {
+    return catalog_.policy_of(limit, key, text);
   }
   // The name of a key's bucket: that of its policy.
-  [[nodiscard]] LedgerId bucket_of(const LedgerId& id) const { return catalog_.bucket_of(id); }
+  [[nodiscard]] LedgerId bucket_of(const LedgerId& id, std::string_view text = {}) const {
+    return catalog_.bucket_of(id, text);
+  }
   // What this would change of single keys, and of which others it would end the declared terms.
   [[nodiscard]] std::vector<KeyChange> key_changes(const Configure& command) const {
     return catalog_.key_changes(command, strict_.ids());

@@ -38,6 +38,7 @@ base::Status validate(const SavedBuckets& saved) {
       });
   const bool is_throttle = saved.per_key && saved.limit.starts_with(bucket::kImplicitNames);
   if (!is_storable_name(saved.limit) || !keys_fit || (saved.implicit && !is_throttle) ||
+      (saved.group != 0 && (!saved.per_key || saved.implicit || saved.own_terms)) ||
       saved.terms.rate < Rate{} || !is_date(saved.window_began_ms) ||
       !bucket::validate(saved.window_start, saved.window)) {
     return base::Error{"the buckets of a limit are invalid"};

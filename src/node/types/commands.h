@@ -187,9 +187,14 @@ struct AllowanceChange {
   Tokens amount;         // what any key may spend unlogged from now on; zero closes it
   bool deduct = false;   // first takes the open allowance from every key
 };
+// A key takes what it has spent to the table of the group that it matches now (protocol 4.11).
+struct KeyMove {
+  LedgerId from;
+  std::string to;
+};
 // One log entry for all keys of a turn; without any, it moves shard time on, so that what was
 // minted until now survives this leader. Applied in the order: allowances, spent, corrections,
-// spends, texts.
+// spends, moves, texts.
 struct SpendAhead {
   ShardTime stamp{0};
   std::vector<AheadSpend> spends;
@@ -197,6 +202,7 @@ struct SpendAhead {
   std::vector<AllowanceChange> allowances = {};
   std::vector<WindowCorrections> corrections = {};  // of the windows that `spends` end
   std::vector<KeyText> texts = {};
+  std::vector<KeyMove> moves = {};
 };
 
 // Also what is stored of it.

@@ -24,6 +24,11 @@ bool has_plans_or_patterns(const Configure& change) {
          std::any_of(change.keys.begin(), change.keys.end(), of_change);
 }
 
+bool restores_groups(const Configure& change) {
+  return change.restore && std::ranges::any_of(change.restore->buckets,
+                                               [](const auto& one) { return one.group != 0; });
+}
+
 bool limit_needs_customers_version(const bucket::LimitSpec& spec) {
   return !spec.keep_keys || spec.ban.enabled();
 }
@@ -57,11 +62,13 @@ bool counts_use(const Command& command) {
 }  // namespace
 
 bool needs_customers_version(const Command& command) {
-  if (has_bans(command) || counts_use(command)) {
+  const auto* ahead = std::get_if<SpendAhead>(&command);
+  if (has_bans(command) || counts_use(command) || (ahead != nullptr && !ahead->moves.empty())) {
     return true;
   }
   if (const auto* change = std::get_if<Configure>(&command)) {
-    return has_plans_or_patterns(*change) || has_window_starts(*change) ||
+    return has_plans_or_patterns(*change) || restores_groups(*change) ||
+           has_window_starts(*change) ||
            std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);
   }
   return false;

@@ -86,6 +86,7 @@ struct Decision {
   Verdict verdict = Verdict::kRefused;
   Source source = Source::kLocal;
   Reason reason = Reason::kNone;  // set only if the other fields do not tell it: read why()
+  bool exempt = false;            // the key is exempt from the limit, and nothing was taken
   Tokens remaining;               // the deciding bucket's level afterwards; below zero: in debt
   // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};

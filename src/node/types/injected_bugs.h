@@ -97,6 +97,13 @@ enum class Bug : std::uint8_t {
   kSlotsForgotten,         // S8: after a crash a new leader takes all slots for free
   kRestartFreesSlots,      // S8: the report of a node's new process counts for its last one
   kOldGrantAccepted,       // S9: a holder accepts an earlier leader's grant after its report
+  // Patterns:
+  kMatchedWithoutText,    // G1: a request without the key's text gets its limit's terms
+  kSpentWhileRegrouping,  // G2: keys are decided while a change of patterns is on its way
+  kKeyNotMoved,           // G3: a key is decided in its new group while its record is in the old
+  kMovedFromFull,         // G4: a key that moves starts with a full bucket
+  kDefaultLevelLeft,      // G5: a key without a record leaves its old default level behind
+  kRemovedQuotaDrains,    // G6: the quota of a removed group drains before its window ends
   // Backup and restore:
   kBackupFromLog,          // B1: a backup leaves out unlogged spends
   kBackupWithoutDefault,   // B1: and what a crash took from the keys that it does not list

@@ -140,6 +140,7 @@ struct LeaseRequest {
   std::vector<bucket::LeaseReport> reports;           // of leases that this node gave it
   std::shared_ptr<const bucket::LimitSpec> implicit;  // of a key: CL.THROTTLE's limit; else none
   std::uint64_t seed_generation = 0;                  // of the seed that hashed the key
+  std::string key_text = {};                          // of a key whose limit has patterns
 };
 struct LeaseReply {
   LedgerId ledger;
@@ -212,9 +213,10 @@ struct DecisionReply {
   Reason reason = Reason::kNone;  // with kRefused: kBanned or kNoSlot. Older programs state none
   Tokens remaining;               // below zero: in debt
   base::Duration retry_after{0};
-  bool again = false;  // somebody else's request with this id was charged, this one was not
-  BucketTerms own;     // of a key with terms of its own; a size of 0: it has its limit's
-  Tokens overdraft;    // of a charge: what was not taken
+  bool again = false;   // somebody else's request with this id was charged, this one was not
+  bool exempt = false;  // admitted without taking tokens or a slot
+  BucketTerms own;      // of a key with terms of its own; a size of 0: it has its limit's
+  Tokens overdraft;     // of a charge: what was not taken
   SlotAnswer slots = {};
   base::Duration banned_for{0};  // with kBanned: the rest of the ban; at most `retry_after`
 };
@@ -238,9 +240,10 @@ struct SettlementRequest {
   LedgerId ledger;
   KeyHash id;
   Tokens actual;
-  Ticket holder = 0;       // not 0: only what this request was charged, and the id is free again
-  Tokens cost;             // of a strict acquire that was not reserved, and comes to nothing
-  KeyHash former_id = {};  // as in its DecisionRequest
+  Ticket holder = 0;          // not 0: only what this request was charged, and the id is free again
+  Tokens cost;                // of a strict acquire that was not reserved, and comes to nothing
+  KeyHash former_id = {};     // as in its DecisionRequest
+  std::string key_text = {};  // likewise; an overdraft is charged with it
 };
 struct SettlementReply {
   Ticket ticket = 0;
@@ -280,7 +283,8 @@ struct SlotSettleReply {
   bool unknown = false;    // may or may not have happened: ask again
   NodeId leader;
   SettleReply reply;
-  LedgerId ledger;  // of a slot that was settled
+  LedgerId ledger;            // of a slot that was settled
+  std::string key_text = {};  // with an overdraft, if the leader knows it
 };
 // A new leader asks a holder for its open slots, in the order of their ids.
 struct SlotsQuery {

@@ -84,7 +84,8 @@ struct BucketsRecord {
   Tokens unseen_owed;
   std::int64_t window = 0;  // the latest that has begun
   bucket::KeyBuckets::Base base;
-  Tokens allowance = {};  // what any key may have spent beyond its record (protocol 6.15)
+  Tokens allowance = {};         // what any key may have spent beyond its record (protocol 6.15)
+  std::int64_t mixed_until = 0;  // see LoggedBuckets::Limit
   friend bool operator==(const BucketsRecord&, const BucketsRecord&) = default;
 };
 struct BucketRecord {

@@ -47,6 +47,7 @@ struct SavedBuckets {
   bucket::WindowStart window_start = {};
   std::int64_t window_began_ms = 0;  // the number of their window; 0: not known
   bucket::KeyListing buckets;        // `fresh` holds for the unlisted keys of the same shard
+  std::uint64_t group = 0;  // the number of the limit's group that has them; 0: its own table
 };
 
 // An admitted request id of a strict limit.

@@ -9,6 +9,12 @@ namespace {
 
 constexpr std::array kBugs{
     std::pair{"takeover-reclaims", node::Bug::kTakeoverReclaims},
+    std::pair{"matched-without-text", node::Bug::kMatchedWithoutText},
+    std::pair{"spent-while-regrouping", node::Bug::kSpentWhileRegrouping},
+    std::pair{"key-not-moved", node::Bug::kKeyNotMoved},
+    std::pair{"moved-from-full", node::Bug::kMovedFromFull},
+    std::pair{"default-level-left", node::Bug::kDefaultLevelLeft},
+    std::pair{"removed-quota-drains", node::Bug::kRemovedQuotaDrains},
     std::pair{"renew-after-reclaim", node::Bug::kRenewAfterReclaim},
     std::pair{"grant-added-twice", node::Bug::kGrantAddedTwice},
     std::pair{"ack-without-adopting", node::Bug::kAckWithoutAdopting},

@@ -1,0 +1,213 @@
+#include "node/store/group_transitions.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/coverage.h"
+#include "node/store/limit_transitions.h"
+
+namespace brigade::node {
+namespace {
+
+// A logged table's default level costs the keys of another at most this part of their burst (G5).
+constexpr std::int64_t kCarriedPart = 20;
+
+const LoggedBuckets::Limit* keyed_table(const LoggedBuckets& buckets, std::string_view name) {
+  return buckets.find(name, {.high = 1, .low = 0});
+}
+
+// Such a table is refilled only when a window begins.
+bool has_quota(const LoggedBuckets::Limit* table) {
+  return table != nullptr && table->keys.terms().size > Tokens{} &&
+         table->keys.terms().rate == Rate{};
+}
+
+// What is still spent in the table drains evenly, as that of a deleted limit does.
+void end_quota(const GroupTransitions::Parts& shard, const std::string& name,
+               bucket::Window window) {
+  const Tokens quota = keyed_table(shard.buckets, name)->keys.terms().size;
+  const auto lasts = window == bucket::Window::kNone ? bucket::Window::kDay : window;
+  shard.buckets.end(name, true, shard.now, Rate::of(quota, bucket::usual_length(lasts)));
+}
+
+bool is_strict(const bucket::LimitSpec* spec) {
+  return spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kStrict;
+}
+
+}  // namespace
+
+bool GroupTransitions::has_groups(const LimitCatalog& catalog, const LoggedBuckets& buckets,
+                                  std::string_view limit) {
+  return !catalog.key_groups().of(limit).empty() || buckets.has_group_tables(limit);
+}
+
+bool GroupTransitions::changes_buckets(const bucket::LimitSpec* before,
+                                       const bucket::LimitSpec* after) {
+  return before == nullptr || after == nullptr ||
+         !LimitTransitions::keeps_buckets(*before, *after) || before->plans != after->plans ||
+         regroups_keys(before->match, after->match);
+}
+
+GroupTransitions::GroupTransitions(const Parts& shard, std::string limit,
+                                   const bucket::LimitSpec* after)
+    : shard_(shard),
+      limit_(std::move(limit)),
+      after_(after),
+      has_groups_(has_groups(shard.catalog, shard.buckets, limit_) ||
+                  (after != nullptr && !after->match.empty())) {
+  if (!has_groups_) {
+    return;
+  }
+  if (const ConfigRecord* known = shard.catalog.declared(limit_)) {
+    before_ = known->spec;
+  }
+  const auto policies = shard.catalog.key_groups().of(limit_);
+  former_.assign(policies.begin(), policies.end());
+  std::sort(former_.begin(), former_.end(),
+            [](const ConfigRecord& a, const ConfigRecord& b) { return a.spec.name < b.spec.name; });
+  levels_ = default_levels(shard, limit_, is_strict(before_ ? &*before_ : after));
+}
+
+const bucket::LimitSpec* GroupTransitions::former_policy(const std::string& name) const {
+  const auto found =
+      std::partition_point(former_.begin(), former_.end(),
+                           [&](const ConfigRecord& one) { return one.spec.name < name; });
+  return found != former_.end() && found->spec.name == name ? &found->spec : nullptr;
+}
+
+void GroupTransitions::finish(const ChangeTable& change_table) {
+  if (!has_groups_) {
+    return;
+  }
+  const bucket::LimitSpec* const before = before_ ? &*before_ : nullptr;
+  if (is_strict(before) && !(is_strict(after_) && after_->per_key)) {
+    const std::vector<std::string> tables = shard_.buckets.tables_of(limit_);
+    shard_.strict.forget_limits({tables.begin(), tables.end()});
+  }
+  end_removed(change_table);
+  follow_policies(change_table);
+  const bucket::Patterns none;
+  const bool regroups = regroups_keys(before != nullptr ? before->match : none,
+                                      after_ != nullptr ? after_->match : none);
+  if (changes_buckets(before, after_)) {
+    carry(shard_, limit_,
+          {.in_memory = levels_.in_memory, .logged = regroups ? levels_.logged : Tokens{}});
+  }
+  if (regroups) {
+    mark_mixed(shard_, limit_);
+  }
+}
+
+// The table of a removed group drains at its last rate. That of a quota stays as it is until its
+// window ends, or its keys would get back what they have used (G6).
+void GroupTransitions::end_removed(const ChangeTable& change_table) {
+  const bucket::Window window = before_ ? before_->window : bucket::Window::kNone;
+  const bool has_windows = after_ != nullptr && after_->per_key && after_->has_windows() &&
+                           shard_.bug != Bug::kRemovedQuotaDrains;
+  for (const std::string& name : shard_.buckets.tables_of(limit_)) {
+    const bucket::LimitSpec* const former = former_policy(name);
+    const ConfigRecord* const present = shard_.catalog.key_groups().named(name);
+    if (name == limit_ || (former != nullptr && present != nullptr)) {
+      continue;
+    }
+    const LoggedBuckets::Limit* const table = keyed_table(shard_.buckets, name);
+    if (!has_quota(table)) {
+      if (former != nullptr) {
+        change_table(former, nullptr);
+      }
+    } else if (!has_windows || table->keys.as_new(base::TimePoint(shard_.now)) ||
+               (present != nullptr && present->spec.blocked())) {
+      end_quota(shard_, name, window);
+    } else if (!before_ || !before_->has_windows_of(*after_)) {
+      shard_.buckets.begin_window(name, true, 0, shard_.now);
+    }
+  }
+}
+
+void GroupTransitions::follow_policies(const ChangeTable& change_table) {
+  for (const ConfigRecord& policy : shard_.catalog.key_groups().of(limit_)) {
+    const bucket::LimitSpec& spec = policy.spec;
+    if (const bucket::LimitSpec* former = former_policy(spec.name)) {
+      if (!LimitTransitions::keeps_buckets(*former, spec)) {
+        change_table(former, &spec);
+      }
+    } else {
+      // A quota that comes back within its window stays in that window.
+      change_table(has_quota(keyed_table(shard_.buckets, spec.name)) ? &spec : nullptr, &spec);
+    }
+  }
+}
+
+GroupTransitions::DefaultLevels GroupTransitions::default_levels(const Parts& shard,
+                                                                 const std::string& limit,
+                                                                 bool strict) {
+  DefaultLevels levels;
+  for (const std::string& name : shard.buckets.tables_of(limit)) {
+    const LoggedBuckets::Limit& table = *keyed_table(shard.buckets, name);
+    const bucket::Spent fresh = table.keys.fresh(base::TimePoint(shard.now));
+    Tokens& most = table.ahead || strict ? levels.logged : levels.in_memory;
+    most = std::max(most, std::min(fresh.spent + fresh.owed, Tokens::micro(Tokens::kMaxMicro)));
+  }
+  return levels;
+}
+
+// A key without a record may come from any table of the limit (G5).
+void GroupTransitions::carry(const Parts& shard, const std::string& limit,
+                             const DefaultLevels& levels) {
+  if (shard.bug == Bug::kDefaultLevelLeft) {
+    return;
+  }
+  for (const std::string& name : shard.buckets.tables_of(limit)) {
+    const ConfigRecord* const policy = shard.catalog.limit(name);
+    const Tokens size = keyed_table(shard.buckets, name)->keys.terms().size;
+    const Tokens spent =
+        std::max(levels.in_memory, std::min(levels.logged, size.scaled(1, kCarriedPart)));
+    if (policy != nullptr && size > Tokens{} && spent > Tokens{}) {
+      COVERED("a default level is carried to the other tables of a limit");
+      const Tokens inside = std::min(spent, size + policy->spec.debt());
+      shard.buckets.raise_fresh(name, {.spent = inside, .owed = spent - inside}, shard.now);
+    }
+  }
+}
+
+void GroupTransitions::mark_mixed(const Parts& shard, const std::string& limit) {
+  if (shard.bug == Bug::kKeyNotMoved) {
+    return;
+  }
+  for (const std::string& name : shard.buckets.tables_of(limit)) {
+    shard.buckets.mark_mixed(name, shard.now);
+  }
+}
+
+void GroupTransitions::begin_window(const Parts& shard, std::string_view limit,
+                                    std::int64_t window) {
+  const ConfigRecord* const declared = shard.catalog.declared(limit);
+  if (declared == nullptr || !shard.buckets.has_group_tables(limit)) {
+    return;
+  }
+  for (const std::string& name : shard.buckets.tables_of(limit)) {
+    const LoggedBuckets::Limit* const table = keyed_table(shard.buckets, name);
+    if (!has_quota(table) || shard.catalog.limit(name) != nullptr) {
+      continue;
+    }
+    const bool known = table->window != 0;
+    if (shard.buckets.begin_window(name, true, window, shard.now) && known) {
+      COVERED("the quota of a removed group ends with its window");
+      shard.buckets.forget_owed(name, shard.now);
+      end_quota(shard, name, declared->spec.window);
+    }
+  }
+}
+
+void GroupTransitions::finish_restore(const Parts& shard) {
+  for (const std::string& limit : shard.buckets.limits_with_groups()) {
+    const ConfigRecord* const declared = shard.catalog.declared(limit);
+    const bool strict = is_strict(declared != nullptr ? &declared->spec : nullptr);
+    carry(shard, limit,
+          {.in_memory = default_levels(shard, limit, strict).in_memory, .logged = {}});
+    mark_mixed(shard, limit);
+  }
+}
+
+}  // namespace brigade::node

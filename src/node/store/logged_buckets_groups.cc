@@ -1,0 +1,126 @@
+// The tables of one limit and its groups, and the records that keys leave in them (protocol 4.11).
+#include <algorithm>
+
+#include "node/store/logged_buckets.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr KeyHash kAnyKey{.high = 1, .low = 0};
+
+}  // namespace
+
+std::vector<std::string> LoggedBuckets::tables_of(std::string_view limit) const {
+  std::vector<std::string> names;
+  if (find(limit, kAnyKey) != nullptr) {
+    names.emplace_back(limit);
+  }
+  const std::string first = std::string(limit).append(KeyGroups::kSeparator);
+  for (auto table = limits_.map().lower_bound(View(first, false));
+       table != limits_.end() && table->first.first.starts_with(first); ++table) {
+    names.push_back(table->first.first);
+  }
+  return names;
+}
+
+bool LoggedBuckets::has_group_tables(std::string_view limit) const {
+  const std::string first = std::string(limit).append(KeyGroups::kSeparator);
+  const auto table = limits_.map().lower_bound(View(first, false));
+  return table != limits_.end() && table->first.first.starts_with(first);
+}
+
+std::set<std::string> LoggedBuckets::limits_with_groups() const {
+  std::set<std::string> names;
+  for (const auto& [name, table] : limits_) {
+    if (KeyGroups::is_one(name.first)) {
+      names.emplace(KeyLimits::limit_of(name.first));
+    }
+  }
+  return names;
+}
+
+void LoggedBuckets::mark_mixed(const std::string& table, ShardTime now) {
+  const auto found = limits_.find(View(table, true));
+  if (found == limits_.end() || found->second.keys.empty()) {
+    return;
+  }
+  // A debt is at most one more burst. load() sets the meter back to zero.
+  const bucket::KeyBuckets& keys = found->second.keys;
+  const Tokens beyond = overdraft(keys.terms()) + keys.most_owed(base::TimePoint(now));
+  const std::int64_t spent = std::min(2 * keys.base().most_spent, 2 * Tokens::kMaxMicro);
+  const std::int64_t meter = std::max<std::int64_t>(keys.base().meter.whole, 0);
+  found->second.mixed_until = meter + spent + beyond.micro() + 1;
+  mixed_.insert(table);
+  changed_.try_emplace(found->first);
+}
+
+void LoggedBuckets::review_mixed(Limits::value_type& named) {
+  Limit& table = named.second;
+  if (table.mixed_until != 0 &&
+      (table.keys.empty() || table.keys.base().meter.whole >= table.mixed_until)) {
+    table.mixed_until = 0;
+    mixed_.erase(named.first.first);
+    changed_.try_emplace(named.first);
+  }
+}
+
+std::vector<std::string> LoggedBuckets::left_behind(std::string_view table, const KeyHash& key,
+                                                    ShardTime now) const {
+  std::vector<std::string> names;
+  if (mixed_.empty() || KeyLimits::is_one(table)) {
+    return names;
+  }
+  // '#' sorts before every character of a limit's name, so its groups follow it directly.
+  const std::string_view limit = KeyLimits::limit_of(table);
+  for (auto name = mixed_.lower_bound(limit);
+       name != mixed_.end() && KeyLimits::limit_of(*name) == limit; ++name) {
+    const Limit* other = *name == table ? nullptr : find(*name, key);
+    if (other != nullptr && other->keys.contains(key) &&
+        other->keys.spent(key, base::TimePoint(now)) != bucket::Spent{}) {
+      names.push_back(*name);
+    }
+  }
+  return names;
+}
+
+void LoggedBuckets::erase_key(const LedgerId& id) {
+  const auto found = limits_.find(View(id.limit, true));
+  if (found != limits_.end() && found->second.keys.contains(id.key)) {
+    found->second.keys.erase(id.key);
+    --keys_;
+    keys_ahead_ -= found->second.ahead ? 1 : 0;
+    write(*found, id.key);
+    resized_.insert(found->first);
+  }
+}
+
+void LoggedBuckets::move_key(const LedgerId& from, const bucket::LimitSpec& to, ShardTime now) {
+  const Limit* source = find(from.limit, from.key);
+  const Limit* target = find(to.name, from.key);
+  if (source == nullptr || target == nullptr || source == target ||
+      !source->keys.contains(from.key)) {
+    return;
+  }
+  const base::TimePoint at(now);
+  bucket::KeyBuckets alone(source->keys.terms(), source->keys.spent(from.key, at), at);
+  // Each table hears of a new window by itself, so one of them may still be in the last.
+  const bool windows = to.has_windows() && source->window != 0 &&
+                       source->keys.terms().rate == Rate{} && target->keys.terms().size > Tokens{};
+  if (windows && source->window < target->window) {
+    alone.refill(at);
+    alone = bucket::KeyBuckets(alone.terms(), {.spent = alone.fresh(at).spent, .owed = {}}, at);
+  } else if (windows) {
+    const bool refills = target->window != 0;
+    if (begin_window(to.name, true, source->window, now) && refills) {
+      forget_owed(to.name, now);
+    }
+  }
+  alone.change(target->keys.terms(), at, to.debt());
+  const bucket::Spent moved = bug_ == Bug::kMovedFromFull ? bucket::Spent{} : alone.fresh(at);
+  const bucket::Spent there = target->keys.spent(from.key, at);
+  set({.limit = to.name, .key = from.key},
+      {.spent = std::max(moved.spent, there.spent), .owed = std::max(moved.owed, there.owed)}, now);
+  erase_key(from);
+}
+
+}  // namespace brigade::node
