@@ -10,6 +10,8 @@ namespace {
 constexpr base::Duration kSamplingSlice = base::seconds(1);
 // By this factor the step grows when a slice has used up its samples.
 constexpr double kStepGrowth = 4;
+// A draw is at most 37 steps, and must fit into 64 bits of micro-tokens.
+constexpr double kStepMax = 1e11;
 
 }  // namespace
 
@@ -42,7 +44,7 @@ CostSampler::Sample CostSampler::sample(base::Tokens cost, base::TimePoint now, 
 
 void CostSampler::begin_slice(double step, base::TimePoint now, base::Prng& rng) {
   *this = CostSampler();
-  step_ = step;
+  step_ = std::min(step, kStepMax);
   slice_ends_ = now + kSamplingSlice;
   draw(rng);
 }
@@ -54,7 +56,7 @@ void CostSampler::draw(base::Prng& rng) {
     micro = std::ceil(-std::log(uniform) * step_ * base::Tokens::kMicro);
   }
   // At least 1, so that skips() passes over a cost of 0.
-  drawn_ = static_cast<std::int64_t>(std::clamp(micro, 1.0, 0x1p62));
+  drawn_ = static_cast<std::int64_t>(std::max(micro, 1.0));
   to_next_ = drawn_;
 }
 
