@@ -288,7 +288,8 @@ Verdict try_allowances(const SeedRun& seed_run) {
   probe.per_key = false;
   world.declare(probe);
   if (world.run(world.now() + base::seconds(3))) {
-    world.run_wall_clocks(base::seconds(8));
+    constexpr std::int64_t kSomeTimeMs = 1'710'832'400'000;
+    world.run_wall_clocks(base::seconds(8), kSomeTimeMs);
   }
   workload.run();
   Verdict verdict;
