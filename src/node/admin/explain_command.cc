@@ -262,8 +262,8 @@ class ExplainCommand final : public SurveyingCommand {
                                      bucket_->verdict == Verdict::kNever);
     out.refusing = decided && out.terms ? bucket_->why() : Reason::kUnavailable;
     out.drained = bucket_ && bucket_->verdict == Verdict::kDraining;
-    if (out.refusing == Reason::kBanned && bucket_->retry_after > Duration::zero()) {
-      out.ban_left = bucket_->retry_after;
+    if (out.refusing == Reason::kBanned && bucket_->ban_left > Duration::zero()) {
+      out.ban_left = bucket_->ban_left;
     }
     if (out.refusing == Reason::kUnavailable || out.refusing == Reason::kBanned ||
         out.refusing == Reason::kBlocked || out.terms->policy.exempt) {

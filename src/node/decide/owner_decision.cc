@@ -9,6 +9,9 @@ constexpr Duration kRoomForKeys = base::seconds(1);
 // Duration::max(): no wait helps.
 Duration wait_after(const Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
                     base::Drift drift) {
+  if (reply.reason == Reason::kBanned && reply.retry_after == reply.banned_for) {
+    return reply.banned_for;  // by the wall clock, which needs no allowance for drift
+  }
   if (terms.calendar.window == bucket::Window::kNone) {
     // A strict bucket counts in shard time. Other owners have allowed for their own clock already.
     const bool as_declared =
@@ -61,6 +64,7 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   }
   const bool refused = reply.verdict == Verdict::kRefused;
   out.reason = stated_reason(reply);
+  out.ban_left = reply.banned_for;
   const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
   if (terms.never || wait == Duration::max()) {
     out.verdict = Verdict::kNever;

@@ -146,11 +146,12 @@ void BanGate::begin(const DecisionRequest& request, Duration lasts, Instant now)
   ++context_.counters.bans.begun;
   counter_.forget(id.key);
   mark(id.limit);
+  const bool keeps_text = declared == nullptr || declared->spec.keep_keys;
   const std::int64_t wall_ms = clock_.ms_at(now);
   const auto lasts_ms =
       std::chrono::ceil<std::chrono::milliseconds>(std::min(lasts, bucket::kBanTimeMax));
   unlogged_.insert_or_assign(id.key, BanRecord{.id = id,
-                                               .key = request.key_text,
+                                               .key = keeps_text ? request.key_text : "",
                                                .began_ms = wall_ms,
                                                .ends_ms = wall_ms + lasts_ms.count()});
 }

@@ -108,6 +108,7 @@ struct Decision {
   std::optional<Tokens> overdraft;
 
   Duration window_left{0};  // of a limit with calendar windows: until the next one
+  Duration ban_left{0};     // of a banned key, if its leader was asked
 
   base::NodeId decided_by;  // zero: this node
 
