@@ -58,7 +58,8 @@ export class Client {
   readonly counts: {undecided: number; failovers: number; unsettled: number};
   acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
   peek(limit: string, options?: Asked): Promise<Decision>;
-  throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number): Promise<Decision>;
+  throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
+    options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
   settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & {waitMs?: number}, work: (call: Call) => T | Promise<T>): Promise<T>;

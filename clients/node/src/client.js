@@ -65,10 +65,13 @@ class Client {
   }
 
   // A bucket of maxBurst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared.
-  async throttle(key, maxBurst, count, period, quantity = 1) {
+  // `ban`: {after, withinMs, forMs} bans a key that is refused so often. `blockMs` bans it at once.
+  async throttle(key, maxBurst, count, period, quantity = 1, {ban, blockMs} = {}) {
+    if (ban && blockMs !== undefined) throw new TypeError('brigade: expected ban or blockMs, not both');
+    const option = ban ? ['BAN', ban.after, ban.withinMs, ban.forMs] : blockMs === undefined ? [] : ['BLOCK', blockMs];
     const bucket = keyWord(key);
     const limit = `cl.throttle/${maxBurst}/${count}/${period}`;
-    return this.#decide(limit, bucket, ['CL.THROTTLE', bucket, maxBurst, count, period, quantity], throttled);
+    return this.#decide(limit, bucket, ['CL.THROTTLE', bucket, maxBurst, count, period, quantity, ...option], throttled);
   }
 
   // Frees the decision's slot, and gives back what `cost` left of its reservation; undefined: all was used. `outcome`: 'ok',

@@ -7,6 +7,7 @@ export function brigadeLimiter(library: any,
     points: number;
     duration: number;
     keyPrefix?: string;
+    blockDuration?: number;
     insuranceLimiter?: any;
     rejectIfRedisNotReady?: boolean;
     execEvenly?: boolean;

@@ -6,10 +6,13 @@ const {setTimeout: sleep} = require('node:timers/promises');
 const {RequestError} = require('./client');
 const {keyWord} = require('./keys');
 const {MemoryBlocks} = require('./memory_blocks');
-const {Quota} = require('./quota');
+const {Quota, TOKENS_MAX} = require('./quota');
 const {Warnings} = require('./warnings');
 
-const IMPOSSIBLE = ['penalty', 'reward', 'set', 'block', 'delete'];
+const IMPOSSIBLE = ['penalty', 'reward', 'set', 'delete'];
+const BAN_MAX_MS = 3650 * 86_400_000;
+// How long a cluster that is too old for bans is asked without them.
+const BANS_RETRY_MS = 10_000;
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 class Undecided extends Error {
@@ -18,6 +21,9 @@ class Undecided extends Error {
   }
 }
 
+const banMs = (seconds) => Math.min(Math.ceil(1000 * seconds), BAN_MAX_MS);
+const lacksBans = (error) => error instanceof RequestError && /wrong number of arguments|need cluster version/.test(error.message);
+
 function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateLimiterRes}, options) {
   const {client, points, duration, keyPrefix = 'rlflx', blockDuration, blockOnConsumed, execEvenly, execEvenlyMinDelayMs,
     inMemoryBlockOnConsumed, inMemoryBlockDuration, insuranceLimiter, rejectIfRedisNotReady, ...others} = options;
@@ -25,7 +31,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
   const warnings = new Warnings(`rate-limiter-flexible (${keyPrefix})`);
   warnings.ignored(others);
   if (Number.isNaN(Number(points))) warnings.say('points is not a number: everything is refused');
-  if (blockOnConsumed > 0) warnings.say('blockOnConsumed has no effect: Brigade does not block keys');
+  if (blockOnConsumed > 0) warnings.say('blockOnConsumed has no effect: use blockDuration, or inMemoryBlockOnConsumed');
   if (inMemoryBlockDuration > 0 && !(inMemoryBlockOnConsumed > 0)) {
     warnings.say('inMemoryBlockDuration has no effect without inMemoryBlockOnConsumed');
   }
@@ -36,22 +42,18 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
     keyPrefix = keyPrefix;
     points = points;
     duration = duration;
+    blockDuration = blockDuration ?? 0;
     execEvenly = Boolean(execEvenly);
     execEvenlyMinDelayMs = execEvenlyMinDelayMs;
     #insurance;
     #blocks = newBlocks();
-
-    get blockDuration() { return 0; }
-
-    set blockDuration(seconds) {
-      if (seconds > 0) warnings.say('blockDuration has no effect: a refused key is admitted again as soon as its bucket has refilled');
-    }
+    #noBansUntil = 0;
 
     get insuranceLimiter() { return this.#insurance; }
 
     set insuranceLimiter(limiter) {
       this.#insurance = typeof limiter?.consume === 'function' ? limiter : undefined;
-      if (this.#insurance) Object.assign(limiter, {blockDuration: blockDuration ?? 0, execEvenly: this.execEvenly});
+      if (this.#insurance) Object.assign(limiter, {blockDuration: this.blockDuration, execEvenly: this.execEvenly});
       else if (limiter) warnings.say('insuranceLimiter has no effect: it is not a limiter');
     }
 
@@ -64,6 +66,12 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
     get(key, callOptions = {}) {
       return this.#insured(this.#ask(key, 0, this.#seconds(callOptions)).then(({result}) => result),
         (limiter) => limiter.get(key, callOptions));
+    }
+
+    // Bans the key in the whole cluster. The library's 0 means for ever, which is ten years here.
+    block(key, secDuration, callOptions = {}) {
+      return this.#insured(this.#block(key, Number(secDuration), this.#seconds(callOptions)),
+        (limiter) => limiter.block(key, secDuration, callOptions));
     }
 
     deleteInMemoryBlockedAll() {
@@ -80,6 +88,37 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
     // The library's 0 means that points never come back.
     #seconds(callOptions) {
       return Number(callOptions?.customDuration >= 0 ? callOptions.customDuration : this.duration) || Infinity;
+    }
+
+    async #block(key, blockSeconds, seconds) {
+      if (!(blockSeconds >= 0)) throw new TypeError('brigade: block() needs seconds, 0 or more');
+      const amount = Number(this.points);
+      if (amount === Infinity) throw new Error('brigade: block() is not possible with points of Infinity: no node is asked');
+      const blockMs = banMs(blockSeconds || Infinity);
+      if (amount >= 1) { // with less, every key is refused anyway
+        const quota = new Quota(amount, seconds);
+        const word = keyWord(key, `${this.keyPrefix}:`);
+        const {decided, admitted} = await client.throttle(word, quota.tokens - 1, quota.count, quota.period, 0, {blockMs});
+        if (!decided) throw new Undecided();
+        if (admitted) throw new Error('brigade: the key is not blocked: its shard has as many bans as it can keep');
+      }
+      return new RateLimiterRes(0, blockSeconds === 0 ? -1 : blockMs, amount + 1, false);
+    }
+
+    // With blockDuration the first refusal bans the key, as in the library. That includes a cost above `points`.
+    async #throttle(word, quota, quantity, fits) {
+      const numbers = [word, quota.tokens - 1, quota.count, quota.period];
+      if (this.blockDuration > 0 && performance.now() >= this.#noBansUntil) {
+        const ban = {after: 1, withinMs: 1, forMs: banMs(this.blockDuration)};
+        try {
+          return await client.throttle(...numbers, fits || quota.tokens >= TOKENS_MAX ? quantity : quota.tokens + 1, {ban});
+        } catch (error) {
+          if (!lacksBans(error)) throw error;
+          warnings.say('blockDuration has no effect until all nodes run a release that has bans');
+          this.#noBansUntil = performance.now() + BANS_RETRY_MS;
+        }
+      }
+      return client.throttle(...numbers, quantity);
     }
 
     async #consume(key, cost, seconds) {
@@ -116,16 +155,19 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       const quota = new Quota(amount, seconds);
       const fits = cost <= amount;
       const quantity = fits ? quota.quantity(cost) : 0;
-      const decision = await client.throttle(word, quota.tokens - 1, quota.count, quota.period, quantity);
+      const decision = await this.#throttle(word, quota, quantity, fits);
       const {decided, remaining} = decision;
       if (!decided && (!decision.admitted || this.#insurance || rejectIfRedisNotReady)) throw new Undecided();
       if (!decided) return {admitted: fits, result: new RateLimiterRes(amount, fits ? 0 : windowMs, cost, true)};
       const admitted = decision.admitted && fits;
       const used = quota.tokens - remaining;
+      const banned = !decision.admitted && (this.blockDuration > 0 || cost === 0); // only a ban refuses a cost of 0
       let wait = windowMs;
       if (admitted && seconds < Infinity) wait = quota.waitMs(decision.resetAfterMs, used);
+      else if (banned && decision.retryAfterMs >= 0 && (seconds < Infinity || cost === 0)) wait = decision.retryAfterMs;
+      else if (!fits && this.blockDuration > 0) wait = banMs(this.blockDuration);
       else if (decision.retryAfterMs >= 0 && seconds < Infinity) wait = quota.waitMs(decision.retryAfterMs, quantity - remaining);
-      const consumed = used * quota.unit + (admitted ? Number(cost === 0 && remaining <= 0) : cost);
+      const consumed = used * quota.unit + (admitted ? Number(cost === 0 && remaining <= 0) : cost || 1);
       const result = new RateLimiterRes(remaining * quota.unit, wait, consumed, admitted ? used === quantity : used === 0);
       return {admitted, result, ahead: used - quantity, msPerToken: quota.msFor(1)};
     }
@@ -136,7 +178,7 @@ function brigadeLimiter({RateLimiterCompatibleAbstract, RateLimiterMemory, RateL
       throw new Error(`brigade: ${name}() is not possible: a bucket is changed by consume() alone`);
     };
   }
-  return Object.assign(new RateLimiterBrigade(), {blockDuration, insuranceLimiter});
+  return Object.assign(new RateLimiterBrigade(), {insuranceLimiter});
 }
 
 module.exports = {brigadeLimiter};

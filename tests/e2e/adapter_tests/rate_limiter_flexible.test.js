@@ -5,6 +5,7 @@ const {randomUUID} = require('node:crypto');
 const {test} = require('node:test');
 const {setTimeout: sleep} = require('node:timers/promises');
 const flexible = require('rate-limiter-flexible');
+const {RequestError} = require('../../../clients/node/src/client');
 const {brigadeLimiter} = require('../../../clients/node/src/rate_limiter_flexible');
 const {captureWarnings, clientWithoutNodes, newClient} = require('./support');
 
@@ -91,6 +92,43 @@ test('inMemoryBlockOnConsumed blocks in this process', async () => {
   assert(await wait() < 1e8);
 });
 
+test('blockDuration bans a refused key for every process, for that long', async () => {
+  const options = {duration: 0.2, keyPrefix: randomUUID()};
+  const [one, other] = [limiter({...options, blockDuration: 900}), limiter(options)];
+  let refused;
+  while (!refused) refused = await one.consume('me', 2).then(() => undefined, refusal);
+  assert.equal(refused.msBeforeNext, 900_000);
+  assert.equal((await one.consume('costly', 3).catch(refusal)).msBeforeNext, 900_000);
+  one.blockDuration = 0.001;
+  assert.deepEqual(await admits(one, [3], 'brief'), [false]);
+  await sleep(300);
+  assert.deepEqual(await admits(one, [1], 'brief'), [true]);
+  for (const key of ['me', 'costly']) assert.deepEqual(await admits(other, [1], key), [false]);
+  const {consumedPoints, msBeforeNext} = await other.get('me');
+  assert(consumedPoints > 2 && msBeforeNext > 800_000);
+});
+
+test('block() bans a key at once, and replaces its ban', async () => {
+  const one = limiter();
+  assert.equal((await one.block('me', 0)).msBeforeNext, -1);
+  assert.deepEqual([await admits(one, [1]), await admits(one, [1], 'another')], [[false], [true]]);
+  assert.equal((await one.block('me', 0.05)).msBeforeNext, 50);
+  await sleep(100);
+  assert.deepEqual(await admits(one), [true, true, false]);
+  await assert.rejects(one.block('me', -1), /seconds/);
+  await assert.rejects(limiter({client: clientWithoutNodes()}).block('me', 5), /no node decided/);
+});
+
+test('blockDuration still limits, with a warning, where the nodes are too old for bans', async (t) => {
+  const warnings = captureWarnings(t);
+  const old = {throttle: async (...words) => {
+    if (words[5]) throw new RequestError({code: 'ERR', text: 'ERR wrong number of arguments: expected CL.THROTTLE key'});
+    return client.throttle(...words);
+  }};
+  assert.deepEqual(await admits(limiter({client: old, blockDuration: 900})), [true, true, false]);
+  assert.match(warnings(), /blockDuration has no effect until/);
+});
+
 test('odd keys are limited, and objects without text are errors', async () => {
   for (const key of ['x'.repeat(300_000), '', Buffer.from([0xff])]) {
     assert.deepEqual(await admits(limiter(), [1, 1, 1], key), [true, true, false]);
@@ -107,16 +145,14 @@ test("works inside the library's wrappers", async () => {
 
 test('names what it cannot honour', async (t) => {
   const warnings = captureWarnings(t);
-  limiter({blockDuration: 0, execEvenly: false, storeClient: undefined});
+  limiter({blockDuration: 900, execEvenly: false, storeClient: undefined});
   assert.equal(warnings(), '');
-  for (const [name, value] of Object.entries({blockDuration: 900, blockOnConsumed: 5, inMemoryBlockDuration: 9, storeClient: {},
+  for (const [name, value] of Object.entries({blockOnConsumed: 5, inMemoryBlockDuration: 9, storeClient: {},
     customIncrTtlLuaScript: 'x', insuranceLimiter: {}, points: 'many'})) {
     assert(!warnings().includes(name));
     limiter({[name]: value});
     assert(warnings().includes(name), name);
   }
-  limiter({keyPrefix: 'later'}).blockDuration = 5;
-  assert.match(warnings(), /later\): blockDuration/);
   assert.deepEqual(await admits(limiter(), [0.5, 0.5, 0.5]), [true, true, false]);
   assert.match(warnings(), /rounded up/);
 });
