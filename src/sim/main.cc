@@ -40,6 +40,7 @@ struct ClusterOptions {
   bool allowance = false;
   bool slots = false;
   bool backup = false;
+  bool bans = false;
   std::string bug;
   std::int64_t seconds = 30;
 };
@@ -55,6 +56,11 @@ void print_parts(const brigade::sim::Totals& totals) {
     std::printf("  allowances: %llu opened, %llu deducted\n",
                 static_cast<unsigned long long>(totals.allowances),
                 static_cast<unsigned long long>(totals.deductions));
+  }
+  if (totals.bans > 0) {
+    std::printf("  bans: %llu, and %llu requests during them\n",
+                static_cast<unsigned long long>(totals.bans),
+                static_cast<unsigned long long>(totals.asked_while_banned));
   }
   if (totals.slot_moves > 0) {
     std::printf("  adapted slots: %llu moves\n",
@@ -79,6 +85,7 @@ std::string flags_of(const ClusterOptions& options) {
                                   {options.allowance, " --allowance"},
                                   {options.slots, " --slots"},
                                   {options.backup, " --backup"},
+                                  {options.bans, " --bans"},
                                   {options.windows, " --windows"},
                                   {options.quotas, " --quotas"},
                                   {options.prices, " --prices"},
@@ -104,6 +111,7 @@ int run_cluster(const ClusterOptions& options) {
                    .allowance = options.allowance,
                    .slots = options.slots,
                    .backup = options.backup,
+                   .bans = options.bans,
                    .lasts = brigade::base::seconds(options.seconds)};
   if (!options.bug.empty()) {
     const auto bug = brigade::sim::bug_named(options.bug);
@@ -243,6 +251,7 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
                    "many slow keys that spend from allowances, while leaders crash");
   command.add_flag("--slots", cluster.slots, "overloaded limits with in_flight");
   command.add_flag("--backup", cluster.backup, "a backup is restored into a second cluster");
+  command.add_flag("--bans", cluster.bans, "keys of every kind of limit are banned");
   command.add_flag("--stops", cluster.stops, "processes are told to stop and started again");
   // --slow changes the kind of a limit that --reserve reserves, which ReservationTracker cannot
   // follow.
@@ -252,9 +261,11 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
     command.get_option("--allowance")->excludes(workload);
     command.get_option("--slots")->excludes(workload);
     command.get_option("--backup")->excludes(workload);
+    command.get_option("--bans")->excludes(workload);
   }
   command.get_option("--slots")->excludes("--allowance");
   command.get_option("--backup")->excludes("--allowance")->excludes("--slots");
+  command.get_option("--bans")->excludes("--allowance")->excludes("--slots")->excludes("--backup");
   command.add_flag("--keep")->description("has no effect; accepted for older scripts");
   command.add_option("--bug,--plant", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
 }

@@ -6,6 +6,7 @@
 
 #include "sim/cluster/allowance_world.h"
 #include "sim/cluster/backup_world.h"
+#include "sim/cluster/ban_world.h"
 #include "sim/cluster/price_loads.h"
 #include "sim/cluster/recovery.h"
 #include "sim/cluster/slot_world.h"
@@ -471,6 +472,9 @@ void change_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
 Verdict try_cluster(const SeedRun& seed_run) {
   if (seed_run.allowance) {
     return try_allowances(seed_run);
+  }
+  if (seed_run.bans) {
+    return try_bans(seed_run);
   }
   if (seed_run.backup) {
     return try_backup(seed_run);

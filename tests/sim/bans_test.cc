@@ -1,0 +1,107 @@
+// Bans in whole clusters (protocol 12): what counts across nodes and leaders, and that no committed
+// ban is ever passed.
+#include <cstddef>
+#include <cstdint>
+
+#include <doctest/doctest.h>
+
+#include "sim/cluster/ban_clients.h"
+#include "sim/cluster/campaign.h"
+#include "tests/sim/caught.h"
+#include "tests/sim/seeds.h"
+#include "wire/store_codec.h"
+
+namespace brigade::sim::bans_test {
+
+constexpr Duration kLasts = base::seconds(12);
+constexpr node::ShardId kShard(0);
+
+// One shard, and a limit whose key has one token for the whole test.
+struct Banning {
+  wire::StoreCodec codec;
+  World world;
+  BanClients clients{world};
+
+  Banning(std::uint32_t after, Duration term, Faults faults = {})
+      : world({.machines = 4, .founders = 3, .shards = 1, .bms_term = term, .faults = faults},
+              codec) {
+    bucket::LimitSpec spec;
+    spec.name = "api";
+    spec.per_key = true;
+    spec.set_rate({.amount = Tokens::whole(1), .period = base::seconds(600)});
+    spec.burst = Tokens::whole(1);
+    spec.ban = {.after = after, .within = base::seconds(60), .lasts = base::seconds(3600)};
+    world.declare(spec);
+    run(base::seconds(5));
+    REQUIRE(ask(0).admitted());
+  }
+
+  void run(Duration time) { REQUIRE_MESSAGE(world.run(world.now() + time), world.broken()); }
+  node::Decision ask(std::size_t machine) {
+    const node::Ticket ticket = clients.ask({.machine = machine, .limit = "api", .key = "bot"});
+    for (int i = 0; i < 2000 && !clients.decision(ticket); ++i) {
+      run(base::milliseconds(1));
+    }
+    REQUIRE(clients.decision(ticket));
+    return *clients.decision(ticket);
+  }
+};
+
+TEST_CASE("no key is admitted during its committed ban, while leaders crash and rotate") {
+  for (const std::uint64_t seed : seeds(1, 3)) {
+    CAPTURE(seed);
+    const auto verdict = try_cluster({.seed = seed, .faults = true, .bans = true, .lasts = kLasts});
+    CHECK_MESSAGE(verdict.held, verdict.broken);
+    CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
+    CHECK(verdict.totals.bans >= 5);
+    CHECK(verdict.totals.asked_while_banned >= 50);
+  }
+}
+
+TEST_CASE("the injected bugs of bans are caught") {
+  for (const char* name : {"ban-forgotten", "banned-key-lent"}) {
+    CAPTURE(name);
+    const auto bug = bug_named(name);
+    REQUIRE(bug);
+    CHECK(caught({.bans = true, .bug = *bug, .lasts = kLasts}, 1, 10));
+  }
+}
+
+TEST_CASE("refusals add up over nodes and planned changes of leader, and copies count once") {
+  Banning banning(12, base::seconds(2), {.double_permille = 500});
+  const std::uint64_t elections = banning.world.totals().elections;
+  for (std::size_t i = 1; i <= 12; ++i) {
+    CAPTURE(i);
+    CHECK(banning.ask(i % 4).why() == (i < 12 ? node::Reason::kEmpty : node::Reason::kBanned));
+    banning.run(base::milliseconds(600));
+  }
+  CHECK(banning.world.totals().elections >= elections + 2);
+}
+
+TEST_CASE("every refusal of a hot key counts, and its ban is then refused without the leader") {
+  Banning banning(200, Duration{0});
+  for (int i = 1; i < 200; ++i) {
+    REQUIRE(banning.ask(3).why() == node::Reason::kEmpty);
+  }
+  CHECK(banning.ask(3).why() == node::Reason::kBanned);
+  const node::Decision local = banning.ask(3);
+  CHECK(local.why() == node::Reason::kBanned);
+  CHECK_FALSE(local.decided_by);
+  CHECK(local.retry_after > base::seconds(3599));
+}
+
+TEST_CASE("a ban outlasts the crash of its leader, and the time without one counts") {
+  Banning banning(1, Duration{0});
+  CHECK(banning.ask(3).why() == node::Reason::kBanned);
+  banning.run(base::milliseconds(100));
+  banning.world.crash_leader(kShard);
+  banning.run(base::seconds(10));
+  for (std::size_t machine = 0; machine < 4; ++machine) {
+    const node::Decision decision = banning.ask(machine);
+    CHECK(decision.why() == node::Reason::kBanned);
+    CHECK(decision.retry_after > base::seconds(3589));
+    CHECK(decision.retry_after < base::seconds(3591));
+  }
+}
+
+}  // namespace brigade::sim::bans_test
