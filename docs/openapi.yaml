@@ -580,6 +580,29 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/bans:
+    get:
+      operationId: listBans
+      tags: [state]
+      summary: List the keys that are banned now
+      x-permission: read
+      parameters:
+        - {name: limit, in: query, description: Only this limit. `cl.throttle` stands for all of CL.THROTTLE., schema: {type: string}}
+        - {name: key, in: query, description: Only this key., schema: {type: string}}
+        - {name: max, in: query, description: The size of the page., schema: {type: integer, minimum: 1, maximum: 1000, default: 1000}}
+        - {name: after, in: query, description: "`next` of the previous page.", schema: {type: string}}
+      responses:
+        "200":
+          description: One page, in the order of the keys' hashes.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Bans"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/refused/{limit}:
     parameters:
       - {$ref: "#/components/parameters/limit"}
@@ -1717,6 +1740,22 @@ components:
         would_refuse_total: {type: number}
         lent_total: {type: number}
         borrowed_total: {type: number}
+    Bans:
+      type: object
+      required: [bans, next]
+      properties:
+        bans:
+          type: array
+          items:
+            type: object
+            required: [limit, key, hash, began_ms, ends_ms]
+            properties:
+              limit: {type: string}
+              key: {type: string, nullable: true, description: Null if the limit keeps no keys.}
+              hash: {type: string}
+              began_ms: {type: integer, format: int64}
+              ends_ms: {type: integer, format: int64}
+        next: {type: string, nullable: true, description: Null on the last page.}
     RefusedKeys:
       type: object
       required: [limit, keys]

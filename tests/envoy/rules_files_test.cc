@@ -98,9 +98,13 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
       {rule(
            "rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {time_zone: CET}}"),
        "a.yaml:3: time_zone: expected only with `window`"},
+      {rule("rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {ban: {after: "
+            "1}}}"),
+       "a.yaml:3: ban: expected three values above 0, as in {after: 20, within: 1m, for: 15m}"},
       {rule("metadata: {brigade: {brust: 5}}"),
        "a.yaml:3: unknown key 'brust' here; expected one of burst, charge, window, in_flight, "
-       "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on; did you mean "
+       "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on, ban; did you "
+       "mean "
        "`burst`?"}};
   for (const auto& [text, expected] : rows) {
     CAPTURE(text);

@@ -16,7 +16,7 @@ brigade_test(node
     cluster/leader_search_test.cc
     cluster/overload_detector_test.cc
     cluster/peers_test.cc
-    decide/charge_test.cc
+    decide/bans_test.cc decide/charge_test.cc
     decide/demands_test.cc
     decide/forwarded_settle_test.cc
     decide/largest_users_test.cc

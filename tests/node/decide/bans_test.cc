@@ -1,0 +1,311 @@
+// Bans at a whole node, for every kind of limit (protocol 12).
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "tests/node/alone.h"
+
+namespace brigade::node::bans_test {
+namespace {
+
+constexpr std::int64_t kNoon = 1'773'144'000'000;
+constexpr bucket::BanSpec kBan{.after = 3, .within = base::seconds(5), .lasts = base::seconds(60)};
+
+bucket::LimitSpec banning(const char* name, std::int64_t burst = 2) {
+  bucket::LimitSpec spec = keyed_limit(name, burst);
+  spec.ban = kBan;
+  return spec;
+}
+
+bucket::LimitSpec only_slots(const char* name) {
+  bucket::LimitSpec spec = banning(name, 0);
+  spec.rate = {};
+  spec.in_flight = 2;
+  return spec;
+}
+
+AcquireRequest peeking(AcquireRequest request) {
+  request.peek = true;
+  return request;
+}
+
+class Gate : public Alone {
+ public:
+  explicit Gate(std::vector<bucket::LimitSpec> limits, std::uint32_t shards = 1)
+      : Alone(Bug::kNone, shards), clock_{.read_ms = kNoon, .read_at = now().slow} {
+    node().wall_clock(kNoon, now());
+    declare(std::move(limits));
+    pass(base::seconds(3));  // new buckets fill
+  }
+
+  Reason why(const char* limit, const char* key = "bot", std::int64_t cost = 1) {
+    return acquire(of_key(limit, key, cost)).why();
+  }
+  void ban(const char* limit, const char* key = "bot") {
+    for (int i = 0; i < 10 && why(limit, key) != Reason::kBanned; ++i) {
+    }
+    run(5);
+    REQUIRE(why(limit, key) == Reason::kBanned);
+  }
+  BanList list(BansQuery query = {.most = BansQuery::kMost}) {
+    query.wall_ms = clock_.ms_at(now());
+    return std::get<BanList>(admin(ListBans{.query = std::move(query)}));
+  }
+  Decision throttle(ThrottleRequest request) {
+    request.key = "bot";
+    request.max_burst = 1;
+    const Ticket ticket = ++throttles_;
+    return decided(node().throttle(request, ticket, now()), ticket);
+  }
+  bool reset(const char* limit) {
+    return std::holds_alternative<Done>(admin(ResetBucket{.limit = limit, .key = "bot"}));
+  }
+  [[nodiscard]] const BanTable& table() {
+    return node().replicas().begin()->second->store().bans();
+  }
+
+ private:
+  WallClock clock_;
+  Ticket throttles_ = 1'000'000;
+};
+
+std::vector<bucket::LimitSpec> every_kind() {
+  bucket::LimitSpec slow = banning("slow");
+  slow.set_rate({.amount = Tokens::whole(1), .period = base::seconds(20)});
+  bucket::LimitSpec strict = banning("strict");
+  strict.mode = bucket::Mode::kStrict;
+  bucket::LimitSpec both = banning("both");
+  both.in_flight = 10;
+  return {banning("memory"), slow, strict, both, only_slots("slots")};
+}
+
+TEST_CASE("bans: the third refusal bans the key for its time, and no longer") {
+  Gate gate(every_kind());
+  for (const bucket::LimitSpec& spec : every_kind()) {
+    const char* const limit = spec.name.c_str();
+    CAPTURE(spec.name);
+    REQUIRE(gate.why(limit) == Reason::kNone);
+    REQUIRE(gate.why(limit) == Reason::kNone);
+    const Reason plain = spec.has_only_slots() ? Reason::kNoSlot : Reason::kEmpty;
+    for (int i = 0; i < 5; ++i) {
+      CHECK(gate.acquire(peeking(of_key(limit, "bot", 1))).why() == plain);
+    }
+    CHECK(gate.why(limit) == plain);
+    CHECK(gate.why(limit) == plain);
+    const Decision third = gate.acquire(of_key(limit, "bot", 1));
+    CHECK(third.why() == Reason::kBanned);
+    CHECK(third.retry_after == kBan.lasts);
+    CHECK(gate.why(limit, "other") == Reason::kNone);
+
+    gate.pass(base::seconds(58));
+    for (int i = 0; i < 5; ++i) {
+      const Decision during = gate.acquire(of_key(limit, "bot", 1));
+      CHECK(during.why() == Reason::kBanned);
+      CHECK(during.remaining == Tokens{});
+      CHECK(during.retry_after <= base::seconds(2));
+    }
+    CHECK(gate.acquire(peeking(of_key(limit, "bot", 0))).why() == Reason::kBanned);
+    REQUIRE(gate.list().bans.size() == 1);
+    CHECK(gate.list().bans[0].key == "bot");
+    gate.pass(base::seconds(2));
+    CHECK(gate.why(limit) == Reason::kNone);  // and the ban took no token
+    CHECK(gate.why(limit) == Reason::kNone);
+    gate.pass(base::seconds(2));
+    CHECK(gate.table().all().empty());
+  }
+}
+
+TEST_CASE("bans: a reset lifts the ban and forgets the count, for every kind of limit") {
+  Gate gate(every_kind());
+  for (const bucket::LimitSpec& spec : every_kind()) {
+    const char* const limit = spec.name.c_str();
+    CAPTURE(spec.name);
+    gate.ban(limit);
+    CHECK(gate.reset(limit));
+    CHECK(gate.why(limit) == (spec.has_only_slots() ? Reason::kNoSlot : Reason::kNone));
+  }
+  CHECK(gate.list().bans.empty());
+  CHECK(gate.why("memory", "bot", 2) == Reason::kEmpty);
+  CHECK(gate.why("memory", "bot", 2) == Reason::kEmpty);
+  CHECK(gate.reset("memory"));
+  CHECK(gate.why("memory", "bot", 2) == Reason::kNone);
+  CHECK(gate.why("memory", "bot", 2) == Reason::kEmpty);
+}
+
+TEST_CASE("bans: they end with `ban` or their limit, and outlast other changes") {
+  Gate gate({banning("a"), banning("b"), banning("c")}, 2);
+  for (const char* limit : {"a", "b", "c"}) {
+    gate.ban(limit);
+  }
+  gate.declare({keyed_limit("a", 2), banning("b", 5)});
+  REQUIRE(std::holds_alternative<Done>(gate.admin(DeleteLimit{.name = "c"})));
+  gate.declare({banning("a"), banning("c")});
+  gate.pass(base::seconds(3));
+  CHECK(gate.why("a") == Reason::kNone);
+  CHECK(gate.why("b") == Reason::kBanned);
+  CHECK(gate.why("c") == Reason::kNone);
+}
+
+TEST_CASE("bans: the retry time is the bucket's if that is longer") {
+  bucket::LimitSpec daily = banning("daily");
+  daily.window = bucket::Window::kDay;
+  daily.set_quota(Tokens::whole(2));
+  Gate gate({daily});
+  gate.ban("daily");
+  CHECK(gate.acquire(of_key("daily", "bot", 1)).retry_after > std::chrono::hours(11));
+  const Decision free = gate.acquire(of_key("daily", "bot", 0));
+  CHECK(free.retry_after <= kBan.lasts);
+  CHECK(free.window_left > std::chrono::hours(11));
+}
+
+TEST_CASE("bans: a request that waits counts only if it is refused in the end") {
+  bucket::LimitSpec spec = banning("api", 1);
+  spec.queue.max_wait = base::seconds(2);
+  Gate gate({spec});
+  AcquireRequest request = of_key("api", "bot", 1);
+  request.wait = base::seconds(2);
+  for (int i = 0; i < 5; ++i) {
+    CHECK(gate.acquire(request).admitted());
+  }
+  request.wait = base::milliseconds(100);
+  CHECK(gate.acquire(request).why() == Reason::kEmpty);
+  CHECK(gate.acquire(request).why() == Reason::kEmpty);
+  CHECK(gate.acquire(request).why() == Reason::kBanned);
+}
+
+TEST_CASE("bans: each limit of a request counts its own refusals, once") {
+  Gate gate({banning("a"), banning("b"), banning("roomy", 9)});
+  const std::vector requests{of_key("a", "bot", 2), of_key("b", "bot", 2),
+                             of_key("roomy", "bot", 1)};
+  REQUIRE(gate.acquire_all(requests).admitted());
+  CHECK(gate.acquire_all(requests).why() == Reason::kEmpty);
+  CHECK(gate.acquire_all(requests).why() == Reason::kEmpty);
+  CHECK(gate.acquire_all(requests).why() == Reason::kBanned);
+  gate.pass(base::seconds(3));
+  CHECK(gate.why("a") == Reason::kBanned);
+  CHECK(gate.why("b") == Reason::kBanned);
+  CHECK(gate.why("roomy") == Reason::kNone);
+}
+
+TEST_CASE("bans: a charge neither counts nor is turned away") {
+  bucket::LimitSpec spec = banning("api", 5);
+  spec.charges = true;
+  Gate gate({spec});
+  AcquireRequest charge = of_key("api", "bot", 2);
+  charge.charge = true;
+  for (int i = 0; i < 6; ++i) {
+    CHECK(gate.acquire(charge).why() != Reason::kBanned);
+  }
+  gate.ban("api");
+  gate.pass(base::seconds(20));
+  CHECK(gate.acquire(charge).remaining.floor() == 3);
+  CHECK(gate.why("api") == Reason::kBanned);
+}
+
+TEST_CASE("bans: a shadow limit admits whom it would ban, and a strict one repeats an admission") {
+  bucket::LimitSpec shadow = banning("shadow");
+  shadow.shadow = true;
+  Gate gate({shadow, every_kind()[2]});
+  gate.ban("shadow");
+  CHECK(gate.acquire(of_key("shadow", "bot", 1)).admitted());
+  AcquireRequest once = of_key("strict", "bot", 1);
+  once.id = "order-1";
+  REQUIRE(gate.acquire(once).admitted());
+  gate.ban("strict");
+  CHECK(gate.acquire(once).admitted());
+  once.id = "order-2";
+  CHECK(gate.acquire(once).why() == Reason::kBanned);
+}
+
+TEST_CASE("bans: a blocked key is not banned, an exempt one is free, and too high a cost counts") {
+  bucket::LimitSpec spec = banning("api");
+  spec.keys = {{.key = "blocked", .terms = {.rate = {.amount = {}, .period = base::seconds(1)}}}};
+  Gate gate({spec});
+  for (int i = 0; i < 3; ++i) {
+    CHECK(gate.why("api", "blocked") == Reason::kBlocked);
+    CHECK(gate.why("api", "bot", 50) == Reason::kTooCostly);
+  }
+  CHECK(gate.why("api") == Reason::kBanned);
+  gate.run(5);
+  CHECK(gate.list().bans.size() == 1);
+  spec.match = bucket::Patterns({{.prefix = "b"}}, {{.exempt = true}});
+  gate.declare({spec});
+  CHECK(gate.why("api") == Reason::kNone);
+}
+
+TEST_CASE("bans: CL.THROTTLE bans with BAN and BLOCK, for all its callers, until a reset") {
+  Gate gate({});
+  const char* const name = "cl.throttle/1/1/1";
+  CHECK(gate.throttle({.quantity = 0, .block = base::seconds(30)}).retry_after ==
+        base::seconds(30));
+  CHECK(gate.throttle({}).why() == Reason::kBanned);
+  gate.run(5);
+  REQUIRE(gate.list({.most = 5, .limit = "cl.throttle"}).bans.size() == 1);
+  CHECK(gate.list().bans[0].id.limit == name);
+  CHECK(gate.reset(name));
+  CHECK_FALSE(gate.reset(name));
+  CHECK(gate.throttle({.quantity = 2}).admitted());
+  for (int i = 0; i < 5; ++i) {
+    CHECK(gate.throttle({}).why() == Reason::kEmpty);
+  }
+  CHECK(gate.throttle({.ban = kBan}).why() == Reason::kEmpty);
+  CHECK(gate.throttle({.ban = kBan}).why() == Reason::kEmpty);
+  CHECK(gate.throttle({.ban = kBan}).why() == Reason::kBanned);
+  gate.pass(base::seconds(5));
+  CHECK(gate.throttle({}).why() == Reason::kBanned);
+}
+
+TEST_CASE(
+    "bans: a full table keeps its bans, leaves room for other limits, and is listed in pages") {
+  bucket::LimitSpec spec = banning("api");
+  spec.ban.after = 1;
+  Gate gate({spec, banning("other")});
+  gate.ban("api");
+  for (std::size_t i = 0; i < BanTable::kMostOfLimit + 9; ++i) {
+    const std::string key = "flood" + std::to_string(i);
+    (void)gate.node().acquire(of_key("api", key.c_str(), 50), 5'000'000 + i, gate.now());
+    gate.run(i % 256 == 0 ? 2 : 0);
+  }
+  gate.run(20);
+  CHECK(gate.node().ban_totals().skipped == 10);
+  CHECK(gate.why("api") == Reason::kBanned);
+  gate.ban("other");
+  BansQuery query{.most = BansQuery::kMost, .limit = "api"};
+  std::size_t listed = 0;
+  for (bool more = true; more;) {
+    const BanList page = gate.list(query);
+    listed += page.bans.size();
+    more = page.next.has_value();
+    query.after = page.next.value_or(KeyHash{});
+  }
+  CHECK(listed == BanTable::kMostOfLimit);
+  CHECK(gate.list({.most = 5, .key = "bot"}).bans.size() == 2);
+}
+
+TEST_CASE("bans: a store keeps them in its records, and a late copy of a reset lifts none") {
+  TokenStore store(ShardId(0), 1);
+  const LedgerId id{.limit = "api", .key = KeySpace("api").hash("bot")};
+  const ChangeBans ban{.begun = {{.id = id, .key = "bot", .began_ms = 1, .ends_ms = 9}}};
+  const Configure reset{
+      .keys = {{.act = KeyChange::Act::kReset, .id = id, .key = "bot", .request = {1, 2}}}};
+  CHECK(needed_version(ban) == kCustomersVersion);
+  CHECK(needed_version(Configure{.limits = {banning("api")}}) == kCustomersVersion);
+  store.apply(1, ban);
+  CHECK(store.bans().all().empty());  // no such limit
+  store.apply(2, Configure{.limits = {banning("api")}});
+  store.apply(3, reset);
+  store.apply(4, ban);
+  store.apply(5, reset);
+  TokenStore copy(ShardId(0), 1);
+  REQUIRE(copy.restore(store.records()));
+  copy.apply(6, ChangeBans{.ended_by_ms = 8});
+  REQUIRE(copy.bans().find(id.key) != nullptr);
+  CHECK(*copy.bans().find(id.key) == ban.begun[0]);
+  copy.apply(7, ChangeBans{.ended_by_ms = 9});
+  CHECK(copy.bans().counts().empty());
+}
+
+}  // namespace
+}  // namespace brigade::node::bans_test
