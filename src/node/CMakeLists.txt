@@ -98,6 +98,8 @@ brigade_room(node
     store/shard_restore.cc
     store/token_store_bans.cc
     store/token_store_image.cc
+    store/usage_records.cc
+    store/usage_tables.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc
@@ -137,6 +139,7 @@ brigade_room(node
     store/strict_limits.cc
     store/sweep_pace.cc
     store/token_store.cc
+    store/usage_records.cc
     store/usage_tables.cc
     types/records.cc
   DEPS brigade_base brigade_adapt brigade_bucket brigade_forecast brigade_raft brigade_gossip)

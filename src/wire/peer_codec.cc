@@ -97,6 +97,10 @@ void get_others(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
       return read<node::AdaptReports>(from.getAdaptReports(), frame, checks);
     case Schema::ADAPT_NOTICES:
       return read<node::AdaptNotices>(from.getAdaptNotices(), frame, checks);
+    case Schema::USAGE_REQUEST:
+      return read<node::UsageRequest>(from.getUsageRequest(), frame, checks);
+    case Schema::USAGE_REPLY:
+      return read<node::UsageReply>(from.getUsageReply(), frame, checks);
     default:
       checks.refuse_unknown("kind of message", from.which());
   }
@@ -164,10 +168,6 @@ void get(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
       return read<node::ForwardedSettleRequest>(from.getForwardedSettleRequest(), frame, checks);
     case Schema::FORWARDED_SETTLE_REPLY:
       return read<node::ForwardedSettleReply>(from.getForwardedSettleReply(), frame, checks);
-    case Schema::USAGE_REQUEST:
-      return read<node::UsageRequest>(from.getUsageRequest(), frame, checks);
-    case Schema::USAGE_REPLY:
-      return read<node::UsageReply>(from.getUsageReply(), frame, checks);
     case Schema::BACKUP_REQUEST:
       return read<node::BackupRequest>(from.getBackupRequest(), frame, checks);
     case Schema::BACKUP_REPLY:
