@@ -36,7 +36,9 @@ brigade_room(cli
     top_figures.cc
     top_text.cc
     explain_text.cc
+    usage_command.cc
     usage_errors.cc
+    usage_listing.cc
     user_commands.cc
     users_edit.cc
     forecast/backtest.cc

@@ -4,6 +4,7 @@ namespace brigade::cli {
 
 void add_client_commands(CLI::App& app, int& exit_code) {
   add_show_commands(app, exit_code);
+  add_usage_command(app, exit_code);
   add_ban_commands(app, exit_code);
   add_top_command(app, exit_code);
   add_limit_commands(app, exit_code);

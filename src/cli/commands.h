@@ -11,6 +11,7 @@ void add_client_commands(CLI::App& app, int& exit_code);
 
 // The groups.
 void add_show_commands(CLI::App& app, int& exit_code);  // status, members, limits, ...
+void add_usage_command(CLI::App& app, int& exit_code);
 void add_ban_commands(CLI::App& app, int& exit_code);
 void add_top_command(CLI::App& app, int& exit_code);        // top
 void add_limit_commands(CLI::App& app, int& exit_code);     // limit apply, get, delete

@@ -1,0 +1,210 @@
+#include "cli/usage_listing.h"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <iterator>
+#include <utility>
+
+#include "cli/table.h"
+
+namespace brigade::cli {
+namespace {
+
+constexpr std::array<const char*, 6> kCsvAmounts{"used",           "error", "previous",
+                                                 "previous_error", "quota", "remaining"};
+
+// Empty if `ms` is null.
+std::string usage_time(const json& ms, const char* format) {
+  if (!ms.is_number_integer()) {
+    return {};
+  }
+  const std::time_t seconds = ms.get<std::int64_t>() / 1000;
+  std::tm utc{};
+  gmtime_r(&seconds, &utc);
+  std::array<char, 64> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), format, &utc)};
+}
+
+std::string usage_minute(const json& ms) {
+  return usage_time(ms, "%F %R");
+}
+
+std::string usage_cell(const json& key, const char* field) {
+  return at(key, field).is_number() ? number_text(number_at(key, field)) : "-";
+}
+
+std::string usage_key_cell(const json& key) {
+  if (at(key, "key").is_string()) {
+    return shown_key(text_at(key, "key") + (flag_at(key, "cut") ? "..." : ""));
+  }
+  return at(key, "hash").is_string() ? "(hash " + text_at(key, "hash") + ")" : "(all)";
+}
+
+std::string runs_out_cell(const json& key) {
+  if (!at(key, "quota").is_number()) {
+    return "exempt";
+  }
+  if (number_at(key, "quota") == 0) {
+    return "blocked";
+  }
+  return number_at(key, "remaining") <= 0 ? "used up"
+                                          : or_dash(usage_minute(at(key, "runs_out_ms")));
+}
+
+}  // namespace
+
+std::string csv_key(std::string_view key) {
+  // Escaping turns a leading tab or carriage return into a backslash and a letter.
+  const std::string text = printable(key);
+  const std::size_t first = text.find_first_not_of(' ');
+  const bool is_formula = first != std::string::npos &&
+                          std::string_view("=+-@'").find(text[first]) != std::string::npos;
+  std::string field = is_formula ? "\"'" : "\"";
+  for (const char c : text) {
+    field.append(c == '"' ? 2 : 1, c);
+  }
+  return field + '"';
+}
+
+std::string UsageListing::add(json page) {
+  exact_ = exact_ && flag_at(page, "exact");
+  for (std::string& note : texts_at(page, "notes")) {
+    if (std::ranges::find(notes_, note) == notes_.end()) {
+      notes_.push_back(std::move(note));
+    }
+  }
+  std::string out = keys_.size() >= kSortedMax ? flush() : "";
+  if (json& keys = page["keys"]; keys.is_array()) {
+    std::ranges::move(keys.get_ref<json::array_t&>(), std::back_inserter(keys_));
+  }
+  if (head_.is_null()) {
+    for (const char* field : {"keys", "next", "exact", "notes"}) {
+      page.erase(field);
+    }
+    head_ = std::move(page);
+  }
+  return out;
+}
+
+std::string UsageListing::opening() const {
+  switch (format_) {
+    case Format::kJson: {
+      std::string text = head_.dump();
+      text.pop_back();
+      return text + (head_.empty() ? "" : ",") + "\"keys\":[";
+    }
+    case Format::kCsv: {
+      std::string text = "key,hash";
+      for (const char* field : kCsvAmounts) {
+        text.append(",").append(field);
+      }
+      return text + ",runs_out,window_begins,window_ends\n";
+    }
+    case Format::kTable:
+      break;
+  }
+  const json& window = at(head_, "window");
+  return printable(text_at(head_, "limit")) +
+         (text_at(head_, "source") == "sketch" ? ", largest users from " : ", window from ") +
+         usage_minute(at(window, "begins_ms")) + " to " + usage_minute(at(window, "ends_ms")) +
+         " UTC\n";
+}
+
+std::string UsageListing::csv_line(const json& key) const {
+  std::string line = at(key, "key").is_string() ? csv_key(text_at(key, "key")) : "";
+  line += ',' + printable(text_at(key, "hash"));
+  for (const char* field : kCsvAmounts) {
+    line += ',';
+    line += at(key, field).is_number() ? at(key, field).dump() : "";
+  }
+  const json& window = at(head_, "window");
+  for (const json* ms :
+       {&at(key, "runs_out_ms"), &at(window, "begins_ms"), &at(window, "ends_ms")}) {
+    line += ',' + usage_time(*ms, "%FT%TZ");
+  }
+  return line + '\n';
+}
+
+std::string UsageListing::table() const {
+  const bool windows = text_at(head_, "source") != "sketch";
+  const auto any_has = [&](const char* field) {
+    return std::ranges::any_of(keys_, [&](const json& key) { return number_at(key, field) > 0; });
+  };
+  const bool errs = any_has("error");
+  const bool erred = any_has("previous_error");
+  std::vector<Column> columns{{"KEY"}};
+  std::vector<const char*> fields;
+  const auto add_column = [&](bool shown, const char* title, const char* field) {
+    if (shown) {
+      columns.push_back({title, Align::kRight});
+      fields.push_back(field);
+    }
+  };
+  add_column(true, "USED", "used");
+  add_column(errs, "ERROR", "error");
+  add_column(windows, "PREVIOUS", "previous");
+  add_column(erred, "ERROR", "previous_error");
+  add_column(windows, "QUOTA", "quota");
+  add_column(windows, "LEFT", "remaining");
+  if (windows) {
+    columns.push_back({"RUNS OUT"});
+  }
+  Table table(std::move(columns));
+  for (const json& key : keys_) {
+    std::vector<std::string> cells{usage_key_cell(key)};
+    for (const char* field : fields) {
+      cells.push_back(usage_cell(key, field));
+    }
+    cells.push_back(runs_out_cell(key));
+    table.row(std::move(cells));
+  }
+  return table.empty() ? "" : table.text();
+}
+
+std::string UsageListing::flush() {
+  std::vector<std::pair<double, json>> sorted;
+  sorted.reserve(keys_.size());
+  for (json& key : keys_) {
+    const double used = number_at(key, "used");
+    sorted.emplace_back(used, std::move(key));
+  }
+  std::ranges::stable_sort(sorted, [](const auto& a, const auto& b) { return a.first > b.first; });
+  std::ranges::transform(sorted, keys_.begin(), [](auto& one) { return std::move(one.second); });
+
+  std::string out = printed_ == 0 ? opening() : "";
+  if (format_ == Format::kTable) {
+    out += table();
+  }
+  for (const json& key : keys_) {
+    if (format_ == Format::kCsv) {
+      out += csv_line(key);
+    } else if (format_ == Format::kJson) {
+      out += (printed_ == 0 ? "\n" : ",\n") + key.dump();
+    }
+    ++printed_;
+  }
+  keys_.clear();
+  return out;
+}
+
+Outcome UsageListing::finish() {
+  Outcome outcome{.out = flush(), .err = {}};
+  if (format_ == Format::kJson) {
+    outcome.out +=
+        "\n],\"exact\":" + json(exact_).dump() + ",\"notes\":" + json(notes_).dump() + "}\n";
+    return outcome;
+  }
+  std::string& remarks = format_ == Format::kTable ? outcome.out : outcome.err;
+  if (format_ == Format::kTable && printed_ == 0) {
+    remarks += "No key has used it.\n";
+  } else if (format_ == Format::kTable && exact_) {
+    remarks += "These figures are exact.\n";
+  }
+  for (const std::string& note : notes_) {
+    remarks += printable(note) + '\n';
+  }
+  return outcome;
+}
+
+}  // namespace brigade::cli
