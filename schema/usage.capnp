@@ -118,5 +118,6 @@ struct UsageReply {
     exempt @1 :Bool;
     quota @2 :Int64;
     remaining @3 :Int64;
+    hasQuota @4 :Bool;
   }
 }

@@ -43,7 +43,7 @@ std::string usage_key_cell(const json& key) {
 
 std::string runs_out_cell(const json& key) {
   if (!at(key, "quota").is_number()) {
-    return "exempt";
+    return flag_at(key, "exempt") ? "exempt" : "-";
   }
   if (number_at(key, "quota") == 0) {
     return "blocked";

@@ -192,6 +192,7 @@ template <class Builder>
 void put(EncodeOptions options, Builder to, const node::UsageRow& row) {
   put(options, to.initUse(), row.use);
   to.setExempt(row.exempt);
+  to.setHasQuota(row.has_quota);
   to.setQuota(row.quota.micro());
   to.setRemaining(row.remaining.micro());
 }
@@ -199,6 +200,7 @@ template <class Reader>
 void get(Reader from, node::UsageRow& row, Checks& checks) {
   get(from.getUse(), row.use, checks);
   row.exempt = from.getExempt();
+  row.has_quota = from.getHasQuota();
   row.quota = checks.held(from.getQuota());
   row.remaining = checks.tokens(from.getRemaining());
 }

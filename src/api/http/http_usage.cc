@@ -51,6 +51,7 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
   append_usage_amount(out, "remaining", one.remaining);
   out += ",\"runs_out_ms\":";
   out += one.runs_out_ms ? std::to_string(*one.runs_out_ms) : "null";
+  out += one.exempt ? ",\"exempt\":true" : "";
   out += one.cut ? ",\"cut\":true}" : "}";
 }
 

@@ -287,7 +287,8 @@ class WindowUsageCommand final : public AdminCommand {
                  .cut = cut,
                  .previous = row.use.before,
                  .previous_error = error(losses_before)};
-    if (!row.exempt) {
+    one.exempt = row.exempt;
+    if (row.has_quota) {
       one.quota = row.quota;
       one.remaining = row.remaining;
       one.runs_out_ms = runs_out(one.used, row.remaining);

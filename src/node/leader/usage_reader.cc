@@ -14,6 +14,14 @@ constexpr std::size_t kUsageLooksMax = 2048;
 
 }  // namespace
 
+UsageReader::UsageReader(const TokenStore& store, const PrepaidBuckets& owner,
+                         const UsageTables::Table& usage, Instant now, Bug bug)
+    : store_(store), owner_(owner), usage_(usage), now_(now), bug_(bug) {
+  if (!store.limit(usage.head.limit)->spec.match.empty()) {
+    groups_ = store.buckets().tables_of(usage.head.limit);
+  }
+}
+
 std::vector<KeyHash> UsageReader::keys_from(const KeyHash& from, std::size_t most) const {
   std::vector<KeyHash> keys;
   std::size_t found = 0;
@@ -50,26 +58,54 @@ std::string_view UsageReader::text_of(const KeyHash& key, const UsageTables::Ent
   return usage_.head.keeps_keys ? owner_.usage_notes().text_of(key) : std::string_view();
 }
 
+const ConfigRecord* UsageReader::policy_of(const KeyHash& key, std::string_view text) const {
+  const ConfigRecord* policy = store_.policy_of(usage_.head.limit, key, text);
+  if (!lacks_text(policy, text)) {
+    return policy;
+  }
+  const auto found = std::ranges::find_if(groups_, [&](const std::string& name) {
+    const Allowance* allowance = owner_.allowances().find(name);
+    return store_.buckets().find(name, key)->keys.contains(key) ||
+           (allowance != nullptr && allowance->levels().contains(key));
+  });
+  return found == groups_.end() ? nullptr : store_.limit(*found);
+}
+
+Tokens UsageReader::logged_level(const bucket::LimitSpec& policy, const KeyHash& key) const {
+  const ShardTime stamp = owner_.stamp(now_);
+  const auto spent_in = [&](const std::string& name) {
+    const LoggedBuckets::Limit* table = store_.buckets().find(name, key);
+    const Tokens spent = table->keys.spent(key, base::TimePoint(stamp)).spent;
+    return usage_.is_past(table->window) ? std::max(Tokens{}, spent - table->keys.terms().size)
+                                         : spent;
+  };
+  // After a change of patterns, a key's record moves only with its next request.
+  Tokens spent = spent_in(policy.name);
+  for (const std::string& former : store_.buckets().left_behind(policy.name, key, stamp)) {
+    spent = std::max(spent, std::min(spent_in(former), policy.burst + policy.debt()));
+  }
+  return policy.burst - spent;
+}
+
 UsageRow UsageReader::row_of(const KeyHash& key) const {
   const UsageTableRecord& head = usage_.head;
   const UsageTables::Entry* entry = usage_.keys.find(key);
   UsageRow row{.use = {.key = key, .text = std::string(text_of(key, entry))}};
-  const bucket::LimitSpec& spec = store_.policy_of(head.limit, key)->spec;
-  const LedgerId id{.limit = spec.name, .key = key};
+  const ConfigRecord* policy = policy_of(key, row.use.text);
+  const LedgerId id{.limit = policy != nullptr ? policy->spec.name : head.limit, .key = key};
   const bool counted = entry != nullptr && (entry->period == head.period ||
                                             head.pass != UsageTableRecord::Pass::kAdopt);
   Tally tally = counted ? entry->tally().in(head.period)
                         : UsageTables::adopted(usage_, id.limit, key, store_.buckets());
-  row.exempt = spec.exempt;
+  row.exempt = policy != nullptr && policy->spec.exempt;
+  row.has_quota = policy != nullptr && !row.exempt;
   const LoggedBuckets::Limit* table = store_.buckets().find(id.limit, key);
-  if (table != nullptr && !spec.blocked()) {
-    const Tokens unlogged = owner_.unlogged(id, now_);
+  if (row.has_quota && table != nullptr && !policy->spec.blocked()) {
+    const Tokens unlogged = bug_ == Bug::kUseFromLog ? Tokens{} : owner_.unlogged(id, now_);
     usage_.add(tally, table->window, unlogged);
-    row.quota = spec.burst;
-    row.remaining = table->keys.level(key, base::TimePoint(owner_.stamp(now_))) - unlogged;
-    if (usage_.is_past(table->window)) {
-      row.remaining = std::min(row.quota, row.remaining + row.quota);
-    }
+    row.quota = policy->spec.burst;
+    row.remaining =
+        logged_level(policy->spec, key) - (usage_.is_past(table->window) ? Tokens{} : unlogged);
   }
   row.use.used = tally.used;
   row.use.before = tally.before;
@@ -87,6 +123,7 @@ std::optional<KeyHash> UsageReader::read(const KeyHash& from, std::size_t& room,
       continue;  // from before the limit changed its `per`
     }
     UsageRow row = row_of(key);
+    room -= std::min(room, row.use.text.empty() ? groups_.size() / kTablesPerKey : 0);
     if (row.use.used >= at_least && row.use.used + row.use.before > Tokens{}) {
       room -= std::min(room, row.use.text.size() / kBytesPerKey);
       rows.push_back(std::move(row));
@@ -114,7 +151,7 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
   const UsageTables::Table* usage = store.buckets().usage().find(request.limit);
   if (usage != nullptr && !reply.restoring) {
     const UsageTableRecord& head = usage->head;
-    const UsageReader reader(store, owned_.ahead(), *usage, now);
+    const UsageReader reader(store, owned_.ahead(), *usage, now, context_.rules.bug);
     reply.present = head.present;
     reply.previous = head.previous;
     std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);

@@ -75,6 +75,9 @@ bool CalendarWindows::is_logged(const bucket::LimitSpec& spec, Instant now) {
   if (!clock_.known()) {
     return bug_ == Bug::kWindowUnlogged;
   }
+  if (!logging_.empty() && logging_.contains(spec.name)) {
+    return false;  // also if the clock was set back: the entry has the window's last spends (U3)
+  }
   const std::int64_t wall_ms = clock_.ms_at(now);
   if (!unlogged(spec, wall_ms + kDoubtMs)) {
     return true;
@@ -109,6 +112,7 @@ void CalendarWindows::add_due(std::vector<AheadSpend>& spends, std::size_t most,
       continue;
     }
     if (unlogged(config->spec, wall_ms) || bug_ == Bug::kWindowAgain) {
+      logging_.insert(name);
       spends.push_back({.ledger = {.limit = name, .key = {}},
                         .implicit = {},
                         .amount = {},

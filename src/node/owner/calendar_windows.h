@@ -50,9 +50,15 @@ class CalendarWindows {
   [[nodiscard]] bool has_due() const { return !changing_ && !due_.empty(); }
   // Adds the windows that have begun to an entry, until it has `most` spends.
   void add_due(std::vector<AheadSpend>& spends, std::size_t most, Instant now);
-  void applied(const std::string& limit) { due_.erase(limit); }
+  void applied(const std::string& limit) {
+    due_.erase(limit);
+    logging_.erase(limit);
+  }
   // The entry is in no log.
-  void failed() { needs_scan_ = true; }
+  void failed() {
+    needs_scan_ = true;
+    logging_.clear();
+  }
 
  private:
   [[nodiscard]] std::int64_t number_at(const bucket::LimitSpec& spec, std::int64_t wall_ms) const;
@@ -67,7 +73,8 @@ class CalendarWindows {
   Bug bug_;
   base::TimePoint term_began_;
   WallClock clock_;
-  std::set<std::string, std::less<>> due_;  // limits whose present window is not logged
+  std::set<std::string, std::less<>> due_;      // limits whose present window is not logged
+  std::set<std::string, std::less<>> logging_;  // their windows are on the way to the log
   bool changing_ = false;
   bool needs_scan_ = true;
   bucket::WindowSpan scanned_;  // no window of the scanned limits begins inside it

@@ -171,6 +171,12 @@ Outcome TokenStore::apply_one(std::uint64_t, const ClearOverride& command) {
 
 // ---- buckets ----
 
+void TokenStore::begin_term() {
+  if (!buckets_.usage().empty() && bug_ != Bug::kLossUnannounced) {
+    buckets_.usage().note_loss(buckets_.allowances(), meta_.stamp);
+  }
+}
+
 void TokenStore::follow_usage(const std::vector<std::string_view>& declared) {
   if (meta_.version >= kCustomersVersion) {
     buckets_.usage().follow(declared, catalog_, buckets_);
@@ -219,7 +225,9 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   }
   UsageTables& usage = buckets_.usage();
   for (const WindowCorrections& window : command.corrections) {
-    usage.correct(window, buckets_);
+    if (bug_ != Bug::kUseUncorrected) {
+      usage.correct(window, buckets_);
+    }
   }
   Outcome outcome;
   outcome.changes.reserve(command.spends.size());

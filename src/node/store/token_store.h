@@ -45,7 +45,7 @@ class TokenStore {
   // Applies the command at this log index. What changed is in take_writes() afterwards.
   Outcome apply(std::uint64_t index, const Command& command);
   // Applies the first entry of a term. What the last leader had not logged is lost.
-  void begin_term() { buckets_.usage().note_loss(buckets_.allowances(), meta_.stamp); }
+  void begin_term();
   // Replaces everything by these records (what storage kept). False: they are not consistent, and
   // the store is of no use.
   bool restore(const std::vector<StateRecord>& records);

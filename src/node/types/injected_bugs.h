@@ -114,6 +114,10 @@ enum class Bug : std::uint8_t {
   kSpreadRestoredFull,     // B5: a spread limit is declared without its level
   kOldSeedDecided,         // B6: an owner decides keys that were hashed with the old seed
   kThrottlesRestoredFull,  // B7: keys of CL.THROTTLE that a backup lacks start full
+  // Use by key:
+  kUseFromLog,       // U2: a listing counts credit, and not the unlogged spends
+  kUseUncorrected,   // U3: so does the tally of a window that has ended
+  kLossUnannounced,  // U4: a listing calls itself exact after a crash
   // Bans:
   kBanForgotten,   // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,  // N3: the keys of a limit with `ban` are leased

@@ -112,6 +112,7 @@ struct UsageRequest {
 struct UsageRow {
   KeyUse use;
   bool exempt = false;
+  bool has_quota = false;  // false also if the key's pattern cannot be told
   Tokens quota = {};
   Tokens remaining = {};
 };
