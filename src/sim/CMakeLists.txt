@@ -36,6 +36,7 @@ brigade_room(sim_cluster
     cluster/checkers/reservation_tracker.cc
     cluster/checkers/slot_checker.cc
     cluster/checkers/spendable_tokens.cc
+    cluster/checkers/usage_checker.cc
     cluster/checkers/virtual_queue.cc
     cluster/checkers/window_checker.cc
     cluster/few_tokens.cc
@@ -45,6 +46,7 @@ brigade_room(sim_cluster
     cluster/recovery.cc
     cluster/slot_clients.cc
     cluster/slot_world.cc
+    cluster/usage_loads.cc
     cluster/world.cc
     cluster/world_changes.cc
     cluster/world_faults.cc

@@ -22,11 +22,22 @@ TEST_CASE("each window admits its quota once, whatever the clocks of the leaders
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
     CHECK(verdict.totals.windows >= 4);
+    CHECK(verdict.totals.listings >= 10);
+    CHECK((seed > 1 || verdict.totals.exact_listings == verdict.totals.listings));
   }
 }
 
 TEST_CASE("a window that begins twice is caught") {
   CHECK_FALSE(try_cluster({.windows = true, .bug = node::Bug::kWindowAgain}).held);
+}
+
+TEST_CASE("listed use that differs from what was taken is caught") {
+  for (const node::Bug bug : {node::Bug::kUseFromLog, node::Bug::kUseUncorrected}) {
+    const auto verdict =
+        try_cluster({.faults = false, .windows = true, .bug = bug, .lasts = base::seconds(12)});
+    CHECK(verdict.broken.find("lists a use") != std::string::npos);
+  }
+  CHECK(caught({.faults = true, .windows = true, .bug = node::Bug::kLossUnannounced}, 1, 10));
 }
 
 TEST_CASE("a change of zone that refills is caught") {

@@ -107,6 +107,9 @@ constexpr std::array kBugs{
     std::pair{"spread-restored-full", node::Bug::kSpreadRestoredFull},
     std::pair{"old-seed-decided", node::Bug::kOldSeedDecided},
     std::pair{"throttles-restored-full", node::Bug::kThrottlesRestoredFull},
+    std::pair{"use-from-log", node::Bug::kUseFromLog},
+    std::pair{"use-uncorrected", node::Bug::kUseUncorrected},
+    std::pair{"loss-unannounced", node::Bug::kLossUnannounced},
     std::pair{"ban-forgotten", node::Bug::kBanForgotten},
     std::pair{"banned-key-lent", node::Bug::kBannedKeyLent},
 };

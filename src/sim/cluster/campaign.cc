@@ -10,6 +10,7 @@
 #include "sim/cluster/price_loads.h"
 #include "sim/cluster/recovery.h"
 #include "sim/cluster/slot_world.h"
+#include "sim/cluster/usage_loads.h"
 #include "sim/cluster/zone_loads.h"
 #include "wire/store_codec.h"
 
@@ -381,6 +382,7 @@ void load_windows(World& world, const ClockChange& change, TimePoint begin, Dura
     }
   }
   load_zones(world, begin, lasts);
+  load_usage(world, begin, lasts);
   if (world.run(begin)) {
     world.run_wall_clocks(kDay, change.before_ms);
   }

@@ -80,6 +80,7 @@ void Checkers::check() {
     view_.note_stamps();  // a strict reservation counts from the stamp of its entry
   }
   reservations_.update();
+  usage_.update();
   for (const Watched& one : view_.watched()) {
     if (!is_due(one)) {
       continue;

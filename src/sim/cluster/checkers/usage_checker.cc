@@ -1,0 +1,81 @@
+#include "sim/cluster/checkers/usage_checker.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace brigade::sim {
+namespace {
+
+Tokens taken_in(const UsageChecker::Taken& taken, const Bucket& bucket, std::int64_t window) {
+  const auto windows = taken.find(bucket);
+  if (windows == taken.end()) {
+    return {};
+  }
+  const auto found = windows->second.find(window);
+  return found == windows->second.end() ? Tokens{} : found->second;
+}
+
+}  // namespace
+
+std::int64_t UsageChecker::window_of(const Bucket& bucket) const {
+  const node::KeySpace keys(bucket.limit);
+  const node::KeyHash key = keys.hash(bucket.key);
+  std::int64_t window = 0;
+  for (const Machine* machine : scene_.machines()) {
+    if (!machine->node) {
+      continue;
+    }
+    const auto replica = machine->node->replicas().find(keys.home(key, scene_.shards()));
+    const auto* logged = replica == machine->node->replicas().end()
+                             ? nullptr
+                             : replica->second->store().buckets().find(bucket.limit, key);
+    window = std::max(window, logged != nullptr ? logged->window : 0);
+  }
+  return window;
+}
+
+void UsageChecker::update() {
+  for (auto& [bucket, counted] : counted_) {
+    if (const Tokens all = admissions_.taken(bucket); all != counted) {
+      taken_[bucket][window_of(bucket)] += all - std::exchange(counted, all);
+    }
+  }
+}
+
+void UsageChecker::check(const node::UsageView& view, const Taken& before) {
+  update();
+  ++scene_.totals().listings;
+  scene_.totals().exact_listings += view.exact ? 1 : 0;
+  for (const auto& [bucket, counted] : counted_) {
+    const auto hash = std::optional(node::KeySpace(bucket.limit).hash(bucket.key));
+    const auto row = std::ranges::find(view.keys, hash, &node::KeyUsage::hash);
+    if (bucket.limit != view.limit || (row == view.keys.end() && !view.exact)) {
+      continue;
+    }
+    const node::KeyUsage listed = row != view.keys.end() ? *row : node::KeyUsage{.key = bucket.key};
+    if (listed.key != bucket.key && (view.exact || !listed.key.empty())) {
+      scene_.fail(bucket.limit + " lists the key " + bucket.key + " as \"" + listed.key + '"');
+    }
+    check(bucket, {view.window.number, listed.used, listed.error}, before);
+    if (view.previous_window) {
+      check(
+          bucket,
+          {view.previous_window->number, listed.previous.value_or(Tokens{}), listed.previous_error},
+          before);
+    }
+  }
+}
+
+void UsageChecker::check(const Bucket& bucket, const Listed& listed, const Taken& before) {
+  const Tokens least = taken_in(before, bucket, listed.window);
+  const Tokens most = taken_in(taken_, bucket, listed.window);
+  if (listed.used + listed.error < least || listed.used - listed.error > most) {
+    const auto whole = [](Tokens tokens) { return std::to_string(tokens.floor()); };
+    scene_.fail(bucket.limit + " lists a use of " + whole(listed.used) + " +- " +
+                whole(listed.error) + " for " + bucket.key + " on day " +
+                std::to_string(listed.window / bucket::kMsPerDay) + ", but " + whole(least) +
+                " to " + whole(most) + " were taken");
+  }
+}
+
+}  // namespace brigade::sim
