@@ -41,6 +41,7 @@ brigade_room(sim_cluster
     cluster/checkers/window_checker.cc
     cluster/few_tokens.cc
     cluster/loads.cc
+    cluster/plan_loads.cc
     cluster/prediction.cc
     cluster/random_loads.cc
     cluster/recovery.cc

@@ -30,6 +30,10 @@ TEST_CASE("injected bugs of such keys are caught") {
   }
 }
 
+TEST_CASE("a change of a plan that refills its keys is caught") {
+  CHECK(caught({.keys = true, .bug = node::Bug::kPlanFromFull, .lasts = base::seconds(8)}, 1, 3));
+}
+
 TEST_CASE("a reset that is repeated for its answer and counts again is caught") {
   CHECK(caught(
       {.faults = true, .keys = true, .bug = node::Bug::kResetTwice, .lasts = base::seconds(20)}, 4,

@@ -130,6 +130,9 @@ void GroupTransitions::follow_policies(const ChangeTable& change_table) {
     const bucket::LimitSpec& spec = policy.spec;
     if (const bucket::LimitSpec* former = former_policy(spec.name)) {
       if (!LimitTransitions::keeps_buckets(*former, spec)) {
+        if (shard_.bug == Bug::kPlanFromFull) {
+          shard_.buckets.drop(spec.name, true);
+        }
         change_table(former, &spec);
       }
     } else {

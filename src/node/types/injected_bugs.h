@@ -61,6 +61,7 @@ enum class Bug : std::uint8_t {
   kGrowFromTheTop,     // a grow takes all tokens of a pool where a part of them is kept
   kCopiesForgotten,    // a shard hears of others' limits only from whoever was asked to change them
   kKeyFromFull,        // a key that gets terms of its own starts full
+  kPlanFromFull,       // the keys of a plan start full when its terms change
   kResetTwice,         // a reset that is repeated is another one
   kKeySpentWhileChanging,  // and is spent while that is on its way to the log
   kSameRequestId,          // all requests about limits that were not strict yet have the same id

@@ -63,6 +63,7 @@ constexpr std::array kBugs{
     std::pair{"copies-forgotten", node::Bug::kCopiesForgotten},
     std::pair{"key-from-full", node::Bug::kKeyFromFull},
     std::pair{"key-spent-while-changing", node::Bug::kKeySpentWhileChanging},
+    std::pair{"plan-from-full", node::Bug::kPlanFromFull},
     std::pair{"reset-twice", node::Bug::kResetTwice},
     std::pair{"same-request-id", node::Bug::kSameRequestId},
     std::pair{"window-again", node::Bug::kWindowAgain},

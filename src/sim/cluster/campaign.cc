@@ -7,6 +7,7 @@
 #include "sim/cluster/allowance_world.h"
 #include "sim/cluster/backup_world.h"
 #include "sim/cluster/ban_world.h"
+#include "sim/cluster/plan_loads.h"
 #include "sim/cluster/price_loads.h"
 #include "sim/cluster/recovery.h"
 #include "sim/cluster/slot_world.h"
@@ -305,6 +306,7 @@ std::vector<bucket::LimitSpec> keyed_kinds() {
 void load_own_terms(World& world, TimePoint begin, Duration lasts) {
   for (const bucket::LimitSpec& limit : keyed_kinds()) {
     world.declare(limit);
+    load_plan_key(world, limit, begin, lasts);
     for (std::size_t i = 0; i < kMachines; ++i) {
       for (const char* key : {"alice", "bob"}) {
         world.load({.machine = i,
@@ -404,6 +406,7 @@ void load_quotas(World& world, TimePoint begin, Duration lasts) {
 }
 
 // Every second a key gets other terms, loses them or is blocked; now and then its bucket is reset.
+// Plans change too, and keys move between them.
 void change_terms(World& world, TimePoint begin, Duration lasts) {
   const auto terms = [](std::int64_t rate, std::int64_t burst) {
     return bucket::KeyTerms{.rate = {.amount = Tokens::whole(rate), .period = base::seconds(1)},
@@ -422,6 +425,7 @@ void change_terms(World& world, TimePoint begin, Duration lasts) {
         next->rate = terms(5, 1).rate;
       }
       world.change_key({.limit = limit.name, .key = key}, next);
+      change_plans(world, limit, "bob", turn);
       if (turn % 4 == 3) {
         world.reset({.limit = limit.name, .key = "bob"});
       }

@@ -156,6 +156,10 @@ void Checkers::note_key(const node::KeyChange& change) {
                              ? terms->burst
                              : limits_.find(bucket.limit)->burst;
     lowerings_.note_burst(node::KeyLimits::name_of(change.id), burst);
+    if (terms && !terms->plan.empty()) {
+      lowerings_.note_burst(node::KeyLimits::name_of(change.id),
+                            limits_.widest_plan(bucket.limit).size);
+    }
   } else if (resets_.insert(change.request).second) {
     // An operator's grant: the bucket starts anew. One that is repeated is none.
     ++scene_.totals().resets;
