@@ -99,7 +99,6 @@ brigade_room(node
     store/token_store_bans.cc
     store/token_store_image.cc
     store/usage_records.cc
-    store/usage_tables.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc
