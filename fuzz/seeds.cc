@@ -24,6 +24,10 @@ using namespace brigade;
 
 namespace {
 
+constexpr const char* kLimitWithPlans =
+    "limits:\n- {name: a, per: key, rate: 1/s, burst: 1, plans: {p: {rate: 0}}, keys: {k: p},\n"
+    "  match: [{range: '::1', exempt: true}, {prefix: t, plan: p}], match_part: 2}\n";
+
 class Corpus {
  public:
   Corpus(const std::string& root, const char* target) : folder_(root + "/" + target) {
@@ -234,9 +238,7 @@ void texts(const std::string& root) {
   limits.add(
       "x-a: &a {name: a, window: day, burst: 1,000,000}\nlimits: [*a]\n---\n"
       "limits:\n- {<<: *a, name: b, per: key, keys: {\"\\ud83d\\ude00\\_\": {burst: 1k}}}\n");
-  limits.add(
-      "limits:\n- {name: a, per: key, rate: 1/s, burst: 1, plans: {p: {rate: 0}}, keys: {k: p},\n"
-      "  match: [{range: '::1', exempt: true}, {prefix: t, plan: p}], match_part: 2}\n");
+  limits.add(kLimitWithPlans);
   limits.add(R"({"limits": [{"name": "a", "in_flight": 5, "adapt": {"min": 1.0}, "hold": null}]})");
   limits.add("limits: [{name: a, burst: 5, window: week, time_zone: Asia/Tokyo, starts_on: sun}]");
   Corpus users(root, "users");

@@ -7,6 +7,7 @@ brigade_test(node
     admin/override_checks_test.cc
     admin/override_test.cc
     admin/own_terms_test.cc
+    admin/plans_test.cc
     admin/status_test.cc
     allocator/fairness_meter_test.cc
     allocator/lender_index_test.cc

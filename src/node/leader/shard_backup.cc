@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t kPageRoom = 2048;
 constexpr std::size_t kLimitCost = 64;
 constexpr std::size_t kOwnKeyCost = 16;
+constexpr std::size_t kTermsCost = 5;  // of a plan, or of a key that names one
 constexpr std::size_t kTableCost = 8;
 constexpr std::size_t kIdCost = 4;  // it may be restored into every shard
 constexpr std::size_t kBytesPerCost = 32;
@@ -182,7 +183,9 @@ class PageReader {
     const ConfigRecord* config = store_.limit(name);
     if (config != nullptr) {
       reply_.page.limits.push_back(config->spec);
-      used_ += kLimitCost;
+      const bucket::LimitSpec& spec = config->spec;
+      used_ += kLimitCost + spec.match.bytes() / kBytesPerCost +
+               kTermsCost * (spec.plans.list().size() + spec.match.groups().size());
     }
     const auto& overrides = store_.overrides();
     for (auto one = overrides.lower_bound({name, NodeId()});
@@ -290,8 +293,9 @@ class PageReader {
       ++used_;
       const KeyRecord* own = store_.key_limits().record(key);
       if (own != nullptr && !again) {
-        read_own_key(*own);
-      } else if (own == nullptr) {
+        read_own_key(*own, tables);
+      }
+      if (table < tables.size() && (own == nullptr || is_left_behind(*own, tables[table]))) {
         bucket::KeyListing& listing = tables[table].saved.buckets;
         const bucket::Spent spent = spent_of(tables[table], key);
         if (spent.spent > listing.fresh.spent || spent.owed > listing.fresh.owed) {
@@ -309,11 +313,28 @@ class PageReader {
     }
   }
 
-  void read_own_key(const KeyRecord& own) {
+  // Whether a key with a plan may have a bucket in this table, which is not its plan's.
+  [[nodiscard]] bool is_left_behind(const KeyRecord& key, const SourceTable& table) const {
+    return !key.in_force()->plan.empty() && store_.bucket_of(key.id).limit != table.policy;
+  }
+
+  void read_own_key(const KeyRecord& own, std::vector<SourceTable>& tables) {
     if (bug_ != Bug::kBackupWithoutTerms || !own.by_hand.terms) {
       reply_.page.keys.push_back(own);
     }
-    used_ += kOwnKeyCost + (own.key.size() + own.by_hand.reason.size()) / kBytesPerCost;
+    const bool has_plan = !own.in_force()->plan.empty();
+    used_ += (has_plan ? kTermsCost : kOwnKeyCost) +
+             (own.key.size() + own.by_hand.reason.size()) / kBytesPerCost;
+    if (has_plan) {
+      // Also at the default level: restoring its plan may give it a record with less.
+      const auto table =
+          std::ranges::find(tables, store_.bucket_of(own.id).limit, &SourceTable::policy);
+      if (table != tables.end()) {
+        table->saved.buckets.keys.push_back(
+            {.key = own.id.key, .spent = spent_of(*table, own.id.key)});
+      }
+      return;
+    }
     if (auto table = table_of(own.id.limit, KeyLimits::name_of(own.id), true)) {
       table->saved.buckets.keys.push_back(
           {.key = own.id.key, .spent = spent_of(*table, own.id.key)});

@@ -103,7 +103,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
     decided = grouped == nullptr ? decide_here(take, nullptr, now, *reply)
                                  : decide_grouped(*grouped, take, now, *reply);
   } else if (decided) {
-    decided = decide_by(*own, base::HashedName(own->spec.name), take, now, *reply);
+    decided = (store_.buckets().mixed().empty() || !must_move(own, take.key, now)) &&
+              decide_by(*own, base::HashedName(own->spec.name), take, now, *reply);
   }
   if (!decided) {
     reply.reset();

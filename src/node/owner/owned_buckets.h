@@ -148,6 +148,12 @@ class OwnedBuckets {
   void check_invariants() const;
 
  private:
+  struct ChangedKey {
+    std::string limit;
+    std::string text;
+    std::string former;  // the name of its policy before the change
+  };
+
   void inherit(const Handover& handover, Instant now);
   [[nodiscard]] Names changed_by(const Configure& entry) const;
   // Before a slow key is touched: keeps level + refundable <= size.
@@ -159,7 +165,9 @@ class OwnedBuckets {
   // Keys with terms of their own, or that get them.
   void say_key(const LedgerId& id, std::string_view text, Configure& entry, Instant now);
   void say_bucket(const LedgerId& bucket, Configure& entry, Instant now);
-  void follow_key(const LedgerId& id, std::string_view text, Instant now);
+  void follow_key(const LedgerId& id, const ChangedKey& changed, Instant now);
+  // Whether the keys of this shared table spend nothing, and keep their buckets in other tables.
+  [[nodiscard]] bool takes_no_keys(std::string_view table) const;
   // The limits with groups whose buckets the entry changes.
   [[nodiscard]] Names regrouped_by(const Configure& entry) const;
   // `policy` is the key's own or its group's, and `name` is that policy's.
@@ -187,10 +195,6 @@ class OwnedBuckets {
   GroupedLimits grouped_;
   std::optional<Names> changed_;  // limits whose buckets the change under way changes
   // Keys whose buckets it moves or changes.
-  struct ChangedKey {
-    std::string limit;
-    std::string text;
-  };
   std::unordered_map<KeyHash, ChangedKey, base::KeyHashed> changed_keys_;
   Names guarded_;    // limits in it that have or get groups: they lend nothing
   Names regrouped_;  // limits with groups whose tables it lists, from begin_change() until follow()

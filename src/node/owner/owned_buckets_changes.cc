@@ -47,12 +47,14 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   ahead_.windows().begin_change();
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
-    changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key});
+    changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key,
+                                                    store_.bucket_of(change.id, change.key).limit});
   }
   for (const std::string& name : *changed_) {
     // Keys with terms of their own follow their limit when it ends or changes its kind.
     for (const KeyHash& key : store_.key_limits().of(name)) {
-      changed_keys_.emplace(key, ChangedKey{name, {}});
+      changed_keys_.emplace(key,
+                            ChangedKey{name, {}, KeyLimits::name_of({.limit = name, .key = key})});
     }
   }
   guarded_.clear();
@@ -83,12 +85,17 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   }
 }
 
+bool OwnedBuckets::takes_no_keys(std::string_view table) const {
+  const ConfigRecord* const policy = store_.limit(table);
+  return policy != nullptr && !spends_tokens(policy->spec) && !KeyLimits::is_one(table) &&
+         store_.has_groups(KeyLimits::limit_of(table));
+}
+
 void OwnedBuckets::say_key(const LedgerId& id, std::string_view text, Configure& entry,
                            Instant now) {
   const LedgerId bucket = store_.bucket_of(id, text);
   say_bucket(bucket, entry, now);
-  const ConfigRecord* policy = store_.limit(bucket.limit);
-  if (KeyGroups::is_one(bucket.limit) && !spends_tokens(policy->spec)) {
+  if (takes_no_keys(bucket.limit)) {
     // The key last spent from some other table, perhaps after the log heard of that one.
     for (std::string& table : store_.buckets().tables_of(id.limit)) {
       if (table != bucket.limit) {
@@ -111,18 +118,23 @@ void OwnedBuckets::say_bucket(const LedgerId& bucket, Configure& entry, Instant 
 void OwnedBuckets::follow_keys(Instant now) {
   for (const auto& [key, changed] : changed_keys_) {
     const LedgerId id{.limit = changed.limit, .key = key};
-    follow_key(id, changed.text, now);
+    follow_key(id, changed, now);
     moved_keys_.insert(KeyLimits::name_of(id));
   }
 }
 
 // Its bucket is where the log has it now, and has spent what the log says.
-void OwnedBuckets::follow_key(const LedgerId& id, std::string_view text, Instant now) {
+void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Instant now) {
+  const std::string& text = changed.text;
   const LedgerId next = store_.bucket_of(id, text);
-  const LedgerId own{.limit = KeyLimits::name_of(id), .key = id.key};
-  const ConfigRecord* const group = store_.key_groups().find(id.limit, text);
-  const LedgerId shared{.limit = group != nullptr ? group->spec.name : id.limit, .key = id.key};
-  reservations_.move(next == own ? shared : own, next);
+  if (!KeyLimits::is_one(changed.former) && takes_no_keys(next.limit)) {
+    return;  // its bucket stays where it is
+  }
+  if (changed.former != next.limit) {
+    // Reservations from an earlier stay in the new table must not refund what the key brings.
+    reservations_.cut(next.limit, next.key, Tokens{});
+    reservations_.move({.limit = changed.former, .key = id.key}, next);
+  }
   if (!text.empty() && store_.has_groups(id.limit)) {
     for (std::string& table : store_.buckets().tables_of(id.limit)) {
       if (const LedgerId other{.limit = std::move(table), .key = id.key}; other != next) {

@@ -55,7 +55,7 @@ GroupTransitions::GroupTransitions(const Parts& shard, std::string limit,
       limit_(std::move(limit)),
       after_(after),
       has_groups_(has_groups(shard.catalog, shard.buckets, limit_) ||
-                  (after != nullptr && !after->match.empty())) {
+                  (after != nullptr && (!after->match.empty() || !after->plans.empty()))) {
   if (!has_groups_) {
     return;
   }
@@ -66,6 +66,8 @@ GroupTransitions::GroupTransitions(const Parts& shard, std::string limit,
   former_.assign(policies.begin(), policies.end());
   std::sort(former_.begin(), former_.end(),
             [](const ConfigRecord& a, const ConfigRecord& b) { return a.spec.name < b.spec.name; });
+  moves_plan_keys_ = shard.catalog.key_limits().loses_or_regains_plan(
+      limit_, after != nullptr ? after->plans : bucket::Plans());
   levels_ = default_levels(shard, limit_, is_strict(before_ ? &*before_ : after));
 }
 
@@ -88,8 +90,8 @@ void GroupTransitions::finish(const ChangeTable& change_table) {
   end_removed(change_table);
   follow_policies(change_table);
   const bucket::Patterns none;
-  const bool regroups = regroups_keys(before != nullptr ? before->match : none,
-                                      after_ != nullptr ? after_->match : none);
+  const bool regroups = moves_plan_keys_ || regroups_keys(before != nullptr ? before->match : none,
+                                                          after_ != nullptr ? after_->match : none);
   if (changes_buckets(before, after_)) {
     carry(shard_, limit_,
           {.in_memory = levels_.in_memory, .logged = regroups ? levels_.logged : Tokens{}});

@@ -65,6 +65,7 @@ class GroupTransitions {
   std::string limit_;
   const bucket::LimitSpec* after_;
   bool has_groups_;
+  bool moves_plan_keys_ = false;  // some key loses its plan, or gets a missing one back
   std::optional<bucket::LimitSpec> before_;
   std::vector<ConfigRecord> former_;  // sorted by name
   DefaultLevels levels_;

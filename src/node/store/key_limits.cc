@@ -18,6 +18,23 @@ bucket::LimitSpec policy_of(const KeyRecord& record, const bucket::LimitSpec& li
   return policy;
 }
 
+std::shared_ptr<const ConfigRecord> policy_of_plan(const std::string& plan,
+                                                   const ConfigRecord& limit) {
+  if (limit.spec.plans.find(plan) == nullptr) {
+    return nullptr;
+  }
+  const bucket::KeyTerms terms{.rate = {}, .burst = {}, .plan = plan};
+  ConfigRecord policy{.spec = bucket::policy_for(terms, limit.spec), .version = limit.version};
+  policy.spec.name = KeyGroups::name_for(limit.spec.name, terms);
+  return std::make_shared<const ConfigRecord>(std::move(policy));
+}
+
+// When an override ends, the declared terms hold again without a check for room.
+bool has_terms(const KeyRecord& record) {
+  return (record.declared && record.declared->plan.empty()) ||
+         (record.by_hand.terms && record.by_hand.terms->plan.empty());
+}
+
 std::uint64_t read_hex(std::string_view digits) {
   std::uint64_t value = 0;
   std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
@@ -40,13 +57,36 @@ const ConfigRecord* KeyLimits::named(std::string_view name) const {
   return found != nullptr && found->spec.name == name ? found : nullptr;
 }
 
-void KeyLimits::put(const KeyRecord& record, const bucket::LimitSpec& limit) {
+std::size_t KeyLimits::use_plan(OfLimit& keys, const std::string& plan, const ConfigRecord& limit) {
+  const auto [used, fresh] = keys.plans.try_emplace(plan, plans_.size());
+  if (fresh) {
+    if (free_plans_.empty()) {
+      plans_.emplace_back();
+    } else {
+      used->second = free_plans_.back();
+      free_plans_.pop_back();
+    }
+    plans_[used->second].policy = policy_of_plan(plan, limit);
+  }
+  ++plans_[used->second].keys;
+  return used->second;
+}
+
+void KeyLimits::put(const KeyRecord& record, const ConfigRecord& limit) {
   erase(record.id.key);
   const KeyHash& key = record.id.key;
-  keys_.insert_or_assign(
-      key, One{.record = record,
-               .config = {.spec = policy_of(record, limit), .version = record.version}});
-  by_limit_[record.id.limit].insert(key);
+  OfLimit& keys = by_limit_[record.id.limit];
+  One& one = keys_[key];
+  one.record = record;
+  keys.all.insert(key);
+  keys.with_terms += has_terms(record) ? 1 : 0;
+  if (const std::string& plan = record.in_force()->plan; plan.empty()) {
+    one.own = std::make_shared<const ConfigRecord>(
+        ConfigRecord{.spec = policy_of(record, limit.spec), .version = record.version});
+    keys.own.insert(key);
+  } else {
+    one.plan = use_plan(keys, plan, limit);
+  }
   if (record.by_hand.terms && record.by_hand.expires_ms > 0) {
     ends_.emplace(record.by_hand.expires_ms, key);
   }
@@ -60,23 +100,59 @@ void KeyLimits::erase(const KeyHash& key) {
   const KeyRecord& record = found->second.record;
   ends_.erase({record.by_hand.expires_ms, key});
   const auto limit = by_limit_.find(record.id.limit);
-  limit->second.erase(key);
-  if (limit->second.empty()) {
+  OfLimit& keys = limit->second;
+  keys.all.erase(key);
+  keys.own.erase(key);
+  keys.with_terms -= has_terms(record) ? 1 : 0;
+  if (const std::size_t plan = found->second.plan; !found->second.own && --plans_[plan].keys == 0) {
+    plans_[plan].policy.reset();
+    free_plans_.push_back(plan);
+    keys.plans.erase(record.in_force()->plan);
+  }
+  if (keys.all.empty()) {
     by_limit_.erase(limit);
   }
   keys_.erase(found);
 }
 
-bool KeyLimits::has_room(std::string_view limit) const {
+bool KeyLimits::has_room(const KeyRecord& record) const {
+  const auto found = by_limit_.find(record.id.limit);
+  if (found == by_limit_.end()) {
+    return true;
+  }
+  const KeyRecord* const known = this->record(record.id.key);
+  const bool gains_terms = has_terms(record) && (known == nullptr || !has_terms(*known));
+  return (known != nullptr || found->second.all.size() < kKeysMax) &&
+         (!gains_terms || found->second.with_terms < bucket::kKeyTermsMax);
+}
+
+void KeyLimits::follow_plans(const ConfigRecord& limit) {
+  if (const auto found = by_limit_.find(limit.spec.name); found != by_limit_.end()) {
+    for (const auto& [name, place] : found->second.plans) {
+      plans_[place].policy = policy_of_plan(name, limit);
+    }
+  }
+}
+
+bool KeyLimits::loses_or_regains_plan(std::string_view limit, const bucket::Plans& plans) const {
   const auto found = by_limit_.find(limit);
-  return found == by_limit_.end() || found->second.size() < bucket::kKeyTermsMax;
+  return found != by_limit_.end() && std::ranges::any_of(found->second.plans, [&](const auto& one) {
+           return (plans_[one.second].policy != nullptr) != (plans.find(one.first) != nullptr);
+         });
+}
+
+std::vector<KeyHash> KeyLimits::all_of(std::string_view limit) const {
+  const auto found = by_limit_.find(limit);
+  return found == by_limit_.end()
+             ? std::vector<KeyHash>()
+             : std::vector<KeyHash>(found->second.all.begin(), found->second.all.end());
 }
 
 std::vector<KeyHash> KeyLimits::of(std::string_view limit) const {
   const auto found = by_limit_.find(limit);
   return found == by_limit_.end()
              ? std::vector<KeyHash>()
-             : std::vector<KeyHash>(found->second.begin(), found->second.end());
+             : std::vector<KeyHash>(found->second.own.begin(), found->second.own.end());
 }
 
 std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms) const {

@@ -1,15 +1,18 @@
-// Keys with terms of their own (protocol 4.9), in the shard of each.
+// Keys with a plan or with terms of their own (protocol 4.9), in the shard of each.
 //
-// To its shard such a key is a limit that has this one key: it has a name, a policy made from its
-// limit's, and a bucket that is kept, changed and handed over as those of other limits are.
+// To its shard a key with terms of its own is a limit that has this one key: it has a name, a
+// policy made from its limit's, and a bucket that is kept, changed and handed over as those of
+// other limits are. A key with a plan has only a record here. Its bucket is in the table of the
+// plan's group (key_groups.h), so a change of the plan touches no key.
 //
-// Threads: single-threaded (owner: token store). Limits: bucket::kKeyTermsMax keys of one limit;
-// who puts more asks has_room() first.
+// Threads: single-threaded (owner: token store). Limits: kKeysMax keys of one limit, and
+// bucket::kKeyTermsMax of them with terms of their own; who puts one asks has_room() first.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -27,10 +30,10 @@ class KeyLimits {
   // Of one limit, with a plan or with terms of their own.
   static constexpr std::size_t kKeysMax = bucket::kPlanKeysMax + bucket::kKeyTermsMax;
 
-  // The policy of this key; null: it has its limit's.
+  // The key's own policy, or its plan's. Null: it has no record, or its plan is missing.
   [[nodiscard]] const ConfigRecord* find(const KeyHash& key) const {
     const One* one = keys_.empty() ? nullptr : look_up(key);
-    return one == nullptr ? nullptr : &one->config;
+    return one == nullptr ? nullptr : (one->own ? one->own : plans_[one->plan].policy).get();
   }
   [[nodiscard]] const KeyRecord* record(const KeyHash& key) const {
     const One* one = look_up(key);
@@ -51,17 +54,25 @@ class KeyLimits {
   }
 
   // Requires: record.in_force(); `limit` is the key's.
-  void put(const KeyRecord& record, const bucket::LimitSpec& limit);
+  void put(const KeyRecord& record, const ConfigRecord& limit);
   void erase(const KeyHash& key);
-  [[nodiscard]] bool has_room(std::string_view limit) const;
+  // Whether the record may be put, in place of the key's present one.
+  [[nodiscard]] bool has_room(const KeyRecord& record) const;
+  // Derives the policies of the limit's plans again.
+  void follow_plans(const ConfigRecord& limit);
+  // Whether some key would lose its plan, or get back a missing one, if the limit had these plans.
+  [[nodiscard]] bool loses_or_regains_plan(std::string_view limit,
+                                           const bucket::Plans& plans) const;
 
-  // The keys of this limit, in the same order on every replica.
+  // The keys of this limit, in the same order on every replica: all of them, or those with a policy
+  // of their own.
+  [[nodiscard]] std::vector<KeyHash> all_of(std::string_view limit) const;
   [[nodiscard]] std::vector<KeyHash> of(std::string_view limit) const;
   // Visits the records from there on, by limit and hash, until `visit(record)` returns false.
   template <class Visit>
   void walk(const LedgerId& from, const Visit& visit) const {
     for (auto limit = by_limit_.lower_bound(from.limit); limit != by_limit_.end(); ++limit) {
-      const std::set<KeyHash>& keys = limit->second;
+      const std::set<KeyHash>& keys = limit->second.all;
       auto key = limit->first == from.limit ? keys.lower_bound(from.key) : keys.begin();
       for (; key != keys.end(); ++key) {
         if (!visit(*record(*key))) {
@@ -70,11 +81,12 @@ class KeyLimits {
       }
     }
   }
+  // Visits the policies of single keys.
   template <class Visit>
   void for_each(const Visit& visit) const {
     for (const auto& [limit, keys] : by_limit_) {
-      for (const KeyHash& key : keys) {
-        visit(look_up(key)->config);
+      for (const KeyHash& key : keys.own) {
+        visit(*look_up(key)->own);
       }
     }
   }
@@ -84,17 +96,33 @@ class KeyLimits {
   [[nodiscard]] std::vector<KeyChange> ended(std::int64_t wall_ms) const;
 
  private:
-  struct One {
-    KeyRecord record;
-    ConfigRecord config;
+  using Policy = std::shared_ptr<const ConfigRecord>;
+  struct PlanUse {
+    Policy policy;  // as its group's; null: the limit lacks the plan
+    std::size_t keys = 0;
   };
+  struct One {
+    Policy own;            // null: it has a plan
+    std::size_t plan = 0;  // in plans_
+    KeyRecord record;
+  };
+  struct OfLimit {
+    std::set<KeyHash> all;
+    std::set<KeyHash> own;
+    std::size_t with_terms = 0;  // in force, or declared beneath an override with a plan
+    std::map<std::string, std::size_t> plans;  // that its keys name, with their places in plans_
+  };
+  // Counts one more key of the plan, and returns its place.
+  std::size_t use_plan(OfLimit& keys, const std::string& plan, const ConfigRecord& limit);
   [[nodiscard]] const One* look_up(const KeyHash& key) const {
     const auto found = keys_.find(key);
     return found == keys_.end() ? nullptr : &found->second;
   }
 
   std::unordered_map<KeyHash, One, base::KeyHashed> keys_;
-  std::map<std::string, std::set<KeyHash>, std::less<>> by_limit_;
+  std::map<std::string, OfLimit, std::less<>> by_limit_;
+  std::vector<PlanUse> plans_;
+  std::vector<std::size_t> free_plans_;  // places in plans_
   std::set<std::pair<std::int64_t, KeyHash>> ends_;
 };
 

@@ -84,7 +84,7 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command,
     }
   }
   for (const std::string& limit : command.keys_of) {
-    for (const KeyHash& key : key_limits_.of(limit)) {
+    for (const KeyHash& key : key_limits_.all_of(limit)) {
       const KeyRecord& known = *key_limits_.record(key);
       if (known.declared && !declared.contains(key)) {
         all.push_back({.act = KeyChange::Act::kDeclare, .id = known.id, .key = known.key});
@@ -97,6 +97,7 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command,
 void LimitCatalog::put(const ConfigRecord& config) {
   limits_.edit().insert_or_assign(config.spec.name, config);
   key_groups_.put(config);
+  key_limits_.follow_plans(config);
   writes_.touch(config);
 }
 
@@ -107,12 +108,12 @@ void LimitCatalog::erase(const std::string& name) {
   limits_.erase(found);
 }
 
-void LimitCatalog::put_key(const KeyRecord& record, const bucket::LimitSpec& limit) {
+void LimitCatalog::put_key(const KeyRecord& record, const ConfigRecord& limit) {
   key_limits_.put(record, limit);
   writes_.touch(record);
 }
 
-void LimitCatalog::refresh_key(const KeyHash& key, const bucket::LimitSpec& limit) {
+void LimitCatalog::refresh_key(const KeyHash& key, const ConfigRecord& limit) {
   key_limits_.put(KeyRecord(*key_limits_.record(key)), limit);
 }
 
@@ -134,7 +135,7 @@ bool LimitCatalog::restore(const KeyRecord& record) {
   if (whole == nullptr || !record.in_force() || key_limits_.record(record.id.key) != nullptr) {
     return false;
   }
-  key_limits_.put(record, whole->spec);
+  key_limits_.put(record, *whole);
   return true;
 }
 

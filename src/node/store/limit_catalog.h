@@ -42,7 +42,8 @@ class LimitCatalog {
   [[nodiscard]] const ConfigRecord* declared(std::string_view name) const;
   // A declared limit, or the policy of a group or of a key with its own terms, by its name.
   [[nodiscard]] const ConfigRecord* limit(std::string_view name) const;
-  // The policy of a key: its own, its pattern's or its limit's. Without `text` no pattern matches.
+  // The policy of a key: its own, its plan's, its pattern's or its limit's. Without `text` no
+  // pattern matches.
   [[nodiscard]] const ConfigRecord* policy_of(std::string_view limit, const KeyHash& key,
                                               std::string_view text = {}) const {
     if (const ConfigRecord* own = key_limits_.find(key)) {
@@ -79,10 +80,10 @@ class LimitCatalog {
   // Requires: the limit is declared.
   void erase(const std::string& name);
   // Requires: record.in_force(); `limit` is the key's.
-  void put_key(const KeyRecord& record, const bucket::LimitSpec& limit);
+  void put_key(const KeyRecord& record, const ConfigRecord& limit);
   // Derives the key's policy again, after its limit changed. Requires: it has terms of its own.
-  void refresh_key(const KeyHash& key, const bucket::LimitSpec& limit);
-  // Requires: the key has terms of its own.
+  void refresh_key(const KeyHash& key, const ConfigRecord& limit);
+  // Requires: the key has a record.
   void erase_key(const KeyHash& key);
 
   // ---- records ----

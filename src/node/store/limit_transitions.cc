@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/coverage.h"
+#include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
 
 namespace brigade::node {
@@ -245,26 +246,33 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   if (terms && !bucket::validate(*terms)) {
     return "the key's terms make no sense";
   }
-  const KeyRecord* known = catalog_.key_limits().record(change.id.key);
-  if (known == nullptr && !catalog_.key_limits().has_room(limit)) {
-    return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
-           " keys: no more have a place";
+  // A backup may hold an override whose plan is missing.
+  if (terms && change.act == KeyChange::Act::kOverride && !meta_.restore.unfinished() &&
+      bucket::resolve(*terms, whole->spec) == nullptr) {
+    return limit + " has no plan named " + terms->plan;
   }
+  const KeyRecord* known = catalog_.key_limits().record(change.id.key);
   KeyRecord next = known != nullptr ? *known : KeyRecord{.id = change.id, .key = change.key};
   if (change.act == KeyChange::Act::kDeclare) {
     next.declared = terms;
   } else {
     next.by_hand = terms ? change.rule : OverrideRule{};
   }
+  if (!catalog_.key_limits().has_room(next)) {
+    return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
+           " keys, or plans for " + std::to_string(bucket::kPlanKeysMax) + ": no more have a place";
+  }
   const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (next.in_force()) {
     next.version = Version(index);
-    catalog_.put_key(next, whole->spec);
+    catalog_.put_key(next, *whole);
   } else if (known != nullptr) {
     catalog_.erase_key(change.id.key);
   }
   const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key, next.key)->spec;
-  if (before.name != after.name) {
+  if (!KeyLimits::is_one(before.name) && !KeyLimits::is_one(after.name)) {
+    change_group(change.id.key, before, after);
+  } else if (before.name != after.name) {
     move_bucket(change.id.key, before, after);
   } else if (!keeps_buckets(before, after)) {
     change_buckets(&before, &after);
@@ -301,7 +309,22 @@ std::int64_t LimitTransitions::window_of(const std::string& limit, const KeyHash
   return known == nullptr ? 0 : known->window;
 }
 
-// A key gets terms of its own, or has its limit's again: what was spent goes along.
+// `complete`: the key comes from a table of its own, so no other record of it counts.
+void LimitTransitions::arrive(const LedgerId& bucket, bucket::Spent spent, bool complete) {
+  const LoggedBuckets::Limit* const table = buckets_.find(bucket.limit, bucket.key);
+  if (table != nullptr && !complete && !KeyLimits::is_one(bucket.limit)) {
+    const bucket::Spent there = table->keys.spent(bucket.key, base::TimePoint(meta_.stamp));
+    if (table->keys.contains(bucket.key)) {
+      spent = {.spent = std::max(spent.spent, there.spent),
+               .owed = std::max(spent.owed, there.owed)};
+    } else if (spent == there) {
+      return;  // most keys that get a plan have spent nothing, and need no record
+    }
+  }
+  buckets_.set(bucket, spent, meta_.stamp);
+}
+
+// A key gets another policy: what was spent goes along.
 void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& from,
                                    const bucket::LimitSpec& to) {
   const LedgerId next{.limit = to.name, .key = key};
@@ -331,7 +354,7 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
   if (bug_ == Bug::kKeyFromFull) {
     spent = {};
   }
-  buckets_.set(next, spent, meta_.stamp);
+  arrive(next, spent, KeyLimits::is_one(from.name));
   if (KeyLimits::is_one(from.name)) {
     buckets_.drop(from.name, true);
   }
@@ -343,6 +366,29 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
     if (!KeyLimits::is_one(to.name) && !spends_tokens(to)) {
       buckets_.mark_mixed(to.name, meta_.stamp);  // regroups_keys() overlooks such a pattern
     }
+  }
+}
+
+// A key goes from one table that it shares with others to another, or stays in it. The tables of a
+// blocked or exempt plan take no keys: each would drain there at a rate that was never its own.
+void LimitTransitions::change_group(const KeyHash& key, const bucket::LimitSpec& from,
+                                    const bucket::LimitSpec& to) {
+  if (!spends_tokens(to)) {
+    if (from.name != to.name) {
+      COVERED("a key that spends nothing under its plan leaves its record behind");
+      const LoggedBuckets::Limit* const table = buckets_.find(from.name, key);
+      const base::TimePoint now(meta_.stamp);
+      if (table != nullptr && !table->keys.contains(key) &&
+          table->keys.fresh(now) != bucket::Spent{}) {
+        buckets_.set({.limit = from.name, .key = key}, table->keys.fresh(now), meta_.stamp);
+      }
+      buckets_.mark_mixed(from.name, meta_.stamp);
+    }
+  } else if (from.name != to.name) {
+    strict_.end_refunds({.limit = to.name, .key = key});
+    move_bucket(key, from, to);
+  } else {
+    leave_other_tables({.limit = to.name, .key = key}, &to);
   }
 }
 
@@ -367,7 +413,7 @@ void LimitTransitions::leave_other_tables(const LedgerId& bucket, const bucket::
 void LimitTransitions::follow_limit(const ConfigRecord& limit) {
   for (const KeyHash& key : catalog_.key_limits().of(limit.spec.name)) {
     const ConfigRecord before = *catalog_.key_limits().find(key);
-    catalog_.refresh_key(key, limit.spec);
+    catalog_.refresh_key(key, limit);
     const bucket::LimitSpec& after = catalog_.key_limits().find(key)->spec;
     if (!keeps_buckets(before.spec, after)) {
       COVERED("a key with terms of its own follows its limit to another kind");
@@ -381,6 +427,10 @@ void LimitTransitions::end_keys(const std::string& limit) {
     const bucket::LimitSpec own = catalog_.key_limits().find(key)->spec;
     catalog_.erase_key(key);
     move_bucket(key, own, catalog_.limit(limit)->spec);
+  }
+  // The buckets of keys with a plan stay in its table, which GroupTransitions marks as mixed.
+  for (const KeyHash& key : catalog_.key_limits().all_of(limit)) {
+    catalog_.erase_key(key);
   }
 }
 

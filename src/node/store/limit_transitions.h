@@ -57,6 +57,8 @@ class LimitTransitions {
   std::string change_key(std::uint64_t index, const KeyChange& change);
   std::string reset_bucket(const KeyChange& change);
   void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
+  void change_group(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
+  void arrive(const LedgerId& bucket, bucket::Spent spent, bool complete);
   // Erases the key's records in the other tables of a limit with groups. If `heir` is not null, it
   // is the bucket's policy, and the bucket takes over what they have spent.
   void leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir);
