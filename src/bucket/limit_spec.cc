@@ -222,10 +222,10 @@ Status meaningful(const LimitSpec& spec) {
   if (!spec.per_key && spec.max_keys != LimitSpec().max_keys) {
     return Error{"max_keys: expected only with `per: key`: this limit has one bucket for all"};
   }
-  if (!spec.keep_keys && !(spec.per_key && spec.has_windows())) {
+  if (!spec.keep_keys && !(spec.per_key && (spec.has_windows() || spec.ban.enabled()))) {
     return Error{
-        "keep_keys: expected only with `window` and `per: key`: no other limit stores "
-        "the keys that use it"};
+        "keep_keys: expected only with `per: key`, and `window` or `ban`: no other limit "
+        "stores the keys that use it"};
   }
   if (auto status = meaningful_keys(spec); !status) {
     return status;

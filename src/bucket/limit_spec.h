@@ -109,7 +109,7 @@ struct LimitSpec {
   BanSpec ban = {};
   Plans plans = {};
   Patterns match = {};
-  bool keep_keys = true;  // with windows: the text of each key is stored beside its use
+  bool keep_keys = true;  // the text of a key is stored beside its use and its ban
   bool exempt = false;    // only in a key's policy (key_policy.h): never declared or sent
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
