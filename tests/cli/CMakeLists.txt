@@ -12,6 +12,7 @@ brigade_test(cli WITH_PROGRAMS
     table_test.cc
     top_test.cc
     usage_errors_test.cc
+    usage_listing_test.cc
     users_edit_test.cc
     forecast/backtest_test.cc
     replay/analysis_test.cc

@@ -9,6 +9,7 @@ brigade_test(node
     admin/own_terms_test.cc
     admin/plans_test.cc
     admin/status_test.cc
+    admin/usage_test.cc
     allocator/fairness_meter_test.cc
     allocator/lender_index_test.cc
     allocator/load_forecasts_test.cc
@@ -62,6 +63,7 @@ brigade_test(node
     store/token_store_commands_test.cc
     store/token_store_reserve_test.cc
     store/token_store_test.cc
+    store/usage_tables_test.cc
     types/batches_test.cc
     types/key_space_test.cc
     types/ledger_test.cc

@@ -1,0 +1,80 @@
+#include "cli/usage_listing.h"
+
+#include <algorithm>
+#include <string>
+
+#include <doctest/doctest.h>
+
+namespace brigade::cli::usage_listing_test {
+namespace {
+
+using Format = UsageListing::Format;
+
+json page_of(json keys, const char* note = nullptr) {
+  return {{"limit", "calls"},
+          {"source", "windows"},
+          {"window", {{"begins_ms", 0}, {"ends_ms", 86'400'000}}},
+          {"exact", note == nullptr},
+          {"notes", note == nullptr ? json::array() : json::array({note})},
+          {"keys", std::move(keys)}};
+}
+
+json key_of(const json& key, int used) {
+  return {{"key", key},  {"hash", "00ff"},      {"used", used},          {"error", 0},
+          {"quota", 10}, {"previous", nullptr}, {"remaining", 10 - used}};
+}
+
+}  // namespace
+
+TEST_CASE("a key in CSV stays text in a spreadsheet") {
+  CHECK(csv_key("acme") == R"("acme")");
+  CHECK(csv_key("=1+1") == R"("'=1+1")");
+  CHECK(csv_key("+49") == R"("'+49")");
+  CHECK(csv_key("-1") == R"("'-1")");
+  CHECK(csv_key("@a") == R"("'@a")");
+  CHECK(csv_key("  =a") == R"("'  =a")");
+  CHECK(csv_key("'a") == R"("''a")");
+  CHECK(csv_key("\t=a") == R"("\t=a")");
+  CHECK(csv_key("\r=a").starts_with("\"\\"));
+  CHECK(csv_key("a\",=b\n") == R"("a"",=b\n")");
+  CHECK(csv_key("\xff") == R"("\xff")");
+}
+
+TEST_CASE("a table of use is sorted over its pages, and says how exact it is") {
+  UsageListing listing(Format::kTable);
+  json soon = key_of("ann\x1b", 6);
+  soon["runs_out_ms"] = 3'600'000;
+  CHECK(listing.add(page_of({key_of(nullptr, 1), soon})).empty());
+  CHECK(listing.add(page_of({key_of("bob", 10)})).empty());
+  CHECK(listing.finish().out ==
+        "calls, window from 1970-01-01 00:00 to 1970-01-02 00:00 UTC\n"
+        "KEY          USED  PREVIOUS  QUOTA  LEFT  RUNS OUT\n"
+        "bob            10         -     10     0  used up\n"
+        "ann\\u001b       6         -     10     4  1970-01-01 01:00\n"
+        "(hash 00ff)     1         -     10     9  -\n"
+        "These figures are exact.\n");
+}
+
+TEST_CASE("a long listing is printed in parts, as one document with the notes of all pages") {
+  const json many(UsageListing::kSortedMax, key_of("a", 1));
+  for (const Format format : {Format::kJson, Format::kCsv}) {
+    UsageListing listing(format);
+    std::string out = listing.add(page_of(many));
+    out += listing.add(page_of({key_of("b", 2)}, "A note."));
+    CHECK(listing.has_printed());
+    out += listing.add(page_of(json::array(), "A note."));
+    const Outcome rest = listing.finish();
+    out += rest.out;
+    if (format == Format::kCsv) {
+      CHECK(std::ranges::count(out, '\n') == UsageListing::kSortedMax + 2);
+      CHECK(out.ends_with("\"b\",00ff,2,0,,,10,8,,1970-01-01T00:00:00Z,1970-01-02T00:00:00Z\n"));
+      CHECK(rest.err == "A note.\n");
+    } else {
+      const json all = json::parse(out);
+      CHECK(all["keys"].size() == UsageListing::kSortedMax + 1);
+      CHECK((all["exact"] == false && all["notes"] == json::array({"A note."})));
+    }
+  }
+}
+
+}  // namespace brigade::cli::usage_listing_test
