@@ -623,6 +623,30 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/usage/{limit}:
+    parameters:
+      - {$ref: "#/components/parameters/limit"}
+    get:
+      operationId: listUsage
+      tags: [state]
+      summary: List what each key has used of a quota, or a limit's largest users
+      x-permission: read
+      parameters:
+        - {name: top, in: query, description: Only the keys with the most use., schema: {type: integer, minimum: 1, maximum: 10000}}
+        - {name: cursor, in: query, description: "`next` of the previous page.", schema: {type: string}}
+      responses:
+        "200":
+          description: One page.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Usage"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/explain/{limit}:
     parameters:
       - {$ref: "#/components/parameters/limit"}
@@ -1301,7 +1325,7 @@ components:
         shadow: {type: boolean, default: false}
         overdraft: {type: string, enum: [free, charge], default: free}
         max_keys: {type: integer, minimum: 1, default: 1000000}
-        keep_keys: {type: boolean, default: true, description: "With `window` and `per: key`. Shown only if false."}
+        keep_keys: {type: boolean, default: true, description: "With `per: key`, and `window` or `ban`. Shown only if false."}
         plans:
           description: Named terms that keys and patterns can have.
           type: object
@@ -1756,6 +1780,46 @@ components:
               began_ms: {type: integer, format: int64}
               ends_ms: {type: integer, format: int64}
         next: {type: string, nullable: true, description: Null on the last page.}
+    Usage:
+      type: object
+      required: [limit, source, per_key, window, previous_window, exact, notes, keys, next]
+      properties:
+        limit: {type: string}
+        source: {type: string, enum: [windows, sketch]}
+        per_key: {type: boolean}
+        window:
+          type: object
+          required: [begins_ms, ends_ms]
+          properties:
+            begins_ms: {type: integer, format: int64}
+            ends_ms: {type: integer, format: int64}
+        previous_window:
+          type: object
+          nullable: true
+          required: [begins_ms, ends_ms]
+          properties:
+            begins_ms: {type: integer, format: int64}
+            ends_ms: {type: integer, format: int64}
+        exact: {type: boolean}
+        notes: {type: array, items: {type: string}, description: Why the figures are not exact.}
+        next: {type: string, nullable: true, description: The cursor of the next page.}
+        keys:
+          type: array
+          items:
+            type: object
+            required: [key, hash, used, error, previous, previous_error, quota, remaining, runs_out_ms]
+            properties:
+              key: {type: string, nullable: true, description: Null if its text is not stored.}
+              hash: {type: string, nullable: true}
+              used: {type: number}
+              error: {type: number, description: The true use is within this much of `used`.}
+              previous: {type: number, nullable: true}
+              previous_error: {type: number, nullable: true}
+              quota: {type: number, nullable: true}
+              remaining: {type: number, nullable: true}
+              runs_out_ms: {type: integer, format: int64, nullable: true, description: Null if the window ends first.}
+              exempt: {type: boolean}
+              cut: {type: boolean, description: "`key` is only the beginning of the key."}
     RefusedKeys:
       type: object
       required: [limit, keys]
