@@ -202,8 +202,7 @@ void old_replicas(Corpus corpus) {
 void texts(const std::string& root) {
   Corpus resp(root, "resp");
   for (const char* command :
-       {"PING\r\n", "*1\r\n$4\r\nPING\r\n", "HELLO 3\r\nINFO\r\n",
-        "CL.THROTTLE a 1 1 9 3 BAN 1 9 9\r\n",
+       {"CL.THROTTLE a 1 1 9 3 BAN 1 9 9\r\n", "*1\r\n$4\r\nPING\r\n", "HELLO 3\r\nINFO\r\n",
         "*5\r\n$11\r\nCL.THROTTLE\r\n$1\r\na\r\n$2\r\n15\r\n$2\r\n30\r\n$2\r\n60\r\n",
         "BRIGADE.ACQUIRE api KEY k COST 2.5 WAIT 10 PRIORITY c RESERVE ID i REASON\r\n",
         "BRIGADE.SETTLE 1-2-3 4 OUTCOME ok\r\nBRIGADE.PEEK api\r\nQUIT\r\n"}) {

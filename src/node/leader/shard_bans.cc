@@ -6,7 +6,8 @@
 namespace brigade::node {
 
 // A refusal that counts is left to a turn, which can propose the ban that it may begin.
-std::optional<DecisionReply> ShardLeader::decide_beside_bans(const KeyRequest& take, Instant now) {
+[[gnu::noinline]] std::optional<DecisionReply> ShardLeader::decide_beside_bans(
+    const KeyRequest& take, Instant now) {
   const ConfigRecord* policy = context_.store.policy_of(take.limit, take.key, take.text);
   const bool subject = !take.charge && (policy == nullptr || BanGate::applies_to(policy->spec));
   const Duration left = subject ? bans_.left_of(take.key, now) : Duration::zero();
