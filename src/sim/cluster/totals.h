@@ -53,9 +53,8 @@ struct Totals {
   std::uint64_t slot_moves = 0;   // how often clients saw another number of adapted slots
   std::uint64_t bans = 0;         // that were committed
   std::uint64_t asked_while_banned = 0;
-  std::uint64_t listings = 0;     // of use by key, that were checked
+  std::uint64_t listings = 0;  // of use by key, that were checked
   std::uint64_t exact_listings = 0;
-  std::uint64_t slot_moves = 0;  // how often clients saw another number of adapted slots
   std::map<std::string, Counted> limits;
 };
 
