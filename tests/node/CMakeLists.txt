@@ -46,6 +46,7 @@ brigade_test(node
     owner/key_lender_test.cc
     owner/limit_changes_test.cc
     owner/owned_buckets_reserve_test.cc
+    owner/patterns_test.cc
     owner/prepaid_buckets_test.cc
     owner/strict_batches_test.cc
     shard/held_requests_test.cc

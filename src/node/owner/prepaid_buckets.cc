@@ -361,7 +361,6 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
   return command;
 }
 
-// A refund may have given the key credit in the table that it leaves.
 void PrepaidBuckets::add_moves(SpendAhead& command, Instant now) {
   for (const auto& [from, planned] : moves_.planned()) {
     command.moves.push_back(planned.move);

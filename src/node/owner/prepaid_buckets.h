@@ -177,6 +177,7 @@ class PrepaidBuckets {
   void add_chunk(const LedgerId& id, const Need& need, SpendAhead& command, Instant now);
   [[nodiscard]] Tokens chunk_for(const LedgerId& id, const Need& need, Tokens unlogged,
                                  Instant now);
+  // Also returns the credit that a refund may have given a key in the table that it leaves.
   void add_moves(SpendAhead& command, Instant now);
   void add_idle_returns(SpendAhead& command, Instant now);
   void add_returns(SpendAhead& command, Instant now);

@@ -145,14 +145,24 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (take.peek) {
     return answer;
   }
+  charge(take, spec, answer, shard);
+  return answer;
+}
+
+// `answer` says whether the take is admitted, and has the level before it.
+void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
+                          StrictAnswer& answer, const Context& shard) {
+  const LedgerId id{.limit = spec.name, .key = take.ledger.key};
+  const Tokens level = answer.remaining;
   StrictRefundsRecord refunds = cut_refundable(id, spec.burst, shard);
   const Tokens cost = std::min(take.cost, level + spec.debt());
-  shard.buckets.use(id, cost, spec.debt(), most_keys, shard.now);
+  shard.buckets.use(id, cost, spec.debt(), static_cast<std::size_t>(spec.max_keys), shard.now);
   shard.buckets.usage().name(id.limit, id.key, take.key_text);
   answer.remaining = level - cost;
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;
-    answer.retry_after = wait_for(spec.needed({}) + take.floor - answer.remaining);
+    answer.retry_after =
+        spec.steady_rate().time_for(spec.needed({}) + take.floor - answer.remaining);
   }
   if (take.reserve) {
     reservations_.add({.id = take.id,
@@ -162,7 +172,7 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
                        .remaining = answer.remaining,
                        .refundable = take.cost,
                        .holder = take.holder});
-    return answer;
+    return;
   }
   if (!is_clients(take.id) && take.cost > Tokens{} && !take.charge) {
     refunds.newer.amount += take.cost;
@@ -171,7 +181,6 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   const StrictIdRecord taken{.id = take.id, .applied = shard.now, .remaining = answer.remaining};
   ids_.add(taken);
   writes_.touch(taken);
-  return answer;
 }
 
 // ---- what may come back ----

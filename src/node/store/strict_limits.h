@@ -84,6 +84,8 @@ class StrictLimits {
  private:
   void forget_old_ids(std::size_t takes, const MetaRecord& meta);
   StrictAnswer decide(const StrictTake& take, const Context& shard);
+  void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
+              const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take);
   StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
   void put_refunds(const StrictRefundsRecord& refunds);

@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/node/alone.h"
+#include "tests/node/patterns.h"
 
 namespace brigade::node::backup_test {
 namespace {
@@ -436,6 +437,57 @@ TEST_CASE("a backup and a restore refuse what they cannot use") {
   site.node().seen({.id = NodeId(2), .name = "n2", .live = true, .version = 7}, site.now());
   CHECK(is_refusal(site.admin(ReadBackup{}), "n2 runs an older program"));
   CHECK(is_refusal(site.step(Step::kBegin, 0, pages.front()), "n2 runs an older program"));
+}
+
+TEST_CASE("keys keep what they have spent in present and in removed groups") {
+  constexpr int kKeys = 2500;  // more than one page
+  const auto limits = [](std::int64_t burst_of_range) {
+    bucket::LimitSpec strict = per("strict", 1000, 300 * kDayMs);
+    strict.mode = bucket::Mode::kStrict;
+    std::vector<bucket::LimitSpec> all{per("quick", 1000, 10'000), per("slow", 1000, 300 * kDayMs),
+                                       quota("month", bucket::Window::kMonth), strict};
+    for (bucket::LimitSpec& spec : all) {
+      const Duration fills = spec.declared.period;
+      spec = matching(
+          spec, {{"10.0.0.0/8", filling(burst_of_range, fills)}, {"trial-", filling(900, fills)}});
+    }
+    return all;
+  };
+  const auto key_of = [](int i) {
+    return i % 3 == 0   ? "10.0." + std::to_string(i / 256) + "." + std::to_string(i % 256)
+           : i % 3 == 1 ? "trial-" + std::to_string(i)
+                        : std::to_string(i);
+  };
+  Site old(1, 0);
+  old.declare(limits(2000));
+  for (int i = 0; i < kKeys; ++i) {
+    old.node().acquire(of_key("month", key_of(i).c_str(), 800), 5'000'000 + static_cast<Ticket>(i),
+                       old.now());
+    old.run(i % 100 == 0 ? 20 : 0);
+  }
+  old.run(100);
+  for (const char* limit : {"quick", "slow", "strict"}) {
+    old.spend(limit, key_of(0), 800);
+    old.spend(limit, key_of(1), 800);
+  }
+  REQUIRE(std::holds_alternative<Done>(old.admin(PutLimits{.limits = limits(3000)})));
+  const Pages pages = old.back_up();
+
+  Site next(2, 7, old.wall_ms());
+  next.restore(pages);
+  CHECK(next.left("quick", key_of(0)) < 2700);
+  CHECK(next.left("quick", key_of(1)) < 400);
+  for (const char* limit : {"slow", "strict"}) {
+    CHECK(next.left(limit, key_of(0)) == 2200);
+    CHECK(next.left(limit, key_of(1)) == 100);
+  }
+  for (int i = 0; i < kKeys; i += 23) {
+    CAPTURE(i);
+    REQUIRE(next.left("month", key_of(i)) == (i % 3 == 0 ? 2200 : i % 3 == 1 ? 100 : 200));
+  }
+  Site later(1, 7, old.wall_ms() + 25 * kDayMs);
+  later.restore(pages);
+  CHECK(later.left("month", key_of(0)) == 3000);
 }
 
 }  // namespace brigade::node::backup_test
