@@ -11,6 +11,8 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "allocations.h"
@@ -41,6 +43,61 @@ bucket::LimitSpec limit(const char* name, bool per_key, std::int64_t rate) {
   spec.per_key = per_key;
   return spec;
 }
+
+// 10,000 scattered ranges of 256 addresses, with four different bursts.
+constexpr std::uint32_t kRanges = 10'000;
+constexpr std::uint32_t kRangeGroups = 4;
+
+std::string address_in(std::uint32_t range, int host) {
+  const std::uint32_t network = range * 2'654'435'761U % (1U << 24U);
+  return std::to_string(network >> 16U) + "." + std::to_string(network >> 8U & 255U) + "." +
+         std::to_string(network & 255U) + "." + std::to_string(host);
+}
+
+bucket::LimitSpec with_ranges(bucket::LimitSpec spec) {
+  std::vector<bucket::KeyTerms> groups;
+  groups.reserve(kRangeGroups);
+  for (std::uint32_t i = 0; i < kRangeGroups; ++i) {
+    groups.push_back({.rate = {.amount = base::Tokens::whole(kKeyRate), .period = base::seconds(1)},
+                      .burst = spec.burst - base::Tokens::whole(i)});
+  }
+  std::vector<bucket::Pattern> patterns;
+  patterns.reserve(kRanges);
+  for (std::uint32_t i = 0; i < kRanges; ++i) {
+    patterns.push_back(
+        {.range = *bucket::parse_range(address_in(i, 0) + "/24"), .group = i % kRangeGroups});
+  }
+  spec.match = bucket::Patterns(std::move(patterns), groups);
+  return spec;
+}
+
+// Requests of clients in 1,024 of those ranges.
+class Visitors {
+ public:
+  static constexpr std::uint32_t kCount = 1024;
+
+  Visitors() {
+    for (std::uint32_t i = 0; i < kCount; ++i) {
+      addresses_.push_back(address_in(i * 7919 % kRanges, static_cast<int>(1 + i % 250)));
+    }
+  }
+  [[nodiscard]] node::AcquireRequest request(std::string_view limit, node::Ticket number) const {
+    return {.limit = limit, .key = addresses_[number % kCount]};
+  }
+  // Half empties their buckets, so that none is forgotten before its next decision.
+  void keep(node::Node& node, base::Instant now) const {
+    for (node::Ticket i = 0; i < kCount; ++i) {
+      for (const char* limit : {"addresses", "ranges"}) {
+        node::AcquireRequest half = request(limit, i);
+        half.cost = base::Tokens::whole(500'000'000);
+        (void)node.acquire(half, 1, now);
+      }
+    }
+  }
+
+ private:
+  std::vector<std::string> addresses_;
+};
 
 [[noreturn]] void fail(const char* what) {
   std::fprintf(stderr, "bench decision: %s\n", what);
@@ -91,6 +148,15 @@ void answer_commands(api::RedisSession& session, const std::string& commands, in
     }
     session.output().clear();
   }
+}
+
+std::function<void(int)> visits(node::Node& node, host::Clock& clock, const Visitors& visitors,
+                                std::string_view limit) {
+  return [&node, &clock, &visitors, limit](int n) {
+    decide(clock, n, [&](auto ticket, auto now) {
+      return node.acquire(visitors.request(limit, ticket), ticket, now);
+    });
+  };
 }
 
 struct Contender {
@@ -160,7 +226,9 @@ int run(int argc, char** argv) {
   host::Clock clock;
   bench::SoloNode solo(clock);
   if (!solo.serve({limit("api", false, 1'000'000'000), limit("users", true, kKeyRate),
-                   limit("teams", true, kKeyRate), limit("quota", true, kSlowRate)})) {
+                   limit("teams", true, kKeyRate), limit("quota", true, kSlowRate),
+                   limit("addresses", true, kKeyRate),
+                   with_ranges(limit("ranges", true, kKeyRate))})) {
     fail("the node did not come up");
   }
   node::Node& node = solo.node();
@@ -186,12 +254,15 @@ int run(int argc, char** argv) {
       });
     };
   };
+  const Visitors visitors;
   std::vector<Contender> contenders{
       {"cas", [](int n) { compare_and_swap(n); }},
       {"acquire", acquires(shared, shared)},
       {"keyed", acquires(keyed, keyed)},
       {"in_turn", acquires(keyed, other)},
       {"slow", acquires(slow, slow)},
+      {"addresses", visits(node, clock, visitors, "addresses")},
+      {"ranges", visits(node, clock, visitors, "ranges")},
       {"throttle",
        [&](int n) {
          decide(clock, n,
@@ -209,6 +280,7 @@ int run(int argc, char** argv) {
       (void)node.acquire(half, 1, clock.now());
     }
     (void)node.throttle(half_throttled, 1, clock.now());
+    visitors.keep(node, clock.now());
     solo.turn();
     (void)node.acquire(slow, 1, clock.now());  // a key that was just logged is listed again
   };
