@@ -33,6 +33,7 @@ brigade_room(sim_cluster
     cluster/checkers/lease_tracker.cc
     cluster/checkers/loss_checker.cc
     cluster/checkers/lowering_checker.cc
+    cluster/checkers/pattern_checker.cc
     cluster/checkers/reservation_tracker.cc
     cluster/checkers/slot_checker.cc
     cluster/checkers/spendable_tokens.cc
@@ -41,6 +42,7 @@ brigade_room(sim_cluster
     cluster/checkers/window_checker.cc
     cluster/few_tokens.cc
     cluster/loads.cc
+    cluster/pattern_world.cc
     cluster/plan_loads.cc
     cluster/prediction.cc
     cluster/random_loads.cc

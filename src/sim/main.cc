@@ -41,6 +41,7 @@ struct ClusterOptions {
   bool slots = false;
   bool backup = false;
   bool bans = false;
+  bool patterns = false;
   std::string bug;
   std::int64_t seconds = 30;
 };
@@ -86,6 +87,7 @@ std::string flags_of(const ClusterOptions& options) {
                                   {options.slots, " --slots"},
                                   {options.backup, " --backup"},
                                   {options.bans, " --bans"},
+                                  {options.patterns, " --patterns"},
                                   {options.windows, " --windows"},
                                   {options.quotas, " --quotas"},
                                   {options.prices, " --prices"},
@@ -95,24 +97,29 @@ std::string flags_of(const ClusterOptions& options) {
   return flags + (options.bug.empty() ? "" : " --bug " + options.bug);
 }
 
+SeedRun seed_run_of(const ClusterOptions& options) {
+  return {.faults = !options.calm,
+          .members = options.members,
+          .reserve = options.reserve,
+          .slow = options.slow,
+          .changes = options.changes,
+          .keys = options.keys,
+          .classes = options.classes,
+          .windows = options.windows,
+          .charges = options.charges,
+          .quotas = options.quotas,
+          .prices = options.prices,
+          .stops = options.stops,
+          .allowance = options.allowance,
+          .slots = options.slots,
+          .backup = options.backup,
+          .bans = options.bans,
+          .patterns = options.patterns,
+          .lasts = brigade::base::seconds(options.seconds)};
+}
+
 int run_cluster(const ClusterOptions& options) {
-  SeedRun seed_run{.faults = !options.calm,
-                   .members = options.members,
-                   .reserve = options.reserve,
-                   .slow = options.slow,
-                   .changes = options.changes,
-                   .keys = options.keys,
-                   .classes = options.classes,
-                   .windows = options.windows,
-                   .charges = options.charges,
-                   .quotas = options.quotas,
-                   .prices = options.prices,
-                   .stops = options.stops,
-                   .allowance = options.allowance,
-                   .slots = options.slots,
-                   .backup = options.backup,
-                   .bans = options.bans,
-                   .lasts = brigade::base::seconds(options.seconds)};
+  SeedRun seed_run = seed_run_of(options);
   if (!options.bug.empty()) {
     const auto bug = brigade::sim::bug_named(options.bug);
     if (!bug) {
@@ -252,6 +259,7 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
   command.add_flag("--slots", cluster.slots, "overloaded limits with in_flight");
   command.add_flag("--backup", cluster.backup, "a backup is restored into a second cluster");
   command.add_flag("--bans", cluster.bans, "keys of every kind of limit are banned");
+  command.add_flag("--patterns", cluster.patterns, "patterns and their plans change");
   command.add_flag("--stops", cluster.stops, "processes are told to stop and started again");
   // --slow changes the kind of a limit that --reserve reserves, which ReservationTracker cannot
   // follow.
@@ -262,10 +270,14 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
     command.get_option("--slots")->excludes(workload);
     command.get_option("--backup")->excludes(workload);
     command.get_option("--bans")->excludes(workload);
+    command.get_option("--patterns")->excludes(workload);
   }
   command.get_option("--slots")->excludes("--allowance");
   command.get_option("--backup")->excludes("--allowance")->excludes("--slots");
   command.get_option("--bans")->excludes("--allowance")->excludes("--slots")->excludes("--backup");
+  for (const char* world : {"--allowance", "--slots", "--backup", "--bans"}) {
+    command.get_option("--patterns")->excludes(world);
+  }
   command.add_flag("--keep")->description("has no effect; accepted for older scripts");
   command.add_option("--bug,--plant", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
 }

@@ -1,4 +1,4 @@
-// One of the two clusters of the backup world: a World with clients and an operator of its own.
+// A World with clients and an operator of its own, for the worlds of backups and of patterns.
 // The World is told of no limit, so only its checks of leaders and replicas apply.
 #pragma once
 

@@ -7,6 +7,7 @@
 #include "sim/cluster/allowance_world.h"
 #include "sim/cluster/backup_world.h"
 #include "sim/cluster/ban_world.h"
+#include "sim/cluster/pattern_world.h"
 #include "sim/cluster/plan_loads.h"
 #include "sim/cluster/price_loads.h"
 #include "sim/cluster/recovery.h"
@@ -484,6 +485,9 @@ Verdict try_cluster(const SeedRun& seed_run) {
   }
   if (seed_run.backup) {
     return try_backup(seed_run);
+  }
+  if (seed_run.patterns) {
+    return try_patterns(seed_run);
   }
   if (seed_run.slots) {
     return try_slots(seed_run);

@@ -27,6 +27,7 @@ struct SeedRun {
   bool slots = false;      // limits with `in_flight`; likewise
   bool backup = false;     // a backup is restored into a second cluster; likewise
   bool bans = false;       // keys of every kind of limit are banned; like `allowance`
+  bool patterns = false;   // patterns and their plans change; likewise
   node::Bug bug = node::Bug::kNone;
   Duration lasts = base::seconds(30);
   Duration bms_term = base::seconds(4);  // leadership moves on after this long
