@@ -45,7 +45,7 @@ TEST_CASE("a table of use is sorted over its pages, and says how exact it is") {
   json soon = key_of("ann\x1b", 6);
   soon["runs_out_ms"] = 3'600'000;
   CHECK(listing.add(page_of({key_of(nullptr, 1), soon})).empty());
-  CHECK(listing.add(page_of({key_of("bob", 10)})).empty());
+  CHECK(listing.add(page_of(json::array({key_of("bob", 10)}))).empty());
   CHECK(listing.finish().out ==
         "calls, window from 1970-01-01 00:00 to 1970-01-02 00:00 UTC\n"
         "KEY          USED  PREVIOUS  QUOTA  LEFT  RUNS OUT\n"
@@ -60,7 +60,7 @@ TEST_CASE("a long listing is printed in parts, as one document with the notes of
   for (const Format format : {Format::kJson, Format::kCsv}) {
     UsageListing listing(format);
     std::string out = listing.add(page_of(many));
-    out += listing.add(page_of({key_of("b", 2)}, "A note."));
+    out += listing.add(page_of(json::array({key_of("b", 2)}), "A note."));
     CHECK(listing.has_printed());
     out += listing.add(page_of(json::array(), "A note."));
     const Outcome rest = listing.finish();
