@@ -127,7 +127,7 @@ void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticke
 void SlotServer::send(NodeId to, DecisionReply reply, const SlotPool* pool) {
   if (pool != nullptr) {
     reply.slots.allowed = std::max(1U, pool->allowed());
-    reply.slots.free = pool->free();
+    reply.slots.free = reply.reason == Reason::kBanned ? 0 : pool->free();
     reply.slots.term = term_;
     const LedgerId& ledger = pool->ledger();
     const ConfigRecord* own =
