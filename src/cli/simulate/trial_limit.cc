@@ -109,21 +109,23 @@ Reason TrialLimit::check(const Request& request) {
   if (group.policy.blocked()) {
     return Reason::kBlocked;
   }
-  const bucket::BanSpec& ban = spec_->ban;
-  if (!ban.enabled()) {
-    return check_tokens(group, request);
-  }
+  const Reason reason = check_tokens(group, request);
+  const bool banned = spec_->ban.enabled() && check_ban(request, reason != Reason::kNone);
+  // As at a node, a cost that can never be admitted is told so during a ban, too.
+  return banned && reason != Reason::kTooCostly ? Reason::kBanned : reason;
+}
+
+bool TrialLimit::check_ban(const Request& request, bool is_refused) {
   const base::TimePoint now = time_of(request);
   if (const auto found = ban_ends_.find(request.key);
       found != ban_ends_.end() && now < found->second) {
-    return Reason::kBanned;
+    return true;
   }
-  const Reason reason = check_tokens(group, request);
-  if (reason != Reason::kNone && refusals_.count(bucket_of(request), ban, now)) {
-    ban_ends_[request.key] = now + ban.lasts;
-    return Reason::kBanned;
+  const bool begins = is_refused && refusals_.count(bucket_of(request), spec_->ban, now);
+  if (begins) {
+    ban_ends_[request.key] = now + spec_->ban.lasts;
   }
-  return reason;
+  return begins;
 }
 
 void TrialLimit::spend(const Request& request) {

@@ -45,6 +45,8 @@ class TrialLimit {
   [[nodiscard]] const base::KeyHash& bucket_of(const Request& request) const;
   void begin_windows(const Request& request);
   [[nodiscard]] Reason check_tokens(const Group& group, const Request& request) const;
+  // Counts a refusal outside a ban. Returns whether the key is banned afterwards.
+  bool check_ban(const Request& request, bool is_refused);
 
   const Traffic* traffic_;
   const bucket::LimitSpec* spec_;
