@@ -104,4 +104,25 @@ TEST_CASE("a ban outlasts the crash of its leader, and the time without one coun
   }
 }
 
+TEST_CASE("a bucket that a crash has emptied bans nobody until it can be full again") {
+  Banning banning(1, Duration{0});
+  BanClients::Ask ask{.machine = 3, .limit = {}, .key = "polite", .cost = 10};
+  ask.throttle = {.key = {},
+                  .max_burst = 9,
+                  .count = 1,
+                  .ban = {.after = 1, .within = kLasts, .lasts = kLasts}};
+  const auto why = [&] {
+    const node::Ticket ticket = banning.clients.ask(ask);
+    banning.run(base::milliseconds(200));
+    REQUIRE(banning.clients.decision(ticket));
+    return banning.clients.decision(ticket)->why();
+  };
+  banning.world.crash_leader(kShard);
+  banning.run(base::seconds(5));
+  CHECK(why() == node::Reason::kEmpty);
+  banning.run(base::seconds(11));
+  CHECK(why() == node::Reason::kNone);
+  CHECK(why() == node::Reason::kBanned);
+}
+
 }  // namespace brigade::sim::bans_test

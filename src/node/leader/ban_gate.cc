@@ -6,6 +6,8 @@
 #include <variant>
 
 #include "base/coverage.h"
+#include "bucket/limit_kind.h"
+#include "node/owner/owner_term.h"
 
 namespace brigade::node {
 namespace {
@@ -26,6 +28,11 @@ bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply
 
 BanGate::BanGate(const LeaderContext& context, const Handover* handover, Instant now)
     : context_(context) {
+  if (handover != nullptr) {
+    levels_lost_ = now.slow - handover->unbroken;
+  } else if (!OwnerTerm{.begins = context.core.first_of_term().value()}.is_first()) {
+    levels_lost_ = now.slow;
+  }
   for (const auto& [name, config] : context.store.limits()) {
     if (config.spec.ban.enabled() && context.rules.bug != Bug::kBanForgotten) {
       mark(name);
@@ -94,7 +101,8 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
 void BanGate::review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now) {
   const bool was_banned = request.ban.finding == BanAsk::Finding::kBanned;
   const KeyHash& key = request.ledger.key;
-  if (!was_banned && is_final_refusal(request, reply) && left_of(key, now) == Duration::zero()) {
+  if (!was_banned && is_final_refusal(request, reply) && left_of(key, now) == Duration::zero() &&
+      !may_be_due_to_crash(request, reply, now)) {
     count(request, now);
   }
   // A screened request took nothing, so it is refused even if its ban has just ended.
@@ -116,6 +124,19 @@ void BanGate::overrule(DecisionReply& reply, Duration left) {
   reply.banned_for = left;
   reply.retry_after = std::max(left, refused ? reply.retry_after : Duration::zero());
   reply.remaining = std::min(reply.remaining, Tokens{});
+}
+
+// After a crash, in-memory buckets start empty (protocol 3.8). That is not their keys' fault.
+bool BanGate::may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
+                                  Instant now) const {
+  if (!levels_lost_ || reply.reason == Reason::kNoSlot || reply.retry_after == Duration::max()) {
+    return false;
+  }
+  const ConfigRecord* policy =
+      context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
+  const bucket::LimitSpec* spec = policy != nullptr ? &policy->spec : request.implicit.get();
+  return spec != nullptr && bucket::kind_of(*spec) == bucket::LimitKind::kInMemory &&
+         context_.rules.drift.derate(now.slow - *levels_lost_) < spec->rate.time_for(spec->burst);
 }
 
 void BanGate::count(const DecisionRequest& request, Instant now) {

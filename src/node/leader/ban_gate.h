@@ -87,6 +87,8 @@ class BanGate {
   void screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now);
   void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now);
   [[nodiscard]] bool was_admitted(const KeyHash& strict_id) const;
+  [[nodiscard]] bool may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
+                                         Instant now) const;
   void count(const DecisionRequest& request, Instant now);
   void begin(const DecisionRequest& request, base::Duration lasts, Instant now);
   void forget(const KeyHash& key);
@@ -98,6 +100,7 @@ class BanGate {
   const LeaderContext& context_;
   std::bitset<kLimitBits> limits_;  // by the hash of the name; no bit is cleared within a term
   WallClock clock_;
+  std::optional<base::TimePoint> levels_lost_;  // when a leader last began without a Handover
   bucket::RefusalCounter counter_{kCountedKeys};
   RecentIds counted_;  // tickets, so that a repeated request counts once
   std::map<KeyHash, BanRecord> unlogged_;
