@@ -309,6 +309,11 @@ class Sampler {
     fill_fields(value);
     value = value.answered ? value : node::UsersReport();
   }
+  void fill(node::BanRecord& value) {
+    fill_fields(value);
+    value.began_ms /= 4;
+    value.ends_ms /= 4;
+  }
   void fill(node::BanAsk& value) {
     value = {.wait = make<base::Duration>(),
              .counts = rng_.chance(1, 2),
