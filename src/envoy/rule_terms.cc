@@ -32,6 +32,7 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
                                       : name == "keys"       ? &nodes.keys.keys
                                       : name == "match"      ? &nodes.keys.match
                                       : name == "ban"        ? &nodes.ban
+                                      : name == "keep_keys"  ? &nodes.keep_keys
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -54,6 +55,14 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
     reader.fail(*nodes.ban, "ban: expected a level without a `value`: its values are the keys");
   } else if (nodes.ban != nullptr) {
     reader.within("ban", [&] { api::ban_field(reader, spec.ban)(*nodes.ban); });
+  }
+  if (nodes.keep_keys != nullptr) {
+    reader.within("keep_keys", [&] { reader.flag(spec.keep_keys)(*nodes.keep_keys); });
+    if (!spec.keep_keys && (open_levels.empty() || !(spec.has_windows() || spec.ban.enabled()))) {
+      reader.fail(*nodes.keep_keys,
+                  "keep_keys: expected a level without a `value`, and a calendar quota or `ban`: "
+                  "no other rule stores its keys");
+    }
   }
   return reader.mistakes();
 }

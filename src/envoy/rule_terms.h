@@ -1,5 +1,5 @@
-// `plans`, `keys`, `match`, `ban`, `time_zone` and `starts_on` in the metadata of a rule
-// (docs/envoy.md). They are written as in a limits file.
+// `plans`, `keys`, `match`, `ban`, `keep_keys`, `time_zone` and `starts_on` in the metadata of a
+// rule (docs/envoy.md). They are written as in a limits file.
 #pragma once
 
 #include <span>
@@ -17,8 +17,11 @@ struct RuleNodes {
   api::TermsNodes keys;
   api::WindowStartFields start;
   const api::YamlNode* ban = nullptr;
+  const api::YamlNode* keep_keys = nullptr;
 
-  [[nodiscard]] bool any() const { return keys.any() || start.any() || ban != nullptr; }
+  [[nodiscard]] bool any() const {
+    return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr;
+  }
 };
 
 // Notes the value if `name` is one of these fields. Returns whether it is.

@@ -103,7 +103,8 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
        "a.yaml:3: ban: expected three values above 0, as in {after: 20, within: 1m, for: 15m}"},
       {rule("metadata: {brigade: {brust: 5}}"),
        "a.yaml:3: unknown key 'brust' here; expected one of burst, charge, window, in_flight, "
-       "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on, ban; did you "
+       "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on, ban, "
+       "keep_keys; did you "
        "mean "
        "`burst`?"}};
   for (const auto& [text, expected] : rows) {
