@@ -21,7 +21,8 @@ std::string error_text(double tokens) {
   return std::to_string(estimated_tokens(std::ceil(tokens)).floor());
 }
 
-std::string names_text(const std::vector<std::string>& names) {
+std::string names_text(std::vector<std::string> names) {
+  std::sort(names.begin(), names.end());
   std::string text;
   for (const std::string& name : names) {
     text += (text.empty() ? "" : ", ") + name;

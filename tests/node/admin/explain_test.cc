@@ -161,8 +161,9 @@ TEST_CASE("a spread limit says why the node has its share") {
     alone.acquire(of("api", 10));
     alone.run(20);
   }
-  CHECK(cause() == ShareCause::kProportional);
-  CHECK(explain(alone, "api").last_refusal.reason == Reason::kEmpty);
+  const Explanation overloaded = explain(alone, "api");
+  CHECK(overloaded.shares.at(0).planned.value().cause == ShareCause::kProportional);
+  CHECK(overloaded.last_refusal.reason == Reason::kEmpty);
 
   const auto set = [&](OverrideRule rule) {
     rule.reason = "a test";
