@@ -280,6 +280,7 @@ struct CheckState {
     ids @2;
     buckets @3;
     usage @4;
+    planKeys @5;
   }
 }
 

@@ -22,12 +22,13 @@ template <class Reader>
 void get(Reader from, node::CheckState& command, Checks& checks) {
   node::LedgerId bucket;
   get(from.getBucket(), bucket, checks);
-  command.from = {.part = checks.choice(from.getPart(), node::RecordPosition::Part::kUsage, "part"),
-                  .key = {.high = from.getKeyHigh(), .low = from.getKeyLow()},
-                  .bucket = {.limit = std::move(bucket.limit),
-                             .per_key = from.getPerKey(),
-                             .begun = from.getBegun(),
-                             .key = bucket.key}};
+  command.from = {
+      .part = checks.choice(from.getPart(), node::RecordPosition::Part::kPlanKeys, "part"),
+      .key = {.high = from.getKeyHigh(), .low = from.getKeyLow()},
+      .bucket = {.limit = std::move(bucket.limit),
+                 .per_key = from.getPerKey(),
+                 .begun = from.getBegun(),
+                 .key = bucket.key}};
 }
 template <class Builder>
 void put(EncodeOptions, Builder to, const node::StateChecked& command) {

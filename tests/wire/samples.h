@@ -59,7 +59,7 @@ constexpr auto last(node::KeyChange::Act) {
   return node::KeyChange::Act::kReset;
 }
 constexpr auto last(node::RecordPosition::Part) {
-  return node::RecordPosition::Part::kUsage;
+  return node::RecordPosition::Part::kPlanKeys;
 }
 constexpr auto last(node::UsageTableRecord::Pass) {
   return node::UsageTableRecord::Pass::kTidy;

@@ -155,6 +155,36 @@ std::vector<KeyHash> KeyLimits::of(std::string_view limit) const {
              : std::vector<KeyHash>(found->second.own.begin(), found->second.own.end());
 }
 
+void KeyLimits::visit_own_records(const RecordVisit& visit) const {
+  for (const auto& [limit, keys] : by_limit_) {
+    for (const KeyHash& key : keys.own) {
+      visit(*record(key));
+    }
+  }
+}
+
+bool KeyLimits::visit_plan_records(RecordPosition::Bucket& from, std::size_t& most,
+                                   const RecordVisit& visit) const {
+  if (plans_.size() == free_plans_.size()) {
+    return false;
+  }
+  bool more = false;
+  walk({.limit = from.limit, .key = from.key}, [&](const KeyRecord& one) {
+    if (one.in_force()->plan.empty()) {
+      return true;
+    }
+    more = most == 0;
+    if (more) {
+      from = {.limit = one.id.limit, .key = one.id.key};
+      return false;
+    }
+    visit(one);
+    --most;
+    return true;
+  });
+  return more;
+}
+
 std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms) const {
   std::vector<KeyChange> all;
   for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms; ++it) {

@@ -81,6 +81,12 @@ class KeyLimits {
       }
     }
   }
+  // Visits the records of keys with a policy of their own.
+  void visit_own_records(const RecordVisit& visit) const;
+  // Visits those of keys with a plan from there on, and counts `most` down. False: no others
+  // follow.
+  bool visit_plan_records(RecordPosition::Bucket& from, std::size_t& most,
+                          const RecordVisit& visit) const;
   // Visits the policies of single keys.
   template <class Visit>
   void for_each(const Visit& visit) const {

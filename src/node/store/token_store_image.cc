@@ -26,10 +26,7 @@ void TokenStore::visit_others(const RecordVisit& visit) const {
   visit_all(learned_.all());
   visit_all(bans_.all());
   buckets_.usage().visit_heads(visit);
-  catalog_.key_limits().walk({}, [&](const KeyRecord& record) {
-    visit(record);
-    return true;
-  });
+  catalog_.key_limits().visit_own_records(visit);
 }
 
 bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
@@ -37,6 +34,13 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
   using Part = RecordPosition::Part;
   if (from.part == Part::kOthers) {
     visit_others(visit);
+    from = {.part = Part::kPlanKeys};
+  }
+  // Without such keys no walk stops here, so an older program never sees this position.
+  if (from.part == Part::kPlanKeys) {
+    if (catalog_.key_limits().visit_plan_records(from.bucket, most, visit)) {
+      return true;
+    }
     from = {.part = Part::kReservations};
   }
   if (from.part == Part::kReservations) {

@@ -264,10 +264,10 @@ struct RaiseVersion {
 
 // Where a walk through a store's records goes on: among those of which there may be millions.
 struct RecordPosition {
-  enum class Part : std::uint8_t { kOthers, kReservations, kIds, kBuckets, kUsage };
+  enum class Part : std::uint8_t { kOthers, kReservations, kIds, kBuckets, kUsage, kPlanKeys };
   Part part = Part::kOthers;
   KeyHash key;
-  // Of kBuckets and kUsage: at this limit, and if that is begun at this key.
+  // Of kBuckets, kUsage and kPlanKeys: at this limit, and if that is begun at this key.
   struct Bucket {
     std::string limit;
     bool per_key = false;

@@ -155,7 +155,7 @@ TEST_CASE("a plan in memory is changed, blocked and exempt without a refill") {
   REQUIRE(shop.put(with(terms(2000, quick))) == "");
   CHECK((shop.left("acme") >= 1100 && shop.left("acme") < 1200));
   REQUIRE(shop.put(with(terms(0))) == "");
-  CHECK(shop.acquire(of_key("api", "acme", 1)).reason == Reason::kBlocked);
+  CHECK(shop.acquire(of_key("api", "acme", 1)).why() == Reason::kBlocked);
   REQUIRE(shop.put(with({.exempt = true})) == "");
   CHECK((shop.spend("acme", 5000) && shop.spend("acme", 5000)));
   REQUIRE(shop.put(with(terms(2000, quick))) == "");
@@ -289,6 +289,54 @@ TEST_CASE("keys with a plan take no place of those with terms of their own") {
   CHECK(store.apply(3, change({1, 2}, {.plan = "gold"})).applied == Applied::kDone);
   CHECK(store.apply(4, change({3, 3}, {.plan = "gold"})).applied == Applied::kDone);
   CHECK(store.apply(5, change({1, 1}, terms(5))).applied == Applied::kDone);
+}
+
+TEST_CASE("a walk through the records takes keys with a plan a few at a time") {
+  TokenStore store(ShardId(0), 1);
+  Configure command{.limits = {planned({{"gold", terms(1000)}})}};
+  for (std::uint64_t i = 1; i <= 100; ++i) {
+    command.keys.push_back(
+        {.id = {.limit = "api", .key = {i, i}},
+         .key = std::to_string(i),
+         .rule = {.terms = i == 50 ? terms(5) : bucket::KeyTerms{.plan = "gold"}}});
+  }
+  store.apply(1, command);
+  std::vector<StateRecord> seen;
+  RecordPosition from;
+  for (bool more = true; more;) {
+    const std::size_t before = seen.size();
+    more = store.visit_records(from, 7, [&](const StateRecord& one) { seen.push_back(one); });
+    CHECK(seen.size() - before <= 10);
+  }
+  CHECK(seen == store.records());
+  TokenStore again(ShardId(0), 1);
+  REQUIRE(again.restore(seen));
+  CHECK(again.key_limits().size() == 100);
+  CHECK(again.policy_of("api", {7, 7})->spec.burst == Tokens::whole(1000));
+}
+
+TEST_CASE("a key keeps what it has spent while its plan is blocked or exempt") {
+  const Duration quick = base::seconds(10);
+  for (const char* plan : {"off", "staff"}) {
+    for (const bucket::KeyTerms& gold : {terms(1000), terms(1000, quick)}) {
+      CAPTURE(std::string(plan));
+      const auto with = [&](const bucket::KeyTerms& off) {
+        return planned({{"gold", gold}, {"off", off}, {"staff", {.exempt = true}}},
+                       {on("acme", "gold"), on("globex", "gold")});
+      };
+      Shop shop;
+      shop.declare({with(terms(0))});
+      REQUIRE((shop.spend("acme", 900) && shop.spend("globex", 900)));
+      REQUIRE(shop.set("acme", {.plan = plan}) == "");
+      REQUIRE(shop.set("globex", {.plan = "off"}) == "");
+      CHECK(shop.spend("acme", 1) == (plan == std::string("staff")));
+      REQUIRE(shop.clear("acme") == "");
+      CHECK((shop.left("acme") >= 100 && shop.left("acme") < 200));
+      REQUIRE(shop.put(with(terms(2000))) == "");
+      CHECK_FALSE(shop.spend("globex", 1300));
+      CHECK(shop.spend("globex", 1100));
+    }
+  }
 }
 
 TEST_CASE("all limits together have a bounded number of patterns") {
