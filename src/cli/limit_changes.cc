@@ -41,12 +41,17 @@ std::string field_text(const api::FieldChange& field, bool changed) {
 }
 
 // "changed api: rate 10/s -> 20/s, per - -> key", "created api: rate 10/s, burst 10".
-std::string field_lines(const char* what, const std::vector<LimitChange>& changes, bool changed) {
+std::string field_lines(const char* what, const std::vector<LimitChange>& changes, bool changed,
+                        std::size_t most = SIZE_MAX) {
   std::string lines;
   for (const LimitChange& change : changes) {
     std::vector<std::string> fields;
     fields.reserve(change.fields.size());
     for (const api::FieldChange& field : change.fields) {
+      if (fields.size() == most) {
+        fields.push_back("and " + std::to_string(change.fields.size() - most) + " more");
+        break;
+      }
       fields.push_back(field_text(field, changed));
     }
     lines += std::string(what) + " " + change.name + ": " + joined(fields) + "\n";
@@ -97,7 +102,9 @@ LimitChanges limit_changes(std::span<const LimitSpec> before, std::span<const Li
 }
 
 std::string changes_text(const LimitChanges& changes) {
-  return names_line("created", changes.created) + field_lines("changed", changes.changed, true) +
+  constexpr std::size_t kShownMax = 100;  // a limit may have 100,000 keys; --diff shows all
+  return names_line("created", changes.created) +
+         field_lines("changed", changes.changed, true, kShownMax) +
          names_line("deleted", changes.deleted);
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 // What is smaller takes a few milliseconds at most, and must not queue behind what is large.
 constexpr std::size_t kLargeBody = 4096;
-constexpr std::size_t kLargeStatus = 100;  // limits and their keys
+constexpr std::size_t kLargeStatus = 100;  // limits with their keys and patterns, or overrides
 
 using ParsedCall = std::variant<AdminCall, HttpResponse>;
 
@@ -28,11 +28,15 @@ struct Exchange {
 };
 
 bool is_large(const node::AdminReply& reply) {
+  if (const auto* overrides = std::get_if<std::vector<node::Override>>(&reply)) {
+    return overrides->size() > kLargeStatus;
+  }
   const auto* status = std::get_if<node::StatusView>(&reply);
   std::size_t size = 0;
   for (std::size_t i = 0; status != nullptr && i < status->limits.size() && size <= kLargeStatus;
        ++i) {
-    size += 1 + status->limits[i].spec.keys.size();
+    const bucket::LimitSpec& limit = status->limits[i].spec;
+    size += 1 + limit.keys.size() + limit.plans.list().size() + limit.match.list().size();
   }
   return size > kLargeStatus;
 }

@@ -90,13 +90,21 @@ std::optional<Written> written_addresses(std::string_view key) {
   return written_address(take_item(rest)) ? std::optional(written) : std::nullopt;
 }
 
+// Far cheaper than reading it: a file may have 100,000 keys.
+bool may_be_address(std::string_view key) {
+  const std::string_view head = key.substr(0, key.find_first_of("/-,%"));
+  return head.find_first_not_of("0123456789abcdefABCDEF.:[] \t\r\n") == std::string_view::npos &&
+         head.find_first_of(".:") != std::string_view::npos;
+}
+
 // ---- keys of /v1/check ----
 
 Doubt doubt_of_check(std::string_view key) {
-  if (is_address_key(key)) {
+  const bool is_like_address = may_be_address(key);
+  if (is_like_address && is_address_key(key)) {
     return std::nullopt;
   }
-  if (const auto written = written_addresses(key)) {
+  if (const auto written = is_like_address ? written_addresses(key) : std::nullopt) {
     std::string used;
     if (written->bits < (written->address.is_v4() ? 32U : 64U) ||
         !address_key(written->address.to_string(), used)) {
