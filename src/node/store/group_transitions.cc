@@ -66,8 +66,9 @@ GroupTransitions::GroupTransitions(const Parts& shard, std::string limit,
   former_.assign(policies.begin(), policies.end());
   std::sort(former_.begin(), former_.end(),
             [](const ConfigRecord& a, const ConfigRecord& b) { return a.spec.name < b.spec.name; });
-  moves_plan_keys_ = shard.catalog.key_limits().loses_or_regains_plan(
-      limit_, after != nullptr ? after->plans : bucket::Plans());
+  moves_plan_keys_ = shard.bug != Bug::kLostPlanUnmixed &&
+                     shard.catalog.key_limits().loses_or_regains_plan(
+                         limit_, after != nullptr ? after->plans : bucket::Plans());
   levels_ = default_levels(shard, limit_, is_strict(before_ ? &*before_ : after));
 }
 

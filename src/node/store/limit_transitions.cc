@@ -314,7 +314,7 @@ void LimitTransitions::arrive(const LedgerId& bucket, bucket::Spent spent, bool 
   const LoggedBuckets::Limit* const table = buckets_.find(bucket.limit, bucket.key);
   if (table != nullptr && !complete && !KeyLimits::is_one(bucket.limit)) {
     const bucket::Spent there = table->keys.spent(bucket.key, base::TimePoint(meta_.stamp));
-    if (table->keys.contains(bucket.key)) {
+    if (table->keys.contains(bucket.key) && bug_ != Bug::kPlanRecordReplaced) {
       spent = {.spent = std::max(spent.spent, there.spent),
                .owed = std::max(spent.owed, there.owed)};
     } else if (spent == there) {
@@ -374,7 +374,7 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
 void LimitTransitions::change_group(const KeyHash& key, const bucket::LimitSpec& from,
                                     const bucket::LimitSpec& to) {
   if (!spends_tokens(to)) {
-    if (from.name != to.name) {
+    if (from.name != to.name && bug_ != Bug::kIdlePlanUnmixed) {
       COVERED("a key that spends nothing under its plan leaves its record behind");
       const LoggedBuckets::Limit* const table = buckets_.find(from.name, key);
       const base::TimePoint now(meta_.stamp);

@@ -62,7 +62,10 @@ enum class Bug : std::uint8_t {
   kCopiesForgotten,    // a shard hears of others' limits only from whoever was asked to change them
   kKeyFromFull,        // a key that gets terms of its own starts full
   kPlanFromFull,       // the keys of a plan start full when its terms change
-  kResetTwice,         // a reset that is repeated is another one
+  kPlanRecordReplaced,  // a key that gets a plan loses the record that it had in the plan's table
+  kIdlePlanUnmixed,     // a key under a blocked or exempt plan leaves a record that nobody fetches
+  kLostPlanUnmixed,     // so does a key whose plan ends
+  kResetTwice,          // a reset that is repeated is another one
   kKeySpentWhileChanging,  // and is spent while that is on its way to the log
   kSameRequestId,          // all requests about limits that were not strict yet have the same id
   kDebtUnbounded,          // a cost known afterwards is charged however deep the debt is
