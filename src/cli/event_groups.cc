@@ -14,12 +14,13 @@ constexpr std::size_t kEventsUngrouped = 3;
 // A node stamps the events of one request within this time of each other.
 constexpr double kOneRequestMs = 50;
 
-// Whether the event is a confirmed change of a limit's declaration. Overrides, resets and events of
-// shards are not.
+// Whether the event is a confirmed change of a limit's declaration. Overrides, resets and what
+// Brigade does by itself are not.
 bool changes_declaration(const json& event) {
   const std::string limit = text_at(event, "limit");
   const std::string to = text_at(event, "to");
-  return !limit.empty() && limit.find(' ') == std::string::npos && text_at(event, "key").empty() &&
+  return text_at(event, "who") != "brigade" && !limit.empty() &&
+         limit.find(' ') == std::string::npos && text_at(event, "key").empty() &&
          text_at(event, "member").empty() && !text_at(event, "from").starts_with("pin ") &&
          !to.starts_with("pin ") && !to.starts_with("reset") &&
          to.find("(not confirmed") == std::string::npos;

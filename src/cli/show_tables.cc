@@ -1,6 +1,7 @@
 #include "cli/show_tables.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "cli/adaptation_table.h"
 #include "cli/rate_unit.h"
@@ -32,9 +33,11 @@ std::string effective_rate(const json& limit, const json& effective) {
   if (now.is_object() && !at(limit, "slots").is_object()) {
     return rate_text(number_at(now, "limit"), limit_unit(limit));
   }
+  constexpr double kRounding = 1e-4;  // shares are rounded down
+  const double configured = number_at(at(limit, "configured"), "rate_per_s");
   const bool as_declared =
       at(effective, "rate_per_s").is_number() &&
-      number_at(effective, "rate_per_s") == number_at(at(limit, "configured"), "rate_per_s");
+      std::abs(number_at(effective, "rate_per_s") - configured) <= kRounding * configured;
   const std::string declared = text_at(limit, "rate");
   return !declared.empty() && (as_declared || at(limit, "window").is_string())
              ? declared

@@ -105,10 +105,13 @@ TEST_CASE("the effective rate of a quota reads as declared, and not as 0/s") {
   const auto limits = json::parse(R"({"limits":[
     {"name":"plan","rate":"1000/month","window":"month",
      "configured":{"rate_per_s":0.0,"burst":1000},"effective":{"rate_per_s":0.0,"burst":1000}},
+    {"name":"spread","rate":"60/h",
+     "configured":{"rate_per_s":0.016666666},"effective":{"rate_per_s":0.016666665}},
     {"name":"trial","rate":"1/365d",
      "configured":{"rate_per_s":3.1e-8,"burst":1},"effective":{"rate_per_s":3.1e-8,"burst":1}}]})");
   const std::string text = limits_text(list_at(limits, "limits"));
   CHECK(text.find("1000/month   1000  1000/month") != std::string::npos);
+  CHECK(text.find("60/h      -        60/h") != std::string::npos);
   CHECK(text.find("1/365d      1      1/365d") != std::string::npos);
 }
 
