@@ -51,21 +51,24 @@ by('leave').addEventListener('click', () => {
 
 // ---- the address ----
 
-let followed = {limits: [], key: '', search: ''};  // the address that the page shows
+let shownKey = '';
+let unfolded = [];  // the limits of the address at the last redraw
 
 // Shows what the address says, after a link, the back button or the first answer.
 function follow() {
   const {limits, key, search} = address();
-  const before = followed;
+  const isNewKey = key !== shownKey;
+  shownKey = key;
   by('search').value = search;
-  if (key !== before.key) lookUp();
-  if (key && key !== before.key) by('customer').scrollIntoView({block: 'nearest'});
-  else limitList.reveal(limits.find((name) => !before.limits.includes(name)) ?? '');
+  if (isNewKey) lookUp();
+  if (isNewKey && key) by('customer').scrollIntoView({block: 'nearest'});
+  else limitList.reveal(limits.find((name) => !unfolded.includes(name)) ?? '');
   draw();
 }
 
 function changeKey(key) {
   changeAddress({key}, 'push');
+  shownKey = key;
   lookUp();
   draw();
 }
@@ -103,8 +106,8 @@ function draw() {
   drawEvents([...status.events, ...history.events], isExpanded('all-events'));
   drawMembers(status.cluster.members, isExpanded('all-members'));
   drawShards(status.shards, by('shards').open);
-  followed = address();
-  document.title = [followed.key || followed.limits.join(', '), `Brigade ${status.cluster.name}`].filter(Boolean).join(' · ');
+  unfolded = address().limits;
+  document.title = [shownKey || unfolded.join(', '), `Brigade ${status.cluster.name}`].filter(Boolean).join(' · ');
 }
 
 for (const button of ['all-events', 'all-members']) {

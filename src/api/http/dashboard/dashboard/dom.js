@@ -44,6 +44,11 @@ export function note(...children) {
   return element('p', 'faint', ...children);
 }
 
+/** A message of the node, with the commands in backticks shown as code. @param {string} message */
+export function prose(message) {
+  return message.split(/`(brigade [^`]*)`/).map((part, i) => i % 2 ? element('code', '', part) : part);
+}
+
 /** @param {Child[]} parts @param {string} separator */
 export function separated(parts, separator) {
   return parts.flatMap((part, i) => i ? [separator, part] : [part]);

@@ -15,7 +15,8 @@ const LARGE = 1000;  // keys and patterns: a larger declaration is requested onl
 
 /** The time of the last event that may have changed this limit. @param {Status} status @param {string} name @param {boolean} ofKeys */
 function lastChange(status, name, ofKeys) {
-  const events = status.events.filter(({limit, key}) => (!limit || limit === name || limit === 'all limits') && (ofKeys || !key));
+  const events = status.events.filter(({who, limit, key}) =>
+    who !== 'brigade' && (!limit || limit === name || limit === 'all limits') && (ofKeys || !key));
   return Math.max(0, ...events.map((event) => event.at_ms));
 }
 

@@ -2,7 +2,7 @@
 /** @import {ClusterHistory, MeasuredLimit, Status} from './types.js' */
 import {presentText} from './adaptive.js';
 import {address, changeAddress, fragment} from './address.js';
-import {by, element, link, note, place, update} from './dom.js';
+import {by, element, link, note, place, prose, update} from './dom.js';
 import {count, number, termsText} from './format.js';
 import {LimitDetails} from './limit_details.js';
 import {isIdle, isThrottle} from './rates.js';
@@ -122,7 +122,7 @@ export class LimitList {
         return line.draw(limit, status, isNamed(limit));
       }), ...left > 0 ? [note(`${left} more: the search finds them.`)] : []];
     };
-    update(this.#notes, ...open.flatMap((name) => status.missing?.has(name) ? [element('p', 'alarm', `${name}: ${status.missing.get(name)}`)] : []),
+    update(this.#notes, ...open.flatMap((name) => status.missing?.has(name) ? [element('p', 'alarm', ...prose(`${name}: ${status.missing.get(name)}`))] : []),
         found.length ? '' : emptyNote(search.trim(), known, status.limits_total));
     place(by('limits'), [this.#notes, ...boxes(found, total)]);
     this.#fold.hidden = idleTotal <= 0;
@@ -138,7 +138,10 @@ export class LimitList {
   /** @param {MeasuredLimit[]} limits @param {(limit: MeasuredLimit) => string} idOf */
   #unfoldFirst([first], idOf) {
     this.#mayUnfold &&= !location.hash;
-    if (this.#mayUnfold && first?.now.refused > 0) changeAddress({limits: [idOf(first)]}, 'replace');
+    if (this.#mayUnfold && first?.now.refused > 0) {
+      this.#mayUnfold = false;
+      changeAddress({limits: [idOf(first)]}, 'replace');
+    }
   }
 }
 

@@ -2,7 +2,7 @@
 /** @import {Explanation, Limit, Reply, Status} from './types.js' */
 import {address, fragment} from './address.js';
 import {THROTTLE, get, pathOf} from './api.js';
-import {by, element, link, note, update} from './dom.js';
+import {by, element, link, note, prose, update} from './dom.js';
 import {clock, count, exact, joined, span, termsText} from './format.js';
 import {authorText} from './panels.js';
 
@@ -53,7 +53,7 @@ function refuses(explanation) {
 /** @param {Result} result */
 function card({limit, reply}) {
   const name = link(fragment({limits: [limit], key: address().key}), limit);
-  if (!reply.value) return element('article', 'card', element('h3', '', name), note(reply.problem));
+  if (!reply.value) return element('article', 'card', element('h3', '', name), note(...prose(reply.problem)));
   const {state, summary, shadow, terms, left, ban, decided_by: owner} = reply.value;
   const facts = Object.entries({
     'terms': terms ? termsText(terms, terms.window) : '',
@@ -65,13 +65,13 @@ function card({limit, reply}) {
   }).filter(([, text]) => text);
   return element('article', 'card',
       element('h3', '', name, ' ', limit === THROTTLE && !terms ? '' : element('span', refuses(reply.value) && !shadow ? 'mark alarm' : 'mark', words(state))),
-      element('p', '', summary),
+      element('p', '', ...prose(summary)),
       element('dl', '', ...facts.flatMap(([title, text]) => [element('dt', '', title), element('dd', '', text)])));
 }
 
 /** Limits that refuse the key come first, then those that did, then those with terms for it. @param {Result} result */
 function rank({reply: {value}}) {
-  return refuses(value) ? 0 : value?.last_refusal ? 1 : value?.terms && value.terms.source !== 'limit' ? 2 : value ? 3 : 4;
+  return refuses(value) ? 0 : value?.last_refusal ? 1 : !value?.terms ? 4 : value.terms.source === 'limit' ? 3 : 2;
 }
 
 /** @param {Limit} limit */
@@ -82,10 +82,12 @@ function asked(limit) {
 /** Chooses the unfolded limits with keys, and then the busiest. @param {Status} status */
 function choose(status) {
   const keyed = status.limits.filter((limit) => limit.per).sort((a, b) => asked(b) - asked(a)).map(({name}) => name);
-  const unfolded = address().limits.filter((name) =>
-    keyed.includes(name) || !(name.startsWith(THROTTLE) || status.limits.some((limit) => limit.name === name)));
+  const complete = status.limits.length >= status.limits_total;
+  /** @param {string} name */
+  const isUnlisted = (name) => !complete && !name.startsWith(THROTTLE) && !status.limits.some((limit) => limit.name === name);
+  const unfolded = address().limits.filter((name) => keyed.includes(name) || isUnlisted(name));
   const names = [...new Set([...unfolded, ...keyed])];
-  return {names: names.slice(0, LIMITS_ASKED), all: names.length <= LIMITS_ASKED && status.limits.length >= status.limits_total};
+  return {names: names.slice(0, LIMITS_ASKED), all: complete && names.length <= LIMITS_ASKED};
 }
 
 /** @param {string[]} names @param {string} key @param {number} lookup */
@@ -118,7 +120,8 @@ async function findings(key, lookup) {
     names.length ? `At ${clock(status.as_of_ms, true)}, ${refusing || 'none'} of ${count(names.length, 'limit', 'limits')} with keys ` +
         `${refusing > 1 ? 'refuse' : 'refuses'} this key${unknown ? `, and ${unknown} could not tell` : ''}.` : all && 'No limit has keys.',
     !all && 'Only the busiest limits were asked. To ask another one, unfold it and look the key up again.'], ' ');
-  return {summary, results: results.sort((a, b) => rank(a) - rank(b))};
+  const shown = [...declared, ...results.slice(names.length).filter(({reply}) => reply.value?.last_refusal)];
+  return {summary, results: shown.sort((a, b) => rank(a) - rank(b) || (a.limit < b.limit ? -1 : 1))};
 }
 
 /** Looks up the key of the address, or hides the result if the address has none. */

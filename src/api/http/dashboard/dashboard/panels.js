@@ -2,7 +2,7 @@
 /** @import {Authored, Bans, Declaration, Limit, MeasuredBucket, MeasuredLimit, Override, Refused, Reply, Usage} from './types.js' */
 /** @import {Child} from './dom.js' */
 import {keyCell, keyLink} from './address.js';
-import {element, note, table} from './dom.js';
+import {element, note, prose, table} from './dom.js';
 import {clock, count, exact, joined, number, termsText} from './format.js';
 
 export const ROWS = 10;
@@ -18,7 +18,7 @@ function panel(title, ...children) {
  * @param {string} title @param {Reply<T> | undefined} reply @param {(value: T) => Child[]} content
  */
 function replyPanel(title, reply, content) {
-  const children = !reply ? [] : reply.problem === undefined ? content(reply.value) : [note(`Not available: ${reply.problem}`)];
+  const children = !reply ? [] : reply.problem === undefined ? content(reply.value) : [note(...prose(`Not available: ${reply.problem}`))];
   return children.length ? panel(title, ...children) : '';
 }
 
