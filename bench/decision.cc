@@ -71,32 +71,44 @@ bucket::LimitSpec with_ranges(bucket::LimitSpec spec) {
   return spec;
 }
 
-// Requests of clients in 1,024 of those ranges.
+// Clients in those ranges. An owner remembers the patterns of the few, and not of the many.
 class Visitors {
  public:
-  static constexpr std::uint32_t kCount = 1024;
+  static constexpr std::size_t kFew = 1024;
+  static constexpr std::size_t kMany = 131'072;
+  static constexpr std::size_t kKeptAtOnce = 256;
 
   Visitors() {
-    for (std::uint32_t i = 0; i < kCount; ++i) {
-      addresses_.push_back(address_in(i * 7919 % kRanges, static_cast<int>(1 + i % 250)));
+    for (std::uint32_t i = 0; i < kMany; ++i) {
+      addresses_.push_back(address_in(i * 7919 % kRanges, static_cast<int>(1 + i % 251)));
     }
   }
-  [[nodiscard]] node::AcquireRequest request(std::string_view limit, node::Ticket number) const {
-    return {.limit = limit, .key = addresses_[number % kCount]};
+  // `among` is kFew or kMany.
+  node::AcquireRequest next(std::string_view limit, std::size_t among) {
+    return {.limit = limit, .key = addresses_[asked_++ & (among - 1)]};
   }
-  // Half empties their buckets, so that none is forgotten before its next decision.
-  void keep(node::Node& node, base::Instant now) const {
-    for (node::Ticket i = 0; i < kCount; ++i) {
+  // Half empties the next buckets, so that none is forgotten before its next decision.
+  void keep(node::Node& node, base::Instant now) {
+    for (std::size_t i = 0; i < kKeptAtOnce; ++i, ++kept_) {
       for (const char* limit : {"addresses", "ranges"}) {
-        node::AcquireRequest half = request(limit, i);
-        half.cost = base::Tokens::whole(500'000'000);
-        (void)node.acquire(half, 1, now);
+        (void)node.acquire({.limit = limit,
+                            .key = addresses_[kept_ % kMany],
+                            .cost = base::Tokens::whole(500'000'000)},
+                           1, now);
       }
+    }
+  }
+  void keep_all(bench::SoloNode& solo, host::Clock& clock) {
+    for (std::size_t i = 0; i < kMany / kKeptAtOnce; ++i) {
+      keep(solo.node(), clock.now());
+      solo.turn();
     }
   }
 
  private:
   std::vector<std::string> addresses_;
+  std::size_t asked_ = 0;
+  std::size_t kept_ = 0;
 };
 
 [[noreturn]] void fail(const char* what) {
@@ -150,19 +162,25 @@ void answer_commands(api::RedisSession& session, const std::string& commands, in
   }
 }
 
-std::function<void(int)> visits(node::Node& node, host::Clock& clock, const Visitors& visitors,
-                                std::string_view limit) {
-  return [&node, &clock, &visitors, limit](int n) {
-    decide(clock, n, [&](auto ticket, auto now) {
-      return node.acquire(visitors.request(limit, ticket), ticket, now);
-    });
-  };
-}
-
 struct Contender {
   const char* name;
   std::function<void(int)> run;
 };
+
+void add_visits(std::vector<Contender>& contenders, node::Node& node, host::Clock& clock,
+                Visitors& visitors) {
+  const auto add = [&](const char* name, std::string_view limit, std::size_t among) {
+    contenders.push_back({name, [&node, &clock, &visitors, limit, among](int n) {
+                            decide(clock, n, [&](auto ticket, auto now) {
+                              return node.acquire(visitors.next(limit, among), ticket, now);
+                            });
+                          }});
+  };
+  add("addresses", "addresses", Visitors::kFew);
+  add("ranges", "ranges", Visitors::kFew);
+  add("many_addresses", "addresses", Visitors::kMany);
+  add("many_ranges", "ranges", Visitors::kMany);
+}
 
 void print(const std::map<std::string, std::vector<double>>& rounds, std::uint64_t allocated) {
   std::printf("{");
@@ -254,15 +272,13 @@ int run(int argc, char** argv) {
       });
     };
   };
-  const Visitors visitors;
+  Visitors visitors;
   std::vector<Contender> contenders{
       {"cas", [](int n) { compare_and_swap(n); }},
       {"acquire", acquires(shared, shared)},
       {"keyed", acquires(keyed, keyed)},
       {"in_turn", acquires(keyed, other)},
       {"slow", acquires(slow, slow)},
-      {"addresses", visits(node, clock, visitors, "addresses")},
-      {"ranges", visits(node, clock, visitors, "ranges")},
       {"throttle",
        [&](int n) {
          decide(clock, n,
@@ -270,7 +286,9 @@ int run(int argc, char** argv) {
        }},
       {"command", [&](int n) { answer_commands(session, commands, n); }}};
 
+  add_visits(contenders, node, clock, visitors);
   warm_up(solo, clock, {keyed, other, slow}, throttled);
+  visitors.keep_all(solo, clock);
   answer_commands(session, commands, kPipeline);
 
   // A full key is forgotten at the next sweep, and its next decision makes a bucket again.

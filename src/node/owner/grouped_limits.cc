@@ -19,14 +19,20 @@ std::vector<std::string> GroupedLimits::groups_of(std::string_view limit) const 
 
 void GroupedLimits::follow() {
   limits_.edit().clear();
+  matched_.clear();
   filter_ = 0;
   for (const auto& [name, declared] : store_.key_groups().all()) {
     Limit& limit = add(name);
     limit.match = declared.match;
+    if (!limit.match.empty()) {
+      matched_.resize(kMatchedMax);
+    }
     for (const ConfigRecord& policy : declared.policies) {
+      const base::HashedName hashed(policy.spec.name);
       limit.groups.push_back({.policy = &policy,
+                              .table = in_memory_.find(hashed),
                               .name = policy.spec.name,
-                              .name_hash = base::HashedName(policy.spec.name).hash});
+                              .name_hash = hashed.hash});
     }
   }
   for (const std::string& table : store_.buckets().mixed()) {

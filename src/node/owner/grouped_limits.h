@@ -1,16 +1,18 @@
 // An owner's index of the limits whose keys it must look at before it decides: those with
 // groups, and those with a mixed table (protocol 4.11).
 //
-// Threads: single-threaded (owner: OwnedBuckets). It points into the store's catalog, so call
-// follow() after every Configure.
+// Threads: single-threaded (owner: OwnedBuckets). It points into the store's catalog and to
+// in-memory tables, so call follow() whenever those have followed a Configure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/hashed_name.h"
+#include "node/owner/in_memory_buckets.h"
 #include "node/store/token_store.h"
 
 namespace brigade::node {
@@ -19,6 +21,7 @@ class GroupedLimits {
  public:
   struct Group {
     const ConfigRecord* policy = nullptr;
+    InMemoryBuckets::Table* table = nullptr;  // null: it is of another kind
     std::string name;
     std::uint64_t name_hash = 0;
   };
@@ -26,15 +29,11 @@ class GroupedLimits {
     bucket::Patterns match;
     std::vector<Group> groups;  // as in KeyGroups::OfLimit
     bool mixed = false;         // a key may have left its record in another table
-
-    // Null: no pattern matches.
-    [[nodiscard]] const Group* group_of(std::string_view text) const {
-      const bucket::Pattern* pattern = match.find(text);
-      return pattern == nullptr ? nullptr : &groups[pattern->group];
-    }
   };
 
-  explicit GroupedLimits(const TokenStore& store) : store_(store) { follow(); }
+  // Both must outlive this.
+  GroupedLimits(const TokenStore& store, InMemoryBuckets& in_memory)
+      : store_(store), in_memory_(in_memory) {}
 
   // Null for other limits, nearly always without a look-up.
   [[nodiscard]] const Limit* find(const base::HashedName& limit) const {
@@ -44,6 +43,20 @@ class GroupedLimits {
     const auto found = limits_.find(limit);
     return found == limits_.end() ? nullptr : &found->second;
   }
+  // Null: no pattern matches. Clients come again and again, and a key that was matched lately is
+  // not parsed and searched for once more. `text` is that of `key`.
+  [[nodiscard]] const Group* group_of(const Limit& limit, const KeyHash& key,
+                                      std::string_view text) {
+    if (limit.match.empty() || text.empty()) {
+      return nullptr;
+    }
+    Matched& matched = matched_[key.low % kMatchedMax];
+    if (matched.key != key) {
+      const bucket::Pattern* pattern = limit.match.find(text);
+      matched = {.key = key, .group = pattern == nullptr ? nullptr : &limit.groups[pattern->group]};
+    }
+    return matched.group;
+  }
   // The names of its groups as of the last follow().
   [[nodiscard]] std::vector<std::string> groups_of(std::string_view limit) const;
   void follow();
@@ -51,14 +64,22 @@ class GroupedLimits {
   void sweep();
 
  private:
+  static constexpr std::size_t kMatchedMax = 2048;
+  struct Matched {
+    KeyHash key;  // no two limits have the same
+    const Group* group = nullptr;
+  };
+
   [[nodiscard]] static std::uint64_t bit_of(const base::HashedName& limit) {
     return std::uint64_t{1} << (limit.hash % 64);
   }
   Limit& add(std::string_view limit);
 
   const TokenStore& store_;
+  InMemoryBuckets& in_memory_;
   base::NameMap<Limit> limits_;
-  std::uint64_t filter_ = 0;  // has the bit of each of them
+  std::vector<Matched> matched_;  // empty unless some limit has patterns
+  std::uint64_t filter_ = 0;      // has the bit of each of them
   std::size_t mixed_tables_ = 0;
 };
 

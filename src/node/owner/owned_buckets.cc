@@ -34,7 +34,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       reservations_(kReservations, false, term.bug),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now),
-      grouped_(store) {
+      grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
     inherit(*term.handover, now);
@@ -100,11 +100,13 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   bool decided = !changing(take.limit, take.key);
   if (decided && own == nullptr) {
     const GroupedLimits::Limit* const grouped = grouped_.find(take.limit);
-    decided = grouped == nullptr ? decide_here(take, nullptr, now, *reply)
-                                 : decide_grouped(*grouped, take, now, *reply);
+    decided = grouped == nullptr
+                  ? decide_here(take, {.table = in_memory_.find(take.limit)}, now, *reply)
+                  : decide_grouped(*grouped, take, now, *reply);
   } else if (decided) {
+    const base::HashedName name(own->spec.name);
     decided = (store_.buckets().mixed().empty() || !must_move(own, take.key, now)) &&
-              decide_by(*own, base::HashedName(own->spec.name), take, now, *reply);
+              decide_by({.table = in_memory_.find(name), .policy = own}, name, take, now, *reply);
   }
   if (!decided) {
     reply.reset();
@@ -114,14 +116,14 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
 
 bool OwnedBuckets::decide_grouped(const GroupedLimits::Limit& limit, const KeyRequest& take,
                                   Instant now, DecisionReply& reply) {
-  const GroupedLimits::Group* const group = limit.group_of(take.text);
+  const GroupedLimits::Group* const group = grouped_.group_of(limit, take.key, take.text);
   if (limit.mixed &&
       must_move(group != nullptr ? group->policy : store_.limit(take.limit.text), take.key, now)) {
     return false;
   }
-  return group == nullptr
-             ? decide_here(take, nullptr, now, reply)
-             : decide_by(*group->policy, {group->name, group->name_hash}, take, now, reply);
+  return group == nullptr ? decide_here(take, {.table = in_memory_.find(take.limit)}, now, reply)
+                          : decide_by({.table = group->table, .policy = group->policy},
+                                      {group->name, group->name_hash}, take, now, reply);
 }
 
 [[gnu::noinline]] bool OwnedBuckets::must_move(const ConfigRecord* policy, const KeyHash& key,
@@ -130,9 +132,9 @@ bool OwnedBuckets::decide_grouped(const GroupedLimits::Limit& limit, const KeyRe
          !store_.buckets().left_behind(policy->spec.name, key, ahead_.stamp(now)).empty();
 }
 
-bool OwnedBuckets::decide_by(const ConfigRecord& policy, const base::HashedName& name,
-                             const KeyRequest& take, Instant now, DecisionReply& reply) {
-  const bucket::LimitSpec& spec = policy.spec;
+bool OwnedBuckets::decide_by(Found found, const base::HashedName& name, const KeyRequest& take,
+                             Instant now, DecisionReply& reply) {
+  const bucket::LimitSpec& spec = found.policy->spec;
   reply.own = {.rate = spec.rate, .size = spec.burst};
   if (spec.exempt) {
     reply.verdict = Verdict::kAdmitted;
@@ -143,18 +145,18 @@ bool OwnedBuckets::decide_by(const ConfigRecord& policy, const base::HashedName&
   }
   KeyRequest renamed = take;
   renamed.limit = name;
-  return decide_here(renamed, &policy, now, reply);
+  return decide_here(renamed, found, now, reply);
 }
 
-bool OwnedBuckets::decide_here(const KeyRequest& take, const ConfigRecord* policy, Instant now,
+bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
                                DecisionReply& reply) {
   const auto answer = [&](Verdict verdict) {
     reply.verdict = verdict;
     return true;
   };
-  InMemoryBuckets::Table* table = in_memory_.find(take.limit);
-  const ConfigRecord* config = table != nullptr ? table->config : policy;
-  if (table == nullptr && policy == nullptr) {
+  InMemoryBuckets::Table* table = found.table;
+  const ConfigRecord* config = table != nullptr ? table->config : found.policy;
+  if (table == nullptr && config == nullptr) {
     config = store_.limit(std::string_view(take.limit));
   }
   const bucket::LimitSpec* spec = config != nullptr ? &config->spec : take.implicit;

@@ -122,7 +122,10 @@ class OwnedBuckets {
   // The same after this change was applied: looks only at the limits and keys that it concerns.
   void follow(const Configure& change, Instant now);
   // A backup of this age is restored: the log has the true levels of in-memory keys, too.
-  void follow_restore(base::Duration age, Instant now) { in_memory_.reload_all(age, now); }
+  void follow_restore(base::Duration age, Instant now) {
+    in_memory_.reload_all(age, now);
+    grouped_.follow();
+  }
   // Some keys were asked for lately: the rounds are worth their heartbeats.
   [[nodiscard]] bool wanted(Instant now) const { return authority_.wanted(now); }
   void want(Instant now) { authority_.want(now); }
@@ -148,6 +151,11 @@ class OwnedBuckets {
   void check_invariants() const;
 
  private:
+  // What is known of the policy that decides a request.
+  struct Found {
+    InMemoryBuckets::Table* table = nullptr;  // null: it has none here
+    const ConfigRecord* policy = nullptr;     // null: it was not looked up
+  };
   struct ChangedKey {
     std::string limit;
     std::string text;
@@ -170,16 +178,15 @@ class OwnedBuckets {
   [[nodiscard]] bool takes_no_keys(std::string_view table) const;
   // The limits with groups whose buckets the entry changes.
   [[nodiscard]] Names regrouped_by(const Configure& entry) const;
-  // `policy` is the key's own or its group's, and `name` is that policy's.
-  bool decide_by(const ConfigRecord& policy, const base::HashedName& name, const KeyRequest& take,
-                 Instant now, DecisionReply& reply);
+  // `found` has the key's own policy or its group's, and `name` is that policy's.
+  bool decide_by(Found found, const base::HashedName& name, const KeyRequest& take, Instant now,
+                 DecisionReply& reply);
   bool decide_grouped(const GroupedLimits::Limit& limit, const KeyRequest& take, Instant now,
                       DecisionReply& reply);
   // Whether the key's record must first move to the table of this policy.
   [[nodiscard]] bool must_move(const ConfigRecord* policy, const KeyHash& key, Instant now) const;
-  // False: it waits for the log. `policy` saves looking the limit up, and may be null.
-  bool decide_here(const KeyRequest& take, const ConfigRecord* policy, Instant now,
-                   DecisionReply& reply);
+  // False: it waits for the log.
+  bool decide_here(const KeyRequest& take, Found found, Instant now, DecisionReply& reply);
 
   const TokenStore& store_;
   Drift drift_;

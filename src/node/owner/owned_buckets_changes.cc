@@ -151,7 +151,6 @@ void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Ins
 
 void OwnedBuckets::follow(Instant now) {
   moved_keys_.clear();
-  grouped_.follow();
   ahead_.follow();
   follow_limits(true, now);
   reload_regrouped(now);
@@ -189,12 +188,12 @@ void OwnedBuckets::follow(const Configure& change, Instant now) {
       }
     }
   }
-  grouped_.follow();
   ahead_.follow();
   forget_ended_reservations();
   for (const std::string& name : names) {
     in_memory_.follow(name, now);
   }
+  grouped_.follow();
   reload_regrouped(now);
   follow_shares(now);
 }
@@ -213,6 +212,7 @@ void OwnedBuckets::forget_ended_reservations() {
 void OwnedBuckets::follow_limits(bool known, Instant now) {
   forget_ended_reservations();
   in_memory_.follow_all(known, now);
+  grouped_.follow();
   follow_shares(now);
 }
 
