@@ -61,6 +61,7 @@ struct HandedSlots {
   ledger @0 :Common.LedgerId;
   holders @1 :List(Held);
   controller @2 :Adapt.AdaptState;  # absent without `adapt`
+  keyText @3 :Data;  # null: the limit has no patterns
 
   struct Held {
     node @0 :UInt64;

@@ -138,6 +138,7 @@ template <class Builder>
 void put(EncodeOptions options, Builder to, const node::HandedSlots& slots) {
   put(options, to.initLedger(), slots.ledger);
   put_each(options, to.initHolders(size_of(slots.holders)), slots.holders);
+  put_key_text(to, slots.key_text);
   if (slots.controller) {
     put(options, to.initController(), *slots.controller);
   }
@@ -146,6 +147,7 @@ template <class Reader>
 void get(Reader from, node::HandedSlots& slots, Checks& checks) {
   get(from.getLedger(), slots.ledger, checks);
   get_each(from.getHolders(), slots.holders, checks);
+  slots.key_text = to_blob(from.getKeyText());
   if (from.hasController()) {
     get(from.getController(), slots.controller.emplace(), checks);
   }

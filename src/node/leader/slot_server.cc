@@ -45,12 +45,12 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     return true;
   }
   const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger, request.key_text);
-  SlotPool* const pool = owner_.full() ? nullptr : owner_.pool_for(request.ledger, now.slow);
+  SlotPool* const pool =
+      owner_.full() ? nullptr : owner_.pool_for(request.ledger, now.slow, request.key_text);
   if (pool == nullptr) {
     refuse({.from = from, .request = request}, Verdict::kTooManyKeys, now);
     return true;
   }
-  owner_.name_key(*pool, request.key_text, now.slow);
   if (!spec.blocked() && !pool->admits(spec.reserved(request.priority), request.slot.tenant)) {
     wait_or_refuse({.from = from, .request = request}, spec, *pool, now);
     return true;

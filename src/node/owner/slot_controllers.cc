@@ -86,6 +86,7 @@ SlotController* SlotControllers::attach(const LedgerId& ledger, TimePoint now,
   }
   leave_idle_keys(*entry);
   entry->attached = true;
+  entry->key_text = key_text;
   entry->slots.configure(slot_settings(*spec), pin_of(ledger.limit), now);
   return &entry->slots;
 }
@@ -122,7 +123,7 @@ void SlotControllers::follow(TimePoint now) {
         continue;
       }
       const LedgerId ledger{.limit = name, .key = key};
-      if (const bucket::LimitSpec* spec = adapting_spec(ledger)) {
+      if (const bucket::LimitSpec* spec = adapting_spec(ledger, entry.key_text)) {
         entry.slots.configure(slot_settings(*spec), pin_of(name), now);
       } else {
         gone.push_back(ledger);
@@ -185,13 +186,15 @@ void SlotControllers::hand_over(Handover& handover, std::size_t room, TimePoint 
     const auto pool = listed.find(key);
     // To list a ledger is to say that its slots are all listed, so a pool that was left out for
     // lack of room must stay out.
-    if (room <= kHandoverSize || (entry.attached && pool == listed.end())) {
+    const std::size_t size = kHandoverSize + entry.key_text.size() / HandedSlots::kBytesPerSlot;
+    if (room <= size || (entry.attached && pool == listed.end())) {
       return;
     }
-    room -= kHandoverSize + 1;
+    room -= size + 1;
     HandedSlots& handed =
         entry.attached ? handover.slots[pool->second] : handover.slots.emplace_back();
     handed.ledger = {.limit = limit, .key = key};
+    handed.key_text = entry.key_text;
     handed.controller = entry.slots.controller().state(now);
   };
   const auto rank = [](const KeyHash& key, const Entry& entry) {
@@ -210,13 +213,14 @@ void SlotControllers::hand_over(Handover& handover, std::size_t room, TimePoint 
 }
 
 void SlotControllers::inherit(const HandedSlots& handed, TimePoint now) {
-  const bucket::LimitSpec* spec = adapting_spec(handed.ledger);
+  const bucket::LimitSpec* spec = adapting_spec(handed.ledger, handed.key_text);
   if (spec != nullptr && handed.controller) {
     COVERED("a controller of slots is handed over");
     Limit& limit = limits_[handed.ledger.limit];
     const adapt::Controller controller(slot_settings(*spec), *handed.controller, now);
-    limit.entries.emplace(handed.ledger.key, Entry{.slots = SlotController(controller, limit.watch,
-                                                                           TimePoint::min())});
+    limit.entries.emplace(handed.ledger.key,
+                          Entry{.slots = SlotController(controller, limit.watch, TimePoint::min()),
+                                .key_text = handed.key_text});
   }
 }
 

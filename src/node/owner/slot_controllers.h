@@ -63,6 +63,7 @@ class SlotControllers {
     bool attached = false;
     std::optional<std::list<LedgerId>::iterator> in_idle_keys = {};
     TimePoint next_log = {};
+    std::string key_text = {};  // as its pool had it
   };
   struct Limit {
     SlotWatch watch;

@@ -42,17 +42,25 @@ void SlotOwner::follow(SlotPool& pool, TimePoint now) {
 
 // ---- pools and indexes ----
 
-SlotPool& SlotOwner::make_pool(const LedgerId& ledger, TimePoint now) {
+SlotPool& SlotOwner::make_pool(const LedgerId& ledger, TimePoint now, std::string_view key_text) {
   const auto [found, fresh] = pools_.try_emplace(ledger.key, ledger, drift_, bug_);
   if (fresh) {
     ++pools_of_[ledger.limit];
+    found->second.set_key_text(key_text);
     follow(found->second, now);
   }
   return found->second;
 }
 
-SlotPool* SlotOwner::pool_for(const LedgerId& ledger, TimePoint now) {
+SlotPool* SlotOwner::pool_for(const LedgerId& ledger, TimePoint now, std::string_view key_text) {
+  if (!key_text.empty() && store_.limit(ledger.limit)->spec.match.empty()) {
+    key_text = {};
+  }
   if (const auto found = pools_.find(ledger.key); found != pools_.end()) {
+    if (!key_text.empty() && found->second.key_text().empty()) {
+      found->second.set_key_text(key_text);
+      follow(found->second, now);
+    }
     return &found->second;
   }
   const auto others = pools_of_.find(ledger.limit);
@@ -61,14 +69,7 @@ SlotPool* SlotOwner::pool_for(const LedgerId& ledger, TimePoint now) {
       (pools_.size() >= kPoolsMax || others->second >= store_.max_keys(ledger.limit))) {
     return nullptr;
   }
-  return &make_pool(ledger, now);
-}
-
-void SlotOwner::name_key(SlotPool& pool, std::string_view text, TimePoint now) {
-  if (!text.empty() && pool.key_text().empty() && !KeySpace::is_whole(pool.ledger().key)) {
-    pool.set_key_text(text);
-    follow(pool, now);
-  }
+  return &make_pool(ledger, now, key_text);
 }
 
 void SlotOwner::erase(const SlotPool& pool) {
@@ -259,9 +260,12 @@ void SlotOwner::refused(const MarkSlots& command) {
 void SlotOwner::hand_over(Handover& handover, TimePoint now) const {
   std::size_t room = kHandoverMax;
   for (const auto& [key, pool] : pools_) {
-    if (const std::size_t size = 1 + pool.slots().size(); size <= room) {
+    const std::size_t size =
+        1 + pool.slots().size() + pool.key_text().size() / HandedSlots::kBytesPerSlot;
+    if (size <= room) {
       room -= size;
       handover.slots.push_back(pool.hand_over(now));
+      handover.slots.back().key_text = pool.key_text();
     }
   }
   controllers_.hand_over(handover, room, now);
@@ -280,7 +284,7 @@ void SlotOwner::take_over(const Handover* handover, TimePoint now) {
   for (std::size_t i = 0; handover != nullptr && i < handover->slots.size(); ++i) {
     const HandedSlots& handed = handover->slots[i];
     controllers_.inherit(handed, now);
-    SlotPool& pool = make_pool(handed.ledger, now);
+    SlotPool& pool = make_pool(handed.ledger, now, handed.key_text);
     listed.insert(handed.ledger.key);
     for (const HandedSlots::Held& held : handed.holders) {
       pool.inherit_unknown(held.holder, held.unknown, held.unknown_left, now);

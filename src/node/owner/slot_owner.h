@@ -50,9 +50,7 @@ class SlotOwner {
 
   // Finds or makes the pool, which lasts until the next run(). Null: there is no room for another.
   // Requires: spec_of(ledger).
-  SlotPool* pool_for(const LedgerId& ledger, TimePoint now);
-  // The pool has the slots of the key's pattern from now on, if it matches one.
-  void name_key(SlotPool& pool, std::string_view text, TimePoint now);
+  SlotPool* pool_for(const LedgerId& ledger, TimePoint now, std::string_view key_text = {});
   // The pool that has this slot, or null.
   [[nodiscard]] SlotPool* pool_with(const KeyHash& id) const;
   [[nodiscard]] std::vector<KeyHash> named(const KeyHash& name) const;
@@ -106,7 +104,7 @@ class SlotOwner {
   void check_invariants() const;
 
  private:
-  SlotPool& make_pool(const LedgerId& ledger, TimePoint now);
+  SlotPool& make_pool(const LedgerId& ledger, TimePoint now, std::string_view key_text = {});
   void follow(SlotPool& pool, TimePoint now);
   void inherit(SlotPool& pool, const SlotHolder& holder, const OpenSlot& open, TimePoint now);
   void index(SlotPool& pool, const KeyHash& id, const KeyHash& name);

@@ -106,7 +106,7 @@ class SlotPool {
   // ---- state ----
 
   [[nodiscard]] const LedgerId& ledger() const { return ledger_; }
-  // Empty until a request in this term has had it.
+  // Only with patterns. After a crash it is empty until the next request.
   [[nodiscard]] const std::string& key_text() const { return key_text_; }
   void set_key_text(std::string_view text) { key_text_ = text; }
   [[nodiscard]] TimePoint next_deadline() const;

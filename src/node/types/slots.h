@@ -65,6 +65,9 @@ struct LearnedSlots {
 
 // In a Handover: all slots of one limit or key.
 struct HandedSlots {
+  // The room in a Handover is counted in slots, which take about this much.
+  static constexpr std::size_t kBytesPerSlot = 60;
+
   struct Held {
     SlotHolder holder;
     std::vector<OpenSlot> open;
@@ -74,6 +77,7 @@ struct HandedSlots {
   LedgerId ledger;
   std::vector<Held> holders;
   std::optional<adapt::State> controller = {};  // with `adapt`
+  std::string key_text = {};  // if its limit has patterns, and the leader knows it
 };
 
 // What became of a limit's slots while a process led their shards.
