@@ -93,13 +93,21 @@ void GroupTransitions::finish(const ChangeTable& change_table) {
   const bucket::Patterns none;
   const bool regroups = moves_plan_keys_ || regroups_keys(before != nullptr ? before->match : none,
                                                           after_ != nullptr ? after_->match : none);
-  if (changes_buckets(before, after_)) {
+  if (changes_buckets(before, after_) && (regroups || may_have_strays())) {
     carry(shard_, limit_,
           {.in_memory = levels_.in_memory, .logged = regroups ? levels_.logged : Tokens{}});
   }
   if (regroups) {
     mark_mixed(shard_, limit_);
   }
+}
+
+// Keys that are given a plan by name move at once, and leave nothing behind.
+bool GroupTransitions::may_have_strays() const {
+  const auto& mixed = shard_.buckets.mixed();
+  const auto first = mixed.lower_bound(limit_);
+  return !before_ || !before_->match.empty() ||
+         (first != mixed.end() && KeyLimits::limit_of(*first) == limit_);
 }
 
 // The table of a removed group drains at its last rate. That of a quota stays as it is until its

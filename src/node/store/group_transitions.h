@@ -57,6 +57,8 @@ class GroupTransitions {
                                                     bool strict);
   static void carry(const Parts& shard, const std::string& limit, const DefaultLevels& levels);
   static void mark_mixed(const Parts& shard, const std::string& limit);
+  // Whether a key may have last spent in another table than that of its policy.
+  [[nodiscard]] bool may_have_strays() const;
   void end_removed(const ChangeTable& change_table);
   void follow_policies(const ChangeTable& change_table);
   [[nodiscard]] const bucket::LimitSpec* former_policy(const std::string& name) const;
