@@ -72,6 +72,16 @@ const std::array<Client, 6> kClients{{{"10.1.1.1", {2, 1, 0}, Habit::kHot},
                                       {"trial-a", {4}, Habit::kSteady},
                                       {"trial-bo", {5, 4}, Habit::kSprints}}};
 
+bucket::KeyTerms declared(const Terms& terms) {
+  if (terms.exempt) {
+    return {.rate = {}, .burst = {}, .exempt = true};
+  }
+  const bool quota = terms.per_second == 0;
+  return {.rate = {.amount = Tokens::whole(quota ? terms.burst : terms.per_second),
+                   .period = base::seconds(quota ? 86'400 : 1)},
+          .burst = Tokens::whole(terms.burst)};
+}
+
 // One state of all limits. The limits carry its number in `max_keys`.
 struct Declaration {
   static constexpr std::int64_t kFirstNumber = 1000;
@@ -93,22 +103,19 @@ struct Declaration {
     terms.burst += choice == kPlanA && raised ? shape.raise : 0;
     return terms;
   }
+  // What a pattern or an override says.
+  [[nodiscard]] bucket::KeyTerms entry_for(const Shape& shape, Choice choice) const {
+    if (choice == kPlanA || choice == kPlanB) {
+      return {.rate = {}, .burst = {}, .plan = choice == kPlanA ? "a" : "b"};
+    }
+    return declared(terms_of(shape, choice));
+  }
   [[nodiscard]] Terms terms_of(const Shape& shape, const Client& client) const {
     const auto longest = std::ranges::find_if(
         client.patterns, [&](std::size_t pattern) { return choices.at(pattern) != kAbsent; });
     return terms_of(shape, longest == client.patterns.end() ? kAbsent : choices.at(*longest));
   }
 };
-
-bucket::KeyTerms declared(const Terms& terms) {
-  if (terms.exempt) {
-    return {.rate = {}, .burst = {}, .exempt = true};
-  }
-  const bool quota = terms.per_second == 0;
-  return {.rate = {.amount = Tokens::whole(quota ? terms.burst : terms.per_second),
-                   .period = base::seconds(quota ? 86'400 : 1)},
-          .burst = Tokens::whole(terms.burst)};
-}
 
 bucket::Patterns patterns_of(const Shape& shape, const Declaration& state) {
   std::vector<bucket::Pattern> patterns;
@@ -122,10 +129,7 @@ bucket::Patterns patterns_of(const Shape& shape, const Declaration& state) {
     patterns.push_back({.prefix = std::string(range ? "" : kPatterns.at(i)),
                         .range = range ? *range : bucket::AddressRange{},
                         .group = static_cast<std::uint32_t>(groups.size())});
-    groups.push_back(
-        choice == kPlanA || choice == kPlanB
-            ? bucket::KeyTerms{.rate = {}, .burst = {}, .plan = choice == kPlanA ? "a" : "b"}
-            : declared(state.terms_of(shape, choice)));
+    groups.push_back(state.entry_for(shape, choice));
   }
   return {std::move(patterns), groups};
 }
@@ -198,8 +202,10 @@ class Story {
                     .totals = site_.world().totals()};
     verdict.held = verdict.broken.empty();
     verdict.stalled = verdict.held ? std::move(stalled) : "";
-    verdict.totals.answers += answers_;
-    verdict.totals.admissions += admissions_;
+    verdict.totals.answers += counted_.answers;
+    verdict.totals.admissions += counted_.admissions;
+    verdict.totals.offered += counted_.offered;
+    verdict.totals.admitted += counted_.admitted;
     return verdict;
   }
 
@@ -261,19 +267,26 @@ class Story {
       return false;
     }
     sprint(4, 3);
-    // The large quota would drain when an override ends inside a blocked range.
-    if (const Shape& shape = kShapes.at(rng_.below(kShapes.size()));
-        shape.terms[0].burst < kQuota) {
-      const std::string key(kOverridden);
-      const node::Override own{
-          .limit = shape.name, .rule = {.terms = declared(shape.terms[kInlineB])}, .key = key};
-      if (overridden_.insert(shape.name).second || rng_.chance(1, 3)) {
-        site_.call(node::PutOverride{.override_ = own});
-      } else {
-        site_.call(node::DeleteOverride{.limit = shape.name, .node = {}, .key = key});
-      }
-    }
+    change_override(kShapes.at(rng_.below(kShapes.size())));
     return true;
+  }
+
+  void change_override(const Shape& shape) {
+    if (shape.terms[kAbsent].burst == kQuota) {
+      return;  // it would drain when an override ends inside a blocked range
+    }
+    const std::string key(kOverridden);
+    std::set<Choice>& given = overrides_[shape.name];
+    if (!given.empty() && rng_.chance(1, 2)) {
+      site_.call(node::DeleteOverride{.limit = shape.name, .node = {}, .key = key});
+      return;
+    }
+    const Choice choice = std::array{kInlineB, kPlanA, kPlanB}.at(rng_.below(3));
+    given.insert(choice);
+    const node::Override own{.limit = shape.name,
+                             .rule = {.terms = history_.back().entry_for(shape, choice)},
+                             .key = key};
+    site_.call(node::PutOverride{.override_ = own});
   }
 
   // Notes the declarations that are the newest of some shard, among the replicas that run.
@@ -354,9 +367,11 @@ class Story {
   }
 
   void decided(const BackupChecker::Request& request, const node::Decision& decision) {
-    ++answers_;
+    ++counted_.answers;
+    counted_.offered += request.cost;
     if (decision.admitted()) {
-      ++admissions_;
+      ++counted_.admissions;
+      counted_.admitted += request.cost;
       checkers_[request.bucket].admitted(request.asked, site_.now(), request.cost, decision);
     } else if (decision.refused() && decision.remaining.floor() > 0) {
       leftovers_[request.bucket] = decision.remaining.floor();
@@ -392,12 +407,13 @@ class Story {
           kClients, [&, &key = bucket.key](const Client& one) { return one.key == key; });
       const Client& client = known != kClients.end() ? *known : kClients[0];  // a light key
       std::vector<PatternChecker::Span> spans;
-      spans.reserve(history_.size() + 1);
+      const auto given = overrides_.find(bucket.limit);
+      const bool overridden = bucket.key == kOverridden && given != overrides_.end();
       for (const Declaration& state : history_) {
         spans.push_back({state.terms_of(shape, client), state.from, state.until});
-      }
-      if (bucket.key == kOverridden && overridden_.contains(bucket.limit)) {
-        spans.push_back({shape.terms[kInlineB], TimePoint{}, base::kNever});
+        for (const Choice choice : overridden ? given->second : std::set<Choice>()) {
+          spans.push_back({state.terms_of(shape, choice), state.from, state.until});
+        }
       }
       const std::string wrong = checker.broken(spans, shape.is_quota() ? midnight_ : base::kNever);
       if (!wrong.empty()) {
@@ -413,12 +429,11 @@ class Story {
   BackupSite site_;
   TimePoint midnight_;
   std::vector<Declaration> history_;
-  std::set<std::string> overridden_;  // limits in which kOverridden has had its own terms
+  std::map<std::string, std::set<Choice>> overrides_;  // that kOverridden has had, by limit
   std::map<Bucket, PatternChecker> checkers_;
   std::map<Bucket, std::int64_t> leftovers_;
   std::set<Bucket> undecided_;
-  std::uint64_t answers_ = 0;
-  std::uint64_t admissions_ = 0;
+  Totals counted_;
 };
 
 }  // namespace
