@@ -21,6 +21,7 @@ struct Banning {
   wire::StoreCodec codec;
   World world;
   BanClients clients{world};
+  TimePoint now = world.now();  // the world's own time stops at its last event
 
   Banning(std::uint32_t after, Duration term, Faults faults = {})
       : world({.machines = 4, .founders = 3, .shards = 1, .bms_term = term, .faults = faults},
@@ -36,7 +37,7 @@ struct Banning {
     REQUIRE(ask(0).admitted());
   }
 
-  void run(Duration time) { REQUIRE_MESSAGE(world.run(world.now() + time), world.broken()); }
+  void run(Duration time) { REQUIRE_MESSAGE(world.run(now += time), world.broken()); }
   node::Decision ask(std::size_t machine) {
     const node::Ticket ticket = clients.ask({.machine = machine, .limit = "api", .key = "bot"});
     for (int i = 0; i < 2000 && !clients.decision(ticket); ++i) {
