@@ -128,6 +128,7 @@ std::string details_text(const std::string& label, const Refusals& refusals, con
     return "";
   }
   std::vector<std::string> reasons;
+  reasons.reserve(refusals.by_reason.size());
   for (const auto& [reason, count] : refusals.by_reason) {
     std::string name(node::to_text(reason));
     std::ranges::replace(name, '_', ' ');
