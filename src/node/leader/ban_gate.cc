@@ -126,7 +126,7 @@ void BanGate::overrule(DecisionReply& reply, Duration left) {
   reply.remaining = std::min(reply.remaining, Tokens{});
 }
 
-// After a crash, in-memory buckets start empty (protocol 3.8). That is not their keys' fault.
+// After a crash, in-memory buckets start empty (protocol 6.8). That is not their keys' fault.
 bool BanGate::may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
                                   Instant now) const {
   if (!levels_lost_ || reply.reason == Reason::kNoSlot || reply.retry_after == Duration::max()) {
