@@ -35,7 +35,8 @@ void load_usage(World& world, TimePoint begin, Duration lasts) {
   limit.window = bucket::Window::kDay;
   limit.set_quota(Tokens::whole(1000));
   world.declare(limit);
-  for (const auto& [key, per_second] : {std::pair{"busy", 80.0}, {"ann", 6.0}, {"bob", 0.5}}) {
+  for (const auto& [key, per_second] :
+       {std::pair{"busy", 80.0}, {"ann", 6.0}, {"bob", 3.0}, {"cy", 2.0}, {"di", 0.5}}) {
     world.checkers().usage().watch({.limit = kMetered, .key = key});
     world.load({.limit = kMetered,
                 .key = key,

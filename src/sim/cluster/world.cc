@@ -461,6 +461,8 @@ void World::answered(Machine& machine, const node::Answer& answer) {
     if (!counted) {
       checkers_->spent_by(asked.priority, bucket, asked.price, asked.at);
     }
+  } else if (answer.decision.verdict != node::Verdict::kRefused) {
+    checkers_->usage().undecided(bucket, asked.cost);
   }
 }
 

@@ -45,6 +45,9 @@ void DecisionTracker::note_reply(node::NodeId to, const node::DecisionReply& rep
   const Process& requester = scene_.machine(to).node;
   const bool counts = asked.charge || (requester && requester->awaits(reply.ticket));
   const Bucket& bucket = asked.bucket;
+  if (std::exchange(asked.answered, true)) {
+    admissions_.note_repeated(bucket, asked.cost);
+  }
   if (counts && admissions_.queue(bucket).late()) {
     TimePoint& newest = newest_counted_[{to, bucket}];
     newest = std::max(newest, asked.at);

@@ -1,18 +1,29 @@
 #include "sim/cluster/checkers/usage_checker.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace brigade::sim {
 namespace {
 
-Tokens taken_in(const UsageChecker::Taken& taken, const Bucket& bucket, std::int64_t window) {
+Tokens least_taken(const UsageChecker::Taken& taken, const Bucket& bucket, std::int64_t window) {
   const auto windows = taken.find(bucket);
-  if (windows == taken.end()) {
+  if (windows == taken.end() || !windows->second.contains(window)) {
     return {};
   }
-  const auto found = windows->second.find(window);
-  return found == windows->second.end() ? Tokens{} : found->second;
+  const UsageChecker::Amounts& amounts = windows->second.at(window);
+  return amounts.answered - amounts.repeated;
+}
+
+// A request that was given up may be decided in the next window that begins.
+Tokens most_taken(const std::map<std::int64_t, UsageChecker::Amounts>& windows,
+                  std::int64_t window) {
+  const auto next = windows.lower_bound(window);
+  const Tokens before = next == windows.begin() ? Tokens{} : std::prev(next)->second.undecided;
+  return next == windows.end() || next->first != window
+             ? before
+             : before + next->second.answered + next->second.undecided;
 }
 
 }  // namespace
@@ -34,10 +45,19 @@ std::int64_t UsageChecker::window_of(const Bucket& bucket) const {
   return window;
 }
 
+void UsageChecker::undecided(const Bucket& bucket, Tokens cost) {
+  if (counted_.contains(bucket)) {
+    taken_[bucket][window_of(bucket)].undecided += cost;
+  }
+}
+
 void UsageChecker::update() {
   for (auto& [bucket, counted] : counted_) {
-    if (const Tokens all = admissions_.taken(bucket); all != counted) {
-      taken_[bucket][window_of(bucket)] += all - std::exchange(counted, all);
+    if (const Tokens all = admissions_.taken(bucket); all != counted.answered) {
+      const Tokens repeated = admissions_.repeated(bucket);
+      Amounts& amounts = taken_[bucket][window_of(bucket)];
+      amounts.answered += all - std::exchange(counted.answered, all);
+      amounts.repeated += repeated - std::exchange(counted.repeated, repeated);
     }
   }
 }
@@ -67,8 +87,8 @@ void UsageChecker::check(const node::UsageView& view, const Taken& before) {
 }
 
 void UsageChecker::check(const Bucket& bucket, const Listed& listed, const Taken& before) {
-  const Tokens least = taken_in(before, bucket, listed.window);
-  const Tokens most = taken_in(taken_, bucket, listed.window);
+  const Tokens least = least_taken(before, bucket, listed.window);
+  const Tokens most = most_taken(taken_[bucket], listed.window);
   if (listed.used + listed.error < least || listed.used - listed.error > most) {
     const auto whole = [](Tokens tokens) { return std::to_string(tokens.floor()); };
     scene_.fail(bucket.limit + " lists a use of " + whole(listed.used) + " +- " +

@@ -1,6 +1,6 @@
 // Checks that listed use agrees with what owners took in each window, within the error that the
 // listing states (protocol 6.16). It is for slow daily limits whose requests reserve nothing: an
-// owner's answers are then exactly what it took.
+// owner's answers then tell what it took, apart from repeated and unanswered requests.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +14,19 @@ namespace brigade::sim {
 
 class UsageChecker {
  public:
+  struct Amounts {
+    Tokens answered;   // by owners, as admitted
+    Tokens repeated;   // of that, in further answers to the same request
+    Tokens undecided;  // for its client; the client's own node may still take it unseen
+  };
   // What was taken of each bucket, by the number of the window.
-  using Taken = std::map<Bucket, std::map<std::int64_t, Tokens>>;
+  using Taken = std::map<Bucket, std::map<std::int64_t, Amounts>>;
 
   UsageChecker(Scene& scene, Admissions& admissions) : scene_(scene), admissions_(admissions) {}
 
   void watch(const Bucket& bucket) { counted_.try_emplace(bucket); }
+  // A request got no decision that its client could use.
+  void undecided(const Bucket& bucket, Tokens cost);
   // Call after every event.
   void update();
   [[nodiscard]] const Taken& taken() const { return taken_; }
@@ -39,7 +46,7 @@ class UsageChecker {
 
   Scene& scene_;
   Admissions& admissions_;
-  std::map<Bucket, Tokens> counted_;  // of Admissions::taken(), in taken_
+  std::map<Bucket, Amounts> counted_;  // of what Admissions has, in taken_
   Taken taken_;
 };
 
