@@ -68,10 +68,14 @@ Tokens SpendableTokens::at_owner(const Watched& one) const {
       sum += limits_.spec(one.spec).burst;
       continue;
     }
+    const node::TokenStore& store = decider.replica->store();
+    const std::string limit = store.bucket_of(id).limit;
+    if (!store.buckets().left_behind(limit, id.key, store.meta().stamp).empty()) {
+      continue;  // nothing is decided until its record has come from its former plan's table
+    }
     // The owner cuts what is refundable before it touches the key.
     const Tokens level = owned.level(id, decider.now);
     const Tokens room = limits_.spec(one.spec).burst - owned.lent(id.key) - level;
-    const std::string limit = decider.replica->store().bucket_of(id).limit;
     // What may be in debt has a burst more that can be charged.
     const bool strict = bucket::kind_of(limits_.spec(one.spec)) == bucket::LimitKind::kStrict;
     const Tokens debt = strict ? Tokens{} : limits_.spec(one.spec).debt();
