@@ -13,6 +13,7 @@ import {clock, number} from './format.js';
 
 const HOUR_MS = 3600e3;
 const RECENT_MS = 300e3;  // for which a node keeps every sample of a limit's level
+const SHORTEST_MS = 5000;  // a point that has just begun would show a chance value
 
 /** The top of an axis, whose half is a round number too. @param {Series[]} series */
 function axisTop(series) {
@@ -46,8 +47,9 @@ function lineChart({title, series, from, until, units}) {
       element('figcaption', 'legend', ...series.map(({style, label}) => element('span', style, label))));
 }
 
-/** Tokens per second in the last hour, or in as much of it as is known. @param {Point[]} points @param {MeasuredLimit} limit */
-export function trafficChart(points, limit) {
+/** Tokens per second in the last hour, or in as much of it as is known. @param {Point[]} all @param {MeasuredLimit} limit */
+export function trafficChart(all, limit) {
+  const points = all.filter((point, i) => i === 0 || point.until_ms - point.from_ms >= SHORTEST_MS);
   if (!points.length) return '';
   const until = points[points.length - 1].until_ms;
   /** @type {Kind[]} */
