@@ -24,6 +24,7 @@ constexpr Duration kNewLeaderPause = base::milliseconds(5);
 constexpr Duration kServedEvery = base::milliseconds(10);  // gossip wakes nobody
 // Limits that a node applies for one batch, in all of its replicas together.
 constexpr std::size_t kAppliedPerBatch = 2048;
+constexpr std::size_t kPatternsPerLimit = 64;  // so many cost about as much as a limit
 
 KeyChange declaration(const bucket::LimitSpec& limit, std::size_t at, const KeySpace& space) {
   const bucket::NamedKeyTerms& one = limit.keys[at];
@@ -277,6 +278,7 @@ void LimitOperation::begin_batch(Instant now) {
     add(limit, limit.home, entries_[limit.home].command);
     const std::size_t keys = declares ? limit.change.after->keys.size() : 0;
     size += 1 + (keys + limit.keys.ended.size()) / node_.config.shards;
+    size += declares ? limit.change.after->match.list().size() / kPatternsPerLimit : 0;
   }
   finish_entries();
 }
