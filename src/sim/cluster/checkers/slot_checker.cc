@@ -18,7 +18,9 @@ void SlotChecker::asked(const Pool& pool) {
     const node::Replicas& replicas = machine->node->replicas();
     const auto replica = replicas.find(keys.home(key, scene_.shards()));
     const node::ConfigRecord* config =
-        replica == replicas.end() ? nullptr : replica->second->store().policy_of(pool.first, key);
+        replica == replicas.end()
+            ? nullptr
+            : replica->second->store().policy_of(pool.first, key, pool.second);
     if (config != nullptr && config->spec.has_slots()) {
       seen.ceilings[config->spec.in_flight] = scene_.now();
       seen.hold = std::min(seen.hold, config->spec.hold);
