@@ -10,6 +10,7 @@ GroupedLimits::Limit& GroupedLimits::add(std::string_view limit) {
 std::vector<std::string> GroupedLimits::groups_of(std::string_view limit) const {
   std::vector<std::string> names;
   if (const Limit* found = find(base::HashedName(limit))) {
+    names.reserve(found->groups.size());
     for (const Group& group : found->groups) {
       names.push_back(group.name);
     }

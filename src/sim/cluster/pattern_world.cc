@@ -64,10 +64,10 @@ struct Client {
   std::vector<std::size_t> patterns;  // that match it, the longest first
   Habit habit;
 };
-constexpr std::string_view kOverridden = "10.2.0.1";
+constexpr const char* kOverridden = "10.2.0.1";
 const std::array<Client, 6> kClients{{{"10.1.1.1", {2, 1, 0}, Habit::kHot},
                                       {"10.1.0.1", {1, 0}, Habit::kSprints},
-                                      {kOverridden.data(), {0}, Habit::kSteady},
+                                      {kOverridden, {0}, Habit::kSteady},
                                       {"2001:db8::1", {3}, Habit::kSprints},
                                       {"trial-a", {4}, Habit::kSteady},
                                       {"trial-bo", {5, 4}, Habit::kSprints}}};
