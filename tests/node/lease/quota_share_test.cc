@@ -122,7 +122,12 @@ TEST_CASE("a proxy that was silent for long begins with a full bucket, which is 
   REQUIRE(again);
   CHECK(first->size + again->size <= whole(100));
   one.pass(25);
-  CHECK(one.report(1, 300)->size > whole(70));
+  // The share refills only from when it notices that both assignments have ended.
+  CHECK_FALSE(one.report(1, 300));
+  one.pass(5);
+  const auto refilled = one.report(1, 300);
+  REQUIRE(refilled);
+  CHECK(refilled->size > whole(70));
 }
 
 TEST_CASE("a proxy that comes from another node keeps what it has while that is better") {
