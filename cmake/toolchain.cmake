@@ -49,6 +49,8 @@ if(BRIGADE_SANITIZE)
   # What is left out would check every access to a member: half of the time to compile. A null pointer ends the program anyway.
   add_compile_options(-fsanitize=${BRIGADE_SANITIZE} -fno-sanitize=null,alignment,object-size,vptr -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${BRIGADE_SANITIZE})
+  # Sanitizers do not see a read of an empty optional, or an index beyond a vector's size but within its capacity.
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)
 endif()
 
 # Nothing is linked from outside: what is inlined everywhere is not compiled as well.
