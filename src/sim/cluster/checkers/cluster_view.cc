@@ -214,8 +214,10 @@ void ClusterView::note_strict(const Watched& one, const node::TokenStore& store,
   const node::LedgerId id = store.bucket_of(one.at_home);
   const node::ConfigRecord* config = store.limit(id.limit);
   const node::LoggedBuckets::Limit* known = store.buckets().find(id.limit, id.key);
+  // A record in a former plan's table is moved before the key spends anything.
   if (config == nullptr || known == nullptr ||
-      bucket::kind_of(config->spec) != bucket::LimitKind::kStrict) {
+      bucket::kind_of(config->spec) != bucket::LimitKind::kStrict ||
+      !store.buckets().left_behind(id.limit, id.key, store.meta().stamp).empty()) {
     applied_ledgers.strict.erase(one.at_home);
     return;
   }
