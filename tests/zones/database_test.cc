@@ -20,7 +20,7 @@ std::string expected_windows() {
   REQUIRE(python != nullptr);
   std::string text;
   std::array<char, 4096> buffer{};
-  while (std::fgets(buffer.data(), buffer.size(), python) != nullptr) {
+  while (std::fgets(buffer.data(), static_cast<int>(buffer.size()), python) != nullptr) {
     text += buffer.data();
   }
   REQUIRE(pclose(python) == 0);
