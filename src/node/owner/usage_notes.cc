@@ -122,7 +122,14 @@ void UsageNotes::add_corrections(SpendAhead& command, const PrepaidBuckets& owne
                                  Instant now) const {
   std::map<std::string_view, std::vector<KeyHash>> ending;
   for (const AheadSpend& spend : command.spends) {
-    if (spend.window != 0 && store_.buckets().usage().find(spend.ledger.limit) != nullptr) {
+    const auto* usage =
+        spend.window != 0 ? store_.buckets().usage().find(spend.ledger.limit) : nullptr;
+    const auto* table =
+        usage != nullptr
+            ? store_.buckets().find(spend.ledger.limit, {.high = usage->head.per_key ? 1U : 0U})
+            : nullptr;
+    // The first window of a calendar refills nothing, so credit and unlogged spends stay.
+    if (table != nullptr && table->window != 0) {
       ending.try_emplace(spend.ledger.limit);
     }
   }

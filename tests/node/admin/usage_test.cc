@@ -196,6 +196,30 @@ TEST_SUITE("node/usage") {
     CHECK(meter.view().exact);
   }
 
+  TEST_CASE("use stays when the calendar changes, and the listing says so") {
+    bucket::LimitSpec spec = daily();
+    Meter meter(spec);
+    meter.spend("ann", 5);
+    spec.window = bucket::Window::kMonth;
+    spec.set_quota(Tokens::whole(1000));
+    meter.declare({spec});
+    meter.spend("ann", 1);
+    CHECK(meter.uses() == Uses{{"ann", {6, 0}}});
+    CHECK(meter.view().notes.size() == 1);
+  }
+
+  TEST_CASE("credit from before a limit's first window is still there, and is no use") {
+    Alone alone;
+    alone.declare({daily()});
+    CHECK_FALSE(alone.node().acquire(of_key(kLimit, "ann", 3), 1000, alone.now()));
+    alone.run(5);  // its chunk is logged, but the node has not read its wall clock yet
+    alone.node().wall_clock(kNoon, alone.now());
+    REQUIRE(alone.decided(std::nullopt, 1000).admitted());
+    const AdminReply reply = alone.admin(ListUsage{.limit = kLimit, .wall_ms = kNoon});
+    REQUIRE(std::get<UsageView>(reply).keys.size() == 1);
+    CHECK(std::get<UsageView>(reply).keys[0].used == Tokens::whole(3));
+  }
+
   TEST_CASE("a refund is no use, a debt is use of its own window, and a reset erases nothing") {
     for (const bucket::Mode mode : kModes) {
       bucket::LimitSpec spec = daily(mode);
