@@ -1780,6 +1780,14 @@ components:
               began_ms: {type: integer, format: int64}
               ends_ms: {type: integer, format: int64}
         next: {type: string, nullable: true, description: Null on the last page.}
+    UsageWindow:
+      type: object
+      nullable: true
+      description: In Unix time. Only `previous_window` can be null, if it was not counted.
+      required: [begins_ms, ends_ms]
+      properties:
+        begins_ms: {type: integer, format: int64}
+        ends_ms: {type: integer, format: int64}
     Usage:
       type: object
       required: [limit, source, per_key, window, previous_window, exact, notes, keys, next]
@@ -1787,19 +1795,8 @@ components:
         limit: {type: string}
         source: {type: string, enum: [windows, sketch]}
         per_key: {type: boolean}
-        window:
-          type: object
-          required: [begins_ms, ends_ms]
-          properties:
-            begins_ms: {type: integer, format: int64}
-            ends_ms: {type: integer, format: int64}
-        previous_window:
-          type: object
-          nullable: true
-          required: [begins_ms, ends_ms]
-          properties:
-            begins_ms: {type: integer, format: int64}
-            ends_ms: {type: integer, format: int64}
+        window: {$ref: "#/components/schemas/UsageWindow"}
+        previous_window: {$ref: "#/components/schemas/UsageWindow"}
         exact: {type: boolean}
         notes: {type: array, items: {type: string}, description: Why the figures are not exact.}
         next: {type: string, nullable: true, description: The cursor of the next page.}
