@@ -81,8 +81,9 @@ def row_28(options: argparse.Namespace) -> list[Line]:
     def median(runs: list[Run], figure: tuple[str, str]) -> float:
         return max(0.01, statistics.median(figures(run)[figure] for run in runs))
 
+    longest_ms = statistics.median(run.longest_ms for run in large)
     lost = max(run.lost for run in (*small, *large))
     return [*(told(ROW, f"{many} keys beside {few}: {name}", median(large, (name, unit)), median(small, (name, unit)), unit, None)
               for name, unit in figures(large[0])),
-            below(ROW, f"{many} keys: longest answer during the listings", statistics.median(run.longest_ms for run in large), "ms", 100),
+            below(ROW, f"{many} keys: longest answer during the listings", longest_ms, "ms", 100),
             Line(ROW, "requests lost during the listings", lost, None, "", lost, "0", lost == 0)]
