@@ -98,6 +98,15 @@ void LossChecker::compare(const Watched& one, const Decider& decider, const buck
         cost_of_crash(one.bucket, spec, last, crashes == 1 ? last.at + kSeenWithin : next.at);
     const Duration unstamped = std::max(Duration::zero(), Duration(last.stamp - next.stamp));
     may_lose += each.scaled(static_cast<std::int64_t>(crashes), 1) + spec.rate.over(unstamped);
+  } else {
+    // The turn that hands over may first admit held requests whose clients have given up, and
+    // nobody counts those. A request that the bucket could pay for was not refused.
+    for (const auto& [ticket, request] : requests_[one.bucket]) {
+      const bool held = request.answered == base::kNever && request.at <= last.at &&
+                        request.at + kRequestLasts >= last.at &&
+                        last.left - spec.rate.over(last.at - request.at) >= request.cost;
+      may_lose += held ? request.cost : Tokens{};
+    }
   }
   if (lost > may_lose) {
     scene_.fail(
