@@ -9,13 +9,17 @@
 namespace brigade::cli {
 namespace {
 
+std::string utc_time_text(double ms) {
+  return time_text(ms) + " UTC";
+}
+
 // "by ann, until 2026-03-01 12:00:00: trial"
 std::string explained_override(const json& override_) {
   const std::string author = text_at(override_, "author");
   const std::string reason = text_at(override_, "reason");
   const double expires_ms = number_at(override_, "expires_ms");
   return "an override" + (author.empty() ? "" : " by " + author) +
-         (expires_ms > 0 ? ", until " + time_text(expires_ms) : ", without expiry") +
+         (expires_ms > 0 ? ", until " + utc_time_text(expires_ms) : ", without expiry") +
          (reason.empty() ? "" : ": " + reason);
 }
 
@@ -90,11 +94,11 @@ std::string explained_adaptation(const json& adapt) {
 std::string explained_refusal(const json& answer) {
   const json& last = at(answer, "last_refusal");
   if (!last.is_object()) {
-    return "none since " + time_text(number_at(answer, "refusals_since_ms"));
+    return "none since " + utc_time_text(number_at(answer, "refusals_since_ms"));
   }
   const double at_ms = number_at(last, "at_ms");
   return reason_text(text_at(last, "reason")) + ", cost " + number_text(number_at(last, "cost")) +
-         ", at " + text_at(last, "node") + ", " + time_text(at_ms) + " (" +
+         ", at " + text_at(last, "node") + ", " + utc_time_text(at_ms) + " (" +
          span_text((number_at(answer, "as_of_ms") - at_ms) / 1000) + " ago)" +
          (flag_at(last, "shadow") ? ", admitted by shadow mode" : "");
 }
@@ -146,7 +150,7 @@ Outcome explain_outcome(const json& answer) {
     outcome.out += text.empty() ? "" : label + printable(text) + '\n';
   };
   const auto time_at = [](const json& object, const char* name) {
-    return at(object, name).is_number() ? time_text(number_at(object, name)) : "";
+    return at(object, name).is_number() ? utc_time_text(number_at(object, name)) : "";
   };
   const json& left = at(answer, "left");
   const json& pin = at(answer, "pin");
