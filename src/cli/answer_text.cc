@@ -50,14 +50,23 @@ std::string expiry_text(const json& override_, double now_ms) {
   return expires_ms <= now_ms ? "expired" : "in " + span_text((expires_ms - now_ms) / 1000);
 }
 
-}  // namespace
-
+// As this machine's clock shows it.
 std::string time_text(double ms) {
   const auto seconds = static_cast<std::time_t>(ms / 1000);
   std::tm local{};
   std::array<char, 32> text{};
   localtime_r(&seconds, &local);
   return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &local)};
+}
+
+}  // namespace
+
+std::string utc_text(double ms, const char* format) {
+  const auto seconds = static_cast<std::time_t>(ms / 1000);
+  std::tm utc{};
+  std::array<char, 64> text{};
+  gmtime_r(&seconds, &utc);
+  return {text.data(), std::strftime(text.data(), text.size(), format, &utc)};
 }
 
 std::string reason_text(const std::string& reason) {

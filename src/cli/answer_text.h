@@ -10,8 +10,8 @@ namespace brigade::cli {
 
 // The `reason` of a refusal, for people.
 std::string reason_text(const std::string& reason);
-// A time in milliseconds since 1970, as this machine's clock shows it.
-std::string time_text(double ms);
+// A time in milliseconds since 1970, in UTC. `format` is that of strftime().
+std::string utc_text(double ms, const char* format);
 // "admitted", or "refused" and exit code 1; of POST /v1/acquire.
 Outcome acquire_outcome(const json& answer);
 // Why a request that asked for a wait was refused before: of GET /v1/limits/NAME. Nothing when the

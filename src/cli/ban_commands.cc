@@ -1,13 +1,11 @@
 // bans: the keys that are banned now.
 #include <algorithm>
-#include <array>
-#include <cstdint>
-#include <ctime>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
 #include "cli/table.h"
@@ -21,11 +19,7 @@ struct WantedBans {
 };
 
 std::string ban_time_text(const json& ban, const char* field) {
-  const auto seconds = static_cast<std::time_t>(number_at(ban, field) / 1000);
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &utc)};
+  return utc_text(number_at(ban, field), "%F %T");
 }
 
 std::string bans_text(const std::vector<json>& bans) {

@@ -10,10 +10,10 @@ namespace brigade::cli {
 namespace {
 
 std::string utc_time_text(double ms) {
-  return time_text(ms) + " UTC";
+  return utc_text(ms, "%F %T UTC");
 }
 
-// "by ann, until 2026-03-01 12:00:00: trial"
+// "by ann, until 2026-03-01 12:00:00 UTC: trial"
 std::string explained_override(const json& override_) {
   const std::string author = text_at(override_, "author");
   const std::string reason = text_at(override_, "reason");

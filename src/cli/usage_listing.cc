@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <ctime>
 #include <iterator>
 #include <utility>
 
+#include "cli/answer_text.h"
 #include "cli/table.h"
 
 namespace brigade::cli {
@@ -16,14 +16,7 @@ constexpr std::array<const char*, 6> kCsvAmounts{"used",           "error", "pre
 
 // Empty if `ms` is null.
 std::string usage_time(const json& ms, const char* format) {
-  if (!ms.is_number_integer()) {
-    return {};
-  }
-  const std::time_t seconds = ms.get<std::int64_t>() / 1000;
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), format, &utc)};
+  return ms.is_number_integer() ? utc_text(ms.get<double>(), format) : "";
 }
 
 std::string usage_minute(const json& ms) {
