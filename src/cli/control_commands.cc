@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "api/config/limits_file.h"
+#include "base/printable.h"
 #include "bucket/limit_spec.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
@@ -219,6 +220,10 @@ void add_reset(CLI::App& app, int& exit_code) {
   command->add_option("--key", subject->key, "the key to reset, for a per-key limit");
   const auto flags = add_node_flags(*command);
   command->callback([flags, subject, &exit_code] {
+    if (!base::is_utf8(subject->key)) {  // in JSON it would become another key
+      exit_code = tell(failed("--key: expected UTF-8: other keys cannot be reset"));
+      return;
+    }
     json body = {{"limit", subject->limit}};
     std::string what = "bucket of " + subject->limit;
     if (!subject->key.empty()) {
