@@ -227,7 +227,10 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
         return {event(erase.limit, erase.node, erase.key, "")};
       },
       [](const node::ResetBucket& reset) -> Events {
-        return {{.limit = reset.limit, .key = reset.key, .to = "reset: its bucket is full"}};
+        const bool only_ban = reset.limit.starts_with(bucket::kImplicitNames);
+        return {{.limit = reset.limit,
+                 .key = reset.key,
+                 .to = only_ban ? "reset: its ban is lifted" : "reset: its bucket is full"}};
       },
       [](const node::RecoverShard& recover) -> Events {
         return {{.limit = "shard " + std::to_string(recover.shard.value()),

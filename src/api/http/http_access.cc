@@ -216,7 +216,7 @@ node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {
     std::erase_if(status->changes, [&](const node::ChangeEvent& one) {
       // What is told of a whole limit names others' keys.
       const bool of_all = one.key.empty() && !user.keys.empty();
-      return of_all || !access::matches(user.limits, one.limit) ||
+      return of_all || !access::matches(user.limits, name_for_access(one.limit)) ||
              access::key_refusal(user, one.key);
     });
   } else if (auto* overrides = std::get_if<std::vector<node::Override>>(&seen)) {
