@@ -51,6 +51,9 @@ HttpResponse bans_response(const node::BanList& list) {
 }  // namespace
 
 std::variant<AdminCall, HttpResponse> bans_call(const HttpRequest& request, std::int64_t wall_ms) {
+  if (!percent_decoded(request.query)) {
+    return bad_request("the query is not percent-encoded");
+  }
   node::BansQuery query{.most = node::BansQuery::kMost,
                         .limit = query_value(request.query, "limit").value_or(""),
                         .key = query_value(request.query, "key").value_or(""),

@@ -192,6 +192,9 @@ std::variant<AdminCall, HttpResponse> explain_call(const HttpRequest& request,
   if (!limit || limit->empty()) {
     return bad_request("the path is not percent-encoded");
   }
+  if (!percent_decoded(request.query)) {
+    return bad_request("the query is not percent-encoded");
+  }
   const auto key = query_value(request.query, "key");
   if (key && (key->empty() || key->size() > bucket::kKeyMax)) {
     return bad_request("key: expected 1 to 1024 bytes");
