@@ -134,6 +134,25 @@ TEST_CASE("bans: a reset lifts the ban and forgets the count, for every kind of 
   CHECK(gate.why("memory", "bot", 2) == Reason::kEmpty);
 }
 
+TEST_CASE("bans: one that is not logged yet does not come back behind its reset") {
+  bucket::LimitSpec spec = banning("api");
+  spec.ban.after = 1;
+  Gate gate({spec});
+  gate.slow_disk(base::milliseconds(100));
+  REQUIRE(gate.why("api", "first", 50) == Reason::kTooCostly);
+  gate.run(20);
+  // The second ban waits for the entry of the first, which is applied while the reset is under way.
+  REQUIRE(gate.why("api", "bot", 50) == Reason::kTooCostly);
+  gate.run(5);
+  REQUIRE(gate.why("api") == Reason::kBanned);
+  REQUIRE(gate.table().all().empty());
+  REQUIRE(gate.reset("api"));
+  gate.run(500);
+  CHECK(gate.why("api") == Reason::kNone);
+  REQUIRE(gate.list().bans.size() == 1);
+  CHECK(gate.list().bans[0].key == "first");
+}
+
 TEST_CASE("bans: they end with `ban` or their limit, and outlast other changes") {
   Gate gate({banning("a"), banning("b"), banning("c")}, 2);
   for (const char* limit : {"a", "b", "c"}) {
