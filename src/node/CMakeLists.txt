@@ -71,6 +71,7 @@ brigade_room(node
     owner/grouped_limits.cc
     owner/key_lender.cc
     owner/key_moves.cc
+    owner/move_windows.cc
     owner/owned_buckets_changes.cc
     owner/slot_owner.cc
     owner/slot_pool.cc

@@ -5,6 +5,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/owner/move_windows.h"
 
 namespace brigade::node {
 namespace {
@@ -60,10 +61,8 @@ Tokens PrepaidBuckets::returning(std::string_view limit, const KeyHash& key,
 
 Tokens PrepaidBuckets::besides(std::string_view limit, const KeyHash& key,
                                const TokenStore::AheadView& view) const {
-  if (view.credit == nullptr) {
-    return Tokens{};
-  }
-  return cut(view.credit->left() + returning(limit, key, *view.credit), view);
+  const bucket::Prepaid* const credit = view.credit;
+  return credit == nullptr ? Tokens{} : cut(credit->left() + returning(limit, key, *credit), view);
 }
 
 Tokens PrepaidBuckets::cut(Tokens credit, const TokenStore::AheadView& view) const {
@@ -332,6 +331,7 @@ std::optional<SpendAhead> PrepaidBuckets::flush(const HeldRequests& waiting, Ins
   if (!allowances_.add_deductions(command)) {
     windows_.add_due(command.spends, kSpendsMax, now);
     const std::map<LedgerId, Need> all = needs(waiting, now);
+    add_windows_of_moves(moves_, store_, command.spends);
     for (const auto& [id, need] : all) {
       if (need.cheapest) {
         allowances_.note_wait(id, need.implicit, *need.cheapest, command, now);

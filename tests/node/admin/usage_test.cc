@@ -10,6 +10,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/node/alone.h"
+#include "tests/node/patterns.h"
 
 namespace brigade::node::usage_test {
 namespace {
@@ -263,6 +264,31 @@ TEST_SUITE("node/usage") {
       CHECK(meter.row("ann").quota == Tokens{});
       meter.clock_shows(kNoon + kDayMs);
       CHECK(meter.uses() == Uses{{"ann", {0, 2300}}});
+    }
+  }
+
+  TEST_CASE("a move that begins the window of a table leaves no credit in the last window's use") {
+    for (const int spends : {1, 200}) {  // from a chunk, and from an allowance
+      CAPTURE(spends);
+      const bucket::LimitSpec spec = daily(bucket::Mode::kShared, 10'000);
+      Meter meter(spec, 1);
+      meter.pass(base::seconds(2));
+      meter.clock_shows(kNoon + kDayMs);
+      meter.spend("trial-ann", 5);
+      meter.clock_shows(kNoon);  // so the new table is a window behind the limit's own
+      meter.declare({matching(spec, {{"trial-", quota_of(20'000)}})});
+      for (int i = 0; i < spends; ++i) {
+        meter.spend("trial-" + std::to_string(i % 20), 3);
+      }
+      Uses expected = meter.uses();
+      REQUIRE(expected["trial-0"].second == (spends == 1 ? 3 : 30));
+      meter.spend("trial-ann", 1);
+      meter.spend("trial-0", 2);
+      meter.pass(base::seconds(10));
+      expected["trial-ann"] = {6, 0};
+      expected["trial-0"].first = 2;
+      CHECK(meter.uses() == expected);
+      CHECK(meter.row("trial-0").remaining == Tokens::whole(19'998));
     }
   }
 
