@@ -24,7 +24,9 @@ Tokens ChunkSizes::next(const LedgerId& id, const Use& use, base::TimePoint now)
 }
 
 void ChunkSizes::note_credit(const LedgerId& id, base::TimePoint now) {
-  recent_.try_emplace(id.key, Recent{.id = id, .chunk = {}, .used = {}, .at = now});
+  const auto noted =
+      recent_.try_emplace(id.key, Recent{.id = {}, .chunk = {}, .used = {}, .at = now}).first;
+  noted->second.id = id;  // the key may be in another table than at its last chunk
 }
 
 Tokens ChunkSizes::last(const KeyHash& key) const {

@@ -292,6 +292,20 @@ TEST_SUITE("node/usage") {
     }
   }
 
+  TEST_CASE("a refund is no use either if the key has got a plan since its reservation") {
+    bucket::LimitSpec spec = daily(bucket::Mode::kShared, 10'000);
+    spec.plans = bucket::Plans({{.name = "gold", .terms = quota_of(20'000)}});
+    Meter meter(spec, 1);
+    const Decision reserved = meter.acquire(reserving(of_key(kLimit, "ann", 100)));
+    const bucket::KeyTerms gold{.plan = "gold"};
+    const Override wanted{.limit = kLimit, .rule = {.terms = gold}, .key = "ann"};
+    REQUIRE(std::holds_alternative<Done>(meter.admin(PutOverride{.override_ = wanted})));
+    REQUIRE(meter.settle(reserved.reservation, 30).refunded == Tokens::whole(70));
+    meter.pass(base::seconds(10));
+    meter.clock_shows(kNoon + kDayMs);
+    CHECK(meter.uses() == Uses{{"ann", {0, 30}}});
+  }
+
   TEST_CASE("a limit without keys has one row") {
     for (const bucket::Mode mode : kModes) {
       bucket::LimitSpec spec = daily(mode);
