@@ -227,6 +227,11 @@ Status meaningful(const LimitSpec& spec) {
         "keep_keys: expected only with `per: key`, and `window` or `ban`: no other limit "
         "stores the keys that use it"};
   }
+  if (!spec.keep_keys && spec.mode == Mode::kStrict && !spec.match.empty()) {
+    return Error{
+        "keep_keys: a strict limit with `match` writes the key of every request to the log: use "
+        "`keys` in place of `match`, or `mode: shared`"};
+  }
   if (auto status = meaningful_keys(spec); !status) {
     return status;
   }
