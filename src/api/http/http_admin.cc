@@ -161,6 +161,9 @@ std::optional<Pair> split_pair(std::string_view rest) {
 
 // "/v1/overrides/LIMIT?key=KEY" is about a key. With neither a key nor a node it is a pin.
 std::optional<Pair> subject_of(const HttpRequest& request, std::string_view rest) {
+  if (!percent_decoded(request.query)) {
+    return std::nullopt;
+  }
   const auto key = query_value(request.query, "key");
   if (!key && rest.find('/') != std::string_view::npos) {
     return split_pair(rest);
@@ -521,7 +524,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kPutLimits:
       return put_limits(request);
     case Route::kOverrides:
-      return get_overrides(request);
+      return percent_decoded(request.query) ? Call(get_overrides(request))
+                                            : Call(bad_request("the query is not percent-encoded"));
     case Route::kOverride:
     case Route::kPutOverride:
     case Route::kDeleteOverride: {
