@@ -336,8 +336,9 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
     terms.rate = {.amount = terms.burst,
                   .period = blocks ? base::seconds(1) : bucket::usual_length(window)};
   } else if (written.rate ? !written.burst : written.burst || terms.sets_rate()) {
-    return Error{quota ? "expected burst, which is the key's quota, or `rate: 0`, or in_flight"
-                       : "expected rate and burst, or `rate: 0`, or in_flight"};
+    return Error{quota ? "expected burst, which is the key's quota, or `rate: 0`, or in_flight, "
+                         "a plan or exempt"
+                       : "expected rate and burst, or `rate: 0`, or in_flight, a plan or exempt"};
   }
   const auto status = bucket::validate(terms);
   return status ? base::Result<bucket::KeyTerms>(terms) : status.error();

@@ -236,7 +236,8 @@ TEST_CASE("keys with other limits are read in order, and senseless ones are told
   CHECK(with("keys: {a: {rate: 0}}").find("keys: expected only with `per: key`") !=
         std::string::npos);
   CHECK(with("per: key, keys: {a: {rate: 5/s}}") ==
-        "limits.yaml:2: a: keys.a: expected rate and burst, or `rate: 0`, or in_flight");
+        "limits.yaml:2: a: keys.a: expected rate and burst, or `rate: 0`, or in_flight, a plan or "
+        "exempt");
   CHECK(with("per: key, keys: {a: {rate: 5/s, burst: 0.5}}").find("burst: expected between") !=
         std::string::npos);
   CHECK(with("per: key, keys: {'': {rate: 0}}").find("1 to 1024 bytes") != std::string::npos);
