@@ -81,8 +81,8 @@ std::string explained_adaptation(const json& adapt) {
     return {};
   }
   const std::string unit = text_at(adapt, "unit") == "slots" ? " slots" : "/s";
-  const std::string range = "between " + number_text(number_at(adapt, "min")) + " and " +
-                            number_text(number_at(adapt, "max")) + unit;
+  std::string range = "between " + number_text(number_at(adapt, "min")) + " and " +
+                      number_text(number_at(adapt, "max")) + unit;
   const json& now = at(adapt, "now");
   if (!now.is_object()) {
     return range;

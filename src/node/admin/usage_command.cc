@@ -49,8 +49,8 @@ std::optional<UsageCursor> parse_usage_cursor(std::string_view text) {
     return std::nullopt;
   }
   for (std::uint64_t& number : numbers) {
-    const char* const end = text.data() + kUsageCursorDigits;
-    if (std::from_chars(text.data(), end, number, 16).ptr != end) {
+    const std::string_view digits = text.substr(0, kUsageCursorDigits);
+    if (std::from_chars(digits.begin(), digits.end(), number, 16).ptr != digits.end()) {
       return std::nullopt;
     }
     text.remove_prefix(kUsageCursorDigits);
