@@ -24,7 +24,6 @@ namespace brigade::node {
   if (banned) {
     BanGate::overrule(*reply, left);
   }
-  ++context_.counters.decided;
   return reply;
 }
 

@@ -67,10 +67,10 @@ class ShardLeader {
   // Decides at once, for a client of this node. Returns nothing if the request must wait, and has
   // to be sent like another node's. Requires: owned().in_authority(now).
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
-    if (bans_.may_concern(take) && !restoring()) [[unlikely]] {
-      return decide_beside_bans(take, now);
-    }
-    auto reply = restoring() ? std::nullopt : owned_.decide(take, now);
+    // One return statement, so that the reply is not copied.
+    auto reply = restoring()               ? std::nullopt
+                 : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
+                                           : owned_.decide(take, now);
     context_.counters.decided += reply ? 1 : 0;
     return reply;
   }

@@ -97,16 +97,13 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   want(now);
   std::optional<DecisionReply> reply(std::in_place);  // written once, as Node::acquire's decision
   const ConfigRecord* own = store_.key_limits().find(take.key);
+  const GroupedLimits::Limit* const grouped = own == nullptr ? grouped_.find(take.limit) : nullptr;
   bool decided = !changing(take.limit, take.key);
-  if (decided && own == nullptr) {
-    const GroupedLimits::Limit* const grouped = grouped_.find(take.limit);
-    decided = grouped == nullptr
-                  ? decide_here(take, {.table = in_memory_.find(take.limit)}, now, *reply)
-                  : decide_grouped(*grouped, take, now, *reply);
+  if (decided && own == nullptr && grouped == nullptr) [[likely]] {
+    decided = decide_here(take, {.table = in_memory_.find(take.limit)}, now, *reply);
   } else if (decided) {
-    const base::HashedName name(own->spec.name);
-    decided = (store_.buckets().mixed().empty() || !must_move(own, take.key, now)) &&
-              decide_by({.table = in_memory_.find(name), .policy = own}, name, take, now, *reply);
+    KeyRequest renamed = copy_by_fields(take);
+    decided = decide_by_policy(own, grouped, renamed, now, *reply);
   }
   if (!decided) {
     reply.reset();
@@ -114,38 +111,39 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   return reply;
 }
 
-bool OwnedBuckets::decide_grouped(const GroupedLimits::Limit& limit, const KeyRequest& take,
-                                  Instant now, DecisionReply& reply) {
-  const GroupedLimits::Group* const group = grouped_.group_of(limit, take.key, take.text);
-  if (limit.mixed &&
-      must_move(group != nullptr ? group->policy : store_.limit(take.limit.text), take.key, now)) {
+// Not inlined, so that the path of other keys stays short.
+[[gnu::noinline, gnu::flatten]] bool OwnedBuckets::decide_by_policy(
+    const ConfigRecord* own, const GroupedLimits::Limit* grouped, KeyRequest& take, Instant now,
+    DecisionReply& reply) {
+  const GroupedLimits::Group* const group =
+      own == nullptr ? grouped_.group_of(*grouped, take.key, take.text) : nullptr;
+  Found found{.policy = group != nullptr ? group->policy : own};
+  const bool mixed = own == nullptr ? grouped->mixed : !store_.buckets().mixed().empty();
+  if (mixed && must_move(found.policy != nullptr ? found.policy : store_.limit(take.limit.text),
+                         take.key, now)) {
     return false;
   }
-  return group == nullptr ? decide_here(take, {.table = in_memory_.find(take.limit)}, now, reply)
-                          : decide_by({.table = group->table, .policy = group->policy},
-                                      {group->name, group->name_hash}, take, now, reply);
+  if (found.policy != nullptr) {
+    const bucket::LimitSpec& spec = found.policy->spec;
+    reply.own = {.rate = spec.rate, .size = spec.burst};
+    if (spec.exempt) {
+      reply.verdict = Verdict::kAdmitted;
+      reply.exempt = true;
+      reply.remaining = spec.burst;
+      reply.slots.allowed = reply.slots.free = take.charge ? 0 : spec.in_flight;
+      return true;
+    }
+    take.limit = group != nullptr ? base::HashedName(group->name, group->name_hash)
+                                  : base::HashedName(spec.name);
+  }
+  found.table = group != nullptr ? group->table : in_memory_.find(take.limit);
+  return decide_here(take, found, now, reply);
 }
 
 [[gnu::noinline]] bool OwnedBuckets::must_move(const ConfigRecord* policy, const KeyHash& key,
                                                Instant now) const {
   return policy != nullptr && spends_tokens(policy->spec) &&
          !store_.buckets().left_behind(policy->spec.name, key, ahead_.stamp(now)).empty();
-}
-
-bool OwnedBuckets::decide_by(Found found, const base::HashedName& name, const KeyRequest& take,
-                             Instant now, DecisionReply& reply) {
-  const bucket::LimitSpec& spec = found.policy->spec;
-  reply.own = {.rate = spec.rate, .size = spec.burst};
-  if (spec.exempt) {
-    reply.verdict = Verdict::kAdmitted;
-    reply.exempt = true;
-    reply.remaining = spec.burst;
-    reply.slots.allowed = reply.slots.free = take.charge ? 0 : spec.in_flight;
-    return true;
-  }
-  KeyRequest renamed = take;
-  renamed.limit = name;
-  return decide_here(renamed, found, now, reply);
 }
 
 bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,

@@ -31,6 +31,22 @@
 
 namespace brigade::node {
 
+// For functions that are not inlined. A plain copy reads 16 bytes at a time, which stalls the
+// processor when the fields have just been written one by one.
+[[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
+  const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text] = take;
+  return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
+          .key = {.high = key.high, .low = key.low},
+          .cost = cost,
+          .priority = {priority.data(), priority.size()},
+          .peek = peek,
+          .implicit = implicit,
+          .reserve = reserve,
+          .id = {.high = id.high, .low = id.low},
+          .charge = charge,
+          .text = {text.data(), text.size()}};
+}
+
 class OwnedBuckets {
  public:
   using Names = LimitNames;
@@ -178,11 +194,10 @@ class OwnedBuckets {
   [[nodiscard]] bool takes_no_keys(std::string_view table) const;
   // The limits with groups whose buckets the entry changes.
   [[nodiscard]] Names regrouped_by(const Configure& entry) const;
-  // `found` has the key's own policy or its group's, and `name` is that policy's.
-  bool decide_by(Found found, const base::HashedName& name, const KeyRequest& take, Instant now,
-                 DecisionReply& reply);
-  bool decide_grouped(const GroupedLimits::Limit& limit, const KeyRequest& take, Instant now,
-                      DecisionReply& reply);
+  // Decides a key that has its `own` policy, or else one of a `grouped` limit. Renames `take` to
+  // the key's policy.
+  bool decide_by_policy(const ConfigRecord* own, const GroupedLimits::Limit* grouped,
+                        KeyRequest& take, Instant now, DecisionReply& reply);
   // Whether the key's record must first move to the table of this policy.
   [[nodiscard]] bool must_move(const ConfigRecord* policy, const KeyHash& key, Instant now) const;
   // False: it waits for the log.
