@@ -46,7 +46,7 @@ class RangeTable {
     }
     const Bits lowest = nodes_.front().first;
     const Bits span = nodes_.back().first - lowest;
-    while (span >> shift_ >= 2 * std::bit_ceil(nodes_.size())) {
+    while (span >> shift_ >= std::bit_ceil(nodes_.size() / kRangesPerSlice + 1)) {
       ++shift_;
     }
     slices_.resize(static_cast<std::size_t>(span >> shift_) + 2);
@@ -75,6 +75,7 @@ class RangeTable {
 
  private:
   static constexpr unsigned kWidth = 8 * sizeof(Bits);
+  static constexpr std::size_t kRangesPerSlice = 4;  // so that the slices stay in the cache
   struct Node {
     Bits first;
     std::uint32_t parent;
@@ -152,6 +153,12 @@ std::size_t bytes_of(std::span<const Pattern> patterns) {
   return bytes;
 }
 
+std::vector<std::uint32_t> groups_of(std::span<const Pattern> patterns) {
+  std::vector<std::uint32_t> groups(patterns.size());
+  std::ranges::transform(patterns, groups.begin(), &Pattern::group);
+  return groups;
+}
+
 // Each value of a joined key follows its length and a colon. Empty if there is no such value.
 std::string_view part_of(std::string_view key, std::uint32_t part) {
   std::string_view value;
@@ -203,6 +210,7 @@ class Patterns::Index {
         groups(std::move(terms)),
         part(key_part),
         bytes(bytes_of(patterns)),
+        group_at(groups_of(patterns)),
         ipv4_(patterns_of(patterns, Family::kIpv4)),
         ipv6_(patterns_of(patterns, Family::kIpv6)),
         prefixes_(patterns_of(patterns, Family::kPrefix)) {}
@@ -223,6 +231,7 @@ class Patterns::Index {
   const std::vector<KeyTerms> groups;
   const std::uint32_t part;
   const std::size_t bytes;
+  const std::vector<std::uint32_t> group_at;  // each pattern's `group`, in far fewer cache lines
 
  private:
   RangeTable<std::uint32_t> ipv4_;
@@ -267,6 +276,10 @@ std::size_t Patterns::bytes() const {
 
 const Pattern* Patterns::find(std::string_view key) const {
   return empty() ? nullptr : index_->find(key);
+}
+
+std::uint32_t Patterns::group_of(const Pattern* pattern) const {
+  return index_->group_at[static_cast<std::size_t>(pattern - index_->patterns.data())];
 }
 
 bool operator==(const Patterns& a, const Patterns& b) {

@@ -65,6 +65,8 @@ class Patterns {
 
   // The pattern that holds for this key; null: none. Allocates nothing.
   [[nodiscard]] const Pattern* find(std::string_view key) const;
+  // The `group` of a pattern that find() returned. It avoids the cache miss of reading the pattern.
+  [[nodiscard]] std::uint32_t group_of(const Pattern* pattern) const;
 
   friend bool operator==(const Patterns& a, const Patterns& b);
 

@@ -53,7 +53,9 @@ class GroupedLimits {
     Matched& matched = matched_[key.low % kMatchedMax];
     if (matched.key != key) {
       const bucket::Pattern* pattern = limit.match.find(text);
-      matched = {.key = key, .group = pattern == nullptr ? nullptr : &limit.groups[pattern->group]};
+      matched = {
+          .key = key,
+          .group = pattern == nullptr ? nullptr : &limit.groups[limit.match.group_of(pattern)]};
     }
     return matched.group;
   }
