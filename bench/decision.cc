@@ -194,11 +194,15 @@ void print(const std::map<std::string, std::vector<double>>& rounds, std::uint64
   std::printf("\"allocations\": %llu}\n", static_cast<unsigned long long>(allocated));
 }
 
-// Prints what each contender takes in every round; `turn` is the node's, between two slices.
-void measure(const std::vector<Contender>& contenders, int rounds, int times,
-             const std::function<void()>& turn) {
-  std::map<std::string, std::vector<double>> taken;
+struct Figures {
+  std::map<std::string, std::vector<double>> taken;  // by each contender, in every round
   std::uint64_t allocated = 0;
+};
+
+// `turn` is the node's, between two slices.
+void measure(const std::vector<Contender>& contenders, int rounds, int times,
+             const std::function<void()>& turn, Figures& figures) {
+  auto& [taken, allocated] = figures;
   for (int round = 0; round < rounds; ++round) {
     for (const Contender& contender : contenders) {
       double lasted = 0;
@@ -214,7 +218,20 @@ void measure(const std::vector<Contender>& contenders, int rounds, int times,
       taken[contender.name].push_back(lasted * 1e9 / slices / kSlice);
     }
   }
-  print(taken, allocated);
+}
+
+// Apart from the other contenders, because keeping the visitors' buckets empties the caches.
+void measure_visits(const std::vector<Contender>& visits, int rounds, int times,
+                    bench::SoloNode& solo, host::Clock& clock, Visitors& visitors,
+                    Figures& figures) {
+  const auto turn = [&] {
+    visitors.keep(solo.node(), clock.now());
+    solo.turn();
+  };
+  if (!visits.empty()) {
+    visitors.keep_all(solo, clock);
+    measure(visits, rounds, times, turn, figures);
+  }
 }
 
 // The first decisions on a key wait for its leader's authority; buffers grow to their size. New
@@ -286,9 +303,9 @@ int run(int argc, char** argv) {
        }},
       {"command", [&](int n) { answer_commands(session, commands, n); }}};
 
-  add_visits(contenders, node, clock, visitors);
+  std::vector<Contender> visits;
+  add_visits(visits, node, clock, visitors);
   warm_up(solo, clock, {keyed, other, slow}, throttled);
-  visitors.keep_all(solo, clock);
   answer_commands(session, commands, kPipeline);
 
   // A full key is forgotten at the next sweep, and its next decision makes a bucket again.
@@ -298,12 +315,16 @@ int run(int argc, char** argv) {
       (void)node.acquire(half, 1, clock.now());
     }
     (void)node.throttle(half_throttled, 1, clock.now());
-    visitors.keep(node, clock.now());
     solo.turn();
     (void)node.acquire(slow, 1, clock.now());  // a key that was just logged is listed again
   };
-  std::erase_if(contenders, [&](const auto& one) { return !only.empty() && one.name != only; });
-  measure(contenders, rounds, times, turn);
+  const auto unwanted = [&](const Contender& one) { return !only.empty() && one.name != only; };
+  std::erase_if(contenders, unwanted);
+  std::erase_if(visits, unwanted);
+  Figures figures;
+  measure(contenders, rounds, times, turn, figures);
+  measure_visits(visits, rounds, times, solo, clock, visitors, figures);
+  print(figures.taken, figures.allocated);
   return 0;
 }
 
