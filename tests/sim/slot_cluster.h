@@ -41,7 +41,7 @@ inline bucket::LimitSpec with_rate(bucket::LimitSpec spec, std::int64_t per_hour
 
 struct SlotCluster {
   explicit SlotCluster(const std::vector<bucket::LimitSpec>& limits, WorldConfig config = {})
-      : world(shaped(config), codec) {
+      : world(shaped(std::move(config)), codec) {
     for (const bucket::LimitSpec& spec : limits) {
       world.declare(spec);
     }

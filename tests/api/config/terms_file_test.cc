@@ -115,6 +115,7 @@ TEST_CASE("a limit has a bounded number of keys and patterns") {
     limit.keys.pop_back();
   }
   std::vector<bucket::Pattern> patterns;
+  patterns.reserve(bucket::kPatternsMax);
   for (std::uint64_t i = 0; i < bucket::kPatternsMax; ++i) {
     patterns.push_back({.range = {.high = i << 32U, .length = 32}});
   }

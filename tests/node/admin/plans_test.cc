@@ -341,6 +341,7 @@ TEST_CASE("a key keeps what it has spent while its plan is blocked or exempt") {
 
 TEST_CASE("all limits together have a bounded number of patterns") {
   std::vector<bucket::Pattern> ranges;
+  ranges.reserve(bucket::kPatternsMax);
   for (std::uint64_t i = 0; i < bucket::kPatternsMax; ++i) {
     ranges.push_back({.range = {.high = i << 32U, .length = 32}});
   }
