@@ -53,6 +53,16 @@ LoggedBuckets::Terms terms_of(const bucket::LimitSpec& spec) {
           .debt = spec.debt()};
 }
 
+// Declaring such a table again would turn a chunk's overdraft into owed tokens. That raises the
+// key's level while its owner keeps the chunk (protocol 4.5).
+bool is_unchanged_slow_table(const LoggedBuckets& buckets, const bucket::LimitSpec& spec) {
+  const LoggedBuckets::Terms terms = terms_of(spec);
+  const LoggedBuckets::Limit* const table =
+      buckets.find(spec.name, {.high = spec.per_key ? 1U : 0U, .low = 0});
+  return table != nullptr && table->ahead && terms.ahead && !table->implicit &&
+         table->keys.terms() == terms.bucket;
+}
+
 }  // namespace
 
 Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
@@ -193,7 +203,9 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
   if (after != nullptr && mints_nothing(*after) && !winds_down) {
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
   } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
-    buckets_.declare(name, terms_of(*after), meta_.stamp);
+    if (meta_.version < kCustomersVersion || !is_unchanged_slow_table(buckets_, *after)) {
+      buckets_.declare(name, terms_of(*after), meta_.stamp);
+    }
     if (before == nullptr || before->window != after->window ||
         (before->window_start != after->window_start && bug_ != Bug::kZoneChangeRefills)) {
       buckets_.begin_window(name, after->per_key, 0, meta_.stamp);

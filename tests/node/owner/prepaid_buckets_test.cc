@@ -335,6 +335,24 @@ TEST_SUITE("node/ahead_desk") {
     CHECK(leader.total() == Tokens::whole(1999));
   }
 
+  TEST_CASE("a change that keeps rate and burst gives nothing to a key whose chunk overdrew it") {
+    Leader leader;
+    leader.raise_version();
+    leader.taken(1000);
+    bucket::LimitSpec spec = hourly();
+    spec.burst = Tokens::whole(900);  // the key owes 100
+    leader.configure(spec);
+    leader.pass(base::seconds(10));
+    REQUIRE(leader.taken(10).verdict == Verdict::kAdmitted);
+    REQUIRE(leader.credit() == Tokens::whole(1));
+    REQUIRE(leader.total() == Tokens{});
+    spec.max_keys = 77;
+    leader.store().apply(50, Configure{.stamp = {}, .limits = {spec}});  // returns no credit
+    leader.owner().follow();
+    CHECK(leader.total() == Tokens{});
+    CHECK(leader.take(1)->verdict == Verdict::kRefused);
+  }
+
   TEST_CASE("a chunk that was on its way when the limit was deleted credits nobody") {
     Leader leader;
     leader.wait(1, 1);
