@@ -220,10 +220,18 @@ void measure(const std::vector<Contender>& contenders, int rounds, int times,
   }
 }
 
+// An empty name keeps all.
+void keep_only(const std::string& name, std::vector<Contender>& contenders) {
+  std::erase_if(contenders, [&](const auto& one) { return !name.empty() && one.name != name; });
+}
+
 // Apart from the other contenders, because keeping the visitors' buckets empties the caches.
-void measure_visits(const std::vector<Contender>& visits, int rounds, int times,
-                    bench::SoloNode& solo, host::Clock& clock, Visitors& visitors,
-                    Figures& figures) {
+void measure_visits(const std::string& only, int rounds, int times, bench::SoloNode& solo,
+                    host::Clock& clock, Figures& figures) {
+  Visitors visitors;
+  std::vector<Contender> visits;
+  add_visits(visits, solo.node(), clock, visitors);
+  keep_only(only, visits);
   const auto turn = [&] {
     visitors.keep(solo.node(), clock.now());
     solo.turn();
@@ -289,7 +297,6 @@ int run(int argc, char** argv) {
       });
     };
   };
-  Visitors visitors;
   std::vector<Contender> contenders{
       {"cas", [](int n) { compare_and_swap(n); }},
       {"acquire", acquires(shared, shared)},
@@ -303,8 +310,6 @@ int run(int argc, char** argv) {
        }},
       {"command", [&](int n) { answer_commands(session, commands, n); }}};
 
-  std::vector<Contender> visits;
-  add_visits(visits, node, clock, visitors);
   warm_up(solo, clock, {keyed, other, slow}, throttled);
   answer_commands(session, commands, kPipeline);
 
@@ -318,12 +323,10 @@ int run(int argc, char** argv) {
     solo.turn();
     (void)node.acquire(slow, 1, clock.now());  // a key that was just logged is listed again
   };
-  const auto unwanted = [&](const Contender& one) { return !only.empty() && one.name != only; };
-  std::erase_if(contenders, unwanted);
-  std::erase_if(visits, unwanted);
+  keep_only(only, contenders);
   Figures figures;
   measure(contenders, rounds, times, turn, figures);
-  measure_visits(visits, rounds, times, solo, clock, visitors, figures);
+  measure_visits(only, rounds, times, solo, clock, figures);
   print(figures.taken, figures.allocated);
   return 0;
 }
