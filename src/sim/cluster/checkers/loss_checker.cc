@@ -49,7 +49,10 @@ const bucket::LimitSpec* LossChecker::prepaid_spec(const Watched& one,
   if (spec == nullptr || spec->blocked() || bucket::kind_of(*spec) != bucket::LimitKind::kPrepaid) {
     return nullptr;
   }
-  const bool waits = owned.changing(id.limit, id.key) || store.shares_outstanding(id.limit) ||
+  // Until the key's record has moved to this table, its tokens are out of reach but not lost (G3).
+  const bool unmoved = !store.buckets().left_behind(spec->name, id.key, store.meta().stamp).empty();
+  const bool waits = unmoved || owned.changing(id.limit, id.key) ||
+                     store.shares_outstanding(id.limit) ||
                      owned.ahead().allowances().inherited(spec->name) > Tokens{};
   return waits ? nullptr : spec;
 }
