@@ -244,8 +244,11 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
       limit = limits_.begin();
     }
     const auto& [name, per_key] = limit->first;
-    KeyHash from = name == next.limit ? next.key : KeyHash{};
-    for (const KeyHash& key : limit->second.keys.sweep(from, most, at(now))) {
+    bucket::KeyBuckets& keys = limit->second.keys;
+    // A key that has left a mixed table is held back by its record, not by the default level (G3).
+    const bool keeps = limit->second.mixed_until != 0 && keys.fresh(at(now)) != bucket::Spent{};
+    KeyHash from = name == next.limit && !keeps ? next.key : KeyHash{};
+    for (const KeyHash& key : keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now))) {
       COVERED("a key that is full again is dropped");
       --keys_;
       keys_ahead_ -= limit->second.ahead ? 1 : 0;

@@ -433,4 +433,21 @@ TEST_SUITE("node/logged_buckets: implicit limits") {
   }
 }
 
+TEST_CASE("a mixed table keeps a record that is above its lowered default level") {
+  const LedgerId left{.limit = "api", .key = kAlice};
+  LoggedBuckets buckets;
+  buckets.declare(left.limit, {.per_key = true, .ahead = true, .bucket = kTerms}, ShardTime{});
+  buckets.set(left, {.spent = Tokens::whole(50), .owed = {}}, ShardTime{});
+  buckets.raise_fresh(left.limit, {.spent = Tokens::whole(60), .owed = {}}, ShardTime{});
+  buckets.mark_mixed(left.limit, ShardTime{});
+  const auto sweep_after = [&](std::int64_t seconds) {
+    LedgerId next;
+    return buckets.sweep(next, {.keys = 10, .limits = 10}, ShardTime(base::seconds(seconds)))
+        .size();
+  };
+  CHECK(sweep_after(1) == 0);
+  CHECK(buckets.left_behind("api#@1", left.key, ShardTime(base::seconds(1))).size() == 1);
+  CHECK(sweep_after(61) == 1);
+}
+
 }  // namespace brigade::node::logged_buckets_test
