@@ -146,8 +146,14 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
     return;
   }
   touch(*found, [&](bucket::KeyBuckets& keys) {
-    keys.for_each([&](const KeyHash& key) { write(*found, key); });
-    keys = bucket::KeyBuckets(keys.terms(), listing, SIZE_MAX, at(now));
+    const auto old = std::exchange(keys, {keys.terms(), listing, SIZE_MAX, at(now)});
+    const bool keeps = found->second.mixed_until != 0 && listing.fresh != bucket::Spent{};
+    old.for_each([&](const KeyHash& key) {
+      write(*found, key);
+      if (keeps && !keys.contains(key)) {
+        keys.set(key, listing.fresh, at(now));  // it may have yet to move (G3)
+      }
+    });
     keys.for_each([&](const KeyHash& key) { write(*found, key); });
   });
 }
