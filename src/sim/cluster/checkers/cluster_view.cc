@@ -169,6 +169,12 @@ void ClusterView::note_policies(SeenMachine& machine) {
         widen(machine.policies[i],
               {.rate = rate_in(replica->store(), config->spec),
                .slow = bucket::kind_of(config->spec) == bucket::LimitKind::kPrepaid});
+      } else if (replica != nullptr) {
+        // A replica that is behind may still have an older and lower rate than the last.
+        const auto* ended =
+            replica->store().buckets().find(limits_.spec(i).name, {.high = 1, .low = 0});
+        widen(machine.policies[i],
+              {.rate = ended != nullptr ? ended->keys.terms().rate : base::Rate{}});
       }
     }
     for (const SeenMachine& one : seen_) {
