@@ -46,7 +46,8 @@ class RangeTable {
     }
     const Bits lowest = nodes_.front().first;
     const Bits span = nodes_.back().first - lowest;
-    while (span >> shift_ >= std::bit_ceil(nodes_.size() / kRangesPerSlice + 1)) {
+    // At least two slices, or the shift could reach the width of an address.
+    while (span >> shift_ >= std::bit_ceil(nodes_.size() / kRangesPerSlice + 2)) {
       ++shift_;
     }
     slices_.resize(static_cast<std::size_t>(span >> shift_) + 2);
