@@ -84,7 +84,7 @@ TEST_CASE("a name is read in any case, and UTC is no zone") {
 
 TEST_CASE("only embedded zones are found, never a file or the machine's own zone") {
   for (const char* name : {"", "localtime", "libc:localtime", "posixrules", "right/UTC", "Europe",
-                           BRIGADE_ZONEINFO "/Europe/Berlin", "Fixed/UTC+01:00:00", "zzz"}) {
+                           (BRIGADE_ZONEINFO "/Europe/Berlin"), "Fixed/UTC+01:00:00", "zzz"}) {
     CAPTURE(name);
     CHECK(find(name) == nullptr);
     CHECK_FALSE(parse(name).has_value());
