@@ -1,8 +1,10 @@
 #include "base/line_chart.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cmath>
-#include <sstream>
+#include <string>
 #include <string_view>
 
 #include "base/printable.h"
@@ -20,6 +22,31 @@ constexpr double kCharacterWidth = 7.2;  // a generous mean
 constexpr double kSwatchWidth = 18;
 
 constexpr std::size_t kLabelMax = 90;  // characters
+
+// Collects text and numbers. The pure rooms use no streams.
+class SvgText {
+ public:
+  SvgText& operator<<(std::string_view text) {
+    text_ += text;
+    return *this;
+  }
+  SvgText& operator<<(char c) {
+    text_ += c;
+    return *this;
+  }
+  SvgText& operator<<(long number) { return *this << std::to_string(number); }
+  SvgText& operator<<(double number) {
+    std::array<char, 32> digits{};
+    const auto written =
+        std::to_chars(digits.begin(), digits.end(), number, std::chars_format::general, 6);
+    text_.append(digits.begin(), written.ptr);
+    return *this;
+  }
+  [[nodiscard]] const std::string& str() const { return text_; }
+
+ private:
+  std::string text_;
+};
 
 std::string xml_text(std::string_view text) {
   std::string out;
@@ -46,7 +73,7 @@ std::string xml_text(std::string_view text) {
 
 // "0.5", "4000", "20k", "1M".
 std::string axis_number(double value) {
-  std::ostringstream out;
+  SvgText out;
   if (value >= 1e6) {
     out << value / 1e6 << 'M';
   } else if (value >= 1e4) {
@@ -76,7 +103,7 @@ class ChartDrawing {
       y_ += kTextPitch;
       label(kPlotLeft + kPlotWidth / 2, y_, "text-anchor='middle'", chart_.x_title);
     }
-    std::ostringstream image;
+    SvgText image;
     image << "<svg xmlns='http://www.w3.org/2000/svg' width='"
           << kPlotLeft + kPlotWidth + kRightMargin << "' height='" << y_ + kTextPitch
           << "' font-family='sans-serif' font-size='12' fill='#333'>\n"
@@ -145,7 +172,7 @@ class ChartDrawing {
 
   const LineChart& chart_;
   double y_ = 0;  // how far down the drawing has come
-  std::ostringstream body_;
+  SvgText body_;
 };
 
 }  // namespace
