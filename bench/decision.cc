@@ -170,16 +170,35 @@ struct Contender {
   bool has_many_keys = false;
 };
 
-void add_visits(std::vector<Contender>& contenders, node::Node& node, host::Clock& clock,
+// On a busy machine, a shard's authority can end between two turns. The node then gets its turns
+// until the request is admitted, which is too rare to move a median.
+void retry_visit(bench::SoloNode& solo, host::Clock& clock, const node::AcquireRequest& request,
+                 node::Ticket ticket) {
+  for (int turns = 0; turns < 100'000; ++turns) {
+    solo.node().abandon(ticket, clock.now());
+    solo.turn();
+    const auto again = solo.node().acquire(request, ticket, clock.now());
+    if (again && again->admitted()) {
+      return;
+    }
+  }
+  fail("a visitor is never admitted");
+}
+
+void add_visits(std::vector<Contender>& contenders, bench::SoloNode& solo, host::Clock& clock,
                 Visitors& visitors) {
   const auto add = [&](const char* name, std::string_view limit, std::size_t among) {
-    contenders.push_back({name,
-                          [&node, &clock, &visitors, limit, among](int n) {
-                            decide(clock, n, [&](auto ticket, auto now) {
-                              return node.acquire(visitors.next(limit, among), ticket, now);
-                            });
-                          },
-                          true});
+    const auto run = [&solo, &clock, &visitors, limit, among](int times) {
+      for (int i = 0; i < times; ++i) {
+        const node::AcquireRequest request = visitors.next(limit, among);
+        const auto ticket = static_cast<node::Ticket>(i) + 2;
+        const auto decision = solo.node().acquire(request, ticket, clock.now());
+        if (!decision || !decision->admitted()) [[unlikely]] {
+          retry_visit(solo, clock, request, ticket);
+        }
+      }
+    };
+    contenders.push_back({name, run, true});
   };
   add("addresses", "addresses", Visitors::kFew);
   add("ranges", "ranges", Visitors::kFew);
@@ -236,7 +255,7 @@ void measure_visits(const std::string& only, int rounds, int times, bench::SoloN
                     host::Clock& clock, Figures& figures) {
   Visitors visitors;
   std::vector<Contender> visits;
-  add_visits(visits, solo.node(), clock, visitors);
+  add_visits(visits, solo, clock, visitors);
   keep_only(only, visits);
   const auto turn = [&] {
     visitors.keep(solo.node(), clock.now());
