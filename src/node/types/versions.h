@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and let needed_version() (commands.h)
 // say which commands need it.
-constexpr ClusterVersion kNewestVersion = 9;
+constexpr ClusterVersion kNewestVersion = 10;
 // From this one on nodes pack what they send to each other.
 constexpr ClusterVersion kPackedVersion = 4;
 // From this one on nothing is owed in a new calendar window, also of a key that gets terms of its
