@@ -1,0 +1,15 @@
+"""Fixtures for the pytest files of this folder (docs/internals/testing.md)."""
+
+import pytest
+from nodes import cluster
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "alone: needs the processors or fixed ports to itself")
+
+
+@pytest.fixture(scope="session")
+def shared_nodes():
+    """Three nodes for tests that harm none. Each test uses limit names of its own."""
+    with cluster(3) as nodes:
+        yield nodes
