@@ -13,7 +13,9 @@ class LeaderCache {
  public:
   explicit LeaderCache(std::uint32_t shards) : entries_(shards) {}
 
-  // News of a leader; older terms are ignored. True when the belief changed.
+  // News of a leader; older terms are ignored. True when it is the first news of that term, which
+  // callers answer by repeating their requests at once. A redirect has no term, so two nodes that
+  // disagree can change the belief in turn, and that must not count as news.
   bool heard(ShardId shard, NodeId leader, std::uint64_t term) {
     if (shard.value() >= entries_.size()) {
       return false;
@@ -22,9 +24,9 @@ class LeaderCache {
     if (!leader || term < entry.term) {
       return false;
     }
-    const bool changed = term != entry.term || entry.leader != leader;
+    const bool first = term != entry.term || !entry.leader;
     entry = {.leader = leader, .term = term};
-    return changed;
+    return first;
   }
   // The believed leader did not answer or is gone: somebody else is asked next.
   void doubt(ShardId shard, NodeId leader) {

@@ -86,4 +86,14 @@ TEST_CASE("who is not the leader is doubted, and whom it names is asked next") {
   CHECK_FALSE(directory.redirected(ShardId(7), NodeId(1), NodeId(2)));  // no such shard
 }
 
+TEST_CASE("a leader that is heard of again after a redirect is no news") {
+  LeaderCache directory(1);
+  CHECK(directory.heard(ShardId(0), NodeId(1), 4));
+  CHECK(directory.redirected(ShardId(0), NodeId(1), NodeId(2)));
+  CHECK_FALSE(directory.heard(ShardId(0), NodeId(1), 4));
+  CHECK(directory.leader(ShardId(0)) == NodeId(1));
+  CHECK(directory.redirected(ShardId(0), NodeId(1), NodeId(2)));
+  CHECK(directory.heard(ShardId(0), NodeId(2), 5));
+}
+
 }  // namespace brigade::node::peers_test
