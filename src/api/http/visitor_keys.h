@@ -4,11 +4,11 @@
 #include <string>
 #include <string_view>
 
+#include "bucket/address_key.h"
+
 namespace brigade::api {
 
-// Reads "10.0.0.1", "10.0.0.1:80", "2001:db8::1" or "[2001:db8::1]:80", and writes the IPv4 address
-// or the IPv6 /64 network into `key`. False when `text` is no address: `key` is unchanged then.
-bool address_key(std::string_view text, std::string& key);
+using bucket::address_key;
 // Whether address_key() could have written `key`.
 bool is_address_key(std::string_view key);
 

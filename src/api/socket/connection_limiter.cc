@@ -1,19 +1,20 @@
 #include "api/socket/connection_limiter.h"
 
 #include <algorithm>
+#include <string>
+
+#include "bucket/address_key.h"
 
 namespace brigade::api {
 namespace {
 
 // Whom the bound per address counts as one: an IPv6 client has a whole network to choose from.
 asio::ip::address counted_as(const asio::ip::address& address) {
-  const asio::ip::address plain = plain_address(address);
-  if (plain.is_v4()) {
-    return plain;
+  std::string key;
+  if (address.is_v4() || !bucket::address_key(address.to_string(), key)) {
+    return address;
   }
-  asio::ip::address_v6::bytes_type bytes = plain.to_v6().to_bytes();
-  std::fill(bytes.begin() + 8, bytes.end(), std::uint8_t{0});
-  return asio::ip::address_v6(bytes);
+  return asio::ip::make_address(key.substr(0, key.find('/')));
 }
 
 }  // namespace

@@ -105,6 +105,14 @@ TEST_CASE("an IPv6 network counts as one address") {
   CHECK(world.connect("2001:db8:0:1::3", 100) != nullptr);
 }
 
+TEST_CASE("IPv4 clients behind NAT64 count by their own addresses") {
+  World world{ConnectionLimiter({.all = 4})};
+  world.connect("64:ff9b::192.0.2.1", 0)->busy = true;
+  world.connect("192.0.2.1", 0)->busy = true;
+  CHECK(world.connect("64:ff9b::192.0.2.1", 100) == nullptr);
+  CHECK(world.connect("64:ff9b::192.0.2.2", 100) != nullptr);
+}
+
 TEST_CASE("the last places are for who may use them, and idle ones there make room as well") {
   World world{ConnectionLimiter({.all = 16, .per_address = 16, .reserved = 2})};
   for (int i = 0; i < 14; ++i) {
