@@ -1780,6 +1780,7 @@ components:
               began_ms: {type: integer, format: int64}
               ends_ms: {type: integer, format: int64}
         next: {type: string, nullable: true, description: Null on the last page.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
     UsageWindow:
       type: object
       nullable: true
@@ -1848,6 +1849,7 @@ components:
           type: string
           enum: [ok, exempt, unknown, empty, blocked, banned, too_costly, no_slot, too_many_keys, queue_full]
         summary: {type: string, description: The state as a sentence.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
         terms:
           type: object
           nullable: true

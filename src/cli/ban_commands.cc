@@ -41,11 +41,13 @@ Outcome list_bans(const NodeFlags& flags, const WantedBans& wanted) {
     return failed(access.error().message);
   }
   std::vector<json> bans;
+  std::vector<std::string> warnings;
   std::string after;
   const ApiCall call{.ask = {}, .show = [&](const json& page) {
                        const std::vector<json>& more = list_at(page, "bans");
                        bans.insert(bans.end(), more.begin(), more.end());
                        after = text_at(page, "next");
+                       warnings = texts_at(page, "warnings");
                        return Outcome{};
                      }};
   const HttpPatience patience{.answering = base::milliseconds(milliseconds_of(flags.timeout))};
@@ -68,7 +70,7 @@ Outcome list_bans(const NodeFlags& flags, const WantedBans& wanted) {
                     [](const json& ban) { return number_at(ban, "began_ms"); });
   return {.exit_code = kOk,
           .out = flags.as_json ? json{{"bans", bans}}.dump() + "\n" : bans_text(bans),
-          .err = {}};
+          .err = warnings_text(warnings)};
 }
 
 }  // namespace
@@ -78,7 +80,7 @@ void add_ban_commands(CLI::App& app, int& exit_code) {
       app.add_subcommand("bans", "the keys that are banned now; `reset` lifts a ban");
   const auto wanted = std::make_shared<WantedBans>();
   command->add_option("LIMIT", wanted->limit, "only this limit, or cl.throttle");
-  command->add_option("--key", wanted->key, "only this key");
+  add_key_flags(*command, wanted->key, "only this key");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] { exit_code = tell(list_bans(*flags, *wanted)); });
 }

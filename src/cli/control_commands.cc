@@ -50,7 +50,7 @@ void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
       ->each([&subject, &flags](const std::string& text) {
         (text.find(':') == std::string::npos ? subject.member : flags.node) = text;
       });
-  command.add_option("--key", subject.key, "the key to override, instead of a member");
+  add_key_flags(command, subject.key, "the key to override, instead of a member");
 }
 
 std::string target_of(const Subject& subject) {
@@ -217,7 +217,7 @@ void add_reset(CLI::App& app, int& exit_code) {
       "reset", "refill a bucket, which grants up to one extra burst, and lift its ban");
   const auto subject = std::make_shared<Subject>();
   command->add_option("LIMIT", subject->limit, "name of the limit")->required();
-  command->add_option("--key", subject->key, "the key to reset, for a per-key limit");
+  add_key_flags(*command, subject->key, "the key to reset, for a per-key limit");
   const auto flags = add_node_flags(*command);
   command->callback([flags, subject, &exit_code] {
     if (!base::is_utf8(subject->key)) {  // in JSON it would become another key

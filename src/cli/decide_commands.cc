@@ -63,7 +63,7 @@ void add_acquire(CLI::App& app, int& exit_code) {
       app.add_subcommand("acquire", "one decision: exit code 0 admitted, 1 refused, 2 failure");
   const auto wanted = std::make_shared<Acquire>();
   command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
-  command->add_option("--key", wanted->key, "key, for limits per key or with tenants");
+  add_key_flags(*command, wanted->key, "key, for limits per key or with tenants");
   command->add_option("--cost", wanted->cost, "tokens")->check(amount())->capture_default_str();
   command
       ->add_option("--wait", wanted->wait,

@@ -143,7 +143,8 @@ Outcome explain_outcome(const json& answer) {
   const std::string key = text_at(answer, "key");
   Outcome outcome{.out = printable(text_at(answer, "limit")) +
                          (key.empty() ? "" : ", key " + shown_key(key)) + ": " +
-                         printable(text_at(answer, "summary")) + '\n'};
+                         printable(text_at(answer, "summary")) + '\n',
+                  .err = warnings_text(texts_at(answer, "warnings"))};
   const auto line = [&](std::string label, const std::string& text) {
     constexpr std::size_t kLabelWidth = 14;
     label.resize(kLabelWidth, ' ');

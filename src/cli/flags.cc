@@ -9,6 +9,7 @@
 #include "base/duration_text.h"
 #include "base/printable.h"
 #include "base/value_text.h"
+#include "bucket/address_key.h"
 #include "cli/own_token.h"
 
 namespace brigade::cli {
@@ -89,6 +90,21 @@ int tell(const Outcome& outcome) {
   }
   std::fputs(base::escaped_lines(outcome.err).c_str(), stderr);
   return outcome.exit_code;
+}
+
+CLI::Option* add_key_flags(CLI::App& command, std::string& key, const std::string& what) {
+  CLI::Option* const literal = command.add_option("--key", key, what);
+  const auto to_key = [](std::string& text) {
+    const std::string address = text;
+    return bucket::address_key(address, text)
+               ? std::string()
+               : base::expected_error("an IP address such as 2001:db8::1", address).message;
+  };
+  command
+      .add_option("--address", key, "in place of --key: the key of the visitor with this address")
+      ->transform(CLI::Validator(to_key, "IP"))
+      ->excludes(literal);
+  return literal;
 }
 
 base::Result<NodeAccess> access_by(const NodeFlags& flags) {

@@ -73,10 +73,11 @@ void add_explain(CLI::App& app, int& exit_code) {
   const auto key = std::make_shared<std::string>();
   command->add_option("LIMIT", *name, "name of the limit")->required();
   const CLI::Option* has_key =
-      command->add_option("--key", *key, "key, for limits per key or with tenants");
+      add_key_flags(*command, *key, "key, for limits per key or with tenants");
   const auto flags = add_node_flags(*command);
   command->callback([flags, name, key, has_key, &exit_code] {
-    const std::string query = has_key->count() > 0 ? "?key=" + percent_encoded(*key) : "";
+    const bool names_key = has_key->count() > 0 || !key->empty();
+    const std::string query = names_key ? "?key=" + percent_encoded(*key) : "";
     exit_code = run(*flags, {.ask = {.target = "/v1/explain/" + percent_encoded(*name) + query},
                              .show = &explain_outcome});
   });

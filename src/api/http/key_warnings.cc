@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -25,6 +26,8 @@ constexpr std::size_t kWarningsMax = 10;
 constexpr const char* kNoRanges =
     "keys are compared as text, not as ranges, lists or patterns; name each key, or give the limit "
     "a `match` with a range or a prefix";
+constexpr const char* kCarriesIpv4 =
+    "/v1/check counts each address of this network by the IPv4 address that it carries";
 
 // ---- addresses ----
 
@@ -109,6 +112,9 @@ Doubt doubt_of_check(std::string_view key) {
     if (written->bits < (written->address.is_v4() ? 32U : 64U) ||
         !address_key(written->address.to_string(), used)) {
       return kNoRanges;
+    }
+    if (written->address.is_v6() && written->bits < 128 && !used.ends_with("/64")) {
+      return kCarriesIpv4;
     }
     return "/v1/check counts this address under the key " + used +
            "; use that key for visitors of a proxy";
@@ -213,10 +219,29 @@ Doubt doubt_of_rule(std::string_view key, const std::vector<std::string>& levels
 
 // ---- patterns ----
 
-Doubt doubt_of_pattern(const bucket::Pattern& pattern) {
-  constexpr unsigned kVisitorBits = 64;
-  if (pattern.range.v6 && pattern.range.length > kVisitorBits) {
+Doubt doubt_of_ipv6_range(const bucket::AddressRange& range) {
+  const base::UnsignedWide end =
+      range.bits() | (range.length < 128 ? ~base::UnsignedWide{0} >> range.length : 0);
+  const auto visitor_at = [](base::UnsignedWide bits) {
+    return bucket::visitor_of({.v6 = true,
+                               .high = static_cast<std::uint64_t>(bits >> 64U),
+                               .low = static_cast<std::uint64_t>(bits),
+                               .length = 128});
+  };
+  const bucket::AddressRange first = visitor_at(range.bits());
+  // 2001::/16 begins with Teredo's addresses, but most of it is ordinary.
+  if (!first.v6 && (range.length >= 32 || !visitor_at(end).v6)) {
+    return std::string("matches no visitor: ") + kCarriesIpv4;
+  }
+  if (range.length > 64 && first.length == 64) {
     return "matches no visitor of /v1/check, which counts IPv6 addresses by their /64 network";
+  }
+  return std::nullopt;
+}
+
+Doubt doubt_of_pattern(const bucket::Pattern& pattern) {
+  if (pattern.range.v6) {
+    return doubt_of_ipv6_range(pattern.range);
   }
   if (pattern.prefix.ends_with('*')) {
     return "matches only keys that contain this `*`: a prefix needs none";
@@ -252,7 +277,7 @@ class KeyWarnings {
     const Doubt doubt = limit.starts_with(kEnvoyLimitPrefix) ? doubt_of_rule(key, levels_of(limit))
                                                              : doubt_of_check(key);
     if (doubt && ++count_ <= kWarningsMax) {
-      warnings_.push_back(limit + ": the key " + key +
+      warnings_.push_back((limit.empty() ? "" : limit + ": ") + "the key " + key +
                           " matches only clients that send exactly this text: " + *doubt);
     }
   }
@@ -283,10 +308,11 @@ class KeyWarnings {
   std::size_t count_ = 0;
 };
 
-// The keys that a request declares, sets or resets.
+// The keys that a request declares, sets, resets or asks about.
 struct NamedKeys {
   std::span<const bucket::LimitSpec> declared = {};
   std::optional<std::pair<std::string, std::string>> changed = {};  // a limit and a key
+  std::optional<std::pair<std::string, std::string>> asked = {};
 };
 
 // Clearing needs no check: it fails when nothing is set.
@@ -299,12 +325,16 @@ NamedKeys keys_named_by(const node::AdminRequest& request) {
       [](const node::ResetBucket& reset) {
         return NamedKeys{.changed = std::pair(reset.limit, reset.key)};
       },
+      [](const node::Explain& explain) {
+        return NamedKeys{.asked = std::pair(explain.limit, explain.key)};
+      },
+      [](const node::ListBans& list) {
+        return NamedKeys{.asked = std::pair(list.query.limit, list.query.key)};
+      },
       [](const base::OneOf<node::GetStatus, node::DeleteLimit, node::DeleteOverride,
-                           node::ListOverrides, node::ListRefused, node::ListBans, node::ListUsage,
-                           node::Explain, node::Transfer, node::Drain, node::Leave, node::Remove,
-                           node::RecoverShard, node::ReadBackup, node::RestoreBackup> auto&) {
-        return NamedKeys{};
-      }};
+                           node::ListOverrides, node::ListRefused, node::ListUsage, node::Transfer,
+                           node::Drain, node::Leave, node::Remove, node::RecoverShard,
+                           node::ReadBackup, node::RestoreBackup> auto&) { return NamedKeys{}; }};
   return std::visit(named, request);
 }
 
@@ -322,11 +352,12 @@ std::optional<std::string> key_error(const node::AdminRequest& request, const Op
 
 std::vector<std::string> key_warnings(const node::AdminRequest& request, const OpenLevels& levels) {
   const NamedKeys named = keys_named_by(request);
-  if (!named.changed) {
+  const auto& one = named.changed ? named.changed : named.asked;
+  if (!one) {
     return key_warnings(named.declared, levels);
   }
   KeyWarnings warnings(levels);
-  warnings.review(named.changed->first, named.changed->second);
+  warnings.review(one->first, one->second);
   return warnings.take();
 }
 

@@ -7,6 +7,7 @@
 
 #include <doctest/doctest.h>
 
+#include "api/config/limits_file.h"
 #include "api/http/visitor_keys.h"
 
 namespace brigade::api::key_warnings_test {
@@ -21,12 +22,15 @@ node::AdminRequest block(const std::string& limit, const std::string& key) {
   return node::PutOverride{.override_ = {.limit = limit, .key = key}};
 }
 
-// Empty when there is none. A reset and a limits file must get the same.
+// Empty when there is none. A reset, a limits file and a question must get the same.
 std::string warning(const std::string& limit, const std::string& key) {
   const auto warnings = key_warnings(block(limit, key), rule_levels);
   CHECK(key_warnings(node::ResetBucket{.limit = limit, .key = key}, rule_levels) == warnings);
   CHECK(key_warnings(node::PutLimits{.limits = {{.name = limit, .keys = {{.key = key}}}}},
                      rule_levels) == warnings);
+  CHECK(key_warnings(node::Explain{.limit = limit, .key = key}, rule_levels) == warnings);
+  CHECK(key_warnings(node::ListBans{.query = {.limit = limit, .key = key}}, rule_levels) ==
+        warnings);
   return warnings.empty() ? "" : warnings.front();
 }
 
@@ -47,11 +51,33 @@ TEST_CASE("another spelling of an address is told the key that /v1/check uses") 
                           "[2001:db8:7:7::42]:443", "2001:db8:7:7::42/128", "2001:db8:7:7::1/64"}) {
     CHECK_MESSAGE(has(warning("web", key), "under the key 2001:db8:7:7::/64;"), key);
   }
-  for (const char* key : {"::ffff:192.0.2.8", "::FFFF:C000:208", "192.0.2.8:443", "192.0.2.8/32",
-                          " 192.0.2.8", "192.000.002.008"}) {
+  for (const char* key :
+       {"::ffff:192.0.2.8", "::FFFF:C000:208", "192.0.2.8:443", "192.0.2.8/32",
+        "64:ff9b::192.0.2.8", "2002:c000:208::1", " 192.0.2.8", "192.000.002.008"}) {
     CHECK_MESSAGE(has(warning("web", key), "under the key 192.0.2.8;"), key);
   }
   CHECK(has(warning("web", "Bearer s3cret"), secret_key("bearer s3cret")));
+}
+
+TEST_CASE("networks whose addresses carry IPv4 addresses are told that they match no visitor") {
+  for (const char* key : {"64:ff9b::/64", "2002:c000:208:1::/64", "2001:0:4136:e378::/64"}) {
+    CHECK_MESSAGE(has(warning("web", key), "the IPv4 address that it carries"), key);
+  }
+  CHECK(warning("web", "64:ff9b:1::c000:208").empty());
+  const auto count = [](const std::string& range) {
+    const auto limits =
+        read_limits("limits: [{name: a, per: key, rate: 1/s, burst: 1, match: [{range: '" + range +
+                        "', rate: 0}]}]",
+                    "f");
+    REQUIRE(limits.has_value());
+    return key_warnings(*limits, nullptr).size();
+  };
+  for (const char* range : {"2002::/16", "2001::/32", "64:ff9b::/64", "64:ff9b::a00:0/104"}) {
+    CHECK_MESSAGE(count(range) == 1, range);
+  }
+  for (const char* range : {"::/0", "2000::/3", "2001::/16", "64:ff9b:1::/96"}) {
+    CHECK_MESSAGE(count(range) == 0, range);
+  }
 }
 
 TEST_CASE("ranges, lists and patterns are told that keys are text") {
