@@ -16,7 +16,7 @@ ROOMS = {
     "storage": {"base", "raft", "node", "gossip", "bucket"},
     "legacy": {"base", "bucket", "raft", "node", "wire", "storage"},
     "host": {"base"},
-    "recording": {"base"},
+    "recording": {"base", "bucket"},
     "access": {"base"},
     "secure": {"base"},
     "transport": set(),

@@ -37,6 +37,15 @@ void add_read_flags(CLI::App& command, recording::Content content,
         options.date_order = order == "dmy" ? DateOrder::kDayFirst : DateOrder::kMonthFirst;
       },
       "whether the day or the month is first in 03/04/2026");
+  if (content == recording::Content::kTrace) {
+    add_choice(
+        "--addresses", {"visitor", "literal"},
+        [&options](const std::string& how) {
+          options.addresses = how == "visitor" ? recording::AddressKeys::kVisitor
+                                               : recording::AddressKeys::kLiteral;
+        },
+        "count IPv6 addresses as /v1/check does, or each as it is written");
+  }
   command.add_flag("--skip-bad-rows", options.skips_bad_rows,
                    "skip and count a CSV row with a bad value, instead of stopping");
 }

@@ -1,6 +1,7 @@
 brigade_room(recording
   SOURCES
     access_log.cc
+    client_keys.cc
     csv_row.cc
     date_text.cc
     field_choice.cc
@@ -14,5 +15,5 @@ brigade_room(recording
     table_layout.cc
     trace.cc
     value_reader.cc
-  DEPS brigade_base
+  DEPS brigade_base brigade_bucket
   PRIVATE_DEPS brigade_zlib nlohmann_json::nlohmann_json)

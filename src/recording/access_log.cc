@@ -70,6 +70,18 @@ bool is_address(std::string_view word) {
           (word.find("::") != kNowhere || std::count(word.begin(), word.end(), ':') == 7));
 }
 
+// Syslog names the sending host before a tag such as `nginx[9]:`, and that host is no client.
+Words without_syslog_prefix(Words words) {
+  const auto tag = std::find_if(words.begin(), words.end(), [](std::string_view word) {
+    return word.ends_with(':') && !is_address(word);
+  });
+  constexpr std::ptrdiff_t kTagClientIdentUser = 4;
+  if (words.end() - tag >= kTagClientIdentUser) {
+    words.erase(words.begin(), tag + 1);
+  }
+  return words;
+}
+
 // `words` stand before the time: `client ident user`, perhaps behind a virtual host or a prefix. A
 // user's name may have blanks, and the client may be a list of addresses.
 std::size_t client_among(const Words& words) {
@@ -95,27 +107,37 @@ class AccessLine {
  public:
   AccessLine(std::string_view before, std::string_view after, bool details,
              std::vector<Field>& fields)
-      : before_(split_words(before)), after_(after), details_(details), fields_(fields) {}
+      : before_(without_syslog_prefix(split_words(before))),
+        after_(after),
+        details_(details),
+        fields_(fields) {}
 
   bool add_fields(std::string_view time) {
     const bool has_request = after_.starts_with(" \"");
     const bool is_iso = time.find('/') == kNowhere;
     const bool has_client = std::any_of(before_.begin(), before_.end(), is_address);
-    if (is_iso && !has_client) {
-      return has_request && add_envoy_fields();
+    if (is_iso && has_request && add_envoy_fields(has_client)) {
+      return true;
     }
-    if (before_.empty()) {
+    if (before_.empty() || (is_iso && !has_client)) {
       return false;
     }
     if (!is_iso && time.find(' ') == kNowhere && !has_request) {
       return add_haproxy_fields();
     }
-    return (has_request || !is_iso) && add_common_fields();
+    return (has_request || !is_iso) &&
+           ((!has_request && !has_client_before() && add_s3_fields()) || add_common_fields());
   }
 
  private:
   void add(const char* name, std::string_view value) {
     fields_.push_back({.name = name, .value = std::string(value)});
+  }
+
+  [[nodiscard]] bool has_client_before() const {
+    const std::size_t client = client_among(before_);
+    return is_address(before_[client]) &&
+           (client + 1 == before_.size() || before_[client + 1] == "-");
   }
 
   void add_details(std::string_view request, std::string_view status, std::string_view bytes) {
@@ -129,7 +151,7 @@ class AccessLine {
 
   // client ident user [time] "request" status bytes ...
   bool add_common_fields() {
-    add("client", client_address(unwrapped(before_[client_among(before_)])));
+    add("client", unwrapped(before_[client_among(before_)]));
     if (details_) {
       const Words words = split_words(after_);
       add("user", before_.size() >= 3 ? unwrapped(before_.back()) : "");
@@ -138,9 +160,28 @@ class AccessLine {
     return true;
   }
 
+  // The client follows the time, as in S3's log:
+  // owner bucket [time] client requester id operation object "request" status error bytes ...
+  bool add_s3_fields() {
+    const Words words = split_words(after_);
+    const std::string_view request = word_at(words, 5);
+    const bool is_s3 =
+        (request.starts_with('"') || request == "-") && words[3].find('.') != kNowhere;
+    if (!is_address(word_at(words, 0)) && !(is_s3 && words[0] == "-")) {
+      return false;
+    }
+    add("client", words[0]);
+    if (details_ && is_s3) {
+      add("user", words[1]);
+      add_details(request, word_at(words, 6), word_at(words, 8));
+    }
+    return true;
+  }
+
   // [time] "request" status ... received sent duration upstream-time "forwarded-for" "agent" "id"
   // "authority" "upstream". Istio goes on: cluster upstream-local local remote ...
-  bool add_envoy_fields() {
+  // Behind an address it may as well be a common log, which has a size in place of Envoy's flags.
+  bool add_envoy_fields(bool follows_address) {
     const Words words = split_words(after_);
     const auto is_quoted = [](std::string_view word) { return word.starts_with('"'); };
     constexpr std::size_t kFirstPlace = 7;
@@ -150,11 +191,13 @@ class AccessLine {
            !(is_quoted(words[forwarded]) && is_quoted(word_at(words, forwarded + 1)))) {
       ++forwarded;
     }
-    if (forwarded >= words.size()) {
+    if (forwarded >= words.size() ||
+        (follows_address && (is_number(words[2]) || !is_number(words[forwarded - 3]) ||
+                             !is_number(words[forwarded - 4])))) {
       return false;
     }
     const std::string_view remote = client_address(word_at(words, forwarded + kToRemote));
-    add("client", is_address(remote) ? remote : client_address(unwrapped(words[forwarded])));
+    add("client", is_address(remote) ? remote : unwrapped(words[forwarded]));
     if (details_) {
       add_details(words[0], words[1], words[forwarded - 3]);
     }

@@ -12,6 +12,7 @@ namespace brigade::recording {
 // * the common log format and its extensions (nginx, Apache, Traefik), also behind a virtual host
 // * the default formats of Envoy and Istio
 // * HAProxy's HTTP, HTTPS and TCP logs
+// * Amazon S3's server access log
 // A prefix from syslog or a container runtime may stand before it. With `details`, it also appends
 // those of `user`, `method`, `path`, `status` and `bytes` that the format has. False for any other
 // line.

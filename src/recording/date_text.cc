@@ -30,6 +30,7 @@ class DateScanner {
     }
     const std::chrono::year_month_day day = date(order);
     base::Duration time{0};
+    result_.resolution = std::chrono::days(1);
     if (!rest_.empty()) {
       valid_ = skip_any("Tt:_, @") && valid_;
       time = time_of_day();
@@ -138,7 +139,9 @@ class DateScanner {
     int hour = number(1, 2);
     const bool has_colons = skip(":");
     const int minute = number(2, 2);
-    const int second = skip(":") || (!has_colons && digits_ahead() > 0) ? number(2, 2) : 0;
+    const bool has_second = skip(":") || (!has_colons && digits_ahead() > 0);
+    const int second = has_second ? number(2, 2) : 0;
+    result_.resolution = base::seconds(has_second ? 1 : 60);
     std::int64_t nanoseconds = 0;
     if (skip(".") || skip(",")) {
       for (int place = 0; place < 9; ++place) {
@@ -194,6 +197,11 @@ bool is_time_of_day(std::string_view text) {
   const std::size_t colon = text.substr(0, 3).find(':');
   return colon != std::string_view::npos && colon > 0 && is_digit(text.front()) &&
          text.size() > colon + 2 && is_digit(text[colon + 1]) && is_digit(text[colon + 2]);
+}
+
+bool is_date_and_time(std::string_view date, std::string_view time) {
+  return is_time_of_day(time) && date.find(':') == std::string_view::npos &&
+         parse_date(std::string(date).append(" ").append(time));
 }
 
 }  // namespace brigade::recording

@@ -14,7 +14,8 @@ enum class DateOrder { kUnknown, kDayFirst, kMonthFirst };
 struct WrittenDate {
   base::Duration since_epoch{0};  // a time without a zone counts as UTC
   bool has_zone = false;
-  bool needs_order = false;  // it has the form 03/04/2026
+  bool needs_order = false;      // it has the form 03/04/2026
+  base::Duration resolution{0};  // a day, a minute or a second: its last part before a fraction
 };
 
 // Reads 2026-12-25T21:00:00.5+01:00, 2026/12/25 21:00, 25/Dec/2026:21:00:00 +0000,
@@ -24,5 +25,8 @@ std::optional<WrittenDate> parse_date(std::string_view text, DateOrder order = D
 
 // Whether the text begins as 21:00 or 9:00 does.
 bool is_time_of_day(std::string_view text);
+
+// Whether the two are a date without a time, and a time of day.
+bool is_date_and_time(std::string_view date, std::string_view time);
 
 }  // namespace brigade::recording

@@ -37,6 +37,7 @@ constexpr auto kAddressStems =
                                      "httprequestremoteip",
                                      "sourceip",
                                      "srcip",
+                                     "cip",
                                      "ip",
                                      "ipaddress",
                                      "xforwardedfor",

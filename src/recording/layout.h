@@ -44,6 +44,7 @@ struct FieldNames {
   std::string key;
   std::string amount;
   std::string priority = {};
+  std::string time_of_day = {};  // where `time` has only the date
 };
 
 class Layout {
@@ -53,6 +54,7 @@ class Layout {
     FieldNames names;
     std::string unused = {};  // the names of the other columns
     bool is_table = false;
+    bool has_address_keys = false;         // which may have ports, or be lists
     bool may_have_decimal_commas = false;  // so that 1.500 is ambiguous
     bool is_native = false;                // it has only the columns that Brigade documents
   };

@@ -64,7 +64,7 @@ class LogParser {
 
   // From now on other fields may be left out.
   void want_only(const FieldNames& names) {
-    wanted_ = {names.time, names.key, names.amount, names.priority, "logger"};
+    wanted_ = {names.time, names.key, names.amount, names.priority, names.time_of_day, "logger"};
   }
 
   // False if the line is of another format, or no request.
@@ -101,13 +101,13 @@ class LogParser {
 class LogLayout : public Layout {
  public:
   LogLayout(LogFormat format, const FieldNames& names, const FieldChooser& chooser)
-      : parser_(format, chooser),
-        key_is_address_(is_address_field(names.key) || position_in(names.key)),
-        is_trace_(chooser.content() == Content::kTrace) {
+      : parser_(format, chooser), is_trace_(chooser.content() == Content::kTrace) {
     traits_ = {.format = format == LogFormat::kAccess ? "an access log"
                          : format == LogFormat::kJson ? "JSON lines"
                                                       : "a text log",
-               .names = names};
+               .names = names,
+               .has_address_keys = is_address_field(names.key) || position_in(names.key) ||
+                                   (format == LogFormat::kAccess && names.key == "client")};
     parser_.want_only(names);
   }
 
@@ -128,10 +128,16 @@ class LogLayout : public Layout {
       return Problem{Problem::Kind::kNoRecord, "no " + excerpt(names.key) + " in " + excerpt(line)};
     }
     texts = {.time = base::trim_blanks(time->value), .key = {}, .amount = {}};
+    if (!names.time_of_day.empty()) {
+      const Field* const clock = field_named(parser_.fields(), names.time_of_day);
+      if (clock == nullptr) {
+        return Problem{Problem::Kind::kNoRecord,
+                       "no " + excerpt(names.time_of_day) + " in " + excerpt(line)};
+      }
+      texts.time = joined_time_.assign(texts.time).append(" ").append(clock->value);
+    }
     if (key != nullptr) {
-      texts.key = key->value.empty() ? kNoClient
-                  : key_is_address_  ? client_address(key->value)
-                                     : std::string_view(key->value);
+      texts.key = key->value.empty() ? kNoClient : std::string_view(key->value);
     }
     if (amount != nullptr) {
       // The common log format writes "-" for no bytes.
@@ -146,8 +152,8 @@ class LogLayout : public Layout {
 
  private:
   LogParser parser_;
-  bool key_is_address_;
   bool is_trace_;
+  std::string joined_time_;
 };
 
 // The best field for one role among all lines of a sample.
@@ -168,6 +174,18 @@ struct BestField {
 std::optional<Match> time_among(const std::vector<Field>& fields, const FieldChooser& chooser) {
   const auto match = chooser.find(Role::kTime, fields);
   return match && is_time(base::trim_blanks(fields[match->index].value)) ? match : std::nullopt;
+}
+
+// The field that adds the time of day to a date, or else an empty name. `time` is the likeliest.
+std::string time_of_day_among(const std::vector<Field>& fields, const Field& date) {
+  std::string name;
+  for (const Field& field : fields) {
+    if (is_date_and_time(date.value, field.value) &&
+        (name.empty() || name_stem(field.name) == "time")) {
+      name = field.name;
+    }
+  }
+  return name;
 }
 
 }  // namespace
@@ -195,6 +213,7 @@ LayoutResult log_layout(LogFormat format, std::span<const std::string> sample,
                         const FieldChooser& chooser) {
   LogParser parser(format, chooser);
   BestField time;
+  std::string time_of_day;
   BestField key;
   BestField amount;
   BestField priority;
@@ -214,8 +233,9 @@ LayoutResult log_layout(LogFormat format, std::span<const std::string> sample,
       if (key.consider(chooser.find(Role::kKey, fields), fields)) {
         time = {};
       }
-      if (key.name.empty() || field_named(fields, key.name) != nullptr) {
-        time.consider(match, fields);
+      if ((key.name.empty() || field_named(fields, key.name) != nullptr) &&
+          time.consider(match, fields)) {
+        time_of_day = time_of_day_among(fields, fields[match->index]);
       }
       amount.consider(chooser.find(Role::kAmount, fields), fields);
       priority.consider(chooser.find(Role::kPriority, fields), fields);
@@ -238,8 +258,11 @@ LayoutResult log_layout(LogFormat format, std::span<const std::string> sample,
   if (priority.name.empty() && !chooser.named(Role::kPriority).empty()) {
     return error_at(richest_index, chooser.missing(Role::kPriority, richest));
   }
-  const FieldNames names{
-      .time = time.name, .key = key.name, .amount = amount.name, .priority = priority.name};
+  const FieldNames names{.time = time.name,
+                         .key = key.name,
+                         .amount = amount.name,
+                         .priority = priority.name,
+                         .time_of_day = time_of_day};
   return {std::make_unique<LogLayout>(format, names, chooser)};
 }
 

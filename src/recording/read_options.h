@@ -12,6 +12,9 @@
 
 namespace brigade::recording {
 
+// Whether an IPv6 address becomes the key that /v1/check counts it under.
+enum class AddressKeys { kByField, kVisitor, kLiteral };
+
 struct ReadOptions {
   // Each is a name, or a position counted from 1. If it is empty, the usual names are looked for.
   std::string time_field;
@@ -28,12 +31,15 @@ struct ReadOptions {
   char decimal_mark = 0;        // '.' or ','; 0: by the numbers in the file
   DateOrder date_order = DateOrder::kUnknown;
   bool skips_bad_rows = false;  // of a table; a log's bad lines are always skipped
+  AddressKeys addresses = AddressKeys::kByField;
 };
 
 struct ReadReport {
   std::string format;  // "CSV: time from 't_s', key from 'user', each request costs 1"
   // Whether the reader chose anything that the file does not say in Brigade's own words.
   bool has_guessed = false;
+  // A second, a minute or a day, if no time is finer than that. Otherwise 0.
+  base::Duration resolution{0};
   std::size_t skipped_lines = 0;      // not counting empty ones
   std::vector<std::string> warnings;  // each names the file; the first skipped lines are here
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <filesystem>
 #include <new>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "base/value_text.h"
+#include "recording/client_keys.h"
 #include "recording/line_source.h"
 #include "recording/value_reader.h"
 
@@ -45,9 +47,11 @@ class RecordReader {
     }
     layout_ = std::move(*layout);
     values_.emplace(chooser_.options(), layout_->traits());
+    clients_.emplace(chooser_.options(), layout_->traits());
     for (std::size_t i = 0; i < sample->size(); ++i) {
       if (RecordTexts texts; !layout_->read(i + 1, (*sample)[i], texts)) {
         values_->observe(texts);
+        clients_->observe(texts.key);
       }
     }
     for (const std::string& line : *sample) {
@@ -127,7 +131,10 @@ class RecordReader {
   }
 
   std::optional<Problem> take_record(const RecordTexts& texts) {
-    Record record{.line = record_line_, .key = texts.key, .amount = {}, .priority = texts.priority};
+    Record record{.line = record_line_,
+                  .key = clients_->key_of(texts.key),
+                  .amount = {},
+                  .priority = texts.priority};
     if (auto problem = values_->read_time(texts.time, record.time)) {
       return problem;
     }
@@ -147,9 +154,12 @@ class RecordReader {
     const auto from = [](const std::string& name) {
       return " from " + (position_in(name) ? "field " + name : excerpt(name));
     };
-    const std::string unit = values_->unit_text();
-    std::string text =
-        traits.format + ": time" + from(traits.names.time) + (unit.empty() ? "" : " " + unit);
+    const std::string unit = values_->assumes_seconds()
+                                 ? "in seconds (--time-unit sets another unit)"
+                                 : values_->unit_text();
+    std::string text = traits.format + ": time" + from(traits.names.time);
+    text += traits.names.time_of_day.empty() ? "" : " and" + from(traits.names.time_of_day);
+    text += unit.empty() ? "" : " " + unit;
     if (chooser_.content() == Content::kTrace) {
       text += traits.names.key.empty() ? ", no key" : ", key" + from(traits.names.key);
     }
@@ -167,12 +177,22 @@ class RecordReader {
       return base::Error{source_ + none + (skipped_.empty() ? "" : "; " + skipped_.front())};
     }
     report_.format = format_text();
-    report_.has_guessed = !layout_->traits().is_native || !values_->unit_text().empty();
+    report_.has_guessed =
+        !layout_->traits().is_native || !values_->unit_text().empty() || values_->assumes_seconds();
+    report_.resolution = values_->resolution();
     if (const std::size_t count = report_.skipped_lines; count > 0) {
       report_.warnings = std::move(skipped_);
       report_.warnings.push_back(source_ + ": " + std::to_string(count) +
                                  (count == 1 ? " line" : " lines") + " skipped, " +
                                  std::to_string(records_) + " read");
+    }
+    for (const std::string& doubt : clients_->doubts()) {
+      report_.warnings.push_back(source_ + ": " + doubt);
+    }
+    if (chooser_.content() == Content::kTrace && report_.resolution == std::chrono::days(1)) {
+      report_.warnings.push_back(source_ +
+                                 ": the dates have no time of day, so each day's requests "
+                                 "arrive at once; --time-field chooses another field");
     }
     return std::move(report_);
   }
@@ -183,6 +203,7 @@ class RecordReader {
   const RecordSink& sink_;
   std::unique_ptr<Layout> layout_;
   std::optional<ValueReader> values_;
+  std::optional<ClientKeys> clients_;
   std::size_t number_ = 0;       // of the last line
   std::size_t record_line_ = 0;  // where the last record began
   std::size_t records_ = 0;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/value_text.h"
-#include "recording/access_log.h"
 #include "recording/csv_row.h"
 #include "recording/number_text.h"
 
@@ -16,6 +15,7 @@ using Header = TableFinder::Header;
 using Column = std::optional<std::size_t>;
 constexpr std::array kRoles{Role::kTime, Role::kKey, Role::kAmount, Role::kPriority};
 constexpr std::size_t kColumnsMax = 10'000;
+constexpr std::string_view kFieldsDirective = "#Fields:";
 
 // The cells of one line as the names of fields. Empty cells at the end are left out.
 std::vector<Field> cells_of(std::string_view line, char separator) {
@@ -84,9 +84,8 @@ Columns columns_of(const Header& header, const FieldChooser& chooser) {
     if (columns.has(i)) {
       continue;
     }
-    if (columns.time && !columns.time_of_day && is_time_of_day(all[i].value) &&
-        parse_date(all[*columns.time].value + " " + all[i].value) &&
-        all[*columns.time].value.find(':') == std::string::npos) {
+    if (columns.time && !columns.time_of_day &&
+        is_date_and_time(all[*columns.time].value, all[i].value)) {
       columns.time_of_day = i;
     } else if (!all[i].name.empty() && (all[i].value.empty() || is_number(all[i].value))) {
       others.push_back(i);
@@ -124,8 +123,10 @@ Layout::Traits table_traits(const Header& header, const Columns& columns,
                         .names = {.time = name(columns.time),
                                   .key = name(columns.key),
                                   .amount = name(columns.amount),
-                                  .priority = name(columns.priority)},
+                                  .priority = name(columns.priority),
+                                  .time_of_day = name(columns.time_of_day)},
                         .is_table = true,
+                        .has_address_keys = is_address_field(name(columns.key)),
                         .may_have_decimal_commas = header.separator != ','};
   if (!header.line) {
     traits.format += " without a header";
@@ -166,7 +167,6 @@ class TableLayout : public Layout {
         first_row_(header_.line ? *header_.line + 1 : first_row),
         row_(header_.separator) {
     traits_ = table_traits(header_, columns, chooser);
-    key_is_address_ = is_address_field(traits_.names.key);
     for (const Column& column :
          {columns.time, columns.time_of_day, columns.key, columns.amount, columns.priority}) {
       cells_least_ = std::max(cells_least_, column ? *column + 1 : 0);
@@ -187,6 +187,11 @@ class TableLayout : public Layout {
     if (!row_.is_open()) {
       if (is_empty_row(line) || header_.line == number - 1) {
         return Problem{};
+      }
+      if (!header_.directive.empty() && line.starts_with('#')) {
+        return line.starts_with(kFieldsDirective) && line != header_.directive
+                   ? Problem{Problem::Kind::kFatal, "the fields change here: split the file"}
+                   : Problem{};
       }
       // A key may begin with '#', but a line that was commented out is no row.
       has_hash_ = line.starts_with('#');
@@ -230,7 +235,6 @@ class TableLayout : public Layout {
       texts.time = joined_time_;
     }
     texts.key = columns_.key ? row_.cell(*columns_.key) : "";
-    texts.key = key_is_address_ ? client_address(texts.key) : texts.key;
     texts.amount = columns_.amount ? row_.cell(*columns_.amount) : "";
     texts.priority = columns_.priority ? row_.cell(*columns_.priority) : "";
     return std::nullopt;
@@ -241,7 +245,6 @@ class TableLayout : public Layout {
   std::size_t first_row_;  // its index
   std::size_t cells_least_ = 0;
   std::size_t cells_most_ = 0;
-  bool key_is_address_ = false;
   CsvRow row_;
   bool has_hash_ = false;
   std::string joined_time_;
@@ -257,12 +260,17 @@ void set_values(Header& header, const std::vector<Field>& row) {
 
 std::optional<Header> TableFinder::header_in(std::size_t index) const {
   std::optional<Header> best;
-  if (sample_[index].starts_with('#') || position_in(chooser_.named(Role::kTime))) {
+  std::string_view line = sample_[index];
+  const bool is_directive = line.starts_with(kFieldsDirective);
+  line.remove_prefix(is_directive ? kFieldsDirective.size() : 0);
+  if (line.starts_with('#') || position_in(chooser_.named(Role::kTime))) {
     return best;
   }
   for (const char separator : {',', ';', '\t', '|', ' '}) {
-    Header header{
-        .line = index, .separator = separator, .columns = cells_of(sample_[index], separator)};
+    Header header{.line = index,
+                  .separator = is_directive ? ' ' : separator,
+                  .columns = cells_of(line, is_directive ? ' ' : separator),
+                  .directive = is_directive ? sample_[index] : ""};
     // "Date,2026-12-25" is a remark above the table.
     const bool has_date =
         std::any_of(header.columns.begin(), header.columns.end(),

@@ -33,6 +33,7 @@ class TableFinder {
     char separator = ',';
     std::vector<Field> columns;  // with the values of the first row, once that is found
     std::size_t roles = 0;       // how many it has a column for
+    std::string directive = {};  // the line, if it is the #Fields: of a W3C log
   };
 
  private:

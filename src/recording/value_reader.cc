@@ -1,5 +1,6 @@
 #include "recording/value_reader.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <utility>
@@ -10,6 +11,7 @@ namespace brigade::recording {
 namespace {
 
 constexpr base::Wide kBillion = 1'000'000'000;
+constexpr base::Wide kEarliest = 500'000'000;  // of Unix times, in seconds
 
 Problem bad_value(const std::string& what, std::string_view text, const std::string& why) {
   return {Problem::Kind::kBadValue, what + " " + excerpt(text) + ": " + why};
@@ -21,7 +23,6 @@ Problem ambiguous(const std::string& what, std::string_view text, const std::str
 
 // The unit in which this number is a Unix time after 1985, or else seconds.
 base::Duration epoch_unit(base::Wide count) {
-  constexpr base::Wide kEarliest = 500'000'000;
   for (const base::Wide per_second : {kBillion, base::Wide{1'000'000}, base::Wide{1000}}) {
     if (count >= kEarliest * per_second && count <= kSecondsMax * per_second) {
       return base::Duration(static_cast<std::int64_t>(kBillion / per_second));
@@ -39,7 +40,8 @@ ValueReader::ValueReader(const ReadOptions& options, const Layout::Traits& trait
       unit_(options.time_unit),
       named_unit_(unit_in_name(traits.names.time)),
       is_date_column_(name_stem(traits.names.time) == "date" ||
-                      name_stem(traits.names.time) == "day") {
+                      name_stem(traits.names.time) == "day"),
+      has_unit_in_name_(named_unit_.count() != 0 || name_stem(traits.names.time) == "seconds") {
   // Without a header, the first column is t_s.
   if (position_in(traits.names.time)) {
     named_unit_ = base::seconds(1);
@@ -104,6 +106,11 @@ std::optional<Problem> ValueReader::keep_form(TimeForm form, std::string_view te
       std::string("expected ") + expected + ", as in the first time, " + excerpt(first_time_));
 }
 
+void ValueReader::note_resolution(base::Duration time, base::Duration written) {
+  const bool is_whole = time % base::seconds(1) == base::Duration(0);
+  resolution_ = std::min(resolution_, is_whole ? written : base::Duration(0));
+}
+
 std::optional<Problem> ValueReader::read_time(std::string_view text, base::Duration& time) {
   if (const auto date = parse_date(text, order_)) {
     return read_date(text, *date, time);
@@ -124,6 +131,7 @@ std::optional<Problem> ValueReader::read_date(std::string_view text, const Writt
         "say --date-order dmy if the day is first, or --date-order mdy if the month is");
   }
   time = date.since_epoch;
+  note_resolution(time, date.resolution);
   return keep_form(date.has_zone ? TimeForm::kZonedDate : TimeForm::kLocalDate, text);
 }
 
@@ -148,6 +156,7 @@ std::optional<Problem> ValueReader::read_count(std::string_view text, base::Dura
     const bool by_size = named_unit_.count() == 0 || named_unit_ == base::seconds(1);
     unit_ = by_size ? epoch_unit(count) : named_unit_;
     is_epoch_ = by_size && unit_ < base::seconds(1);
+    assumes_seconds_ = !has_unit_in_name_ && count < kEarliest;
   }
   const base::Wide most = limit / unit_.count();
   if (count >= most || count <= -most) {
@@ -163,6 +172,7 @@ std::optional<Problem> ValueReader::read_count(std::string_view text, base::Dura
         "expected a Unix time " + unit_text() + ", as in the first time, " + excerpt(first_time_));
   }
   time = base::Duration(static_cast<std::int64_t>(billionths * unit_.count() / kBillion));
+  note_resolution(time, base::seconds(1));
   return std::nullopt;
 }
 

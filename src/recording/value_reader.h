@@ -3,6 +3,7 @@
 // refused.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,10 @@ class ValueReader {
 
   // "in milliseconds", if the times are numbers of another unit than seconds; otherwise empty.
   [[nodiscard]] std::string unit_text() const;
+  // Whether the times are numbers that count as seconds only because nothing tells their unit.
+  [[nodiscard]] bool assumes_seconds() const { return assumes_seconds_; }
+  // See ReadReport::resolution.
+  [[nodiscard]] base::Duration resolution() const { return resolution_; }
 
  private:
   enum class TimeForm { kUnknown, kNumber, kLocalDate, kZonedDate };
@@ -36,6 +41,7 @@ class ValueReader {
   std::optional<Problem> read_date(std::string_view text, const WrittenDate& date,
                                    base::Duration& time);
   std::optional<Problem> read_count(std::string_view text, base::Duration& time);
+  void note_resolution(base::Duration time, base::Duration written);
   std::optional<Problem> keep_form(TimeForm form, std::string_view text);
 
   char mark_;
@@ -44,6 +50,9 @@ class ValueReader {
   base::Duration unit_;  // 0 until the first time that is a number is read
   base::Duration named_unit_;
   bool is_date_column_;
+  bool has_unit_in_name_;
+  bool assumes_seconds_ = false;
+  base::Duration resolution_ = std::chrono::days(1);
   bool is_epoch_ = false;  // the size of the first time has shown a unit below a second
   TimeForm form_ = TimeForm::kUnknown;
   std::string first_time_;

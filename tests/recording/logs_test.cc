@@ -65,6 +65,17 @@ TEST_CASE("the client is the key in the logs of nginx, Apache, Envoy, HAProxy, C
            R"(2027-03-03T09:00:00.1Z stdout F {"@timestamp":"18040581SS000",)"
            R"("client":{"ip":"CLIENT"}})",
            R"(level=info time="2027-03-03 08:15:SS" msg="a b" client_ip=CLIENT)",
+           R"(10.0.0.9 nginx: [03/Mar/2027:08:15:SS +0100] CLIENT "GET / HTTP/1.1" 200 1)",
+           R"(CLIENT - - [03/Mar/2027:08:15:SS +0100] 10.0.0.9 "GET / HTTP/1.1" 200 1)",
+           R"(CLIENT [03/Mar/2027:08:15:SS +0100] 10.0.0.9 "GET / HTTP/1.1" 200 1)",
+           R"(date=2027-03-03 time=08:15:SS srcip=CLIENT)",
+           R"({"date":"2027-03-03","time":"08:15:SS","c-ip":"CLIENT"})",
+           R"(79a5 shop [03/Mar/2027:08:15:SS +0000] CLIENT - 3E57 REST.GET.OBJECT a.png "GET )"
+           R"(/a.png HTTP/1.1" 200 - 113 113 7 - "-" "curl/8" -)",
+           R"(10.0.0.9 nginx[9]: CLIENT - - [03/Mar/2027:08:15:SS +0100] "GET / HTTP/1.1" 200 1)",
+           R"(CLIENT - - [2027-03-03T08:15:SS+01:00] "GET / HTTP/1.1" 200 1 1 2 3 4 "-" "a")",
+           R"(<14>1 2027-03-03T07:15:00Z 10.0.0.9 envoy 5 - - [2027-03-03T07:15:SS.120Z] "GET / )"
+           R"(HTTP/2" 200 - 0 512 3 2 "CLIENT" "curl/8" "7f" "shop" "10.1.0.9:80")",
        }) {
     CAPTURE(format);
     CHECK(requests_in(log_of(format)) == "0 192.0.2.1 1|2 192.0.2.2 1");
@@ -72,12 +83,13 @@ TEST_CASE("the client is the key in the logs of nginx, Apache, Envoy, HAProxy, C
 }
 
 TEST_CASE("a client may be an IPv6 address or a host name, and time zones may change") {
-  CHECK(requests_in(line_of(kHaproxy, "2001:db8::1", "10")) == "0 2001:db8::1 1");
-  CHECK(requests_in(line_of(kCombined, "shop.example:443 2001:db8::1", "10")) == "0 2001:db8::1 1");
+  CHECK(requests_in(line_of(kHaproxy, "2001:db8::1", "10")) == "0 2001:db8::/64 1");
+  CHECK(requests_in(line_of(kCombined, "shop.example:443 2001:db8::1", "10")) ==
+        "0 2001:db8::/64 1");
   CHECK(requests_in(line_of(kCombined, "shop.example:443 pc.example", "10")) == "0 pc.example 1");
-  CHECK(requests_in(R"({"time":1,"remote_addr":"[2001:db8::1]:4711"})") == "0 2001:db8::1 1");
+  CHECK(requests_in(R"({"time":1,"remote_addr":"[2001:db8::1]:4711"})") == "0 2001:db8::/64 1");
   CHECK(requests_in("::1 - - [10/Oct/2000:13:55:36 -0700] x\npc.example - - [10/Oct/2000:20:55:38 "
-                    "+0000] x\n") == "0 ::1 1|2 pc.example 1");
+                    "+0000] x\n") == "0 ::/64 1|2 pc.example 1");
 }
 
 TEST_CASE("other messages in a log are skipped, counted and told") {
