@@ -1,8 +1,36 @@
 #include "cli/simulate/caveats.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "cli/simulate/trial_limit.h"
 
 namespace brigade::simulate {
+namespace {
+
+// Requests with the same time arrive evenly within `spread`, in the order of the log.
+std::size_t refused_if_spread(const bucket::LimitSpec& spec, const Traffic& traffic,
+                              Duration spread) {
+  const std::vector<Request>& all = traffic.requests();
+  TrialLimit limit(traffic, spec);
+  std::size_t refused = 0;
+  for (auto next = all.begin(); next != all.end();) {
+    const Duration at = next->at;
+    const auto end =
+        std::find_if(next, all.end(), [&](const Request& one) { return one.at != at; });
+    const Duration gap = spread / (end - next);
+    for (std::int64_t i = 0; next != end; ++next, ++i) {
+      Request request = *next;
+      request.at += gap * i;
+      refused += limit.decide(request) == Reason::kNone ? 0U : 1U;
+    }
+  }
+  return refused;
+}
+
+}  // namespace
 
 std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic& traffic) {
   if (spec.has_only_slots()) {
@@ -36,6 +64,32 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
   add_if(spec.per_key && traffic.keys().size() > static_cast<std::size_t>(spec.max_keys),
          "`max_keys` is not simulated: the log has more keys, so a cluster might refuse new ones");
   return caveats;
+}
+
+std::optional<std::string> resolution_caveat(const bucket::LimitSpec& spec, const Traffic& traffic,
+                                             bool is_searched) {
+  const Duration step = traffic.report().resolution;
+  const std::vector<Request>& all = traffic.requests();
+  if (step == Duration::zero() || std::ranges::adjacent_find(all, {}, &Request::at) == all.end()) {
+    return std::nullopt;
+  }
+  const std::size_t at_once = refused_if_spread(spec, traffic, Duration::zero());
+  const std::size_t spread = at_once == 0 ? 0 : refused_if_spread(spec, traffic, step);
+  // A twentieth is within what a cluster differs anyway.
+  const bool differs = 20 * (std::max(at_once, spread) - std::min(at_once, spread)) > at_once;
+  const bool may_be_smaller =
+      is_searched && spec.steady_rate().over(step) > spec.burst.scaled(1, 20);
+  if (!differs && !may_be_smaller) {
+    return std::nullopt;
+  }
+  const std::string unit = step == base::seconds(1)    ? "second"
+                           : step == base::seconds(60) ? "minute"
+                                                       : "day";
+  return "the log's times are whole " + unit + "s, so the requests of one " + unit +
+         " arrive at once, which overstates bursts: " +
+         (differs ? "if they are spread evenly, the limit refuses " + std::to_string(spread) +
+                        ", not " + std::to_string(at_once)
+                  : "a smaller burst may do");
 }
 
 }  // namespace brigade::simulate

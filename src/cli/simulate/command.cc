@@ -219,9 +219,14 @@ Report try_all(const Flags& flags, const std::vector<Candidate>& candidates, con
                      .caveats = caveats_of(fitted.spec, traffic),
                      .refusals = {},
                      .found = fitted.found};
-    if (!flags.together && !limit.spec.has_only_slots()) {
+    if (!limit.spec.has_only_slots()) {
       show(limit.spec);
-      limit.refusals = try_limit(traffic, limit.spec, flags.top);
+      if (auto caveat = resolution_caveat(limit.spec, traffic, report.allowed.has_value())) {
+        limit.caveats.push_back(std::move(*caveat));
+      }
+      if (!flags.together) {
+        limit.refusals = try_limit(traffic, limit.spec, flags.top);
+      }
     }
     report.limits.push_back(std::move(limit));
   }

@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 
 #include "api/config/limits_file.h"
+#include "cli/simulate/caveats.h"
 
 namespace brigade::simulate::trial_test {
 
@@ -109,6 +110,23 @@ TEST_CASE("trial: a peak is the most in any period, and not in a period of the c
   CHECK(peaks[1].of_all.cost == Tokens::whole(4));
   CHECK(peaks[1].of_one_key.cost == Tokens::micro(2'500'000));
   CHECK(peaks[1].key == 2);
+}
+
+TEST_CASE("a note tells when a log's times are too coarse for the limit") {
+  const auto note = [](const std::string& fields, const std::string& log, bool is_searched) {
+    const bucket::LimitSpec spec = limits_of("{name: a, " + fields + "}").front();
+    return resolution_caveat(spec, traffic_of(log), is_searched).value_or("");
+  };
+  const std::string four = "0\n0\n0\n0\n";
+  CHECK(note("rate: 4/s, burst: 1", four, false).ends_with("refuses 0, not 3"));
+  CHECK(note("rate: 2/s, burst: 1", four, false).ends_with("refuses 2, not 3"));
+  CHECK(note("rate: 1/m, burst: 1", four, false).empty());
+  CHECK(note("rate: 4/s, burst: 1", four + "0.5\n", false).empty());
+  CHECK(note("rate: 4/s, burst: 4", four, false).empty());
+  CHECK(note("rate: 4/s, burst: 4", four, true).ends_with("a smaller burst may do"));
+  CHECK(note("rate: 4/m, burst: 4", four, true).empty());
+  CHECK(note("rate: 2/m, burst: 1", "time\n2027-03-03 08:15\n2027-03-03 08:15\n", false)
+            .starts_with("the log's times are whole minutes"));
 }
 
 }  // namespace brigade::simulate::trial_test
