@@ -23,6 +23,7 @@ brigade_room(app
     watch_flag.cc
     watched_files.cc
     watched_users.cc
+    zone_age.cc
     cluster/bootstrap_driver.cc
     cluster/keys_file.cc
     cluster/membership.cc

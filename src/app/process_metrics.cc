@@ -9,6 +9,7 @@
 
 #include <unistd.h>
 
+#include "host/clock.h"
 #include "zones/database.h"
 
 namespace brigade::app {
@@ -47,7 +48,10 @@ std::vector<api::SampledFamily> sample_process() {
       gauge("brigade_tzdata_info", "1, with the release of the tz database in this program.", 1);
   tzdata.samples.front().labels = {{"version", std::string(zones::version())}};
   const double started = std::chrono::duration<double>(kProcessStarted.time_since_epoch()).count();
-  return {std::move(build), std::move(tzdata),
+  return {std::move(build),
+          std::move(tzdata),
+          gauge("brigade_tzdata_age_seconds", "Time since the release of that tz database.",
+                static_cast<double>(zones::age_ms(host::Clock::wall_ms())) / 1000),
           gauge("process_start_time_seconds", "When this process started, since 1970.", started),
           gauge("process_open_fds", "Files and connections that are open.", open_files()),
           gauge("process_resident_memory_bytes", "Memory in use.", resident_bytes())};

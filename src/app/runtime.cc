@@ -432,6 +432,7 @@ void Runtime::publish(base::Instant now) {
   gateway_.follow_limits();
   admin_.follow_cluster();
   unwatched_.follow(*node_, now);
+  zone_age_.follow(now.slow, host::Clock::wall_ms());
   node_->loaded({.cpu = load.cpu,
                  .memory_bytes = load.memory_bytes,
                  .memory_limit_bytes = load.memory_limit_bytes,

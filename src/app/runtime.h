@@ -28,6 +28,7 @@
 #include "app/service_watcher.h"
 #include "app/storage_thread.h"
 #include "app/watched_users.h"
+#include "app/zone_age.h"
 #include "host/clock.h"
 #include "host/load.h"
 #include "net/deadline_timer.h"
@@ -141,6 +142,7 @@ class Runtime final : public PeerInbox {
   std::unique_ptr<net::DeadlineTimer> timer_;
   std::unique_ptr<ServiceWatcher> watcher_;  // null without --watch
   UnwatchedWarnings unwatched_;
+  ZoneAgeWarning zone_age_;
   asio::signal_set signals_;
   node::Actions actions_;
   bool turn_posted_ = false;

@@ -121,6 +121,14 @@ std::string_view version() {
   return embedded_version();
 }
 
+std::int64_t age_ms(std::int64_t wall_ms) {
+  return std::max<std::int64_t>(0, wall_ms - embedded_day() * bucket::kMsPerDay);
+}
+
+bool is_old(std::int64_t wall_ms) {
+  return age_ms(wall_ms) > 366 * bucket::kMsPerDay;
+}
+
 const bucket::ZoneRules* find(std::string_view name) {
   static std::mutex mutex;
   static std::map<std::string_view, LoadedZone> loaded;

@@ -2,6 +2,7 @@
 // definitions.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string_view>
 
@@ -15,5 +16,7 @@ struct EmbeddedZone {
 // In the order of their lower-case names.
 std::span<const EmbeddedZone> embedded_zones();
 std::string_view embedded_version();
+// About when it was released, in days since 1970.
+std::int64_t embedded_day();
 
 }  // namespace brigade::zones

@@ -2,6 +2,7 @@
 #include "zones/database.h"
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <map>
@@ -99,6 +100,17 @@ TEST_CASE("an unknown zone gets a suggestion, unless it looks like an offset") {
   for (const char* offset : {"GMT+2", "PST", "+02:00"}) {
     CHECK(error(offset).find("did you mean") == std::string::npos);
   }
+}
+
+TEST_CASE("the rules are old from a year after their release") {
+  const auto new_year = [](int later) {
+    const std::chrono::year year(std::stoi(std::string(version().substr(0, 4))) + later);
+    return std::chrono::sys_days(year / 1 / 1).time_since_epoch().count() * bucket::kMsPerDay;
+  };
+  CHECK(age_ms(new_year(0)) == 0);
+  CHECK(age_ms(new_year(1)) > 0);
+  CHECK_FALSE(is_old(new_year(1)));
+  CHECK(is_old(new_year(2) + bucket::kMsPerDay));
 }
 
 }  // namespace brigade::zones::database_test
