@@ -9,6 +9,7 @@
 #include "storage/disk.h"
 #include "storage/error_hints.h"
 #include "storage/layout.h"
+#include "storage/torn_tails.h"
 
 namespace brigade::storage {
 namespace {
@@ -21,6 +22,7 @@ struct ConversionPaths {
   std::string store = directory + "/store";
   std::string converting = directory + "/converting";
   std::string new_store = converting + "/store";
+  std::string whole_store = converting + "/whole";  // the old one without its torn tails
   std::string kept = directory + "/" + std::string(kOldFilesFolder);
 };
 
@@ -44,6 +46,40 @@ base::Status check_old_turn(const ColumnFamilies& store, const std::string& dire
   return base::ok();
 }
 
+// The conversion renames `store`. That fails for a mount point, and would move only a link.
+base::Status check_store_can_move(const ConversionPaths& paths) {
+  std::error_code code;
+  const bool is_link = fs::is_symlink(paths.store, code);
+  // The kernel compares the mounts before it looks for the file. A bind mount has the same device.
+  fs::rename(paths.store + "/.absent", paths.directory + "/.absent", code);
+  if (!is_link && code != std::errc::cross_device_link) {
+    return base::ok();
+  }
+  return base::Error{"cannot convert the data directory of release b7c2029: " + paths.store +
+                     (is_link ? " is a symbolic link" : " is a mount point") +
+                     ". Put the whole data directory on one disk, with `store` as a plain folder "
+                     "in it, and start again"};
+}
+
+// Returns the folder to read. The old store stays as it is, so tails are cut in a copy.
+base::Result<std::string> store_without_tails(const ConversionPaths& paths) {
+  const auto tails = find_torn_tails(paths.store);
+  if (!tails) {
+    return tails.error();
+  }
+  if (tails->empty()) {
+    return paths.store;
+  }
+  std::error_code code;
+  fs::create_directory(paths.converting, code);
+  base::Status status = status_of(code, paths.converting);
+  status = status ? copy_without_tails(paths.store, *tails, paths.whole_store) : status;
+  if (!status) {
+    return status.error();
+  }
+  return paths.whole_store;
+}
+
 base::Result<StoredState> read_old_store(const ConversionPaths& paths, std::uint64_t promised) {
   std::error_code ignored;
   if (!fs::exists(paths.store + "/CURRENT", ignored) || promised == 0) {
@@ -51,9 +87,12 @@ base::Result<StoredState> read_old_store(const ConversionPaths& paths, std::uint
     return promised == 0 ? base::Result<StoredState>(StoredState())
                          : damaged_error(paths.directory, "the store is missing");
   }
+  const auto whole = store_without_tails(paths);
+  if (!whole) {
+    return whole.error();
+  }
   ColumnFamilies store;
-  if (const auto status = open_families_to_read(paths.store, paths.converting, store);
-      !status.ok()) {
+  if (const auto status = open_families_to_read(*whole, paths.converting, store); !status.ok()) {
     return error_with_hint(status, paths.directory);
   }
   if (const base::Status status = check_old_turn(store, paths.directory, promised); !status) {
@@ -109,6 +148,7 @@ base::Result<std::uint64_t> prepare_new_store(const ConversionPaths& paths, std:
   if (!contents) {
     return contents.error();
   }
+  fs::remove_all(paths.whole_store, code);  // makes room for the new store
   auto turns = convert(std::move(contents).value());
   if (!turns) {
     return damaged_error(paths.directory, turns.error().message);
@@ -164,6 +204,11 @@ base::Result<bool> convert_old_directory(const std::string& directory,
   }
   if (marker->blank()) {
     return false;  // Disk::open says what is missing
+  }
+  if (marker->is_old() || fs::exists(paths.new_store, ignored)) {
+    if (const base::Status status = check_store_can_move(paths); !status) {
+      return status.error();
+    }
   }
   if (marker->is_old()) {
     const auto turns = prepare_new_store(paths, marker->turn(), convert);

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include <doctest/doctest.h>
+#include <sched.h>
+#include <sys/mount.h>
 
 #include "storage/disk.h"
 #include "storage/error_hints.h"
@@ -85,6 +87,49 @@ TEST_CASE("a conversion keeps the old files, and goes on from wherever it was cu
   check_converted(path, old_files);
 }
 
+TEST_CASE("a log that ends in a half-written record is converted, and kept as it was") {
+  const OldDirectory directory("killed/n1");
+  const std::string& path = directory.path();
+  for (const auto& file : fs::directory_iterator(path + "/store")) {
+    if (file.path().extension() == ".log") {
+      // A wrong checksum, a length of 40, the type of a whole record, and half of its bytes.
+      std::ofstream(file.path(), std::ios::binary | std::ios::app)
+          << std::string("crc!\x28\0\1", 7) << std::string(20, 'x') << std::string(20, '\0');
+    }
+  }
+  const auto old_files = files_in(path);
+  REQUIRE(convert(path).has_value());
+  check_converted(path, old_files);
+}
+
+TEST_CASE("a store that is a link is refused before anything changes") {
+  const OldDirectory directory("killed/n1");
+  const std::string& path = directory.path();
+  fs::rename(path + "/store", path + "/elsewhere");
+  fs::create_directory_symlink("elsewhere", path + "/store");
+  const auto before = files_in(path);
+  const auto result = convert(path);
+  REQUIRE(!result);
+  CHECK(result.error().message.find("store is a symbolic link") != std::string::npos);
+  CHECK(files_in(path) == before);
+}
+
+TEST_CASE("a store that is a mount point is refused before anything changes") {
+  const OldDirectory directory("killed/n1");
+  const std::string store = directory.path() + "/store";
+  const auto before = files_in(directory.path());
+  if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
+      mount(store.c_str(), store.c_str(), nullptr, MS_BIND, nullptr) != 0) {
+    MESSAGE("skipped: this user cannot mount");
+    return;
+  }
+  const auto result = convert(directory.path());
+  REQUIRE(umount(store.c_str()) == 0);
+  REQUIRE(!result);
+  CHECK(result.error().message.find("store is a mount point") != std::string::npos);
+  CHECK(files_in(directory.path()) == before);
+}
+
 TEST_CASE("a damaged old directory is refused, and stays as it is") {
   const OldDirectory directory("killed/n1");
   const std::string& path = directory.path();
@@ -95,6 +140,14 @@ TEST_CASE("a damaged old directory is refused, and stays as it is") {
     for (const auto& file : fs::directory_iterator(path + "/store")) {
       if (file.path().extension() == ".log") {
         fs::resize_file(file.path(), file.file_size() / 2);
+      }
+    }
+  }
+  SUBCASE("with a hole in the durable part of its log") {
+    for (const auto& file : fs::directory_iterator(path + "/store")) {
+      if (file.path().extension() == ".log") {
+        std::fstream log(file.path(), std::ios::binary | std::ios::in | std::ios::out);
+        log.seekp(static_cast<std::streamoff>(file.file_size() / 2)) << "not what was written";
       }
     }
   }
