@@ -57,6 +57,13 @@ void ServiceWatcher::sample(Service& service) {
                    watched.path.string());
     });
   }
+  for (std::size_t i = 0; found && i < found->doubts.size(); ++i) {
+    if (service.logged_doubts.insert(found->doubts[i]).second) {
+      asio::post(io_, [name = watched.name, doubt = found->doubts[i]] {
+        spdlog::warn("--watch {}: {}", name, doubt);
+      });
+    }
+  }
   if (found && !found->load) {
     return;
   }

@@ -34,6 +34,7 @@ class ServiceWatcher {
   struct Service {
     host::ServiceSampler sampler;
     std::optional<std::string> logged_problem = {};  // empty: it was found
+    std::set<std::string> logged_doubts = {};
   };
 
   void sample_all();

@@ -49,6 +49,40 @@ std::optional<std::uint64_t> first_process(const fs::path& folder) {
   return read_with(folder / "cgroup.procs", parse_count);
 }
 
+// The machine's root group of v2 has none of these files, and that of v1 has no limit in them.
+bool may_have_limits(const fs::path& folder) {
+  const auto has = [&](const char* file) {
+    std::error_code error;
+    return fs::exists(folder / file, error);
+  };
+  return has("memory.max") || has("cpu.max") || has("memory.limit_in_bytes") ||
+         has("cpu.cfs_quota_us");
+}
+
+bool lists_process(const fs::path& folder, const fs::path& process) {
+  const std::string pids = '\n' + read_text(folder / "cgroup.procs").value_or("");
+  return pids.find('\n' + process.filename().string() + '\n') != std::string::npos;
+}
+
+// `below` is relative to the reader's cgroup namespace: empty in the same container, and "../x" in
+// another. Without a namespace, a container has its own group mounted as the root.
+fs::path group_of(const fs::path& process, const fs::path& mount, const char* hierarchy,
+                  const fs::path& below) {
+  const fs::path root = mount / hierarchy;
+  if (below.empty()) {
+    return may_have_limits(root) ? root : fs::path();
+  }
+  if (is_group(root / below)) {
+    return root / below;
+  }
+  for (const fs::path& folder : {root, process / "root/sys/fs/cgroup" / hierarchy}) {
+    if (lists_process(folder, process)) {
+      return folder;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Cgroup Cgroup::at(const fs::path& folder) {
@@ -69,20 +103,25 @@ Cgroup Cgroup::at(const fs::path& folder) {
   return group;
 }
 
-Cgroup Cgroup::of_process(std::string_view listing, const fs::path& mount) {
-  const CgroupPaths paths = parse_cgroup_paths(listing);
+Cgroup Cgroup::of_process(const fs::path& process, const fs::path& mount) {
+  const CgroupPaths paths = parse_cgroup_paths(read_text(process / "cgroup").value_or(""));
+  const char* const unified = is_group(mount / "unified") ? "unified" : "";
   Cgroup group;
-  for (const auto& [hierarchy, path] : {std::pair("", paths.unified),
-                                        {"unified", paths.unified},
-                                        {"cpu", paths.cpu},
-                                        {"memory", paths.memory}}) {
-    // The root group is the whole machine, and says nothing about this process.
+  for (const auto& [hierarchy, path] :
+       {std::pair(unified, paths.unified), {"cpu", paths.cpu}, {"memory", paths.memory}}) {
     const fs::path below = fs::path(path).relative_path();
-    if (!below.empty() && is_group(mount / hierarchy / below)) {
-      group.folders_.push_back(mount / hierarchy / below);
+    const fs::path folder = path.empty() ? fs::path() : group_of(process, mount, hierarchy, below);
+    if (!folder.empty()) {
+      group.folders_.push_back(folder);
+    } else if (!below.empty() && (hierarchy != unified || paths.memory.empty())) {
+      group.is_hidden_ = true;  // beside v1, the unified hierarchy has no limits
     }
   }
   return group;
+}
+
+bool Cgroup::is_at(const fs::path& folder) {
+  return is_group(folder);
 }
 
 fs::path Cgroup::folder_with(std::string_view file) const {

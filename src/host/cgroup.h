@@ -16,8 +16,13 @@ class Cgroup {
  public:
   // `folder`: the group in any one hierarchy.
   static Cgroup at(const std::filesystem::path& folder);
-  // The group of a process. `listing`: its /proc/PID/cgroup. `mount`: /sys/fs/cgroup.
-  static Cgroup of_process(std::string_view listing, const std::filesystem::path& mount);
+  // The group of a process. `process`: its /proc/PID. `mount`: /sys/fs/cgroup.
+  static Cgroup of_process(const std::filesystem::path& process,
+                           const std::filesystem::path& mount);
+  static bool is_at(const std::filesystem::path& folder);
+
+  // Whether the process is in a group that this one cannot read, such as another container's.
+  [[nodiscard]] bool is_hidden() const { return is_hidden_; }
 
   [[nodiscard]] std::optional<double> cpu_seconds() const;
   // The lowest of its quotas and its cpuset; nothing if it has neither.
@@ -36,6 +41,7 @@ class Cgroup {
   [[nodiscard]] std::filesystem::path folder_with(std::string_view file) const;
 
   std::vector<std::filesystem::path> folders_;
+  bool is_hidden_ = false;
 };
 
 }  // namespace brigade::host

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include <unistd.h>
+
 #include "host/kernel_files.h"
 
 namespace brigade::host {
@@ -11,6 +13,9 @@ namespace {
 
 // The waits of further threads are not read, so that a reading stays within some milliseconds.
 constexpr std::size_t kThreadsMax = 1024;
+// For smaps_rollup the kernel visits every page, so a large tree is not measured in each reading.
+constexpr std::uint64_t kWalkedKibPerReading = std::uint64_t{512} << 10U;
+constexpr std::uint64_t kMemoryRestsMax = 120;
 
 // The entries of a folder whose names are numbers.
 std::vector<std::uint64_t> numbered_entries(const std::filesystem::path& folder) {
@@ -34,14 +39,42 @@ std::optional<ProcessTree::Reading> ProcessTree::read() {
   }
   const Members members = find_members(*root);
   add_waits(members);
-  Reading reading{.started = root->started, .waited_seconds = waited_seconds_};
+  if (memory_rests_ > 0 && members.size() > 1) {
+    --memory_rests_;
+  } else {
+    measure_memory(members);
+  }
+  Reading reading{.started = root->started, .memory = memory_, .waited_seconds = waited_seconds_};
   for (const auto& [pid, stat] : members) {
     reading.ticks += stat.ticks;
     reading.threads += stat.threads;
-    reading.anonymous_pages +=
-        read_with(proc_ / std::to_string(pid) / "statm", parse_anonymous_pages).value_or(0);
   }
   return reading;
+}
+
+// Only smaps_rollup divides a shared page among its processes. It needs the right to trace them.
+void ProcessTree::measure_memory(const Members& members) {
+  const auto page = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+  std::uint64_t walked_kib = 0;
+  std::uint64_t segments_kib = 0;  // shared memory, which each process usually maps alike
+  memory_ = {};
+  for (const auto& [pid, stat] : members) {
+    const std::filesystem::path process = proc_ / std::to_string(pid);
+    const std::string shares =
+        members.size() > 1 ? read_text(process / "smaps_rollup").value_or("") : "";
+    walked_kib += parse_field(shares, "Rss").value_or(0);
+    if (const auto anonymous_kib = parse_field(shares, "Pss_Anon")) {
+      memory_.bytes += 1024 * (*anonymous_kib + parse_field(shares, "Pss_Shmem").value_or(0));
+      continue;
+    }
+    const std::uint64_t pages = read_with(process / "statm", parse_anonymous_pages).value_or(0);
+    const std::string status = read_text(process / "status").value_or("");
+    segments_kib = std::max(segments_kib, parse_field(status, "RssShmem").value_or(0));
+    memory_.bytes += pages * page;
+    memory_.is_exact = memory_.is_exact && (members.size() == 1 || pages == 0);
+  }
+  memory_.bytes += 1024 * segments_kib;
+  memory_rests_ = std::min(walked_kib / kWalkedKibPerReading, kMemoryRestsMax);
 }
 
 ProcessTree::Members ProcessTree::find_members(const ProcessStat& root) {

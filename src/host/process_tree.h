@@ -16,11 +16,16 @@ namespace brigade::host {
 
 class ProcessTree {
  public:
+  // Resident pages that no file on a disk backs.
+  struct Memory {
+    std::uint64_t bytes = 0;
+    bool is_exact = true;  // false: what forks share may count once for each
+  };
   struct Reading {
     std::uint64_t started = 0;  // of the root: tells it from a later process with the same pid
     std::uint64_t ticks = 0;    // of CPU time so far
     std::uint64_t threads = 0;
-    std::uint64_t anonymous_pages = 0;
+    Memory memory = {};
     double waited_seconds = 0;  // for a CPU so far, summed over all threads
   };
 
@@ -36,12 +41,15 @@ class ProcessTree {
 
   Members find_members(const ProcessStat& root);
   void add_waits(const Members& members);
+  void measure_memory(const Members& members);
 
   std::filesystem::path proc_;
   std::uint64_t root_;
   std::set<std::uint64_t> outsiders_;              // pids that do not descend from the root
   std::map<std::uint64_t, std::uint64_t> delays_;  // by thread: nanoseconds at the last reading
   double waited_seconds_ = 0;
+  Memory memory_;
+  std::uint64_t memory_rests_ = 0;  // readings until it is measured again
 };
 
 }  // namespace brigade::host

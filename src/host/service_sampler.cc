@@ -40,7 +40,9 @@ base::Result<ServiceSampler::Sample> ServiceSampler::sample(base::TimePoint now)
     sampled_.reset();
     return counters.error();
   }
-  Sample sample{.load = {}, .restarted = last_ && last_->identity != counters->identity};
+  Sample sample{.load = {},
+                .restarted = last_ && last_->identity != counters->identity,
+                .doubts = counters->doubts};
   double carried = 0;
   if (sampled_ && !sample.restarted && now > *sampled_) {
     const double seconds = std::chrono::duration<double>(now - *sampled_).count();
@@ -80,8 +82,15 @@ base::Result<ServiceSampler::Counters> ServiceSampler::read() {
   if (std::filesystem::is_regular_file(service_.path, error)) {
     return read_process();
   }
-  for (const auto& folder : {service_.path, roots_.cgroup / service_.path.relative_path(),
-                             roots_.cgroup / "cpuacct" / service_.path.relative_path()}) {
+  const std::filesystem::path below = service_.path.relative_path();
+  const std::array folders{service_.path, roots_.cgroup / below, roots_.cgroup / "cpuacct" / below,
+                           roots_.cgroup / "memory" / below};
+  // A cgroup's path, such as /, may also be an ordinary folder.
+  if (const auto* const group = std::ranges::find_if(folders, Cgroup::is_at);
+      group != folders.end()) {
+    return read_cgroup(*group);
+  }
+  for (const auto& folder : folders) {
     if (std::filesystem::is_directory(folder, error)) {
       return read_cgroup(folder);
     }
@@ -109,6 +118,12 @@ base::Result<ServiceSampler::Counters> ServiceSampler::read_cgroup(
     return base::Error{"bandwidth= needs a process of " + folder.string() +
                        ", but this node cannot see them in /proc"};
   }
+  std::vector<std::string> doubts;
+  if (!cpu_seconds || !memory) {
+    doubts.push_back("the cgroup " + folder.string() + " has no counter of its " +
+                     (memory ? "CPU time" : "memory") +
+                     ", so that load reads as 0: turn on its accounting, or name a pid file");
+  }
   return Counters{.identity = {0, about.st_ino},
                   .cpu_seconds = cpu_seconds.value_or(0),
                   .cores = std::min(roots_.cores, group.cores().value_or(roots_.cores)),
@@ -117,7 +132,8 @@ base::Result<ServiceSampler::Counters> ServiceSampler::read_cgroup(
                   .stalls = {{{group.stalled_seconds("memory", "some")},
                               {group.stalled_seconds("io", "some")},
                               {group.stalled_seconds("cpu", "full")},
-                              {group.stalled_seconds("cpu", "some"), kOwnQueueWeight}}}};
+                              {group.stalled_seconds("cpu", "some"), kOwnQueueWeight}}},
+                  .doubts = std::move(doubts)};
 }
 
 base::Result<ServiceSampler::Counters> ServiceSampler::read_process() {
@@ -136,23 +152,35 @@ base::Result<ServiceSampler::Counters> ServiceSampler::read_process() {
                        service_.path.string() + " is not running, or is hidden from this node"};
   }
   const std::filesystem::path process = roots_.proc / std::to_string(*pid);
-  const Cgroup group =
-      Cgroup::of_process(read_text(process / "cgroup").value_or(""), roots_.cgroup);
+  const Cgroup group = Cgroup::of_process(process, roots_.cgroup);
   const auto allowed = read_with(process / "status", parse_allowed_cpus);
   const double cpus =
       std::min(roots_.cores, allowed ? static_cast<double>(*allowed) : roots_.cores);
   const auto threads = static_cast<double>(std::max<std::uint64_t>(1, tree->threads));
-  const auto page = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+  std::uint64_t memory = tree->memory.bytes;
+  std::vector<std::string> doubts;
+  if (!tree->memory.is_exact) {
+    memory = std::min(memory, group.memory_bytes().value_or(memory));
+    doubts.emplace_back(
+        "this node cannot read the processes' smaps_rollup, so memory that they share may count "
+        "several times: name the service's cgroup, or run the node as the service's user");
+  }
+  if (group.is_hidden() && (service_.cores <= 0 || service_.memory_bytes == 0)) {
+    doubts.emplace_back(
+        "this node cannot read the process's cgroup, so it does not know the limits of its "
+        "container: set cores= and memory=");
+  }
   return Counters{
       .identity = {*pid, tree->started},
       .cpu_seconds = static_cast<double>(tree->ticks) / static_cast<double>(sysconf(_SC_CLK_TCK)),
       .cores = std::min({cpus, threads, group.cores().value_or(cpus)}),
-      .memory = memory_part(tree->anonymous_pages * page, group.memory_limit_bytes()),
+      .memory = memory_part(memory, group.memory_limit_bytes()),
       .net = read_net(*pid),
       .stalls = {{{group.stalled_seconds("memory", "some")},
                   {group.stalled_seconds("io", "some")},
                   // If each thread can have a CPU, only other services make them wait.
-                  {tree->waited_seconds, threads <= cpus ? 1 / threads : kOwnQueueWeight / cpus}}}};
+                  {tree->waited_seconds, threads <= cpus ? 1 / threads : kOwnQueueWeight / cpus}}},
+      .doubts = std::move(doubts)};
 }
 
 std::optional<NetBytes> ServiceSampler::read_net(std::uint64_t pid) const {

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
@@ -47,8 +48,9 @@ class ServiceSampler {
     double cores = 0;  // of the machine; 0: ask the kernel
   };
   struct Sample {
-    std::optional<ServiceLoad> load;  // nothing on the first sample of a process or a cgroup
-    bool restarted = false;           // it is not the process or cgroup that was found last
+    std::optional<ServiceLoad> load;       // nothing on the first sample of a process or a cgroup
+    bool restarted = false;                // it is not the process or cgroup that was found last
+    std::vector<std::string> doubts = {};  // what cannot be measured, and what to do about it
   };
 
   explicit ServiceSampler(WatchedService service) : ServiceSampler(std::move(service), Roots{}) {}
@@ -71,6 +73,7 @@ class ServiceSampler {
     double memory = 0;
     std::optional<NetBytes> net = {};
     std::array<Stall, 4> stalls{};  // the one that grows most counts
+    std::vector<std::string> doubts = {};
   };
 
   base::Result<Counters> read();

@@ -61,6 +61,10 @@ class Machine {
     const auto found = sample();
     return !found && found.error().message.find(why) != std::string::npos;
   }
+  bool doubts(const std::string& what) {
+    const auto found = sample();
+    return found && found->doubts.size() == 1 && found->doubts[0].find(what) != std::string::npos;
+  }
 
  private:
   fs::path root_ = fs::temp_directory_path() / ("brigade_service_" + std::to_string(getpid()));
@@ -160,6 +164,91 @@ TEST_CASE("a pid file stands for a tree of processes, through their restarts") {
   CHECK(again->restarted);
   CHECK_FALSE(again->load);
   CHECK(machine.load().cpu == 0);
+}
+
+TEST_CASE("memory that forks share counts once, or the doubt is told") {
+  Machine machine;
+  const auto page = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+  machine.write("db.pid", "40\n");
+  machine.watch({.name = "db", .path = machine.path("db.pid"), .memory_bytes = 10 * page});
+  machine.process(40, 1, 0);
+  machine.write("proc/40/status", "RssShmem:\t" + std::to_string(page / 1024) + " kB\n");
+  CHECK(machine.sample()->doubts.empty());
+  CHECK(machine.load().memory == Approx(0.2));
+
+  machine.process(41, 40, 0);
+  CHECK(machine.doubts("smaps_rollup"));
+  CHECK(machine.load().memory == Approx(0.3));
+  machine.write("proc/40/cgroup", "0::/db\n");
+  machine.write("cgroup/db/cgroup.procs", "40\n41\n");
+  machine.write("cgroup/db/memory.current", std::to_string(5 * page / 2));
+  CHECK(machine.load().memory == Approx(0.25));
+
+  const std::string half = std::to_string(page / 2048) + " kB\n";
+  const std::string shares = "Pss_Anon: " + half + "Pss_Shmem: " + half;
+  machine.write("proc/40/smaps_rollup", "Rss: 1048576 kB\n" + shares);
+  machine.write("proc/41/smaps_rollup", shares);
+  CHECK(machine.load().memory == Approx(0.2));
+  // A tree of one GiB is measured in every third sample.
+  machine.write("proc/41/smaps_rollup", "Pss_Anon: 0 kB\n");
+  CHECK(machine.sample()->doubts.empty());
+  CHECK(machine.load().memory == Approx(0.2));
+  CHECK(machine.load().memory == Approx(0.1));
+}
+
+TEST_CASE("a process has the limits of its container") {
+  Machine machine;
+  const std::string limit = std::to_string(2 * sysconf(_SC_PAGESIZE));
+  machine.write("db.pid", "40\n");
+  machine.watch({.name = "db", .path = machine.path("db.pid")});
+  machine.process(40, 1, 0);
+  SUBCASE("in the node's own container") {
+    machine.write("proc/40/cgroup", "0::/\n");
+    machine.write("cgroup/memory.max", limit);
+  }
+  SUBCASE("in another container") {
+    machine.write("proc/40/cgroup", "0::/../other\n");
+    machine.write("cgroup/cgroup.procs", "7\n140\n");
+    machine.write("cgroup/memory.max", "1\n");
+    CHECK(machine.doubts("set cores= and memory="));
+    machine.write("proc/40/root/sys/fs/cgroup/cgroup.procs", "40\n");
+    machine.write("proc/40/root/sys/fs/cgroup/memory.max", limit);
+  }
+  SUBCASE("with cgroup v1, without a namespace") {
+    machine.write("proc/40/cgroup", "4:memory:/docker/abc\n0::/docker/abc\n");
+    machine.write("cgroup/memory/cgroup.procs", "7\n40\n");
+    machine.write("cgroup/memory/memory.limit_in_bytes", limit);
+  }
+  CHECK(machine.sample()->doubts.empty());
+  CHECK(machine.load().memory == Approx(0.5));
+}
+
+TEST_CASE("the machine's root group says nothing about a process") {
+  Machine machine;
+  machine.write("db.pid", "40\n");
+  machine.watch({.name = "db", .path = machine.path("db.pid")});
+  machine.process(40, 1, 0);
+  machine.write("proc/40/cgroup", "0::/\n");
+  machine.write("cgroup/cgroup.procs", "40\n");
+  CHECK(machine.sample()->doubts.empty());
+  machine.pressure("cgroup/io.pressure", 900, 0);
+  CHECK(machine.load().stalls == 0);
+}
+
+TEST_CASE("a cgroup is found by its path, and a counter that it lacks is told") {
+  Machine machine;
+  SUBCASE("a container's root") {
+    machine.write("cgroup/cgroup.procs", "40\n");
+    machine.write("cgroup/cpu.stat", "usage_usec 0\n");
+    machine.watch({.name = "db", .path = "/"});
+    CHECK(machine.doubts("no counter of its memory"));
+  }
+  SUBCASE("only in v1's memory hierarchy") {
+    machine.write("cgroup/memory/db/cgroup.procs", "40\n");
+    machine.write("cgroup/memory/db/memory.usage_in_bytes", "1\n");
+    machine.watch({.name = "db", .path = "/db"});
+    CHECK(machine.doubts("no counter of its CPU time"));
+  }
 }
 
 TEST_CASE("damaged files of a process or a cgroup give no numbers") {
