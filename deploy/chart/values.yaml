@@ -42,6 +42,7 @@ secret: ""
 # Limits that a new cluster is given, as in a limits file: [{name: api, rate: 1000/s, burst: 1000}].
 limits: []
 
+# Kubernetes refuses a `helm upgrade` that changes either value. To grow the volumes, see "Scaling" in docs/install.md.
 storage:
   size: 1Gi
   className: ""  # empty: the default class

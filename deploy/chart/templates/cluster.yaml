@@ -6,7 +6,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- toYaml $labels | nindent 4 }}
 spec:
   {{- with .Values.ipFamilyPolicy }}
@@ -37,7 +37,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- toYaml $labels | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -58,7 +58,7 @@ data:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- toYaml $labels | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
@@ -171,7 +171,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ include "brigade.text" . | quote }}
         {{- end }}
         resources:
           requests: {storage: {{ include "brigade.text" .Values.storage.size }}}
