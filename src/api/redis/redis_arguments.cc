@@ -14,9 +14,19 @@ namespace {
 using base::Tokens;
 
 // Those from kTakes on mean something only when tokens are taken.
-enum class Option : std::uint8_t { kKey, kCost, kPriority, kReason, kWait, kReserve, kId, kCharge };
-constexpr std::array<std::string_view, 8> kOptions{"KEY",  "COST",    "PRIORITY", "REASON",
-                                                   "WAIT", "RESERVE", "ID",       "CHARGE"};
+enum class Option : std::uint8_t {
+  kKey,
+  kCost,
+  kPriority,
+  kReason,
+  kWait,
+  kReserve,
+  kId,
+  kCharge,
+  kSlot
+};
+constexpr std::array<std::string_view, 9> kOptions{"KEY",     "COST", "PRIORITY", "REASON", "WAIT",
+                                                   "RESERVE", "ID",   "CHARGE",   "SLOT"};
 constexpr Option kTakes = Option::kWait;
 
 std::optional<Option> option_named(std::string_view word) {
@@ -40,6 +50,9 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
     case Option::kId:
       request.id = value;
       return nullptr;
+    case Option::kSlot:
+      request.slot_name = value;
+      return value.empty() ? "SLOT: expected a name that is not empty" : nullptr;
     case Option::kReserve:
       request.reserve = true;
       return nullptr;
@@ -108,7 +121,7 @@ bool to_tokens(std::string_view text, Tokens& out) {
 const char* acquire_form(bool peek) {
   return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON]"
               : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [PRIORITY c] [RESERVE] [ID id] "
-                "[CHARGE] [REASON]";
+                "[CHARGE] [REASON] [SLOT name]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
@@ -151,6 +164,18 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
 
 std::optional<std::string> read_settlement(std::span<const std::string_view> words,
                                            node::SettleRequest& request) {
+  if (!words.empty() && same(words[0], "SLOT")) {
+    if (words.size() != 3 && words.size() != 4) {
+      return "expected BRIGADE.SETTLE SLOT name limit [key]";
+    }
+    // Its client never heard of the admission, so nothing was used.
+    request.slot_name = words[1];
+    request.limit = words[2];
+    request.key = words.size() == 4 ? words[3] : std::string_view();
+    request.actual = Tokens{};
+    request.outcome = bucket::Outcome::kIgnore;
+    return std::nullopt;
+  }
   if (words.size() >= 3 && same(words[words.size() - 2], "OUTCOME")) {
     const auto outcome = read_outcome(words.back());
     if (!outcome) {

@@ -159,6 +159,10 @@ void RedisSession::settle() {
     add_error("ERR " + *wrong);
     return;
   }
+  const bool named = request.id.sequence == 0;
+  if (named && caller_.restricted() && !may_use(request.limit, request.key)) {
+    return;
+  }
   request.id.user = caller_.number();
   const std::uint64_t token = next_token_++;
   if (const auto settled = service_.settle(request, *this, token)) {

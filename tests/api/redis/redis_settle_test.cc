@@ -51,6 +51,21 @@ TEST_CASE("BRIGADE.SETTLE takes an outcome, and for a slot needs no cost") {
   CHECK(client.service.ends.size() == 5);
 }
 
+TEST_CASE("a slot whose admission never reached its client is given back by name") {
+  Client client;
+  client.says("BRIGADE.ACQUIRE api KEY acme SLOT n1\r\n");
+  CHECK(client.service.asked.at(0).slot_name == "n1");
+
+  Client other;
+  other.says("BRIGADE.SETTLE SLOT n1 api OUTCOME\r\nbrigade.settle slot n2 api\r\n");
+  CHECK(other.service.ends == std::vector<std::string>{"api|OUTCOME|n1|ignore", "api||n2|ignore"});
+  CHECK(other.service.settles.at(0).second == node::Tokens{});
+  for (const std::string rest : {"", " n1", " n1 api acme 1"}) {
+    CHECK(other.says("BRIGADE.SETTLE SLOT" + rest + "\r\n").starts_with("-ERR expected"));
+  }
+  CHECK(other.says("BRIGADE.PEEK api SLOT n1\r\n").starts_with("-ERR SLOT is not valid"));
+}
+
 TEST_CASE("a settlement that a leader must hear of holds back what follows on its connection") {
   Client client;
   client.service.settled.reset();

@@ -69,6 +69,8 @@ TEST_CASE("every command with every permission") {
                          Row{"BRIGADE.PEEK api", "NOAUTH", deciders},
                          Row{"BRIGADE.PEEK other", "NOAUTH", without_limits},
                          Row{"BRIGADE.SETTLE 1-2-3-4 5", "NOAUTH", deciders},
+                         Row{"BRIGADE.SETTLE SLOT n shop/cart eu:1", "NOAUTH", deciders},
+                         Row{"BRIGADE.SETTLE SLOT n shop/cart us:1", "NOAUTH", without_limits},
                          Row{"CL.THROTTLE eu:1 15 30 60", "NOAUTH", without_limits},
                          Row{"HELLO 3", "runs", all},
                          Row{"RESET", "runs", all},
