@@ -68,9 +68,25 @@ func (w *watchedResponse) ReadFrom(source io.Reader) (int64, error) {
 }
 
 func (w *watchedResponse) Flush() {
-	if inner, can := w.ResponseWriter.(http.Flusher); can {
-		w.note(http.StatusOK)
-		inner.Flush()
+	_ = w.FlushError()
+}
+
+// FlushError does what http.ResponseController does, which Go 1.19 lacks. That would stop at this writer's Flush.
+func (w *watchedResponse) FlushError() error {
+	for inner := w.ResponseWriter; ; {
+		switch writer := inner.(type) {
+		case interface{ FlushError() error }:
+			w.note(http.StatusOK)
+			return writer.FlushError()
+		case http.Flusher:
+			w.note(http.StatusOK)
+			writer.Flush()
+			return nil
+		case interface{ Unwrap() http.ResponseWriter }:
+			inner = writer.Unwrap()
+		default:
+			return http.ErrNotSupported
+		}
 	}
 }
 

@@ -133,3 +133,26 @@ func TestAllowAtMostKeepsTheBucketOfEarlierReleases(t *testing.T) {
 	}
 	expect(t, "allowed", allowed, "[0 1 3 0]")
 }
+
+// unwrapsOnly is the writer of a middleware that leaves flushing to http.ResponseController.
+type unwrapsOnly struct{ http.ResponseWriter }
+
+func (w unwrapsOnly) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+type flushFails struct{ http.ResponseWriter }
+
+func (flushFails) FlushError() error { return http.ErrHandlerTimeout }
+
+func TestFlushReachesTheServerAndItsErrorTheHandler(t *testing.T) {
+	flush := func(key string, w http.ResponseWriter) (err error) {
+		limited := brigadehttp.RateLimit(newClient(""), "slots", func(*http.Request) string { return key })
+		limited(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			err = w.(interface{ FlushError() error }).FlushError()
+		})).ServeHTTP(unwrapsOnly{w}, httptest.NewRequest("GET", "/", nil))
+		return err
+	}
+	recorder := httptest.NewRecorder()
+	expect(t, "the error", flush("go flushes", recorder), "<nil>")
+	expect(t, "flushed", recorder.Flushed, "true")
+	expect(t, "the error", flush("go fails", flushFails{recorder}), http.ErrHandlerTimeout.Error())
+}
