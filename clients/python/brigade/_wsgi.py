@@ -30,7 +30,9 @@ class EndsCalls:
         except BaseException as error:
             _end(calls, error)
             raise
-        return _Body(body, calls) if calls else body
+        if not calls:
+            return body
+        return body if _is_file(body, environ) and _ends_at_close(body, calls) else _Body(body, calls)
 
 
 class _Body:
@@ -51,6 +53,29 @@ class _Body:
             getattr(self._body, "close", lambda: None)()
         finally:
             _end(self._calls, GeneratorExit())  # a call that is still open has lost its visitor
+
+
+def _is_file(body: object, environ: dict[str, Any]) -> bool:
+    """A server uses sendfile only for an object of its own `wsgi.file_wrapper`."""
+    wrapper = environ.get("wsgi.file_wrapper")
+    return isinstance(wrapper, type) and isinstance(body, wrapper)
+
+
+def _ends_at_close(body: Any, calls: list[Call]) -> bool:
+    """Returns False if the body's close() cannot be replaced. Whether the visitor got the whole file is not known."""
+    close = getattr(body, "close", lambda: None)
+
+    def close_and_end() -> None:
+        try:
+            close()
+        finally:
+            _end(calls, None)
+
+    try:
+        body.close = close_and_end
+    except AttributeError:
+        return False
+    return True
 
 
 def _end(calls: list[Call], error: BaseException | None) -> None:

@@ -1,12 +1,31 @@
 """Middleware for FastAPI, and for Starlette alone. `client` is an AsyncClient; `key` is given the request and says who is
-limited, for a limit with `per: key`. It may be async.
+limited, for a limit with `per: key`. It may be async, and read the body.
 
-    app.add_middleware(RateLimit, client=client, limit="web", key=lambda request: request.client.host)
+    app.add_middleware(RateLimit, client=client, limit="web", key=lambda request: address_key(request.client.host))
 """
+
+import collections
 
 from ._base import RequestError
 from ._http import HttpLimit, refusal
 from ._keys import is_pending
+
+
+class _Replayed:
+    """Keeps what the key function reads of a request, so that the handler gets all of it."""
+
+    def __init__(self, receive):
+        self._receive = receive
+        self.messages = ()
+
+    async def record(self):
+        message = await self._receive()
+        self.messages = self.messages or collections.deque()
+        self.messages.append(message)
+        return message
+
+    async def replay(self):
+        return self.messages.popleft() if self.messages else await self._receive()
 
 
 class RateLimit(HttpLimit):
@@ -17,10 +36,16 @@ class RateLimit(HttpLimit):
     async def __call__(self, scope, receive, send):
         app = self.app
         if scope["type"] == "http":
-            from starlette.requests import Request
+            from starlette.requests import ClientDisconnect, Request
             from starlette.responses import PlainTextResponse
-            key = self.key_of(Request(scope))
-            key = self._sent_key(await key if is_pending(key) else key)
+            body = _Replayed(receive)
+            key = self.key_of(Request(scope, body.record))
+            try:
+                key = self._sent_key(await key if is_pending(key) else key)
+            except ClientDisconnect:  # there is nobody to answer
+                return
+            if body.messages:
+                receive = body.replay
             try:
                 decision = await self.client.acquire(self.limit, key)
             except RequestError as error:
