@@ -1,4 +1,5 @@
 'use strict';
+const {addressKey} = require('./addresses');
 const {Call, RefusedError} = require('./calls');
 const {Node} = require('./connection');
 const {costWord} = require('./costs');
@@ -220,4 +221,4 @@ function shuffled(nodes) {
   return nodes;
 }
 
-module.exports = {Client, RefusedError, RequestError};
+module.exports = {Client, RefusedError, RequestError, addressKey};

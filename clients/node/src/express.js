@@ -1,6 +1,6 @@
 'use strict';
 // Middleware for Express. `key` is given the request and says who is limited, for a limit with `per: key`. It may be async:
-//   app.use(rateLimit({client, limit: 'web', key: (req) => req.ip}));
+//   app.use(rateLimit({client, limit: 'web', key: (req) => addressKey(req.ip)}));
 // `graceMs`: how long a handler whose visitor has left keeps its slot without answering.
 const {RequestError} = require('./client');
 const {forbidsKey, keyWord} = require('./keys');

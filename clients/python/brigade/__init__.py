@@ -1,8 +1,9 @@
 """Asks Brigade's nodes for decisions, and goes on when one of them dies."""
 
+from ._addresses import address_key
 from ._base import Counts, Decision, RequestError, Settlement
 from ._calls import Call, Refused
 from .aio import AsyncClient
 from .client import Client
 
-__all__ = ["AsyncClient", "Call", "Client", "Counts", "Decision", "Refused", "RequestError", "Settlement"]
+__all__ = ["AsyncClient", "Call", "Client", "Counts", "Decision", "Refused", "RequestError", "Settlement", "address_key"]

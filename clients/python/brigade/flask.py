@@ -1,7 +1,7 @@
 """Middleware for Flask. `client` is a Client; `key` is given the request and says who is limited, for a limit with
 `per: key`. It may be async.
 
-    RateLimit(app, client=client, limit="web", key=lambda request: request.remote_addr)
+    RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
 """
 
 from ._base import RequestError
