@@ -116,7 +116,11 @@ func (r *Running) End(outcome Outcome) <-chan struct{} {
 
 // release does not use the request's context, which may be what has ended the request.
 func (r *Running) release(outcome Outcome) {
-	if _, err := r.client.settle(context.Background(), r.decision, "OUTCOME", string(outcome)); err != nil {
+	arguments := []string{"OUTCOME", string(outcome)}
+	if r.decision.reserved != "" { // only a slot can be settled without a cost
+		arguments = append([]string{r.decision.reserved}, arguments...)
+	}
+	if _, err := r.client.settle(context.Background(), r.decision, arguments...); err != nil {
 		log.Printf("brigade: a slot was not settled: %v", err)
 		r.client.unsettled.Add(1)
 	}

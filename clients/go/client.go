@@ -4,7 +4,6 @@ package brigade
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"math/rand"
 	"sort"
 	"strconv"
@@ -45,6 +44,8 @@ type Decision struct {
 
 	// With Options.Reasons: why it was refused, such as empty, blocked, banned or too_costly.
 	Reason string `json:"reason,omitempty"`
+
+	reserved string // the cost of the reservation
 }
 
 // Settlement is the answer to Settle.
@@ -94,6 +95,7 @@ type Client struct {
 	nodes                           []*node
 	routes                          *routes // nil: every request goes to the first node that works
 	options                         Options
+	limits                          limits
 	reports                         reports
 	ending                          ending
 	undecided, failovers, unsettled atomic.Int64
@@ -129,16 +131,20 @@ func (c *Client) DisableKeyRouting() {
 
 // Acquire takes tokens of the limit. The error is a *RequestError, or the context's.
 func (c *Client) Acquire(ctx context.Context, limit string, request Request) (Decision, error) {
-	return c.acquire(ctx, limit, request, request.options())
+	cost := "1"
+	if request.Cost != 0 {
+		cost = strconv.Itoa(request.Cost)
+	}
+	return c.acquire(ctx, limit, request, cost, request.options())
 }
 
 // AcquireFloat is Acquire for a cost of 0 or with a fraction, which is rounded up to a millionth. It ignores request.Cost.
 func (c *Client) AcquireFloat(ctx context.Context, limit string, cost float64, request Request) (Decision, error) {
 	request.Cost = 0
-	return c.acquire(ctx, limit, request, append(request.options(), "COST", costWord(cost)))
+	return c.acquire(ctx, limit, request, costWord(cost), append(request.options(), "COST", costWord(cost)))
 }
 
-func (c *Client) acquire(ctx context.Context, limit string, request Request, options []string) (Decision, error) {
+func (c *Client) acquire(ctx context.Context, limit string, request Request, cost string, options []string) (Decision, error) {
 	words := append([]string{"BRIGADE.ACQUIRE", limit}, options...)
 	if request.ID != "" {
 		words = append(words, "ID", keyWord(request.ID))
@@ -151,16 +157,24 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, opt
 	}
 	timeout := c.timeout()
 	if request.Charge && timeout < charging {
-		timeout = charging // whoever is asked second charges it as well
+		timeout = charging
 	}
-	return c.decide(ctx, limit, request.Key, c.withReason(words), acquired, timeout, time.Duration(request.WaitMs)*time.Millisecond)
+	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
+		limit: limit, key: request.Key, cost: cost, reserve: request.Reserve}
+	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
+	if facts := c.limits.of(limit); facts.source != "local" {
+		asked.named = asked.once && !request.Charge && !facts.withoutSlots
+	} else if asked.once && asked.wait == 0 {
+		asked.copies = &copies{}
+	}
+	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
 
 // Peek says what Acquire would say, and takes nothing. Of a spread limit it says whether the asked
 // node has enough without loans.
 func (c *Client) Peek(ctx context.Context, limit string, request Request) (Decision, error) {
 	words := append([]string{"BRIGADE.PEEK", limit}, request.options()...)
-	return c.decide(ctx, limit, request.Key, c.withReason(words), acquired, c.timeout(), 0)
+	return c.decide(ctx, &command{words: c.withReason(words), timeout: c.timeout(), limit: limit, key: request.Key}, acquired, false)
 }
 
 func (c *Client) withReason(words []string) []string {
@@ -177,7 +191,7 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 		words = append(words, strconv.Itoa(number))
 	}
 	limit := "cl.throttle/" + words[2] + "/" + words[3] + "/" + words[4]
-	return c.decide(ctx, limit, key, words, throttled, c.timeout(), 0)
+	return c.decide(ctx, &command{words: words, timeout: c.timeout(), limit: limit, key: key, once: quantity != 0}, throttled, false)
 }
 
 // Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing.
@@ -197,7 +211,7 @@ func (c *Client) settle(ctx context.Context, decision Decision, arguments ...str
 	nodes := append([]*node(nil), c.nodes...)
 	sort.SliceStable(nodes, func(i, j int) bool { return nodes[i].address == decision.Node && nodes[j].address != decision.Node })
 	words := append([]string{"BRIGADE.SETTLE", decision.Reservation}, arguments...)
-	_, answer, err := c.ask(ctx, nodes, "", words, settling, 0)
+	_, answer, err := c.ask(ctx, nodes, &command{words: words, timeout: settling})
 	if wrong, is := err.(*RequestError); is && wrong.Code == "CONFLICT" {
 		return Settlement{}, nil
 	} else if is && strings.Contains(wrong.Message, "no such reservation") {
@@ -227,9 +241,17 @@ func (c *Client) Close() {
 	for _, limit := range c.reports.limits() {
 		c.report(limit)
 	}
-	c.ending.wait()
+	ends := time.Now().Add(settling)
 	for _, node := range c.nodes {
-		node.close()
+		for node.expectsHolding() && time.Now().Before(ends) {
+			time.Sleep(late)
+		}
+	}
+	for pass := 0; pass < 2; pass++ { // closing a connection may start a settlement
+		c.ending.wait()
+		for _, node := range c.nodes {
+			node.close()
+		}
 	}
 }
 
@@ -237,9 +259,15 @@ func (c *Client) timeout() time.Duration {
 	return time.Duration(c.options.TimeoutMs) * time.Millisecond
 }
 
-func (c *Client) decide(ctx context.Context, limit, key string, words []string, read func([]any) Decision,
-	timeout, wait time.Duration) (Decision, error) {
-	node, answer, err := c.ask(ctx, c.inOrder(limit, key), limit, words, timeout, wait)
+func (c *Client) decide(ctx context.Context, asked *command, read func([]any) Decision, showsSlot bool) (Decision, error) {
+	var first *node
+	if c.routes != nil {
+		var sure bool
+		if first, sure = c.routes.owner(asked.limit, asked.key, time.Now()); sure {
+			asked.owner = first
+		}
+	}
+	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
 	if err != nil {
 		return Decision{}, err
 	}
@@ -247,85 +275,34 @@ func (c *Client) decide(ctx context.Context, limit, key string, words []string, 
 		return c.NoDecision(), nil
 	}
 	if c.routes != nil {
-		c.routes.decided(limit)
+		c.routes.decided(asked.limit)
 	}
 	decision := read(answer)
 	decision.Decided, decision.Node = true, node.address
-	return decision, nil
-}
-
-// ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-// what the request may wait for tokens. The route of the limit is fetched on the way when it is due.
-func (c *Client) ask(ctx context.Context, nodes []*node, limit string, words []string,
-	timeout, wait time.Duration) (*node, []any, error) {
-	ends := time.Now().Add(wait + timeout)
-	for i := 0; i < len(nodes); i++ {
-		node := nodes[i]
-		left := time.Until(ends)
-		waiting := left - timeout
-		if waiting < 0 {
-			waiting = 0
-		}
-		patience := left - waiting
-		if i+1 < len(nodes) {
-			patience /= 2
-		}
-		if patience <= 0 || ctx.Err() != nil {
-			break
-		}
-		try := words
-		if wait > 0 {
-			try = append(words[:len(words):len(words)], "WAIT", fmt.Sprint(waiting.Milliseconds()))
-		}
-		var answer any = unsent{}
-		for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
-			connection := node.connection(c.options, patience, wait > 0)
-			c.fetchRoute(connection, node, limit, patience)
-			answer = connection.await(ctx, connection.send(try), waiting+patience)
-		}
-		if answer == nil && ctx.Err() != nil { // not the node's fault
-			break
-		}
-		switch answer := answer.(type) {
-		case []any:
-			node.setFailed(time.Time{})
-			return node, answer, nil
-		case int: // of BRIGADE.REPORT
-			return node, nil, nil
-		case failure:
-			switch answer.code() {
-			case "UNAVAILABLE":
-				node.setFailed(time.Now().Add(leftAlone))
-				if answer.moves() && len(nodes) == 1 {
-					nodes = append(nodes, node)
-				}
-			case "UNCERTAIN", "TRYAGAIN":
-			default:
-				return nil, nil, newRequestError(answer)
-			}
-		default:
-			node.setFailed(time.Now().Add(leftAlone))
-		}
-		c.failovers.Add(1)
+	if decision.Reservation != "" {
+		decision.reserved = asked.cost
 	}
-	return nil, nil, ctx.Err()
+	c.limits.note(asked.limit, decision, showsSlot)
+	return decision, nil
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {
 	if routes := c.routes; routes != nil && routes.beginQuery(limit, n, time.Now()) {
-		query := connection.send([]string{"CLIENT", "ROUTE", limit})
-		go func() { routes.learn(limit, n, connection.await(context.Background(), query, patience)) }()
+		query := connection.send([]string{"CLIENT", "ROUTE", limit}, nil)
+		go func() {
+			switch reply := connection.await(context.Background(), query, patience).(type) {
+			case silence, unsent:
+			default:
+				routes.learn(limit, n, reply)
+			}
+		}()
 	}
 }
 
 // inOrder puts the key's owner first, and nodes that failed last, but for one request after leftAlone, which finds out how
 // they are.
-func (c *Client) inOrder(limit, key string) []*node {
+func (c *Client) inOrder(owner *node) []*node {
 	now := time.Now()
-	var owner *node
-	if c.routes != nil {
-		owner = c.routes.owner(limit, key, now)
-	}
 	type ranked struct {
 		node   *node
 		failed time.Time

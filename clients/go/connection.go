@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -12,15 +13,30 @@ import (
 const (
 	late    = 10 * time.Millisecond // after which a timer tells that this program was busy
 	writing = time.Second           // only a node that reads nothing takes so long
-	// The connection of a cancelled request stays open for so long: an answer that is under way may hold a slot.
-	underWay = 20 * time.Millisecond
+	// A connection waits so long for the answer to a cancelled request, so that it can be used again.
+	underWay  = 20 * time.Millisecond
+	trusted   = time.Second      // after its last answer, a connection gets a charge without a PING first
+	listening = 10 * time.Minute // a connection is kept for a late answer as long as a reservation can be settled
 )
 
 // unsent is the answer of a connection that had ended.
 type unsent struct{}
 
+// silence stands in place of an answer.
+type silence struct {
+	sent   bool // the request may have reached the node
+	closed bool // the other side refused or closed the connection; false: the time was over
+}
+
+// lateAnswer says what becomes of the answer to an acquire if nobody waits for it any more.
+type lateAnswer struct {
+	holds    bool      // it may call for a settlement
+	giveBack func(any) // gets it, or a silence if it is lost; called with the connection's mutex
+}
+
 type request struct {
-	answer chan any // nil: there is none
+	answer chan any
+	late   *lateAnswer // nil: it is no acquire
 	ended  bool
 }
 
@@ -40,14 +56,17 @@ type connection struct {
 	alone   bool // its request may wait for long: others would wait for it
 	closed  bool
 	refused any // the answer to a wrong token
-	leaves  bool // its node is drained or full
+	leaves  bool // its node is drained or full, or nobody waits for its answers
+	byNode  bool // the other side has closed it
+	heardAt time.Time
+	expiry  *time.Timer // not nil: only late answers are awaited
 }
 
 func open(address string, options Options, patience time.Duration) *connection {
 	c := &connection{}
 	var login *request
 	if options.Token != "" {
-		login = c.send([]string{"AUTH", options.Token})
+		login = c.send([]string{"AUTH", options.Token}, nil)
 		time.AfterFunc(patience, func() { c.giveUp(login) })
 	}
 	go c.run(address, options.TLS, login, patience)
@@ -63,9 +82,10 @@ func dial(address string, trust *tls.Config, patience time.Duration) (net.Conn, 
 }
 
 func (c *connection) run(address string, trust *tls.Config, login *request, patience time.Duration) {
-	defer c.close()
 	conn, err := dial(address, trust, patience)
 	if err != nil {
+		var slow net.Error
+		c.close(!errors.As(err, &slow) || !slow.Timeout())
 		return
 	}
 	c.mutex.Lock()
@@ -75,6 +95,7 @@ func (c *connection) run(address string, trust *tls.Config, login *request, pati
 	}
 	_, err = conn.Write(c.unsent)
 	c.mutex.Unlock()
+	defer func() { c.close(err != nil) }()
 	for in := bufio.NewReader(conn); err == nil; {
 		var answer any
 		if answer, err = decode(in); err == nil && !c.receive(answer, login) {
@@ -90,6 +111,7 @@ func (c *connection) receive(answer any, login *request) bool {
 	if len(c.pending) == 0 {
 		return false
 	}
+	c.heardAt = time.Now()
 	first := c.pending[0]
 	c.pending = c.pending[1:]
 	if wrong, is := answer.(failure); is && first == login && wrong.code() != "ERR" { // ERR: it has no users
@@ -101,8 +123,8 @@ func (c *connection) receive(answer any, login *request) bool {
 	if told, is := answer.(failure); is && told.moves() {
 		c.leaves = true
 	}
-	if first.ended {
-		c.freeSlot(answer)
+	if first.ended && first.late != nil {
+		first.late.giveBack(answer)
 	}
 	first.end(answer)
 	c.alone = c.alone && len(c.pending) > 0
@@ -110,25 +132,25 @@ func (c *connection) receive(answer any, login *request) bool {
 	return !c.closed
 }
 
-// freeSlot settles a slot in an answer that nobody waits for any more. The caller holds the mutex.
-func (c *connection) freeSlot(answer any) {
-	if items, _ := answer.([]any); len(items) > 4 && items[0] == 1 {
-		if slot, is := items[4].(string); is {
-			r := c.sendLocked([]string{"BRIGADE.SETTLE", slot, "OUTCOME", string(Ignore)})
-			go c.await(context.Background(), r, settling)
-		}
-	}
-}
-
-func (c *connection) send(words []string) *request {
+// isDoubtful is whether its node may have stopped. checksNew: a connection without any answer is doubtful, too.
+func (c *connection) isDoubtful(checksNew bool) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	return c.sendLocked(words)
+	if c.heardAt.IsZero() {
+		return checksNew
+	}
+	return time.Since(c.heardAt) > trusted
 }
 
-func (c *connection) sendLocked(words []string) *request {
-	r := &request{answer: make(chan any, 1)}
-	if c.closed {
+func (c *connection) ping(ctx context.Context, patience time.Duration) any {
+	return c.await(ctx, c.send([]string{"PING"}, nil), patience)
+}
+
+func (c *connection) send(words []string, late *lateAnswer) *request {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	r := &request{answer: make(chan any, 1), late: late}
+	if c.closed || c.expiry != nil {
 		if c.refused != nil {
 			r.end(c.refused)
 		} else {
@@ -148,7 +170,7 @@ func (c *connection) sendLocked(words []string) *request {
 	return r
 }
 
-// await returns the answer; nil: there was none in time.
+// await returns the answer, or a silence.
 func (c *connection) await(ctx context.Context, r *request, patience time.Duration) any {
 	for {
 		due := time.Now().Add(patience)
@@ -160,7 +182,7 @@ func (c *connection) await(ctx context.Context, r *request, patience time.Durati
 		case <-ctx.Done():
 			timer.Stop()
 			c.mutex.Lock()
-			r.end(nil)
+			r.end(silence{sent: true})
 			c.mutex.Unlock()
 			time.AfterFunc(underWay, func() {
 				if c.isUnanswered(r) {
@@ -189,30 +211,72 @@ func (c *connection) isUnanswered(r *request) bool {
 	return false
 }
 
+// giveUp abandons the connection if nobody waits for the answers that are still to come. Ending the sending side makes the node
+// withdraw what it has not decided. Some proxies then drop its answers, so that is done only if they hold nothing, or may take long.
 func (c *connection) giveUp(r *request) {
 	c.mutex.Lock()
-	r.end(nil)
-	useless := len(c.pending) > 0
+	defer c.mutex.Unlock()
+	r.end(silence{sent: true})
+	abandoned, acquires, holds := len(c.pending) > 0 && c.expiry == nil, false, false
 	for _, other := range c.pending {
-		useless = useless && other.ended
+		abandoned = abandoned && other.ended
+		acquires = acquires || other.late != nil
+		holds = holds || other.late != nil && other.late.holds
 	}
-	c.mutex.Unlock()
-	if useless {
-		c.close() // the node gives back what it took for them
+	if !abandoned {
+		return
 	}
+	sender, isOpen := c.conn.(interface{ CloseWrite() error })
+	if !acquires || !isOpen {
+		c.closeLocked(false)
+		return
+	}
+	if !holds || c.alone {
+		_ = sender.CloseWrite()
+	}
+	c.leaves, c.expiry = true, time.AfterFunc(listening, func() { c.close(false) })
 }
 
-func (c *connection) close() {
+func (c *connection) close(byNode bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	c.closeLocked(byNode)
+}
+
+func (c *connection) closeLocked(byNode bool) {
+	c.byNode = c.byNode || byNode && !c.closed
 	c.closed = true
 	if c.conn != nil {
 		c.conn.Close()
 	}
+	if c.expiry != nil {
+		c.expiry.Stop()
+	}
+	lost := silence{sent: c.conn != nil, closed: c.byNode}
 	for _, r := range c.pending {
-		r.end(nil)
+		r.end(lost)
+		if lost.sent && r.late != nil {
+			r.late.giveBack(lost)
+		}
 	}
 	c.pending = nil
+}
+
+func (c *connection) wasClosedByNode() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.byNode
+}
+
+func (c *connection) expectsHolding() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	for _, r := range c.pending {
+		if r.ended && r.late != nil && r.late.holds {
+			return true
+		}
+	}
+	return false
 }
 
 // load is how many requests wait for answers; false: it can't be asked more. A late answer holds up those behind it.

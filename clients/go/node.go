@@ -15,6 +15,7 @@ type node struct {
 	address     string
 	mutex       sync.Mutex
 	failedUntil time.Time // zero: it answered last time
+	oldUntil    time.Time // its release does not know the option SLOT
 	connections []*connection
 }
 
@@ -39,6 +40,30 @@ func (n *node) setFailed(until time.Time) {
 	n.failedUntil = until
 }
 
+func (n *node) isOld() bool {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	return time.Now().Before(n.oldUntil)
+}
+
+func (n *node) setOld(until time.Time) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.oldUntil = until
+}
+
+// expectsHolding is whether an answer that nobody waits for may still call for a settlement.
+func (n *node) expectsHolding() bool {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	for _, c := range n.connections {
+		if c.expectsHolding() {
+			return true
+		}
+	}
+	return false
+}
+
 // connection returns the one with the fewest requests; alone: for a request that may wait for long.
 func (n *node) connection(options Options, patience time.Duration, alone bool) *connection {
 	n.mutex.Lock()
@@ -51,7 +76,7 @@ func (n *node) connection(options Options, patience time.Duration, alone bool) *
 		}
 		load, can := c.load()
 		if can && load == 0 && free >= connectionsMax { // left by requests that waited
-			c.close()
+			c.close(false)
 			continue
 		}
 		kept = append(kept, c)
@@ -79,7 +104,7 @@ func (n *node) close() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	for _, c := range n.connections {
-		c.close()
+		c.close(false)
 	}
 	n.connections = nil
 }

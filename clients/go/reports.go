@@ -57,8 +57,9 @@ func (c *Client) report(limit string) {
 		}
 		words := append([]string{"BRIGADE.REPORT", limit}, batch[:count]...)
 		batch = batch[count:]
+		asked := &command{words: words, timeout: settling, once: true}
 		// An error means that the limit has changed, and the next decisions will say so.
-		if told, _, _ := c.ask(context.Background(), c.inOrder("", "")[:1], "", words, settling, 0); told == nil {
+		if told, _, _ := c.ask(context.Background(), c.inOrder(nil)[:1], asked); told == nil {
 			return
 		}
 	}

@@ -45,13 +45,14 @@ func newRoutes(nodes []*node) *routes {
 	return r
 }
 
-// owner returns the node to ask first, or nil for any. For a leader that matches no node, it returns one that may be it.
-func (r *routes) owner(name, key string, now time.Time) *node {
+// owner returns the node to ask first, or nil for any. For a leader that matches no node, it returns one that may be it, and
+// false.
+func (r *routes) owner(name, key string, now time.Time) (*node, bool) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	limit := r.limits[name]
 	if limit == nil || !limit.hasOwner || len(key) > hashedMax {
-		return nil
+		return nil, false
 	}
 	place := limit.placement
 	if key != "" {
@@ -59,17 +60,17 @@ func (r *routes) owner(name, key string, now time.Time) *node {
 	}
 	leader := r.leaders[place%uint64(len(r.leaders))]
 	if leader == noLeader {
-		return nil
+		return nil, false
 	}
 	if found := r.byID[leader]; found != nil {
-		return found
+		return found, true
 	}
 	for _, n := range r.nodes {
 		if !r.identities[n].expires.After(now) && !n.failed().After(now) {
-			return n
+			return n, false
 		}
 	}
-	return nil
+	return nil, false
 }
 
 // decided notes a limit. Routes are fetched only after a decision, so a mistaken name or address fails as it does without.
@@ -109,7 +110,7 @@ func (r *routes) learn(name string, n *node, reply any) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	limit := r.limits[name]
-	if limit == nil || reply == nil || reply == (unsent{}) {
+	if limit == nil {
 		return
 	}
 	var fields [4]string // the node's id, seed, placement, leaders

@@ -54,7 +54,7 @@ function outcomeOfError(error) {
 }
 
 // What the function of Client.call() is given. It may set `status` or `outcome` where its result does not tell them, and
-// `cost` if a call that holds a slot used fewer tokens than it asked for.
+// `cost` if a call that holds a slot or a reservation used fewer tokens than it asked for.
 class Call {
   /** @type {number | undefined} */
   status;

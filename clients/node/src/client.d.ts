@@ -19,6 +19,7 @@ export interface Decision {
   reservation: string | null;
   node: string | null;
   wantsReport?: boolean;
+  reserved?: number;
   reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable';
 }
 
@@ -45,6 +46,8 @@ export interface Call {
   cost?: number;
 }
 
+export function addressKey(address: string | null | undefined): string;
+
 export class RefusedError extends Error {
   decision: Decision;
 }
@@ -62,7 +65,7 @@ export class Client {
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
   settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
-  call<T>(limit: string, options: Asked & {waitMs?: number}, work: (call: Call) => T | Promise<T>): Promise<T>;
+  call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;
   undecided(): Decision;
   close(): void;

@@ -1,16 +1,18 @@
 'use strict';
+const {randomUUID} = require('node:crypto');
 const {addressKey} = require('./addresses');
 const {Call, RefusedError} = require('./calls');
-const {Node} = require('./connection');
+const {LEFT, Node, SETTLING_MS, Silence} = require('./connection');
 const {costWord} = require('./costs');
 const {keyWord} = require('./keys');
+const {Limits} = require('./limits');
 const {Reports} = require('./reports');
 const {Failure, encode} = require('./resp');
 const {Routes} = require('./routes');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
-const SETTLING_MS = 2000; // for a settlement: it has to reach whoever decided
 const CHARGING_MS = 2000; // for a cost that was used already
+const OLD_NODE_MS = 60_000; // for which a node that rejected the option SLOT is asked without it
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -25,6 +27,10 @@ class RequestError extends Error {
 class Client {
   #routes; // undefined: every request goes to the first node that works
   #reason; // the words that ask for the reason of a refusal, if any
+  #limits = new Limits();
+  #closed = false; // until the next decision
+  #givingBack = 0; // settlements of what came too late
+  #toldOfCost = false;
   #reports = new Reports((words) => this.#report(words));
 
   // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
@@ -54,15 +60,19 @@ class Client {
     const words = ['BRIGADE.ACQUIRE', limit, ...options(bucket, cost, priority, id), ...this.#reason];
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
-    // Whoever is asked second charges it as well.
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
-    return this.#decide(limit, bucket, words, acquired, waitMs, timeoutMs);
+    const once = keyWord(id ?? '').length === 0; // a strict limit charges an id once, however often it comes
+    const named = once && !charge && this.#limits.mayHaveSlots(limit);
+    const copies = once && !waitMs && this.#limits.source(limit) === 'local' ? [] : undefined;
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, reserve, named, copies};
+    return this.#decide(request, acquired, !reserve && !charge);
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
   async peek(limit, {key, cost = 1, priority} = {}) {
     const bucket = keyWord(key ?? '');
-    return this.#decide(limit, bucket, ['BRIGADE.PEEK', limit, ...options(bucket, cost, priority), ...this.#reason], acquired);
+    const words = ['BRIGADE.PEEK', limit, ...options(bucket, cost, priority), ...this.#reason];
+    return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket}, acquired);
   }
 
   // A bucket of maxBurst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared.
@@ -72,12 +82,13 @@ class Client {
     const option = ban ? ['BAN', ban.after, ban.withinMs, ban.forMs] : blockMs === undefined ? [] : ['BLOCK', blockMs];
     const bucket = keyWord(key);
     const limit = `cl.throttle/${maxBurst}/${count}/${period}`;
-    return this.#decide(limit, bucket, ['CL.THROTTLE', bucket, maxBurst, count, period, quantity, ...option], throttled);
+    const words = ['CL.THROTTLE', bucket, maxBurst, count, period, quantity, ...option];
+    return this.#decide({words, timeoutMs: this.timeoutMs, limit, key: bucket, once: quantity !== 0}, throttled);
   }
 
   // Frees the decision's slot, and gives back what `cost` left of its reservation; undefined: all was used. `outcome`: 'ok',
   // 'overload' or 'ignore'. Does nothing when the decision reserved nothing.
-  async settle(decision, cost, {outcome} = {}) {
+  async settle(decision, cost = decision.reserved, {outcome} = {}) {
     const not = {settled: false, refunded: 0, overdraft: 0};
     if (decision.reservation === null) return not;
     const isGiver = (node) => node.address === decision.node;
@@ -86,7 +97,7 @@ class Client {
     if (outcome !== undefined || cost === undefined) words.push('OUTCOME', outcome ?? 'ok');
     let found;
     try {
-      found = await this.#ask(nodes, words, SETTLING_MS);
+      found = await this.#ask(nodes, {words, timeoutMs: SETTLING_MS});
     } catch (error) {
       if (error.code === 'CONFLICT') return not;
       if (!error.message.includes('no such reservation')) throw error;
@@ -97,13 +108,18 @@ class Client {
   }
 
   // A scope around an outgoing call: acquires, runs `work`, and tells the limit how it ended. Returns what `work` returns.
-  // Throws a RefusedError unless admitted.
+  // Throws a RefusedError unless admitted. `reserve`: the call's `cost` can refund tokens of a limit without slots, too.
   async call(limit, options, work) {
     if (work === undefined) [options, work] = [{}, options];
-    const {key, cost, waitMs, priority} = options;
-    const decision = await this.acquire(limit, {key, cost, waitMs, priority});
+    const {key, cost, waitMs, priority, reserve} = options;
+    const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve});
     if (!decision.admitted) throw new RefusedError(limit, decision);
-    return new Call(decision).run(work, this.begin(limit, decision));
+    const call = new Call(decision);
+    return call.run(work, this.begin(limit, decision)).finally(() => {
+      if (call.cost === undefined || decision.reservation || !decision.decided || this.#toldOfCost) return;
+      this.#toldOfCost = true;
+      console.error(`brigade: limit ${limit}: call.cost has no effect: pass {reserve: true} to call()`);
+    });
   }
 
   // For a middleware: returns a function to call with the outcome when the admitted request ends, or undefined if the limit
@@ -128,6 +144,7 @@ class Client {
   }
 
   close() {
+    this.#closed = true;
     this.#reports.flush();
     for (const node of this.nodes) node.close();
   }
@@ -135,49 +152,139 @@ class Client {
   // Only one node is asked, so that no outcome counts twice. An error means that the limit has changed.
   #report(words) {
     const node = this.nodes.reduce((a, b) => (b.failedUntil < a.failedUntil ? b : a));
-    this.#ask([node], words, SETTLING_MS).catch(() => {});
+    this.#ask([node], {words, timeoutMs: SETTLING_MS, once: true}).catch(() => {});
   }
 
-  async #decide(limit, key, words, read, waitMs = 0, timeoutMs = this.timeoutMs) {
+  // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
+  // `once`: each copy that arrives has its effect. An acquire has `cost`, `reserve`, and `named`: it may take a slot, which gets
+  // a name in case the answer is lost. An acquire of a spread limit goes on to the next node when one is silent, as a reservation
+  // (`backsUp`). `copies` collects the admissions of the first copy and of that reservation, which is given back once there are both.
+  async #decide(request, read, showsSlot = false) {
     const now = performance.now();
-    const owner = this.#routes?.owner(limit, key, now);
-    const found = await this.#ask(this.#inOrder(now, owner), words, timeoutMs, waitMs, limit, owner);
+    const owner = this.#routes?.owner(request.limit, request.key, now);
+    this.#closed = false;
+    const found = await this.#ask(this.#inOrder(now, owner), request, owner);
     if (!found) return this.undecided();
-    this.#routes?.decided(limit);
-    return read(found.answer, found.node.address);
+    this.#routes?.decided(request.limit);
+    const decision = read(found.answer, found.node.address, request.cost);
+    this.#limits.note(request.limit, decision, showsSlot);
+    return decision;
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
-  // the request may wait for tokens. The route of `limit` is fetched on the way when it is due.
-  async #ask(nodes, words, timeoutMs, waitMs = 0, limit = undefined, owner = undefined) {
-    let left = waitMs + timeoutMs;
+  // the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to.
+  async #ask(nodes, request, owner = undefined) {
+    const {limit} = request;
+    const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
+    const sureOwner = owner?.idExpires > performance.now() ? owner : undefined; // otherwise Routes has guessed
     for (const [i, node] of nodes.entries()) {
-      const waiting = Math.max(0, left - timeoutMs);
-      const patience = (left - waiting) / (i + 1 < nodes.length ? 2 : 1);
-      if (patience <= 0) break;
-      // May throw: then no connection waits for an answer.
-      const request = encode(waitMs ? [...words, 'WAIT', Math.floor(waiting)] : words);
+      if (budget.left <= 0) break;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
-      const connection = node.connection(this.connecting, patience, waitMs > 0, batch);
-      const begun = performance.now();
-      if (this.#routes?.beginQuery(limit, node, begun)) {
-        connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience).then((reply) => this.#routes.learn(limit, node, reply));
-      }
-      const answer = await connection.ask(request, waiting + patience);
-      left -= Math.min(performance.now() - begun, waiting + patience); // more is the time of a program that was busy
-      if (answer === undefined || answer.code === 'UNAVAILABLE') {
+      const name = request.named && node.oldUntil <= performance.now() ? randomUUID() : undefined;
+      const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, name});
+      if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         node.failedUntil = performance.now() + LEFT_ALONE_MS;
-        if (answer?.moves && nodes.length === 1) nodes.push(node);
+        if (answer.moves && nodes.length === 1) nodes.push(node);
       } else if (!(answer instanceof Failure)) {
         node.failedUntil = 0;
+        if (request.backsUp && answer[4] && answer[3] !== 'home') { // 'home': the limit has changed, and may have slots
+          this.#noteCopy(request, node, answer[4]);
+          answer[4] = null;
+        }
         return {node, answer};
+      } else if (name && answer.text.startsWith("ERR unknown option 'SLOT'")) {
+        node.oldUntil = performance.now() + OLD_NODE_MS;
+        nodes.splice(i + 1, 0, node);
+        continue;
       } else if (!['UNCERTAIN', 'TRYAGAIN'].includes(answer.code)) {
         throw new RequestError(answer);
       }
       this.counts.failovers++;
+      if (request.copies && answer.sent && !answer.closed && answer !== LEFT) {
+        if (!request.reserve) request = {...request, words: [...request.words, 'RESERVE'], reserve: true, backsUp: true};
+      } else if (request.once && (answer.sent || answer.code === 'UNCERTAIN')) {
+        const suspect = i + 1 < nodes.length && budget.left > 0 && this.#suspect(limit, node, sureOwner, answer);
+        if (!suspect || !(await this.#hasCrashed(suspect, budget))) break;
+      }
     }
     return undefined;
+  }
+
+  // Takes its time out of `budget`. The route of the limit is fetched on the way when it is due.
+  async #try(node, request, {budget, hasNext, batch, name}) {
+    const {limit, waitMs = 0, once} = request;
+    const waiting = Math.max(0, budget.left - request.timeoutMs);
+    const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
+    const words = waitMs ? [...request.words, 'WAIT', Math.floor(waiting)] : request.words;
+    const bytes = encode(name ? [...words, 'SLOT', name] : words); // may throw: then no connection waits for an answer
+    const reserves = request.named || request.reserve;
+    const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
+    let connection = choose();
+    let begun = performance.now();
+    if (once && connection.isDoubtful(hasNext || node.failedUntil > 0, begun)) {
+      const pinged = connection.ping(patience, reserves ? '' : bytes);
+      const {clock} = connection;
+      const pong = await pinged;
+      budget.left -= Math.min(connection.clock - clock, patience);
+      if (pong instanceof Failure || pong === LEFT) return pong;
+      if (pong instanceof Silence) return new Silence(false, pong.closed);
+      if (!connection.isFree || waitMs > 0) connection = choose();
+      begun = performance.now();
+    }
+    if (this.#routes?.beginQuery(limit, node, begun)) {
+      connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience)
+        .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
+    }
+    const ms = !once ? waiting + patience : request.copies ? Math.min(patience, budget.left) : budget.left;
+    const holds = reserves || request.copies !== undefined;
+    const late = once && request.cost !== undefined && {holds, giveBack: (answer) => this.#giveBack(node, request, name, answer)};
+    const answer = await connection.ask(bytes, ms, late || undefined);
+    budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
+    return answer;
+  }
+
+  // The node whose crash would allow a second charge: the one that decides, unless the limit is strict.
+  #suspect(limit, node, owner, answer) {
+    const source = this.#limits.source(limit);
+    if (answer instanceof Failure) return source === 'home' ? owner : undefined;
+    return answer.closed && (source === 'local' || (source === 'home' && node === owner)) ? node : undefined;
+  }
+
+  async #hasCrashed(node, budget) {
+    const [begun, ms] = [performance.now(), budget.left / 2];
+    const pong = await node.connection(this.connecting, ms, false, undefined, true).ping(ms);
+    budget.left -= Math.min(performance.now() - begun, ms);
+    return pong instanceof Silence && pong.closed;
+  }
+
+  // Nobody waits for this answer to an acquire, so nobody else would settle what it holds.
+  #giveBack(node, request, name, answer) {
+    const admitted = Array.isArray(answer) && answer[0] === 1;
+    if (admitted && answer[4]) {
+      this.#refund(node, answer[4]);
+    } else if (admitted && request.copies && answer[3] !== 'shadow') {
+      this.#noteCopy(request, node, null);
+    } else if (answer instanceof Silence && name) {
+      const now = performance.now();
+      this.#settleLater(['SLOT', name, request.limit, request.key], (one) => 2 * (one.oldUntil > now) + (one === node));
+    }
+  }
+
+  #noteCopy({copies}, node, reservation) {
+    if (copies.push([node, reservation]) === 2) this.#refund(...copies.find((copy) => copy[1]));
+  }
+
+  #refund(node, reservation) {
+    this.#settleLater([reservation, 0, 'OUTCOME', 'ignore'], (one) => Number(one !== node));
+  }
+
+  async #settleLater(words, rank) {
+    this.#givingBack++;
+    await undefined; // the connection that called has not finished reading
+    const nodes = [...this.nodes].sort((a, b) => rank(a) - rank(b));
+    await this.#ask(nodes, {words: ['BRIGADE.SETTLE', ...words], timeoutMs: SETTLING_MS}).catch(() => {}); // it holds nothing
+    if (--this.#givingBack === 0 && this.#closed) this.close();
   }
 
   // The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE_MS, which finds out how
@@ -200,9 +307,10 @@ function options(key, cost, priority, id) {
   return words;
 }
 
-function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason], node) {
+function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason], node, cost) {
   const decision = {decided: true, admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation, node};
   if (reason) decision.reason = reason;
+  if (reservation) decision.reserved = cost;
   return wants === 'report' ? {...decision, wantsReport: true} : decision;
 }
 

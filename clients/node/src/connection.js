@@ -7,7 +7,21 @@ const {Failure, decode, encode} = require('./resp');
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
 const STEP_MS = 10; // that a connection's clock counts at a time, see #tick()
-const FREEING_MS = 2000; // for the settlement of a slot that came too late
+const TRUSTED_MS = 1000; // after its last answer, in which a connection gets a charge without a PING first
+const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
+const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
+const PING = encode(['PING']);
+
+// In place of an answer. `sent`: the request may have reached the node. `closed`: the other side refused or closed the
+// connection; otherwise the time was over.
+class Silence {
+  constructor(sent, closed) {
+    this.sent = sent;
+    this.closed = closed;
+  }
+}
+
+const LEFT = new Silence(true, false); // the client was closed
 
 class Connection {
   #unsent = []; // requests of this turn of the event loop
@@ -15,6 +29,7 @@ class Connection {
   #clock = 0; // milliseconds in which answers could be read
   #tickedAt = 0;
   #openUntil; // on that clock; Infinity once it is open
+  #heardAt; // the time of the latest answer
 
   constructor(node, {token, tls: trust}, connectingMs) {
     this.pending = []; // requests in the order of their answers
@@ -23,24 +38,43 @@ class Connection {
     this.closed = false;
     this.data = null;
     this.refused = null; // the answer to a wrong token
-    this.leaves = false; // its node is drained or full
+    this.leaves = false; // its node is drained or full, or nobody waits for its answers
     const to = {host: node.host, port: node.port, noDelay: true};
     this.socket = trust ? tls.connect({...trust, ...to}) : net.connect(to);
     this.#openUntil = this.#deadline(connectingMs);
     this.socket.on(trust ? 'secureConnect' : 'connect', () => (this.#openUntil = Infinity));
     this.socket.on('data', (part) => this.#receive(part));
     this.socket.on('error', () => {});
-    this.socket.on('close', () => this.close());
+    this.socket.on('close', () => this.close(true));
     if (token) this.ask(encode(['AUTH', token]), connectingMs);
     this.login = this.pending[0];
   }
 
-  // The answer; undefined: there was none in time. All requests of one turn of the event loop are written together.
-  ask(bytes, ms) {
+  // Whether its node may have stopped. `checksNew`: a connection without any answer is doubtful, too.
+  isDoubtful(checksNew, now) {
+    return this.#heardAt === undefined ? checksNew : now - this.#heardAt > TRUSTED_MS;
+  }
+
+  // `held`: a request that waits for this answer. leave() sends it, and then answers LEFT.
+  ping(ms, held = '') {
+    const pong = this.ask(PING, ms);
+    if (!this.closed) this.pending.at(-1).held = held;
+    return pong;
+  }
+
+  // Milliseconds in which answers could be read. Valid while one is awaited.
+  get clock() {
+    return this.#clock + Math.min(performance.now() - this.#tickedAt, STEP_MS);
+  }
+
+  // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
+  // {giveBack, holds}. giveBack() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
+  // answer may call for a settlement.
+  ask(bytes, ms, late) {
     return new Promise((resolve) => {
-      if (this.closed) return resolve(undefined);
+      if (this.closed) return resolve(new Silence(false, false));
       if (this.pending.length === 0) this.socket.ref();
-      this.pending.push({resolve, answered: false, until: this.#deadline(ms)});
+      this.pending.push({resolve, answered: false, until: this.#deadline(ms), late});
       if (this.#unsent.push(bytes) === 1) setImmediate(() => this.#flush());
     });
   }
@@ -50,12 +84,31 @@ class Connection {
     return !this.closed && !this.alone && !this.refused && !this.leaves && !this.pending[0]?.answered;
   }
 
-  close() {
-    this.#flush(); // a caller who does not await a charge may close at once
+  close(byNode = false) {
+    this.#flush();
     this.closed = true;
     clearTimeout(this.#timer);
     this.socket.destroy();
-    for (const request of this.pending.splice(0)) this.#end(request, undefined);
+    const silence = new Silence(this.#openUntil === Infinity, byNode);
+    for (const request of this.pending.splice(0)) {
+      this.#end(request, silence);
+      if (silence.sent) request.late?.giveBack(silence);
+    }
+  }
+
+  // Closes, but first listens for the answers that may call for a settlement.
+  leave() {
+    for (const request of this.pending.filter(({held, answered}) => held !== undefined && !answered)) {
+      this.#unsent.push(request.held); // a caller who does not await a charge may close at once
+      this.#end(request, LEFT);
+    }
+    if (this.#openUntil !== Infinity || !this.pending.some(({late}) => late?.holds)) return this.close();
+    for (const request of this.pending) this.#end(request, LEFT);
+    this.leaves = true;
+    this.#flush();
+    if (this.alone) this.socket.end();
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.close(), SETTLING_MS);
   }
 
   #flush() {
@@ -82,18 +135,34 @@ class Connection {
     const now = performance.now();
     this.#clock += Math.min(now - this.#tickedAt, STEP_MS);
     this.#tickedAt = now;
+    if (this.#openUntil <= this.#clock) return this.close();
     let next = Infinity;
     for (const request of this.pending) {
-      if (request.until <= this.#clock) this.#end(request, undefined);
+      if (request.until <= this.#clock) this.#end(request, new Silence(true, false));
       else next = Math.min(next, request.until);
     }
-    const abandoned = this.pending.length > 0 && this.pending.every(({answered}) => answered);
-    if (abandoned || this.#openUntil <= this.#clock) return this.close(); // the node gives back what it took for them
+    if (this.pending.length > 0 && this.pending.every(({answered}) => answered)) return this.#abandon();
     const wait = Math.min(next - this.#clock, this.#openUntil - this.#clock, STEP_MS);
     this.#timer = this.pending.length > 0 ? setTimeout(() => this.#tick(), Math.ceil(wait)) : undefined;
   }
 
+  // Nobody waits for the answers that are still to come. Ending the sending side makes the node withdraw what it has not
+  // decided. Some proxies then drop its answers, so that is done only if they hold nothing, or may take long.
+  #abandon() {
+    const acquires = this.pending.filter(({late}) => late);
+    if (acquires.length === 0 || this.#openUntil !== Infinity) return this.close();
+    const holds = acquires.some(({late}) => late.holds);
+    this.leaves = true;
+    this.#flush();
+    if (!holds || this.alone) this.socket.end();
+    this.#timer = setTimeout(() => {
+      this.socket.unref();
+      this.#timer = setTimeout(() => this.close(), LISTENING_MS).unref();
+    }, holds ? SETTLING_MS : 0);
+  }
+
   #receive(part) {
+    this.#heardAt = performance.now();
     this.data = this.data ? Buffer.concat([this.data, part]) : part;
     let at = 0;
     while (at < this.data.length) {
@@ -104,7 +173,7 @@ class Connection {
       const [answer] = found;
       if (request === this.login && answer instanceof Failure && answer.code !== 'ERR') this.refused = answer; // ERR: it has no users
       this.leaves ||= answer instanceof Failure && answer.moves;
-      if (request.answered) this.#freeSlot(answer);
+      if (request.answered) request.late?.giveBack(answer);
       this.#end(request, this.refused ?? answer);
       at = found[1];
     }
@@ -113,13 +182,6 @@ class Connection {
       if (this.refused || this.leaves) return this.close(); // the node may know the token by the next request
       this.alone = false;
       this.socket.unref(); // an idle connection keeps no program from ending
-    }
-  }
-
-  // Nobody waits for this answer any more, so nobody else would settle a slot in it.
-  #freeSlot(answer) {
-    if (Array.isArray(answer) && answer[0] === 1 && typeof answer[4] === 'string') {
-      this.ask(encode(['BRIGADE.SETTLE', answer[4], 'OUTCOME', 'ignore']), FREEING_MS);
     }
   }
 
@@ -139,12 +201,13 @@ class Node {
     this.failedUntil = 0; // 0: it answered last time
     this.id = ''; // this and idExpires are kept by Routes
     this.idExpires = 0;
+    this.oldUntil = 0; // its release does not know the option SLOT
     this.connections = [];
   }
 
   // `alone`: for a request that may wait for long. Requests with the same `batch` in one turn of the event loop share a
   // connection and a write. Answers keep their order, so these must be requests that take about equally long.
-  connection(options, connectingMs, alone, batch) {
+  connection(options, connectingMs, alone, batch, fresh = false) {
     const shared = batch !== undefined && !alone && this.connections.find((one) => one.batch === batch && one.isFree);
     if (shared) return shared;
     this.connections = this.connections.filter(({closed}) => !closed);
@@ -152,7 +215,7 @@ class Node {
     const idle = free.filter(({pending}) => pending.length === 0);
     for (const surplus of idle.slice(CONNECTIONS_MAX)) surplus.close(); // left by requests that waited
     let best = free.reduce((a, b) => (b.pending.length < a.pending.length ? b : a), free[0]);
-    if (!best || (best.pending.length > 0 && (alone || free.length < CONNECTIONS_MAX))) {
+    if (!best || fresh || (best.pending.length > 0 && (alone || free.length < CONNECTIONS_MAX))) {
       best = new Connection(this, options, connectingMs);
       this.connections.push(best);
     }
@@ -162,8 +225,8 @@ class Node {
   }
 
   close() {
-    for (const connection of this.connections.splice(0)) connection.close();
+    for (const connection of this.connections.splice(0)) connection.leave();
   }
 }
 
-module.exports = {Node};
+module.exports = {LEFT, Node, SETTLING_MS, Silence};

@@ -2,7 +2,9 @@
 
 import contextlib
 import dataclasses
+import functools
 import logging
+import os
 import random
 import threading
 import time
@@ -10,13 +12,16 @@ import typing
 
 from ._costs import cost_word, whole_word
 from ._keys import key_bytes
+from ._limits import Limits
 from ._reports import Reports
+from ._requests import Ask, Charge, Silence
 from ._resp import Failure
 from ._routes import Routes
 
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
+OLD_NODE = 60.0  # seconds for which a node that rejected the option SLOT is asked without it
 
 
 class RequestError(Exception):
@@ -42,6 +47,7 @@ class Decision:
     wants_report: bool = dataclasses.field(default=False, repr=False)  # the limit's rate follows the outcomes of requests
     # With the option `reasons`: why it was refused, such as "empty", "blocked", "banned" or "too_costly"
     reason: typing.Optional[str] = dataclasses.field(default=None, repr=False)
+    reserved: object = dataclasses.field(default=None, repr=False, compare=False)  # the cost of the reservation
 
 
 @dataclasses.dataclass(frozen=True)
@@ -66,7 +72,8 @@ class Node:
         self.host, self.port = host.strip("[]"), int(port)
         self.failed_until = 0.0  # 0: it answered last time
         self.id, self.id_expires = "", 0.0  # kept by Routes
-        self.connections = []  # Client: those that wait for a request; AsyncClient: all
+        self.old_until = 0.0  # its release does not know the option SLOT
+        self.connections = []  # Client: those that wait for a request
 
     def close(self):
         connections, self.connections = self.connections, []
@@ -74,15 +81,20 @@ class Node:
             connection.close()
 
 
-class Ask(typing.NamedTuple):
-    """One try: whom to ask what, and how many seconds connecting and answering may take."""
-    node: Node
+class Request(typing.NamedTuple):
     words: list
-    connecting: float
-    answering: float
-    alone: bool  # it may wait for long: no other request should wait behind it
-    route: object  # a limit for which CLIENT ROUTE is sent before the words; None: none
-    batch: object  # requests with equal values take about equally long, and may share a write; None: with no other
+    timeout: float  # seconds, for all nodes that are asked
+    limit: object = None  # of a decision
+    key: bytes = b""
+    wait: float = 0.0  # seconds more, for tokens that are still to come
+    once: bool = False  # each copy that arrives has its effect
+    cost: object = None  # of an acquire
+    reserve: bool = False
+    named: bool = False  # it may take a slot, which gets a name in case the answer is lost
+    # An acquire of a spread limit goes on to the next node when one is silent, as a reservation. This collects the admissions
+    # of the first copy and of that reservation. Once there are both, the reservation is given back.
+    copies: list | None = None
+    backs_up: bool = False  # it is such a reservation
 
 
 class BaseClient:
@@ -99,6 +111,7 @@ class BaseClient:
         self._nodes = [Node(address) for address in addresses]
         random.shuffle(self._nodes)
         self._routes = Routes(self._nodes) if route_keys and len(self._nodes) > 1 else None
+        self._limits = Limits()
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided == "admit"
@@ -107,6 +120,7 @@ class BaseClient:
         self._reason = ["REASON"] if reasons else []
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
+        self._told_of_cost = False
 
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
@@ -114,32 +128,38 @@ class BaseClient:
         key = _optional_key(key)
         words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
-        # Whoever is asked second charges it as well.
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
-        return self._run(self._decide(limit, key, words, _acquired, wait_ms / 1000, timeout))
+        once = not _optional_key(id)  # a strict limit charges an id once, however often it comes
+        named = once and not charge and self._limits.may_have_slots(limit)
+        copies = [] if once and not wait_ms and self._limits.source(limit) == "local" else None
+        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, reserve, named, copies)
+        return self._run(self._decide(request, _acquired, shows_slot=not (reserve or charge)))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
         key = _optional_key(key)
         words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
-        return self._run(self._decide(limit, key, words, _acquired))
+        return self._run(self._decide(Request(words, self._timeout, limit, key), _acquired))
 
     def throttle(self, key, max_burst, count, period, quantity=1):
         """A bucket of max_burst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared."""
         numbers = [whole_word(number) for number in (max_burst, count, period, quantity)]
         key = key_bytes(key)
         limit = f"cl.throttle/{numbers[0]}/{numbers[1]}/{numbers[2]}"
-        return self._run(self._decide(limit, key, ["CL.THROTTLE", key, *numbers], _throttled))
+        request = Request(["CL.THROTTLE", key, *numbers], self._timeout, limit, key, once=quantity != 0)
+        return self._run(self._decide(request, _throttled))
 
     def settle(self, decision, cost=None, *, outcome=None):
         """Frees the decision's slot, and gives back what `cost` left of its reservation; None: all was used. `outcome`: "ok",
         "overload" or "ignore". Does nothing when the decision reserved nothing."""
         return self._run(self._settle(decision, cost, outcome))
 
-    def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None):
+    def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
-        Refused unless admitted. Leaving it tells the limit how the call ended."""
-        return self._scope(self, limit, lambda: self.acquire(limit, key, cost=cost, wait_ms=wait_ms, priority=priority))
+        Refused unless admitted. Leaving it tells the limit how the call ended. `reserve`: the call's `cost` can refund tokens
+        of a limit without slots, too."""
+        options = {"cost": cost, "wait_ms": wait_ms, "priority": priority, "reserve": reserve}
+        return self._scope(self, limit, lambda: self.acquire(limit, key, **options))
 
     def undecided(self):
         """The answer when no node decides."""
@@ -154,21 +174,28 @@ class BaseClient:
         """Returns the task of an AsyncClient that settles the slot, if there is one."""
         if decision.reservation is not None:
             return self._start(self._release(decision, cost, outcome))
+        if cost is not None and decision.decided and not self._told_of_cost:
+            self._told_of_cost = True
+            logging.getLogger("brigade").warning("limit %s: call.cost has no effect: pass reserve=True to call()", limit)
         if decision.wants_report and self._reports.add(limit, outcome, seconds):
             self._report_later(limit)
         return None
 
-    # Generators: they yield an Ask and are sent the node's answer, None if there was none. _run() does what they ask.
+    # Generators: they yield an Ask and are sent the node's answer, or a Silence. _run() does what they ask.
 
-    def _decide(self, limit, key, words, read, wait=0.0, timeout=None):
+    def _decide(self, request, read, shows_slot=False):
         now = time.monotonic()
-        owner = self._routes and self._routes.owner(limit, key, now)
-        node, answer = yield from self._ask(self._in_order(now, owner), words, timeout or self._timeout, wait, limit, owner)
+        owner = self._routes and self._routes.owner(request.limit, request.key, now)
+        node, answer = yield from self._ask(self._in_order(now, owner), request, owner)
         if node is None:
             return self.undecided()
         if self._routes:
-            self._routes.decided(limit)
-        return read(answer, node.address)
+            self._routes.decided(request.limit)
+        decision = read(answer, node.address, request.cost)
+        self._limits.note_source(request.limit, decision.source)
+        if shows_slot and decision.admitted:
+            self._limits.note_admission(request.limit, decision.reservation is not None)
+        return decision
 
     def _release(self, decision, cost, outcome):
         """Raises nothing: the request is over, and its own result or exception must not be lost."""
@@ -182,7 +209,8 @@ class BaseClient:
         """Only one node is asked, so that no outcome counts twice."""
         with contextlib.suppress(RequestError):  # the limit has changed, and the next decisions will say so
             for words in self._reports.commands(limit):
-                node, _ = yield from self._ask([min(self._nodes, key=lambda node: node.failed_until)], words, SETTLING)
+                node, _ = yield from self._ask([min(self._nodes, key=lambda node: node.failed_until)],
+                                               Request(words, SETTLING, once=True))
                 if node is None:
                     return
 
@@ -190,12 +218,13 @@ class BaseClient:
         if decision.reservation is None:
             return Settlement(settled=False)
         nodes = sorted(self._nodes, key=lambda node: node.address != decision.node)
+        cost = decision.reserved if cost is None else cost
         words = ["BRIGADE.SETTLE", decision.reservation] + ([] if cost is None else [cost_word(cost)])
         if outcome is not None or cost is None:
             words += ["OUTCOME", outcome or "ok"]
         answer = None
         try:
-            _, answer = yield from self._ask(nodes, words, SETTLING)
+            _, answer = yield from self._ask(nodes, Request(words, SETTLING))
         except RequestError as error:
             if error.code == "CONFLICT":
                 return Settlement(settled=False)
@@ -206,35 +235,95 @@ class BaseClient:
             return Settlement(settled=False)
         return Settlement(True, *answer)
 
-    def _ask(self, nodes, words, timeout, wait=0.0, limit=None, owner=None):
+    def _ask(self, nodes, request, owner=None):
         """The first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-        what the request may wait for tokens. `limit`: whose route is fetched on the way when it is due."""
-        left = wait + timeout
+        what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to."""
+        left = request.wait + request.timeout
         nodes = list(nodes)
+        sure_owner = owner if owner and owner.id_expires > time.monotonic() else None  # else Routes has guessed
         for i, node in enumerate(nodes):
-            waiting = max(0.0, left - timeout)
-            patience = (left - waiting) / (2 if i + 1 < len(nodes) else 1)
-            if patience <= 0:
+            if left <= 0:
                 break
-            waits = ["WAIT", int(waiting * 1000)] if wait else []
             begun = time.monotonic()
-            route = limit if self._routes and self._routes.begin_query(limit, node, begun) else None
             # A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
-            batch = None if i or wait or limit is None else (limit, node is owner)
-            answer = yield Ask(node, words + waits, patience, waiting + patience, wait > 0, route, batch)
-            left -= min(time.monotonic() - begun, waiting + patience)  # more is the time of a program that was busy
-            code = answer.code if isinstance(answer, Failure) else None
-            if answer is None or code == "UNAVAILABLE":
-                node.failed_until = time.monotonic() + LEFT_ALONE
-                if code and answer.moves and len(nodes) == 1:
-                    nodes.append(node)
-            elif code is None:
+            batch = None if i or request.wait or request.limit is None else (request.limit, node is owner)
+            ask = self._try(node, request, left, i + 1 < len(nodes), batch, begun)
+            answer = yield ask
+            if not isinstance(answer, (Silence, Failure)):
                 node.failed_until = 0.0
+                if request.backs_up and answer[4] and answer[3] != "home":  # "home": the limit has changed, and may have slots
+                    self._in_background(self._note_copy(request, node, answer[4]))
+                    answer[4] = None
                 return node, answer
-            elif code not in ("UNCERTAIN", "TRYAGAIN"):
+            silent = isinstance(answer, Silence)
+            # More is the time of a program that was busy.
+            left -= min(time.monotonic() - begun, ask.connecting if silent and not answer.sent else ask.answering)
+            if silent or answer.code == "UNAVAILABLE":
+                node.failed_until = time.monotonic() + LEFT_ALONE
+                if not silent and answer.moves and len(nodes) == 1:
+                    nodes.append(node)
+            elif answer.startswith("ERR unknown option 'SLOT'") and request.named and ask.words[-2] == "SLOT":
+                node.old_until = time.monotonic() + OLD_NODE
+                nodes.insert(i + 1, node)
+                continue
+            elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)
             self._count("failovers")
+            if request.copies is not None and answer == Silence(sent=True, closed=False):
+                if not request.reserve:
+                    request = request._replace(words=[*request.words, "RESERVE"], reserve=True, backs_up=True)
+            elif request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
+                decider = self._suspect(request.limit, node, sure_owner, answer)
+                if decider is None or left <= 0 or i + 1 == len(nodes):
+                    break
+                begun = time.monotonic()
+                pong = yield Ask(decider, ["PING"], left / 2, left / 2, fresh=True)
+                if not (isinstance(pong, Silence) and pong.closed):
+                    break
+                left -= min(time.monotonic() - begun, left / 2)
         return None, None
+
+    def _try(self, node, request, left, has_next, batch, now):
+        waiting = max(0.0, left - request.timeout)
+        patience = (left - waiting) / (2 if has_next else 1)
+        words = request.words + ["WAIT", int(waiting * 1000)] if request.wait else request.words
+        route = request.limit if self._routes and self._routes.begin_query(request.limit, node, now) else None
+        if not request.once:
+            return Ask(node, words, patience, waiting + patience, request.wait > 0, route, batch)
+        name = os.urandom(12).hex() if request.named and node.old_until <= now else None
+        late = None if request.cost is None else functools.partial(self._give_back, node, request, name)
+        charge = Charge(has_next or node.failed_until > 0, late, request.named or request.reserve or request.copies is not None)
+        answering = left if request.copies is None else patience
+        return Ask(node, words + ["SLOT", name] if name else words, patience, answering, request.wait > 0, route, batch, charge)
+
+    def _suspect(self, limit, node, owner, answer):
+        """The node whose crash would allow a second charge: the one that decides, unless the limit is strict."""
+        source = self._limits.source(limit)
+        if isinstance(answer, Failure):
+            return owner if source == "home" else None
+        return node if answer.closed and (source == "local" or source == "home" and node is owner) else None
+
+    def _give_back(self, node, request, name, answer):
+        """Nobody waits for this answer to an acquire, so nobody else would settle what it holds."""
+        admitted = isinstance(answer, list) and len(answer) > 4 and answer[0] == 1
+        if admitted and answer[4]:
+            yield from self._refund(node, answer[4])
+        elif admitted and request.copies is not None and answer[3] != "shadow":
+            yield from self._note_copy(request, node, None)
+        elif isinstance(answer, Silence) and name:
+            nodes = sorted(self._nodes, key=lambda one: (one.old_until > time.monotonic(), one is node))
+            with contextlib.suppress(RequestError):  # it took no slot
+                yield from self._ask(nodes, Request(["BRIGADE.SETTLE", "SLOT", name, request.limit, request.key], SETTLING))
+
+    def _note_copy(self, request, node, reservation):
+        request.copies.append((node, reservation))
+        if len(request.copies) == 2:
+            yield from self._refund(*next(copy for copy in request.copies if copy[1]))
+
+    def _refund(self, node, reservation):
+        nodes = sorted(self._nodes, key=lambda one: one is not node)
+        with contextlib.suppress(RequestError):  # it has ended
+            yield from self._ask(nodes, Request(["BRIGADE.SETTLE", reservation, 0, "OUTCOME", "ignore"], SETTLING))
 
     def _in_order(self, now, owner):
         """The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they
@@ -270,13 +359,14 @@ def forbids_key(error):
     return error.code == "NOPERM" and " may not use the key " in str(error)
 
 
-def _acquired(answer, node):
+def _acquired(answer, node, cost):
     admitted, remaining, retry_after_ms, source, reservation = answer[:5]
     reason = answer[7] if len(answer) > 7 else None
-    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, answer[6:7] == ["report"], reason)
+    return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, answer[6:7] == ["report"], reason,
+                    reservation and cost)
 
 
-def _throttled(answer, node):
+def _throttled(answer, node, _cost):
     limited, _, remaining, retry_after, reset_after = answer
     # -1 means both here: it was admitted, or it never can be.
     wait = 1000 * retry_after if retry_after >= 0 else -2 if limited else -1

@@ -22,7 +22,7 @@ class Refused(Exception):
 
 class Call:
     """Set `status` to the HTTP status of the answer, or `outcome` to "ok", "overload" or "ignore". Set `cost` if a call that
-    holds a slot used fewer tokens than it asked for."""
+    holds a slot or a reservation used fewer tokens than it asked for."""
 
     def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool) -> None:
         self.decision = decision

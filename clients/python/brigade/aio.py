@@ -1,35 +1,35 @@
-"""The client for asyncio: every method is awaited. Belongs to the loop that it is first used in."""
+"""The client for asyncio: every method is awaited. Each event loop that uses it has connections of its own."""
 
 import asyncio
 import collections
+import contextlib
+import socket
 
 from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._reports import COLLECTING
+from ._requests import LISTENING, TRUSTED, Silence
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 CONNECTIONS_MAX = 16
 STEP = 0.005  # seconds after which a connection looks who has waited for too long
-UNDER_WAY = 0.02  # seconds that a connection stays open for a cancelled request, whose answer may hold a slot
+UNDER_WAY = 0.02  # seconds that a connection waits for the answer to a cancelled request, so that it can be used again
 
 
 class AsyncClient(BaseClient):
     __doc__ = BaseClient.__doc__
-    _in_flight = 0  # requests
     _scope = AsyncScope
 
     def __init__(self, nodes, **options):
         super().__init__(nodes, **options)
-        self._tasks = set()  # settlements and reports; the loop keeps only weak references
+        self._pools = {}  # by event loop
 
     async def close(self):
+        pool = self._pool()
         for limit in self._reports.limits():
             self._start(self._report(limit))
-        if self._tasks:
-            await asyncio.wait(self._tasks)
-        for node in self._nodes:
-            node.close()
+        await pool.close()
 
     async def __aenter__(self):
         return self
@@ -37,16 +37,42 @@ class AsyncClient(BaseClient):
     async def __aexit__(self, *_):
         await self.close()
 
+    def _pool(self):
+        loop = asyncio.get_running_loop()
+        pool = self._pools.get(loop)
+        if pool is None:
+            for other in self._pools.copy():
+                if other.is_closed():
+                    self._pools.pop(other, None)
+            pool = self._pools[loop] = _Pool(self._token, self._tls, self._start)
+        return pool
+
+    async def _close_with_loop(self):
+        """asyncio.run() closes async generators at its end, while the loop can still close connections."""
+        try:
+            yield
+        finally:
+            if (pool := self._pools.get(asyncio.get_running_loop())) is not None:
+                await self.close()
+                pool.closer = None
+
     def _start(self, steps):
+        tasks = self._pool().tasks
         task = asyncio.get_running_loop().create_task(self._run(steps))
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
         return task
+
+    _in_background = _start
 
     def _report_later(self, limit):
         asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(limit))
 
     async def _run(self, steps):
+        pool = self._pool()
+        if pool.closer is None:
+            pool.closer = self._close_with_loop()
+            await anext(pool.closer)
         answer = None
         while True:
             try:
@@ -54,77 +80,122 @@ class AsyncClient(BaseClient):
             except StopIteration as end:
                 return end.value
             request = encode(ask.words)  # may raise: then no connection waits for an answer
-            connection = self._connection(ask)
-            if self._in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
+            connection, seconds = pool.connection(ask), ask.answering
+            if ask.charge and connection.is_doubtful(ask.charge):
+                begun = connection.clock
+                answer = await connection.ask(encode(["PING"]), ask.connecting)
+                if isinstance(answer, (Silence, Failure)):
+                    answer = answer._replace(sent=False) if isinstance(answer, Silence) else answer
+                    continue
+                seconds -= connection.clock - begun
+                connection = connection if connection.is_free() else pool.connection(ask)
+                connection.alone = ask.alone
+            if pool.in_flight and ask.batch is not None:  # a lone caller does not wait for the end of the turn
                 connection.gather(ask.batch)
             if ask.route is not None:
                 self._fetch_route(connection, ask)
-            self._in_flight += 1
-            reply = connection.ask(request, ask.answering)
+            pool.in_flight += 1
+            reply = connection.ask(request, seconds, ask if ask.charge and ask.charge.late else None)
             try:
                 answer = await reply
             except asyncio.CancelledError:
-                if reply.done() and not reply.cancelled():  # it came just before
-                    connection.free_slot(reply.result())
+                if reply.done() and not reply.cancelled() and isinstance(reply.result(), list):  # it came just before
+                    connection.give_back(ask, reply.result())
                 raise
             finally:
-                self._in_flight -= 1
+                pool.in_flight -= 1
 
     def _fetch_route(self, connection, ask):
-        reply = connection.ask(encode(["CLIENT", "ROUTE", ask.route]), ask.connecting)
-        reply.add_done_callback(lambda _: self._routes.learn(ask.route, ask.node, reply.result()))
+        def learn(reply):
+            if not isinstance(reply.result(), Silence):
+                self._routes.learn(ask.route, ask.node, reply.result())
 
-    def _connection(self, ask):
+        connection.ask(encode(["CLIENT", "ROUTE", ask.route]), ask.connecting).add_done_callback(learn)
+
+
+class _Pool:
+    """What a client has in one event loop."""
+
+    def __init__(self, token, tls, start):
+        self.token, self.tls, self.start = token, tls, start
+        self.connections = collections.defaultdict(list)  # by node
+        self.tasks = set()  # settlements and reports; the loop keeps only weak references
+        self.in_flight = 0  # requests
+        self.closer = None
+
+    def connection(self, ask):
         if ask.batch is not None:
-            for connection in ask.node.connections:
+            for connection in self.connections[ask.node]:
                 if connection.batch == ask.batch and connection.is_free():
                     return connection
-        connections = ask.node.connections = [c for c in ask.node.connections if not c.closed]
+        connections = self.connections[ask.node] = [c for c in self.connections[ask.node] if not c.closed]
         free = [c for c in connections if c.is_free()]
         for surplus in [c for c in free if not c.pending][CONNECTIONS_MAX:]:  # left by requests that waited
             surplus.close()
         best = min(free, key=lambda c: len(c.pending), default=None)
-        if best is None or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
-            best = _Connection(ask, self._token, self._tls)
+        if best is None or ask.fresh or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
+            best = _Connection(ask, self)
             connections.append(best)
         best.alone = ask.alone
         return best
 
+    def all(self):
+        return [connection for connections in self.connections.values() for connection in connections]
+
+    async def close(self):
+        for _ in range(int(SETTLING / STEP)):
+            if not any(connection.expects_holding() for connection in self.all()):
+                break
+            await asyncio.sleep(STEP)
+        for _ in range(2):  # closing a connection may start a settlement
+            if self.tasks:
+                await asyncio.wait(self.tasks)
+            for connection in self.all():
+                connection.close()
+
 
 class _Connection(asyncio.Protocol):
-    def __init__(self, ask, token, tls):
-        self.pending = collections.deque()  # (future, the clock at which it ends without an answer), as they were asked
+    def __init__(self, ask, pool):
+        # As they were asked: a future, the clock at which it ends without an answer, and the Ask of an acquire.
+        self.pending = collections.deque()
+        self.pool = pool
         self.alone = self.closed = False
-        self.transport = None
+        self.transport = self.socket = None
         self.unsent = self.unread = b""
         self.batch = None  # not None: requests are collected until the end of this turn of the loop
         self.refused = None  # the answer to a wrong token
-        self.leaves = False  # its node is drained or full
+        self.leaves = False  # its node is drained or full, or the client has ended its sending side
         self.loop = asyncio.get_running_loop()
         self.clock = 0.0  # seconds in which answers could be read, see _tick()
         self.ticking = None
+        self.listening = None  # a timer: only late answers are awaited, and the clock stands still
         self.asked_at = 0.0  # on that clock, the latest request
+        self.heard_at = None  # on the loop's clock, the latest answer
         self.open_until = ask.connecting
-        self.opening = self.loop.create_task(self._open(ask.node, tls))
-        self.login = self.ask(encode(["AUTH", token]), ask.connecting) if token else None
+        self.opening = self.loop.create_task(self._open(ask.node, pool.tls))
+        self.login = self.ask(encode(["AUTH", pool.token]), ask.connecting) if pool.token else None
 
     async def _open(self, node, tls):
         try:
             await self.loop.create_connection(lambda: self, node.host, node.port, ssl=tls)
         except OSError:
-            self.close()
+            self.close(by_node=True)
 
-    def ask(self, request, seconds):
-        """A future of the answer; None: there was none in time."""
+    def is_doubtful(self, charge):
+        """Whether its node may have stopped."""
+        return charge.checks_new if self.heard_at is None else self.loop.time() - self.heard_at > TRUSTED
+
+    def ask(self, request, seconds, acquire=None):
+        """A future of the answer, or of a Silence."""
         answer = self.loop.create_future()
         if self.closed:
-            answer.set_result(None)
+            answer.set_result(Silence(sent=False, closed=False))
             return answer
         if self.ticking:
             seconds += STEP  # a part of this step is over
         else:
             self.ticking = self.loop.call_later(STEP, self._tick)
-        self.pending.append((answer, self.clock + seconds))
+        self.pending.append((answer, self.clock + seconds, acquire))
         self.asked_at = self.clock
         self.unsent += request
         if self.batch is None:
@@ -147,43 +218,65 @@ class _Connection(asyncio.Protocol):
         """Whether it may be asked more: an answer that is late holds up those behind it."""
         return not (self.closed or self.alone or self.refused or self.leaves or self.pending and self.pending[0][0].done())
 
-    def close(self):
+    def close(self, by_node=False):
         self._write()
         self.closed = True
         self.opening.cancel()
+        if self.listening:
+            self.listening.cancel()
         if self.transport:
             self.transport.abort()
+        silence = Silence(sent=self.transport is not None, closed=by_node)
         while self.pending:
-            _end(self.pending.popleft()[0], None)
+            answer, _, acquire = self.pending.popleft()
+            _end(answer, silence)
+            if silence.sent:
+                self.give_back(acquire, silence)
 
-    def free_slot(self, answer):
-        """Nobody waits for this answer any more, so nobody else would settle a slot in it."""
-        if isinstance(answer, list) and len(answer) > 4 and answer[0] == 1 and isinstance(answer[4], str):
-            self.ask(encode(["BRIGADE.SETTLE", answer[4], "OUTCOME", "ignore"]), SETTLING)
+    def give_back(self, ask, answer):
+        if ask is not None and ask.charge is not None and ask.charge.late is not None:
+            self.pool.start(ask.charge.late(answer))
+
+    def expects_holding(self):
+        """Whether an answer that nobody waits for may still call for a settlement."""
+        return any(answer.done() and acquire and acquire.charge.holds for answer, _, acquire in self.pending)
 
     def _is_abandoned(self):
-        if not self.pending or not all(answer.done() for answer, _ in self.pending):
+        if not self.pending or not all(answer.done() for answer, _, _ in self.pending):
             return False
         return not self.pending[-1][0].cancelled() or self.clock - self.asked_at > UNDER_WAY
+
+    def _abandon(self):
+        """Nobody waits for the answers that are still to come."""
+        acquires = [acquire for _, _, acquire in self.pending if acquire]
+        if not acquires or not self.transport:
+            self.close()
+            return
+        if not any(acquire.stays_open for acquire in acquires):
+            # A transport with TLS has no write_eof(), and uvloop's sockets have no shutdown().
+            with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(self.socket.fileno())) as copy:
+                copy.shutdown(socket.SHUT_WR)
+        self.leaves = True
+        self.listening = self.loop.call_later(LISTENING, self.close)
 
     def _tick(self):
         """A step counts as one however late it comes: a program that is busy itself must not take its nodes for dead."""
         self.ticking = None
         self.clock += STEP
-        for answer, until in self.pending:
-            if self.clock >= until:
-                _end(answer, None)
         if not self.transport and self.clock >= self.open_until:
             self.close()
-        elif self._is_abandoned():
-            self.close()  # nobody waits for the answers that are still to come: the node gives back what it took for them
+        for answer, until, _ in self.pending:
+            if self.clock >= until:
+                _end(answer, Silence(sent=True, closed=False))
+        if self._is_abandoned():
+            self._abandon()
         elif self.pending:
             self.ticking = self.loop.call_later(STEP, self._tick)
 
     # What the loop calls.
 
     def connection_made(self, transport):
-        self.transport = transport
+        self.transport, self.socket = transport, transport.get_extra_info("socket")
         if self.closed:
             transport.abort()
         else:
@@ -191,9 +284,10 @@ class _Connection(asyncio.Protocol):
 
     def connection_lost(self, _):
         self.unsent = b""
-        self.close()
+        self.close(by_node=True)
 
     def data_received(self, data):
+        self.heard_at = self.loop.time()
         self.unread += data
         at = 0
         while at < len(self.unread):
@@ -204,12 +298,12 @@ class _Connection(asyncio.Protocol):
                 self.close()
                 return
             answer, at = found
-            request, _ = self.pending.popleft()
+            request, _, acquire = self.pending.popleft()
             if request is self.login and isinstance(answer, Failure) and answer.code != "ERR":  # ERR: it has no users
                 self.refused = answer
             self.leaves = self.leaves or isinstance(answer, Failure) and answer.moves
             if request.done():
-                self.free_slot(answer)
+                self.give_back(acquire, answer)
             _end(request, self.refused or answer)
         self.unread = self.unread[at:]
         if (self.refused or self.leaves) and not self.pending:

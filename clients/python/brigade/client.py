@@ -2,14 +2,15 @@
 
 import contextlib
 import os
-import socket
 import threading
 import time
 
-from ._base import BaseClient, RequestError
+from ._base import SETTLING, BaseClient
 from ._calls import Scope
+from ._connection import Connection
 from ._reports import COLLECTING
-from ._resp import Failure, decode, encode
+from ._requests import LISTENING, Silence
+from ._resp import Failure, encode
 
 IDLE_MAX = 64  # connections to a node that are kept while nobody needs them
 
@@ -21,10 +22,14 @@ class Client(BaseClient):
     def __init__(self, nodes, **options):
         super().__init__(nodes, **options)
         self._process = os.getpid()
+        self._threads = set()  # they give back what late answers hold, so close() waits for them
 
     def close(self):
         for limit in self._reports.limits():
             self._run(self._report(limit))
+        ends = time.monotonic() + SETTLING
+        for thread in self._threads.copy():
+            thread.join(max(0.0, ends - time.monotonic()))
         for node in self._nodes:
             node.close()
 
@@ -50,10 +55,7 @@ class Client(BaseClient):
                 ask = steps.send(answer)
             except StopIteration as end:
                 return end.value
-            try:
-                answer = self._exchange(ask)
-            except OSError:
-                answer = None
+            answer = self._exchange(ask)
 
     def _exchange(self, ask):
         if self._process != os.getpid():  # the parent goes on to use its connections
@@ -61,32 +63,42 @@ class Client(BaseClient):
                 node.close()
             self._process = os.getpid()
         begun = time.monotonic()
-        if ask.node.connections:
-            try:
-                return self._on(ask.node.connections.pop(), ask, begun)
-            except TimeoutError:
-                raise
-            except (OSError, IndexError):  # closed since it was used; so are the others
-                ask.node.close()
-        connection = socket.create_connection((ask.node.host, ask.node.port), ask.connecting)
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if self._tls:
-            connection.settimeout(_left(begun, ask.connecting))
-            connection = self._tls.wrap_socket(connection, server_hostname=ask.node.host)
-        if self._token:
-            [logged_in] = _talk(connection, [["AUTH", self._token]], _left(begun, ask.connecting))
-            if isinstance(logged_in, Failure) and logged_in.code not in ("ERR", "UNAVAILABLE"):  # ERR: it has no users
-                connection.close()
-                raise RequestError(logged_in)
-        return self._on(connection, ask, begun)
+        commands = [ask.words] if ask.route is None else [["CLIENT", "ROUTE", ask.route], ask.words]
+        request = b"".join(map(encode, commands))
+        if ask.node.connections and not ask.fresh:
+            with contextlib.suppress(IndexError):  # another thread took the last one
+                answer = self._on(ask.node.connections.pop(), ask, request, begun)
+                if not (isinstance(answer, Silence) and answer.closed) or answer.sent and ask.charge:
+                    return answer
+        try:
+            connection = Connection(ask.node.host, ask.node.port, self._tls, begun + ask.connecting)
+        except OSError as error:
+            return Silence(sent=False, closed=not isinstance(error, TimeoutError))
+        return self._on(connection, ask, request, begun)
 
-    def _on(self, connection, ask, begun):
-        if ask.route is None:
-            [answer] = _talk(connection, [ask.words], _left(begun, ask.answering))
-        else:
-            route, answer = _talk(connection, [["CLIENT", "ROUTE", ask.route], ask.words], _left(begun, ask.answering))
-            self._routes.learn(ask.route, ask.node, route)
-        if isinstance(answer, Failure) and answer.moves:
+    def _on(self, connection, ask, request, begun):
+        """A connection is used again only after all answers: what comes late must not answer the next request."""
+        sent = False
+        try:
+            answer = self._greet(connection, ask, begun + ask.connecting)
+            if answer is None:
+                sent = True
+                connection.send(request, 1 if ask.route is None else 2, begun + ask.answering)
+                if ask.route is not None:
+                    self._routes.learn(ask.route, ask.node, connection.receive(begun + ask.answering))
+                answer = connection.receive(begun + ask.answering)
+        except BaseException as error:
+            if sent and ask.charge and ask.charge.late:
+                self._listen_later(connection, ask)
+            else:
+                connection.close()
+            if not isinstance(error, OSError):
+                raise
+            if isinstance(error, TimeoutError):
+                return Silence(sent, closed=False)
+            ask.node.close()  # the others are closed, too
+            return Silence(sent, closed=True)
+        if not sent or isinstance(answer, Failure) and answer.moves:
             connection.close()
             ask.node.close()  # so may the others
         elif len(ask.node.connections) < IDLE_MAX:
@@ -95,30 +107,38 @@ class Client(BaseClient):
             connection.close()
         return answer
 
+    def _greet(self, connection, ask, ends):
+        """Logs in, or makes sure that the node answers before it gets a charge. Returns its objection, if it has one."""
+        logs_in = connection.is_new and self._token
+        if not logs_in and not (ask.charge and (ask.charge.checks_new if connection.is_new else connection.is_doubtful())):
+            return None
+        connection.send(encode(["AUTH", self._token] if logs_in else ["PING"]), 1, ends)
+        answer = connection.receive(ends)
+        return answer if isinstance(answer, Failure) and not (logs_in and answer.code == "ERR") else None  # ERR: it has no users
 
-def _left(begun, seconds):
-    return max(0.001, begun + seconds - time.monotonic())
+    def _listen_later(self, connection, ask):
+        if not ask.stays_open:
+            connection.stop_sending()
+        self._start_thread(lambda: self._listen(connection, ask), awaited=ask.charge.holds)
 
+    def _in_background(self, steps):
+        self._start_thread(lambda: self._run(steps), awaited=True)
 
-def _talk(connection, commands, seconds):
-    """A connection is used again only after all answers: what comes late must not answer the next request."""
-    ends = time.monotonic() + seconds
-    data = b""
-    answers = []
-    try:
-        connection.settimeout(seconds)
-        connection.sendall(b"".join(map(encode, commands)))
-        while len(answers) < len(commands):
-            if found := data and decode(data):
-                answers.append(found[0])
-                data = data[found[1]:]
-                continue
-            connection.settimeout(max(0.001, ends - time.monotonic()))
-            part = connection.recv(4096)
-            if not part:
-                raise ConnectionError("closed by the node")
-            data += part
-    except BaseException:
+    def _start_thread(self, work, awaited):
+        thread = threading.Thread(target=work, daemon=True)
+        with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
+            thread.start()
+        if awaited:
+            self._threads.add(thread)
+            self._threads.difference_update([one for one in self._threads.copy() if not one.is_alive()])
+
+    def _listen(self, connection, ask):
+        answer = lost = Silence(sent=True, closed=True)
+        ends = time.monotonic() + LISTENING
+        try:
+            while connection.unanswered:
+                answer = connection.receive(ends)
+        except OSError:
+            answer = lost
         connection.close()
-        raise
-    return answers
+        self._run(ask.charge.late(answer))

@@ -25,7 +25,9 @@ class Batching(unittest.IsolatedAsyncioTestCase):
             while found := unread and decode(unread):
                 words, unread = found[0], unread[found[1]:]
                 commands.append(words)
-                if all(limit != "stuck" for _, limit, *_ in commands):
+                if words[0] == "BRIGADE.SETTLE":  # of a slot that `stuck` may have taken
+                    writer.write(b"-ERR no such reservation\r\n")
+                elif all(limit != "stuck" for _, limit, *_ in commands):
                     writer.write(f"*5\r\n:1\r\n:{words[words.index('COST') + 1]}\r\n:-1\r\n$5\r\nlocal\r\n$-1\r\n".encode())
 
     async def test_concurrent_calls_share_a_connection_and_get_their_own_answers(self):

@@ -46,6 +46,8 @@ type call struct {
 	Peek      bool     `json:"peek"`
 	RouteKeys *bool    `json:"route_keys"`
 	Reasons   bool     `json:"reasons"`
+	AfterMs   int      `json:"after_ms"`
+	Outcome   string   `json:"outcome"`
 }
 
 var (
@@ -94,6 +96,19 @@ func do(c call) (any, error) {
 			reserved = decision
 		}
 		return decision, err
+	case "cancel":
+		ctx, cancel := context.WithTimeout(background, time.Duration(c.AfterMs)*time.Millisecond)
+		defer cancel()
+		_, err := client.Acquire(ctx, c.Limit, request)
+		return map[string]any{"cancelled": err != nil}, nil
+	case "addresses":
+		for i, address := range c.Keys {
+			c.Keys[i] = brigade.AddressKey(address)
+		}
+		return map[string]any{"keys": c.Keys}, nil
+	case "close":
+		client.Close()
+		return struct{}{}, nil
 	case "peek":
 		return client.Peek(background, c.Limit, request)
 	case "throttle":
@@ -103,6 +118,10 @@ func do(c call) (any, error) {
 		}
 		return client.Throttle(background, c.Key, c.MaxBurst, c.Count, c.Period, quantity)
 	case "settle":
+		if c.Cost == 0 && c.Outcome != "" { // only a middleware's way has no cost
+			<-client.Begin("", reserved).End(brigade.Outcome(c.Outcome))
+			return struct{}{}, nil
+		}
 		return client.Settle(background, reserved, c.Cost)
 	case "counts":
 		return client.Counts(), nil

@@ -2,7 +2,7 @@
 // Does with the Node client what tests/e2e/client_packages says: one JSON object a line, and one as the answer.
 const fs = require('node:fs');
 const readline = require('node:readline');
-const {Client, RequestError} = require('../../../clients/node');
+const {Client, RequestError, addressKey} = require('../../../clients/node');
 
 let client;
 let reserved;
@@ -23,8 +23,11 @@ const calls = {
   peek: ({limit, ...options}) => client.peek(limit, options),
   throttle: ({key, max_burst: maxBurst, count, period, quantity}) =>
     client.throttle(key, maxBurst, count, period, quantity),
-  settle: ({cost}) => client.settle(reserved, cost),
+  settle: ({cost, outcome}) => client.settle(reserved, cost, {outcome}),
   counts: () => client.counts,
+  call: ({limit, used, ...options}) => client.call(limit, options, (call) => ({cost: call.cost = used})),
+  addresses: ({keys}) => ({keys: keys.map(addressKey)}),
+  close: () => client.close() ?? {},
 
   async burst({limit, requests}) {
     const decisions = await Promise.all(Array.from({length: requests}, () => client.acquire(limit)));

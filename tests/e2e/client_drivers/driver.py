@@ -42,8 +42,32 @@ class Calls:
     def throttle(self, **options):
         return vars(self.ask("throttle", **options))
 
-    def settle(self, cost):
-        return vars(self.ask("settle", self.reserved, cost))
+    def cancel(self, after_ms, **options):
+        """An acquire whose caller gives up."""
+        waited = asyncio.wait_for(self.client.acquire(**options), after_ms / 1000)
+        return {"cancelled": asyncio.run_coroutine_threadsafe(waited, self.loop).exception() is not None}
+
+    def call(self, used, **options):
+        def blocking():
+            with self.client.call(**options) as call:
+                call.cost = used
+
+        async def awaited():
+            async with self.client.call(**options) as call:
+                call.cost = used
+
+        asyncio.run_coroutine_threadsafe(awaited(), self.loop).result() if self.loop else blocking()
+        return {}
+
+    def addresses(self, keys):
+        return {"keys": [brigade.address_key(key) for key in keys]}
+
+    def close(self):
+        self.ask("close")
+        return {}
+
+    def settle(self, cost=None, outcome=None):
+        return vars(self.ask("settle", self.reserved, cost, outcome=outcome))
 
     def counts(self):
         return self.client.counts._asdict()

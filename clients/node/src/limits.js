@@ -1,0 +1,40 @@
+'use strict';
+// What a client has learned about its limits from their decisions. Does no I/O.
+
+const LIMITS_MAX = 4096; // CL.THROTTLE makes a limit of every set of numbers; beyond this many, all are forgotten
+
+class Limits {
+  /** @type {Map<string, {source?: string, withoutSlots?: boolean}>} */
+  #known = new Map();
+
+  /**
+   * @param {string} name
+   * @param {{source: string, admitted: boolean, reservation: string | null}} decision
+   * @param {boolean | undefined} showsSlot whether an admission of this request has a reservation only if it took a slot
+   */
+  note(name, {source, admitted, reservation}, showsSlot) {
+    let limit = this.#known.get(name);
+    if (!limit) {
+      if (this.#known.size >= LIMITS_MAX) this.#known.clear();
+      this.#known.set(name, limit = {});
+    }
+    if (source !== 'borrowed' && source !== 'shadow') limit.source = source; // those do not tell the limit's kind
+    if (showsSlot && admitted) limit.withoutSlots = !reservation;
+  }
+
+  /**
+   * 'local' for a spread limit, 'home' or 'strict' for one with an owner; undefined: unknown.
+   * @param {string} name
+   */
+  source(name) {
+    return this.#known.get(name)?.source;
+  }
+
+  /** @param {string} name */
+  mayHaveSlots(name) {
+    const limit = this.#known.get(name);
+    return !limit?.withoutSlots && limit?.source !== 'local';
+  }
+}
+
+module.exports = {Limits};

@@ -1,0 +1,27 @@
+"""What a client has learned about its limits from their decisions. Does no I/O; threads share it without a lock."""
+
+from ._routes import LIMITS_MAX
+
+
+class Limits:
+    def __init__(self) -> None:
+        self._sources: dict[object, str] = {}
+        self._without_slots: dict[object, bool] = {}
+
+    def note_source(self, limit: object, source: str) -> None:
+        if source in ("local", "home", "strict"):  # the others do not tell the limit's kind
+            if len(self._sources) >= LIMITS_MAX:
+                self._sources.clear()
+            self._sources[limit] = source
+
+    def note_admission(self, limit: object, has_slot: bool) -> None:
+        if len(self._without_slots) >= LIMITS_MAX:
+            self._without_slots.clear()
+        self._without_slots[limit] = not has_slot
+
+    def source(self, limit: object) -> str | None:
+        """"local" for a spread limit, "home" or "strict" for one with an owner; None: unknown."""
+        return self._sources.get(limit)
+
+    def may_have_slots(self, limit: object) -> bool:
+        return not self._without_slots.get(limit) and self._sources.get(limit) != "local"

@@ -1,0 +1,97 @@
+"""Relays in front of the nodes' Redis ports, which can hold back, drop or replace the answer to one request."""
+
+import contextlib
+import socket
+import threading
+from collections.abc import Iterator
+
+from nodes import HOST, PATIENCE
+
+CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
+
+
+class Fault:
+    """What happens to the next acquire or throttle.
+
+    late: its answer is held until release(). stalled: so is the request, as at a paused node. lost: the connection is closed in
+    place of the answer. uncertain: the answer is replaced by -UNCERTAIN. crash: the relay ends, and the request never arrives.
+    """
+
+    def __init__(self, kind: str) -> None:
+        self.kind, self.answer = kind, b""
+        self.struck, self.answered, self.released = threading.Event(), threading.Event(), threading.Event()
+
+    def release(self) -> bool:
+        """Returns whether a request met this fault, and its node decided it."""
+        self.released.set()
+        return self.struck.wait(1) and self.answered.wait(PATIENCE) and self.answer.startswith(b"*")
+
+
+class Relays:
+    def __init__(self, targets: list[tuple[str, int]]) -> None:
+        self.faults: list[Fault] = []
+        self.rejects_slot = False  # as a node of an earlier release does
+        self._servers = [socket.create_server((HOST, 0)) for _ in targets]
+        self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
+        for server, target in zip(self._servers, targets, strict=True):
+            threading.Thread(target=self._accept, args=(server, target), daemon=True).start()
+
+    def arm(self, kind: str) -> Fault:
+        self.faults[:] = [Fault(kind)]
+        return self.faults[0]
+
+    def close(self) -> None:
+        for server in self._servers:
+            _end(server)
+
+    def _accept(self, server: socket.socket, target: tuple[str, int]) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._serve, args=(server, server.accept()[0], target), daemon=True).start()
+
+    def _serve(self, server: socket.socket, client: socket.socket, target: tuple[str, int]) -> None:
+        """One command at a time: the tests do not pipeline acquires."""
+        with contextlib.suppress(OSError), client, socket.create_connection(target) as node:
+            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            answers = node.makefile("rb")
+            for command in _values(client.makefile("rb")):
+                fault = None
+                if any(word in command for word in CHARGING):
+                    with contextlib.suppress(IndexError):
+                        fault = self.faults.pop()
+                        fault.struck.set()
+                kind = fault and fault.kind
+                if kind == "crash":
+                    _end(server)
+                    break
+                if kind == "stalled":
+                    fault.released.wait(PATIENCE)
+                if self.rejects_slot and b"\r\nSLOT\r\n" in command:
+                    client.sendall(b"-ERR unknown option 'SLOT'; expected BRIGADE.ACQUIRE limit\r\n")
+                    continue
+                node.sendall(command)
+                answer = next(_values(answers), b"")
+                if fault:
+                    fault.answer = answer
+                    fault.answered.set()
+                if kind == "late":
+                    fault.released.wait(PATIENCE)
+                if kind == "lost":
+                    break
+                client.sendall(b"-UNCERTAIN may have been charged\r\n" if kind == "uncertain" else answer)
+            client.shutdown(socket.SHUT_RDWR)
+
+
+def _end(server: socket.socket) -> None:
+    with contextlib.suppress(OSError):
+        server.shutdown(socket.SHUT_RDWR)
+    server.close()
+
+
+def _values(stream) -> Iterator[bytes]:
+    """Each value of the Redis protocol, as it was written."""
+    while head := stream.readline():
+        if head.startswith(b"*"):
+            yield head + b"".join(next(_values(stream), b"") for _ in range(int(head[1:])))
+        else:
+            yield head + (stream.read(int(head[1:]) + 2) if head.startswith(b"$") and head != b"$-1\r\n" else b"")

@@ -1,0 +1,202 @@
+"""In every language, one call of a client package is charged at most once and leaves no slot behind."""
+
+import functools
+import itertools
+import shutil
+import socket
+
+import language_drivers
+import pytest
+from faulty_relay import Relays
+from language_drivers import DRIVERS, ROOT, Driver
+from nodes import HOST, PATIENCE, ask, until
+
+BURST = 1000
+COST = 100  # far more than a limit refills during a test
+LIMITS = f"""limits:
+  - {{name: once-slow, per: key, rate: 1/d, burst: {BURST}}}
+  - {{name: once-quota, per: key, window: year, burst: {BURST}}}
+  - {{name: once-strict, per: key, mode: strict, rate: 1/d, burst: {BURST}}}
+  - {{name: once-charged, per: key, rate: 1/d, burst: {BURST}, overdraft: charge}}
+  - {{name: once-slots, per: key, rate: 1/d, burst: {BURST}, in_flight: 1, hold: 10m}}
+  - {{name: once-waits, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m}}}}
+  - {{name: once-spread, rate: 1/d, burst: 3000000, spread: true}}
+"""
+IMPATIENT_MS = 150  # for calls that wait for their timeout
+PATIENT_MS = 60_000
+KEYS = (f"key{i}" for i in itertools.count())
+CANCELS = pytest.mark.parametrize("client", ["asyncio", "go"], indirect=True)
+build_go = functools.cache(language_drivers.build)
+
+
+@pytest.fixture(scope="module")
+def nodes(shared_nodes):
+    shared_nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
+    for node in shared_nodes:
+        until(lambda node=node: ask(node, {"limit": "once-spread", "cost": COST})[0] == 200, "the node has a share")
+        for limit, key in itertools.product(("once-slow", "once-quota", "once-strict", "once-slots", "once-waits"), range(40)):
+            until(lambda node=node, limit=limit, key=key: left(node, limit, f"first{key}"), f"every shard serves {limit}")
+    return shared_nodes
+
+
+@pytest.fixture(scope="module", params=DRIVERS)
+def client(request):
+    if request.param == "go":
+        build_go()
+    if not shutil.which(DRIVERS[request.param][0]):
+        pytest.skip(f"{request.param} is not installed")
+    driver = Driver(request.param, DRIVERS[request.param], PYTHONPATH=str(ROOT / "clients/python"), PYTHONDONTWRITEBYTECODE="1")
+    yield driver
+    driver.end()
+
+
+@pytest.fixture
+def relays(nodes):
+    made = Relays([node.redis for node in nodes])
+    yield made
+    made.close()
+
+
+def left(node, limit, key=None):
+    """Tokens, or None while the limit does not admit."""
+    with socket.create_connection(node.redis, PATIENCE) as connection, connection.makefile() as reply:
+        peek = f"BRIGADE.PEEK {limit} KEY {key}" if key else f"BRIGADE.PEEK {limit}"
+        connection.sendall(f"{peek if limit else f'CL.THROTTLE {key} {BURST - 1} 1 86400 0'}\r\n".encode())
+        if not reply.readline().startswith("*"):
+            return None
+        numbers = [int(reply.readline()[1:]) for _ in range(3)]
+        return numbers[2] if not limit else numbers[1] if numbers[0] else None
+
+
+def call(client, limit, key, **options):
+    """Without a limit, a throttle."""
+    if limit:
+        return client.do("acquire", limit=limit, key=key, cost=COST, **options)
+    return client.do("throttle", key=key, max_burst=BURST - 1, count=1, period=86400, quantity=COST)
+
+
+def strike(client, relays, kind, limit, **options):
+    """One call with a new key meets the fault. Repeats if a busy machine kept the request from being decided."""
+    def struck():
+        client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
+        fault, key = relays.arm(kind), next(KEYS)
+        answer = call(client, limit, key, **options)
+        return fault.release() and (key, answer)
+
+    return until(struck, "the request is decided")
+
+
+@pytest.mark.parametrize(("kind", "limit"), [
+    *itertools.product(["lost", "uncertain"], ["once-slow", "once-quota", "once-strict", None]),
+    ("late", "once-strict"), ("late", None), ("stalled", "once-quota")])
+def test_a_request_that_may_have_arrived_is_not_sent_again(client, relays, nodes, kind, limit):
+    key, answer = strike(client, relays, kind, limit)
+    assert not answer["decided"]
+    assert until(lambda: left(nodes[0], limit, key), "the owner answers") == BURST - COST
+
+
+def test_nor_is_a_charge(client, relays, nodes):
+    key, _ = strike(client, relays, "uncertain", "once-charged", charge=True)
+    assert until(lambda: left(nodes[0], "once-charged", key), "the owner answers") == BURST - COST
+
+
+def test_a_request_with_an_id_goes_on_to_the_next_node(client, relays, nodes):
+    key, answer = strike(client, relays, "lost", "once-strict", id="order 1")
+    assert (answer["decided"], answer["remaining"]) == (True, BURST - COST)
+    assert until(lambda: left(nodes[0], "once-strict", key), "the owner answers") == BURST - COST
+
+
+@pytest.mark.parametrize(("kind", "limit", "reserve"), [
+    ("late", "once-slots", False), ("stalled", "once-slots", False), ("lost", "once-slots", False), ("late", "once-quota", True)])
+def test_what_nobody_heard_of_is_given_back(client, relays, nodes, kind, limit, reserve):
+    key, _ = strike(client, relays, kind, limit, reserve=reserve)
+    until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
+
+
+@pytest.mark.parametrize(("limit", "reserve"), [("once-slots", False), ("once-quota", True)])
+@CANCELS
+def test_so_is_what_a_cancelled_call_took(client, relays, nodes, limit, reserve):
+
+    def cancelled():
+        fault, key = relays.arm("late"), next(KEYS)
+        assert client.do("cancel", after_ms=IMPATIENT_MS, limit=limit, key=key, cost=COST, reserve=reserve)["cancelled"]
+        return fault.release() and key
+
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    key = until(cancelled, "the request is decided")
+    until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
+
+
+@CANCELS
+def test_a_cancelled_call_leaves_the_queue(client, nodes):
+    key = next(KEYS)
+    client.do("open", nodes=[f"{HOST}:{nodes[0].ports['redis']}"], timeout_ms=PATIENT_MS)
+    client.do("acquire", limit="once-waits", key=key, reserve=True)
+    assert client.do("cancel", after_ms=IMPATIENT_MS, limit="once-waits", key=key, wait_ms=600_000)["cancelled"]
+    client.do("settle", cost=1)
+    until(lambda: left(nodes[0], "once-waits", key) == 1, "the slot is free")
+
+
+def spread_tokens(nodes):
+    """In hundreds, since shares are rounded down."""
+    levels = [left(node, "once-spread") for node in nodes]
+    return None not in levels and round(sum(levels) / COST)
+
+
+@pytest.mark.parametrize("kind", ["late", "stalled", "crash"])
+def test_another_node_decides_a_spread_limit_and_it_is_charged_once(client, relays, nodes, kind):
+    def charged_once():
+        """Repeats if a busy machine made a call undecided, or shares were moving while their sum was read."""
+        client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS if kind == "crash" else 4 * IMPATIENT_MS)
+        before, first = spread_tokens(nodes), call(client, "once-spread", "")
+        fault = relays.arm(kind)
+        second = call(client, "once-spread", "")
+        fault.released.set()
+        if not (before and first["decided"] and second["decided"] and fault.struck.is_set()):
+            return False
+        assert (second["node"] != first["node"], second["admitted"], second["reservation"]) == (True, True, None)
+        assert kind == "crash" or fault.answered.wait(PATIENCE)
+        client.do("close")
+        return any(spread_tokens(nodes) == before - 2 for _ in range(20))
+
+    until(charged_once, "two calls take the tokens of two")
+
+
+def test_a_node_of_an_earlier_release_is_asked_without_a_slot_name(client, relays):
+    relays.rejects_slot = True
+    client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS)
+    assert until(lambda: call(client, "once-slots", next(KEYS))["reservation"], "it takes a slot")
+
+
+def test_a_reservation_is_settled_without_a_cost(client, relays, nodes):
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    key = next(KEYS)
+    assert call(client, "once-slow", key, reserve=True)["reservation"]
+    assert "request_error" not in client.do("settle", outcome="ok")
+    assert not client.do("settle", cost=0)["settled"]
+    assert left(nodes[0], "once-slow", key) == BURST - COST
+
+
+@pytest.mark.parametrize("client", ["python", "asyncio", "node"], indirect=True)  # Go's Call has no cost
+def test_a_call_with_a_reservation_refunds_what_it_did_not_use(client, relays, nodes):
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    key = next(KEYS)
+    client.do("call", limit="once-slow", key=key, cost=COST, reserve=True, used=30)
+    assert left(nodes[0], "once-slow", key) == BURST - 30
+
+
+ADDRESS_KEYS = {
+    "198.51.100.7": ["198.51.100.7", "198.51.100.7:443", "::ffff:198.51.100.7", "[::FFFF:C633:6407]:443", "::ffff:0:c633:6407",
+                     "::198.51.100.7", "64:ff9b::c633:6407", "2002:c633:6407:5::1", "2001:0:4136:e378:8000:63bf:39cc:9bf8"],
+    "2001:db8:7:7::/64": ["2001:db8:7:7::42", "2001:DB8:7:7:1:2:3:4", "[2001:db8:7:7::42]:443", "2001:db8:7:7::/64"],
+    "64:ff9b:1::c633:6407": ["64:ff9b:1::198.51.100.7"],
+    "0:0:0:1::/64": ["0:0:0:1::5"],
+    "fe80::/64": ["fe80::1%eth0"],
+    "::/64": ["::1", "::"],
+    **{text: [text] for text in ("198.51.100.07", "alice", "unknown:80", " 198.51.100.7", "[", "1::2::3", "")},
+}
+
+
+def test_an_address_becomes_the_key_of_its_visitor(client):
+    for key, addresses in ADDRESS_KEYS.items():
+        assert client.do("addresses", keys=addresses)["keys"] == [key] * len(addresses)
