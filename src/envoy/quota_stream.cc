@@ -36,6 +36,14 @@ node::Tokens as_tokens(std::uint64_t hits) {
   return node::Tokens::whole(static_cast<std::int64_t>(std::min(hits, kUsageMax)));
 }
 
+// Envoy cuts parts of a second off, which would make every rate too high. Zero stays zero: nothing
+// was measured.
+base::Duration likely_elapsed(const QuotaUsage& usage) {
+  const bool cut = usage.elapsed > base::Duration::zero() &&
+                   usage.elapsed % base::seconds(1) == base::Duration::zero();
+  return usage.elapsed + base::milliseconds(cut ? 500 : 0);
+}
+
 QuotaAction as_action(const BucketName& name, const node::AssignmentReply& reply) {
   return {.bucket = name,
           .kind = QuotaAction::Kind::kTokenBucket,
@@ -153,7 +161,7 @@ void QuotaStream::answer(Bucket& bucket, const RuleLimit* limit, const QuotaUsag
          .proxy = bucket.proxy,
          .usage = node::ProxyUsage{.admitted = as_tokens(usage.allowed),
                                    .refused = as_tokens(usage.denied),
-                                   .elapsed = passed ? base::Duration(0) : usage.elapsed}});
+                                   .elapsed = passed ? base::Duration(0) : likely_elapsed(usage)}});
     if (reply.kind == Kind::kAssigned) {
       action = as_action(bucket.name, reply);
     } else if (reply.kind == Kind::kUnknown) {

@@ -26,6 +26,7 @@ struct AssigningService final : CountingService {
   node::AssignmentReply assign(const node::AssignmentRequest& request) override {
     asked.emplace_back(request.limit, request.usage ? request.usage->admitted.floor() : -1);
     measured = request.usage && request.usage->elapsed > base::Duration::zero();
+    elapsed = request.usage ? request.usage->elapsed : base::Duration::zero();
     return reply;
   }
   void end_assignment(std::string_view limit, node::ProxyId) override { ended.emplace_back(limit); }
@@ -37,6 +38,7 @@ struct AssigningService final : CountingService {
   std::vector<std::pair<std::string, std::int64_t>> asked;
   std::vector<std::string> ended;
   bool measured = false;
+  base::Duration elapsed{0};
 };
 
 struct Fixture {
@@ -81,6 +83,12 @@ TEST_CASE("a report is read by the numbers of Envoy's fields") {
     (void)read_quota_reports(kReport.substr(0, size));  // whatever it is, it is read to its end
   }
   CHECK_FALSE(read_quota_reports("\x0a\x05"));
+}
+
+TEST_CASE("whole seconds of a report stand for the middle of the second that was cut off") {
+  Fixture one;
+  one.report({{"k", "v"}});
+  CHECK(one.decisions.elapsed == base::milliseconds(5500));
 }
 
 TEST_CASE("assignments are written by the numbers of Envoy's fields") {
