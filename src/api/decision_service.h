@@ -103,6 +103,11 @@ class DecisionService {
   [[nodiscard]] virtual std::optional<KeyRoute> route(std::string_view /*limit*/) const {
     return std::nullopt;
   }
+  // The number of the cluster's last restore that this node has heard of; 0: none.
+  [[nodiscard]] virtual std::uint64_t last_restore() const { return 0; }
+  // Envoy has sent a limit along in place of this one, and whether it did so lately.
+  virtual void note_replaced(const std::string& /*limit*/) {}
+  [[nodiscard]] virtual bool was_replaced(const std::string& /*limit*/) const { return false; }
   // A proxy at this address got no decision about its visitor.
   virtual void undecided(std::string_view /*address*/, std::string_view /*why*/) {}
   virtual bool ready() const = 0;

@@ -304,6 +304,12 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
   return route;
 }
 
+bool Gateway::was_replaced(const std::string& limit) const {
+  constexpr base::Duration kLately = base::seconds(86'400);
+  const auto found = replaced_at_.find(limit);
+  return found != replaced_at_.end() && clock_.now().slow - found->second < kLately;
+}
+
 void Gateway::undecided(std::string_view address, std::string_view why) {
   page_.invalidate();
   metrics_.undecided();
@@ -329,6 +335,7 @@ void Gateway::follow_limits() {
   metrics_.forget([&](std::string_view limit) {
     return limit != kThrottleLimit && !limits.contains(std::string(limit));
   });
+  std::erase_if(replaced_at_, [&](const auto& one) { return !limits.contains(one.first); });
   // Where there is no place for all, those have one that are asked for.
   if (limits.size() > api::DecisionMetrics::kLimitsMax) {
     return;

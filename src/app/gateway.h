@@ -84,6 +84,11 @@ class Gateway final : public api::DecisionService {
   bool is_per_key(const std::string& limit) const override;
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
   [[nodiscard]] std::optional<api::KeyRoute> route(std::string_view limit) const override;
+  [[nodiscard]] std::uint64_t last_restore() const override {
+    return node_ != nullptr ? node_->config().seed_generation : 0;
+  }
+  void note_replaced(const std::string& limit) override { replaced_at_[limit] = last_.slow; }
+  [[nodiscard]] bool was_replaced(const std::string& limit) const override;
   void undecided(std::string_view address, std::string_view why) override;
   bool ready() const override;
   std::string not_ready_because() const override;
@@ -146,6 +151,7 @@ class Gateway final : public api::DecisionService {
       warn_again_;  // of refused clients
   base::TimePoint warn_undecided_again_{};
   std::map<std::string, base::TimePoint, std::less<>> warn_not_offered_again_;  // by limit
+  std::map<std::string, base::TimePoint> replaced_at_;                          // by limit
 };
 
 }  // namespace brigade::app

@@ -3,6 +3,7 @@ brigade_room(envoy
     call_decider.cc
     call_part.cc
     call_response.cc
+    differing_limits.cc
     dynamic_metadata.cc
     grpc_conversation.cc
     grpc_session.cc

@@ -1,5 +1,6 @@
 brigade_test(envoy
   SOURCES
+    differing_limits_test.cc
     grpc_conversation_test.cc
     header_trimmer_test.cc
     http_conversation_test.cc

@@ -19,6 +19,7 @@ constexpr std::chrono::minutes kKeepOld(5);
 constexpr std::chrono::hours kKeepFound(24);
 // What somebody deleted is declared again at this pace at most.
 constexpr std::chrono::seconds kDeclareAgain(10);
+constexpr std::chrono::seconds kCompareEvery(10);
 // What could not be deleted is tried again.
 constexpr std::chrono::seconds kDeleteAgain(30);
 
@@ -116,7 +117,14 @@ void EnvoyPort::look() {
     spdlog::warn("{}: no rules yet: calls get errors, and Envoy's failure_mode_deny decides",
                  source());
   }
+  // A restore brings the limits of the backup's rules.
+  if (!declaring_ && restore_ != decisions_.last_restore()) {
+    restore_ = decisions_.last_restore();
+    declares_all_ = true;
+    knows_old_ = false;
+  }
   declare();
+  compare_limits(now);
   drop_old(now);
   look_again(in_force_ ? kLookEvery : kLookSoon);
 }
@@ -226,10 +234,38 @@ void EnvoyPort::declared(const SharedRules& rules, const node::AdminReply& reply
       }
     }
   }
+  if (rules != in_force_) {
+    differing_ = {};
+  }
   service_.use(rules);
   loader_.discard(std::exchange(in_force_, rules));
   if (!rules->limits().empty() && !std::exchange(knows_old_, true)) {
     find_old();
+  }
+}
+
+void EnvoyPort::compare_limits(TimePoint now) {
+  if (!in_force_ || wanted_ != in_force_ || declares_all_ || now < compare_at_) {
+    return;
+  }
+  compare_at_ = now + kCompareEvery;
+  const auto found =
+      differing_.compare(*in_force_, decisions_, base::TimePoint(now.time_since_epoch()));
+  if (!found.to_warn_of.empty()) {
+    spdlog::warn(
+        "{}: {} differs from this node's rule ({} in all): it was changed by hand, or another node "
+        "has other rules",
+        source(), found.to_warn_of.front(), found.to_warn_of.size());
+  }
+  if (!found.to_declare.empty()) {
+    spdlog::warn("{}: {} still differs from its rule and is declared again ({} in all)", source(),
+                 found.to_declare.front().name, found.to_declare.size());
+    admin_.admin(node::PutLimits{.limits = found.to_declare}, source(),
+                 [this, alive = std::weak_ptr<int>(alive_)](const node::AdminReply& reply) {
+                   if (!alive.expired() && std::holds_alternative<node::Refusal>(reply)) {
+                     declares_all_ = true;
+                   }
+                 });
   }
 }
 

@@ -25,6 +25,7 @@
 #include "app/envoy/rules_loader.h"
 #include "app/envoy/xds_client.h"
 #include "app/options.h"
+#include "envoy/differing_limits.h"
 #include "envoy/rate_limit_service.h"
 #include "envoy/rules_files.h"
 
@@ -60,6 +61,7 @@ class EnvoyPort {
   [[nodiscard]] std::vector<bucket::LimitSpec> limits_to_declare() const;
   void declare();
   void declared(const SharedRules& rules, const node::AdminReply& reply);
+  void compare_limits(TimePoint now);
   void find_old();
   void drop_old(TimePoint now);
 
@@ -76,6 +78,9 @@ class EnvoyPort {
   bool declaring_ = false;
   bool knows_old_ = false;  // the cluster was asked for limits of rules from before this process
   TimePoint declared_at_{};
+  std::uint64_t restore_ = 0;  // the last one that was heard of
+  envoy::DifferingLimits differing_;
+  TimePoint compare_at_{};
   std::map<std::string, TimePoint>
       old_;  // limits that the rules have no more, until they are deleted
   std::size_t loads_ = 0;
