@@ -1156,7 +1156,7 @@ components:
     UnixMs: {type: integer, format: int64, minimum: 0, description: Unix time in milliseconds.}
     Names: {type: array, items: {type: string}}
     Warnings:
-      description: Keys that look unable to match any visitor of a proxy. Absent if there are none.
+      description: Keys that look unable to match any visitor of a proxy, and what Envoy's rules or descriptors overrule. Absent if there are none.
       type: array
       items: {type: string}
 
@@ -1794,6 +1794,7 @@ components:
       properties:
         limit: {type: string}
         source: {type: string, enum: [windows, sketch]}
+        warnings: {$ref: "#/components/schemas/Warnings"}
         per_key: {type: boolean}
         window: {$ref: "#/components/schemas/UsageWindow"}
         previous_window: {$ref: "#/components/schemas/UsageWindow"}
@@ -1840,6 +1841,7 @@ components:
       properties:
         limit: {type: string}
         key: {type: string, nullable: true}
+        warnings: {$ref: "#/components/schemas/Warnings"}
         as_of_ms: {type: integer, format: int64}
         kind: {type: string, nullable: true, description: "`spread`, `in-memory`, `slow`, `strict` or `slots`."}
         shadow: {type: boolean}

@@ -171,6 +171,7 @@ Outcome explain_outcome(const json& answer) {
   }
   line("decided by", explained_owner(answer));
   outcome.out += explained_shares(answer);
+  outcome.err += warnings_text(texts_at(answer, "warnings"));
   const bool unread =
       text_at(answer, "state") == "unknown" && at(at(answer, "decided_by"), "shard").is_number();
   outcome.exit_code = unread ? kFailed : kOk;

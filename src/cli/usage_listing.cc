@@ -182,7 +182,7 @@ std::string UsageListing::flush() {
 }
 
 Outcome UsageListing::finish() {
-  Outcome outcome{.out = flush(), .err = {}};
+  Outcome outcome{.out = flush(), .err = warnings_text(texts_at(head_, "warnings"))};
   if (format_ == Format::kJson) {
     outcome.out +=
         "\n],\"exact\":" + json(exact_).dump() + ",\"notes\":" + json(notes_).dump() + "}\n";

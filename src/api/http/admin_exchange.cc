@@ -83,7 +83,7 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
       return;
     }
   }
-  if (auto error = review_keys(admin, exchange.open_levels)) {
+  if (auto error = review_keys(admin, exchange.open_levels, exchange.decisions)) {
     exchange.answer(std::move(*error));
     return;
   }
