@@ -22,5 +22,6 @@ brigade_room(envoy
     rules.cc
     rules_files.cc
     rules_subscription.cc
+    saved_descriptor.cc
   DEPS brigade_access brigade_api brigade_node brigade_base
   PRIVATE_DEPS brigade_nghttp2)

@@ -10,7 +10,8 @@
 namespace brigade::envoy {
 namespace {
 
-// Other tokens are the indexes of parts.
+// Other tokens are the indexes of parts. That of a screen has kScreenToken added.
+constexpr std::uint64_t kScreenToken = std::uint64_t{1} << 32U;
 constexpr std::uint64_t kGroupToken = std::numeric_limits<std::uint64_t>::max();
 
 bool is_decided(const node::Decision& decision) {
@@ -30,8 +31,7 @@ CallDecider::~CallDecider() {
 }
 
 bool CallDecider::begin() {
-  refused_ = std::any_of(parts_.begin(), parts_.end(),
-                         [&](const CallPart& part) { return part.is_over() && holds_back(part); });
+  refused_ = has_refusing_part();
   return advance();
 }
 
@@ -61,6 +61,11 @@ void CallDecider::hurry() {
   }
 }
 
+bool CallDecider::has_refusing_part() const {
+  return std::any_of(parts_.begin(), parts_.end(),
+                     [&](const CallPart& part) { return part.is_over() && holds_back(part); });
+}
+
 bool CallDecider::holds_back(const CallPart& part) const {
   return !options_.shadow && !options_.quota &&
          (part.limit == nullptr || (!part.limit->shadow && !part.limit->quota));
@@ -70,16 +75,25 @@ bool CallDecider::holds_back(const CallPart& part) const {
 
 bool CallDecider::advance() {
   while (awaited_ == 0) {
+    if (std::exchange(returned_, false)) {
+      refused_ = has_refusing_part();
+    }
     const bool stopped = refused_ || failure_;
     switch (stage_) {
       case Stage::kCharges:
-        stage_ = Stage::kSent;
+        stage_ = Stage::kScreens;
         for (std::size_t i = 0; i < parts_.size(); ++i) {
           if (parts_[i].charges()) {
             ask(i, false);
-          } else if (parts_[i].kind == CallPart::Kind::kEnded) {
+          } else if (parts_[i].facts.done) {
             tell_end(i);
           }
+        }
+        break;
+      case Stage::kScreens:
+        stage_ = Stage::kSent;
+        for (std::size_t i = 0; i < parts_.size(); ++i) {
+          screen(i);
         }
         break;
       case Stage::kSent:
@@ -122,7 +136,7 @@ bool CallDecider::ask_rules() {
     }
   }
   if (group_.size() == 1) {
-    ask(group_.front(), parts_[group_.front()].hits == 0 && !parts_[group_.front()].takes_slot());
+    ask(group_.front(), parts_[group_.front()].looks && !parts_[group_.front()].takes_slot());
   } else if (!group_.empty()) {
     std::vector<node::AcquireRequest> requests;
     requests.reserve(group_.size());
@@ -143,16 +157,41 @@ void CallDecider::look_at_others() {
   }
 }
 
+// Only the key's owner knows its overrides and bans.
+void CallDecider::screen(std::size_t index) {
+  const CallPart& part = parts_[index];
+  const RuleLimit* const rule = part.replaced.limit;
+  if (rule == nullptr) {
+    return;
+  }
+  decisions_.note_replaced(rule->name);
+  if (part.kind == CallPart::Kind::kSent && rule->spec->per_key && !rule->shadow &&
+      !part.facts.saved) {
+    const node::AcquireRequest look{
+        .limit = rule->name, .key = part.replaced.key, .cost = {}, .peek = true};
+    const std::uint64_t token = kScreenToken + index;
+    take_or_wait(token, decisions_.acquire(api::Protocol::kEnvoy, look, *this, token));
+  }
+}
+
 void CallDecider::tell_end(std::size_t index) {
   const CallPart& part = parts_[index];
-  const bucket::LimitSpec& spec = *part.limit->spec;
+  const bucket::LimitSpec* const spec = part.limit != nullptr ? &*part.limit->spec : nullptr;
   const api::RequestEnd end{.id = part.facts.id,
                             .user = part.user,
                             .outcome = part.facts.outcome,
                             .latency = part.facts.latency};
-  if (!spec.has_slots()) {
-    end.report(decisions_, spec.name);
-  } else if (!decisions_.settle(end.settlement(spec.name, part.key), *this, index)) {
+  std::optional<node::SettleRequest> settlement;
+  if (part.facts.saved && part.facts.saved->slot.is_slot()) {
+    // By its id, whatever the rules have become since.
+    settlement = {.id = part.facts.saved->slot, .outcome = end.outcome};
+    settlement->id.user = part.user;
+  } else if (spec != nullptr && !spec->has_slots()) {
+    end.report(decisions_, spec->name);
+  } else if (spec != nullptr && !part.facts.saved) {
+    settlement = end.settlement(spec->name, part.key);
+  }
+  if (settlement && !decisions_.settle(*settlement, *this, index)) {
     ++awaited_;
   }
 }
@@ -178,8 +217,20 @@ void CallDecider::take_or_wait(std::uint64_t token, const std::optional<node::De
 void CallDecider::take(std::uint64_t token, const node::Decision& decision) {
   if (token == kGroupToken) {
     take_group(decision);
+  } else if (token >= kScreenToken) {
+    take_screen(parts_[token - kScreenToken], decision);
   } else {
     keep(token, decision);
+  }
+}
+
+void CallDecider::take_screen(CallPart& part, const node::Decision& decision) {
+  const node::Reason reason = decision.why();
+  if (decision.exempt || reason == node::Reason::kBlocked || reason == node::Reason::kBanned) {
+    part.return_to_rule();
+    returned_ = true;
+  } else if (reason == node::Reason::kUnavailable && !decision.admitted() && !failure_) {
+    failure_ = decision.verdict;
   }
 }
 

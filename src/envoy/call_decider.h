@@ -1,9 +1,11 @@
 // Gets the decisions for the parts of one request, in this order:
 //   1. hits that are known after the response are charged, and requests that have ended are
 //      settled or reported, whatever the other parts say
-//   2. limits that Envoy sent along, one by one
-//   3. the limits of the rules, all or nothing, in groups of as many as the node takes at once
-//   4. after a refusal or a failure, the parts that were not asked are looked at, so that the
+//   2. the keys of limits that Envoy sent along are screened: one that is blocked, banned or exempt
+//      under its rule is decided by that rule
+//   3. the other limits that Envoy sent along, one by one
+//   4. the limits of the rules, all or nothing, in groups of as many as the node takes at once
+//   5. after a refusal or a failure, the parts that were not asked are looked at, so that the
 //      answer is true of each, and so that a used-up limit wins over an error
 //
 // Threads: single-threaded (the loop's).
@@ -44,7 +46,7 @@ class CallDecider final : private api::DecisionReceiver {
   [[nodiscard]] std::optional<node::Verdict> failure() const { return failure_; }
 
  private:
-  enum class Stage : std::uint8_t { kCharges, kSent, kRules, kLooks, kDone };
+  enum class Stage : std::uint8_t { kCharges, kScreens, kSent, kRules, kLooks, kDone };
 
   void decided(std::uint64_t token, const node::Decision& decision) override;
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
@@ -55,12 +57,15 @@ class CallDecider final : private api::DecisionReceiver {
   bool ask_sent();
   bool ask_rules();
   void look_at_others();
+  void screen(std::size_t index);
+  void take_screen(CallPart& part, const node::Decision& decision);
   void tell_end(std::size_t index);
   void ask(std::size_t index, bool peek);
   void take_or_wait(std::uint64_t token, const std::optional<node::Decision>& decision);
   void take(std::uint64_t token, const node::Decision& decision);
   void take_group(const node::Decision& decision);
   void keep(std::size_t index, const node::Decision& decision);
+  [[nodiscard]] bool has_refusing_part() const;
   // Whether the request is refused when this part is.
   [[nodiscard]] bool holds_back(const CallPart& part) const;
 
@@ -73,6 +78,7 @@ class CallDecider final : private api::DecisionReceiver {
   std::vector<std::size_t> group_;  // the parts that are asked for together
   std::size_t awaited_ = 0;         // decisions and settlements
   bool refused_ = false;
+  bool returned_ = false;  // a part has gone back to its rule since `refused_` was set
   std::optional<node::Verdict> failure_;
 };
 

@@ -38,12 +38,18 @@ CallPart part_of(const RateLimitRequest& request, const Descriptor& descriptor,
   part.hits = descriptor.hits.value_or(request.hits == 0 ? 1 : request.hits);
   // Tokens cannot be given back to a bucket that they were not taken from: it only looks.
   part.hits = descriptor.gives_back ? 0 : std::min(part.hits, kHitsMax);
+  part.looks = descriptor.gives_back;
   std::span<const Entry> entries = descriptor.entries;
   std::vector<Entry> without_facts;
   if (std::any_of(entries.begin(), entries.end(), RequestFacts::is_fact)) {
     without_facts = descriptor.entries;
     part.facts = RequestFacts::take_from(without_facts);
+    if (part.facts.saved) {
+      without_facts = part.facts.saved->entries();
+      part.looks = part.hits == 0;  // a response that cost nothing
+    }
     entries = without_facts;
+    part.to_save = part.facts.save_as.empty() ? "" : saved_entries(entries);
   }
   Rules::Match match = rules.match(request.domain, entries);
   if (part.facts.done) {
@@ -67,6 +73,9 @@ CallPart part_of(const RateLimitRequest& request, const Descriptor& descriptor,
     part.key = joined(texts);
     part.kind = part.told.requests_per_unit == 0 ? Kind::kClosed : Kind::kSent;
     part.sent_burst = sent_burst_of(match.rule, part.told.requests_per_unit);
+    if (match.limit != nullptr && match.limit->spec) {
+      part.replaced = std::move(match);
+    }
   } else if (match.limit != nullptr) {
     part.limit = match.limit;
     part.told = match.limit->limit;
@@ -101,6 +110,11 @@ bool refuses(Verdict verdict) {
          verdict == Verdict::kTooManyWaiting || verdict == Verdict::kTooManyKeys;
 }
 
+node::ReservationId CallPart::slot() const {
+  const bool took = decision && decision->admitted() && decision->reservation.is_slot();
+  return took ? decision->reservation : node::ReservationId{};
+}
+
 bool CallPart::is_over() const {
   return kind == Kind::kClosed ||
          (decision && (refuses(decision->verdict) || decision->source == node::Source::kShadow));
@@ -121,14 +135,14 @@ node::ThrottleRequest CallPart::sent_request(bool peek) const {
   const std::int64_t debt = debt_of(*this);
   const auto cost = static_cast<std::int64_t>(hits);
   // Where there may be debt, a look needs a token above it.
-  const bool looks = peek || hits == 0;
+  const bool only_looks = peek || hits == 0;
   return {.key = key,
           .max_burst = sent_burst + debt - 1,
           .count = told.requests_per_unit,
           .period_s = period / base::seconds(1),
-          .quantity = looks && debt > 0 ? debt + std::max<std::int64_t>(cost, 1) : cost,
-          .peek = looks,
-          .charge = !looks && debt > 0};
+          .quantity = only_looks && debt > 0 ? debt + std::max<std::int64_t>(cost, 1) : cost,
+          .peek = only_looks,
+          .charge = !only_looks && debt > 0};
 }
 
 void CallPart::decide(const node::Decision& answer) {
@@ -144,6 +158,16 @@ void CallPart::decide(const node::Decision& answer) {
     kept.retry_after =
         node::wait_to_tell(kept.rate.time_for(Tokens::whole(1) - kept.remaining), base::Drift());
   }
+}
+
+void CallPart::return_to_rule() {
+  kind = Kind::kRule;
+  limit = replaced.limit;
+  told = limit->limit;
+  key = std::move(replaced.key);
+  charged_after = false;  // a charge was sent before
+  sent_burst = 0;
+  decision.reset();
 }
 
 std::vector<CallPart> parts_of(const RateLimitRequest& request, const Rules& rules,

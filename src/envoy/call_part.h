@@ -38,11 +38,17 @@ struct CallPart {
   bool unanswered = false;                 // it was asked in vain
   RequestFacts facts;
   std::uint64_t user = 0;  // who asks (access::Caller::number)
+  bool looks = false;      // no request depends on it, so it counts as no refusal
+  std::string to_save;     // saved_entries(), if `facts` asks for that
+  // Of kSent: the rule whose limit it replaces, and the key there.
+  Rules::Match replaced;
 
   [[nodiscard]] bool has_bucket() const { return kind == Kind::kRule || kind == Kind::kSent; }
   [[nodiscard]] bool takes_slot() const { return kind == Kind::kRule && limit->spec->has_slots(); }
   // Its hits were used already, and are charged whatever other limits say.
   [[nodiscard]] bool charges() const { return has_bucket() && charged_after && hits > 0; }
+  // The slot that it took; sequence 0 if none.
+  [[nodiscard]] node::ReservationId slot() const;
   // Whether it is above its limit, whatever that means for the request.
   [[nodiscard]] bool is_over() const;
 
@@ -51,6 +57,8 @@ struct CallPart {
   [[nodiscard]] node::ThrottleRequest sent_request(bool peek) const;
   // Keeps the node's answer to one of these.
   void decide(const node::Decision& answer);
+  // Of kSent: the limit of its rule decides after all.
+  void return_to_rule();
 };
 
 // One part for each descriptor, in their order. The parts point into `rules`.

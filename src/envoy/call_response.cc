@@ -18,14 +18,16 @@ std::uint32_t as_count(node::Tokens amount) {
 }
 
 // Envoy cuts off parts of a second, so waits are rounded up here. A request for more than a limit
-// ever has is not told to come again at once.
+// ever has is not told to come again at once. A blocked key, which never refills, is told the
+// rule's period.
 std::int64_t reset_of(const node::Decision& decision, base::Duration period) {
   if (decision.refused()) {
     return std::chrono::ceil<std::chrono::seconds>(
                std::min(decision.retry_after, base::Duration::max() / 2))
         .count();
   }
-  const base::Duration full = decision.reset_after();
+  const bool blocked = decision.why() == node::Reason::kBlocked;
+  const base::Duration full = blocked ? period : decision.reset_after();
   return api::seconds_up(decision.verdict == node::Verdict::kNever ? std::max(full, period) : full);
 }
 

@@ -19,6 +19,9 @@ constexpr base::Duration kNewsEvery = base::milliseconds(250);
 // An assignment counts from when it was made: one that cannot be sent is taken back with its
 // stream.
 constexpr base::Duration kStuckFor = base::milliseconds(500);
+// A reset can cross its call's answer. These bound what a connection remembers for that case.
+constexpr base::Duration kResetComesWithin = base::seconds(10);
+constexpr std::size_t kGrantedMax = 4096;
 
 }  // namespace
 
@@ -116,6 +119,12 @@ void GrpcConversation::answer(StreamId stream, const RateLimitReply& reply) {
   } else {
     session_.send(stream, encode(response));
     session_.finish(stream);
+    for (const node::ReservationId& slot : response.slots) {
+      if (granted_.size() == kGrantedMax) {
+        granted_.erase(granted_.begin());
+      }
+      granted_.emplace(stream, Granted{.slot = slot, .asked = now_});
+    }
   }
   if (!receiving_) {
     answered_();
@@ -127,6 +136,13 @@ void GrpcConversation::ended(StreamId stream) {
   quotas_.erase(stream);
   if (const auto ticket = end_wait(stream); ticket != 0) {
     service_.forget(ticket);
+  }
+}
+
+// Envoy cancels a call when its visitor leaves, and then makes no second one (protocol 9.4).
+void GrpcConversation::cancelled(StreamId stream) {
+  while (const auto granted = granted_.extract(stream)) {
+    service_.call_off(granted.mapped().slot);
   }
 }
 
@@ -225,6 +241,9 @@ void GrpcConversation::wake(base::TimePoint now) {
     const StreamId stream = deadlines_.begin()->second;
     const auto ticket = waiting_.at(stream).ticket;
     service_.hurry(ticket);
+  }
+  while (!granted_.empty() && now - granted_.begin()->second.asked > kResetComesWithin) {
+    granted_.erase(granted_.begin());
   }
   const Health current = health();
   bool told = tell_news(now);

@@ -50,6 +50,12 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
     std::size_t bytes = 0;  // of its message, of which keys are kept
   };
 
+  // A slot that an answer has granted.
+  struct Granted {
+    node::ReservationId slot;
+    base::TimePoint asked;
+  };
+
   // An Envoy's buckets, and since when it has not taken what it was told.
   struct Quotas {
     std::unique_ptr<QuotaStream> stream;
@@ -60,6 +66,7 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   [[nodiscard]] bool knows(std::string_view method) const override;
   [[nodiscard]] bool streams(std::string_view method) const override;
   void ended(StreamId stream) override;
+  void cancelled(StreamId stream) override;
   void should_rate_limit(const GrpcSession::Call& call);
   void take_report(const GrpcSession::Call& call);
   // False: there was nothing to tell.
@@ -80,6 +87,7 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   std::unordered_map<StreamId, Waiting> waiting_;  // for a decision
   std::size_t waiting_bytes_ = 0;
   Deadlines deadlines_;
+  std::multimap<StreamId, Granted> granted_;  // lately: a reset may be on its way
   std::map<StreamId, Quotas> quotas_;
   base::TimePoint next_news_{};
   std::map<StreamId, Health> watching_;  // what each was told last

@@ -149,6 +149,9 @@ struct GrpcSession::Callbacks {
         self(data).begin(*begun);
       }
     }
+    if (frame->hd.type == NGHTTP2_RST_STREAM) {
+      self(data).calls_.cancelled(frame->hd.stream_id);
+    }
     const bool ends = (frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS) &&
                       (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
     if (Stream* const stream = ends ? self(data).find(frame->hd.stream_id) : nullptr) {

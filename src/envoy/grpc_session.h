@@ -67,6 +67,9 @@ class GrpcSession {
     [[nodiscard]] virtual bool streams(std::string_view /*method*/) const { return false; }
     // Nobody waits for this stream's answer any more; also after it was sent.
     virtual void ended(StreamId stream) = 0;
+    // The client has reset this stream, so it has not read the whole answer. That may be long after
+    // ended().
+    virtual void cancelled(StreamId /*stream*/) {}
   };
 
   // Requires: `calls` outlives the session.

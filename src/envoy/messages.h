@@ -14,6 +14,8 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "node/types/decision.h"
+
 namespace brigade::envoy {
 
 enum class Code : std::uint8_t { kUnknown = 0, kOk = 1, kOverLimit = 2 };
@@ -44,7 +46,7 @@ struct LimitOverride {
 struct Descriptor {
   std::vector<Entry> entries;
   std::optional<LimitOverride> limit;
-  std::optional<std::uint64_t> hits;  // 0 only looks
+  std::optional<std::uint64_t> hits;  // 0 takes nothing
   bool gives_back = false;            // `is_negative_hits`
 };
 struct RateLimitRequest {
@@ -81,9 +83,11 @@ struct RateLimitResponse {
   Code code = Code::kOk;
   std::vector<DescriptorStatus> statuses;
   std::vector<Header> headers;  // for the client's response
-  std::shared_ptr<const nlohmann::json> dynamic_metadata = nullptr;
+  std::shared_ptr<nlohmann::json> dynamic_metadata = nullptr;
   // Of a refusal: until the whole request may pass. No field of the message.
   std::optional<std::int64_t> wait_s = std::nullopt;
+  // What an admission has taken. No field of the message either.
+  std::vector<node::ReservationId> slots = {};
 };
 std::string encode(const RateLimitResponse& response);
 

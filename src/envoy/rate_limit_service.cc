@@ -1,9 +1,12 @@
 #include "envoy/rate_limit_service.h"
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
+
+#include <nlohmann/json.hpp>
 
 #include "api/http/http_access.h"
 #include "envoy/call_decider.h"
@@ -57,11 +60,21 @@ std::optional<std::string> refusal_for(const access::User& user, std::span<const
 
 // What Envoy's configuration must add to a descriptor, so that its limit can do its work.
 std::optional<std::string> missing_fact(std::span<const CallPart> parts) {
+  std::set<std::string_view> fields;
   for (const CallPart& part : parts) {
+    const RequestFacts& facts = part.facts;
     const bool ended = part.kind == CallPart::Kind::kEnded;
-    if (part.facts.id.empty() && (part.takes_slot() || (ended && part.limit->spec->has_slots()))) {
-      return "a descriptor needs the entry brigade.id, since its rule has `in_flight`: " +
-             part.limit->full_name();
+    if (facts.unreadable) {
+      return "brigade.saved: expected the metadata that brigade.save has named";
+    }
+    if (!facts.save_as.empty() && !fields.insert(facts.save_as).second) {
+      return "brigade.save: expected another name in each descriptor of a call";
+    }
+    if (facts.id.empty() && ((part.takes_slot() && facts.save_as.empty()) ||
+                             (ended && part.limit->spec->has_slots() && !facts.saved))) {
+      return std::string("a descriptor needs the entry brigade.id or ") +
+             (ended ? "brigade.saved" : "brigade.save") +
+             ", since its rule has `in_flight`: " + part.limit->full_name();
     }
     if (ended && part.limit->spec->adapts_rate() && !part.facts.latency) {
       return "a descriptor with brigade.done needs brigade.duration, since its rule's rate "
@@ -71,6 +84,26 @@ std::optional<std::string> missing_fact(std::span<const CallPart> parts) {
   }
   return std::nullopt;
 }
+
+// What Envoy needs for the second call of a request that passes.
+void add_saved(std::span<const CallPart> parts, RateLimitResponse& response) {
+  std::shared_ptr<nlohmann::json>& metadata = response.dynamic_metadata;
+  for (const CallPart& part : parts) {
+    const node::ReservationId slot = part.slot();
+    if (slot.is_slot()) {
+      response.slots.push_back(slot);
+    }
+    if (part.has_bucket() && !part.to_save.empty()) {
+      metadata = metadata ? metadata : std::make_shared<nlohmann::json>();
+      (*metadata)[part.facts.save_as] = (slot.is_slot() ? to_text(slot) : "") + part.to_save;
+    }
+  }
+}
+
+struct NobodyWaits final : api::DecisionReceiver {
+  void decided(std::uint64_t /*token*/, const node::Decision& /*decision*/) override {}
+  void settled(std::uint64_t /*token*/, const node::SettleReply& /*reply*/) override {}
+};
 
 const char* why_undecided(node::Verdict verdict) {
   switch (verdict) {
@@ -102,7 +135,7 @@ struct RateLimitService::Call {
 
   std::shared_ptr<const Rules> rules;  // that held when it came
   Answer answer;
-  std::shared_ptr<nlohmann::json> dynamic_metadata;  // null: answers have none
+  std::shared_ptr<nlohmann::json> dynamic_metadata;  // null: its answer has none
   CallDecider decider;
 };
 
@@ -211,7 +244,26 @@ void RateLimitService::hurry(Ticket ticket) {
 }
 
 void RateLimitService::forget(Ticket ticket) {
-  calls_.erase(ticket);
+  if (const auto call = calls_.extract(ticket)) {
+    call_off(call.mapped()->decider.parts());
+  }
+}
+
+void RateLimitService::call_off(const node::ReservationId& slot) {
+  NobodyWaits nobody;
+  const node::SettleRequest unused{
+      .id = slot, .actual = node::Tokens(), .outcome = bucket::Outcome::kIgnore};
+  if (!decisions_.settle(unused, nobody, 0)) {
+    decisions_.abandon(nobody);  // the settlement goes on
+  }
+}
+
+void RateLimitService::call_off(std::span<const CallPart> parts) {
+  for (const CallPart& part : parts) {
+    if (const node::ReservationId slot = part.slot(); slot.is_slot()) {
+      call_off(slot);
+    }
+  }
 }
 
 // A limit that is known to refuse wins over one that could not be decided.
@@ -222,6 +274,9 @@ void RateLimitService::finish(Call& call, bool late) {
   }
   const std::span<const CallPart> parts = call.decider.parts();
   RateLimitResponse response = response_of(parts, options_);
+  if (response.code == Code::kOverLimit || failure || late) {
+    call_off(parts);
+  }
   if (response.code != Code::kOverLimit && (failure || late)) {
     fail(call.answer, failure ? RateLimitFailure{.message = why_undecided(*failure)}
                               : RateLimitFailure{.status = GrpcStatus::kDeadlineExceeded,
@@ -236,11 +291,14 @@ void RateLimitService::finish(Call& call, bool late) {
     if (call.rules == rules_) {
       count(parts[i], response.statuses[i]);
     }
-    if (call.dynamic_metadata && limit->metadata && response.statuses[i].code == Code::kOk) {
+    if (options_.dynamic_metadata && limit->metadata && response.statuses[i].code == Code::kOk) {
       add_rule_metadata(*call.dynamic_metadata, *limit->metadata);
     }
   }
   response.dynamic_metadata = std::move(call.dynamic_metadata);
+  if (response.code != Code::kOverLimit) {
+    add_saved(parts, response);
+  }
   call.answer(std::move(response));
 }
 

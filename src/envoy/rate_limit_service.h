@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -77,6 +78,8 @@ class RateLimitService {
   void hurry(Ticket ticket);
   // The client is gone: no answer.
   void forget(Ticket ticket);
+  // Frees the slot of an admission that Envoy never learns of, and refunds its tokens.
+  void call_off(const node::ReservationId& slot);
 
   // The whole node's, in Prometheus' text format.
   [[nodiscard]] std::string metrics_page() const { return decisions_.metrics(); }
@@ -93,6 +96,7 @@ class RateLimitService {
                                                  access::Caller& caller) const;
   // Answers it. `late`: its client waits no longer.
   void finish(Call& call, bool late);
+  void call_off(std::span<const CallPart> parts);
   void fail(const Answer& answer, const RateLimitFailure& failure);
   void count(const CallPart& part, const DescriptorStatus& status);
 

@@ -9,6 +9,7 @@
 #include "base/time.h"
 #include "bucket/outcome.h"
 #include "envoy/messages.h"
+#include "envoy/saved_descriptor.h"
 
 namespace brigade::envoy {
 
@@ -17,6 +18,9 @@ struct RequestFacts {
   bool done = false;                                 // the request has ended
   bucket::Outcome outcome = bucket::Outcome::kLeft;  // Envoy has no status if the visitor left
   std::optional<base::Duration> latency;
+  std::string save_as;                   // the field of Envoy's metadata to save the descriptor in
+  std::optional<SavedDescriptor> saved;  // replaces the descriptor's own entries
+  bool unreadable = false;               // what was sent as `saved`
 
   [[nodiscard]] static bool is_fact(const Entry& entry);
   // Reads these entries and removes them. A value that makes no sense gives the outcome `ignore`,

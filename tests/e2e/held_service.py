@@ -11,7 +11,7 @@ from nodes import HOST, PATIENCE, until
 
 
 class HeldService(http.server.ThreadingHTTPServer):
-    """/status/N answers N. A path with /hold/ answers 200 after release(PATH)."""
+    """/status/N answers N. A path with /hold/ answers 200 after release(PATH). /grpc/N and /tokens/N put N in a header."""
 
     request_queue_size = 64
 
@@ -40,6 +40,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "/hold/" in self.path:
             gate.wait(PATIENCE)
         self.send_response(int(self.path.partition("/status/")[2] or 200))
+        for part, header in (("/grpc/", "Grpc-Status"), ("/tokens/", "X-Tokens")):
+            if part in self.path:
+                self.send_header(header, self.path.partition(part)[2])
         self.send_header("Content-Length", "0")
         self.end_headers()
 

@@ -1,10 +1,14 @@
 // Rules with `in_flight` and `adapt`, and descriptors with the entries `brigade.*`.
 #include <doctest/doctest.h>
+#include <nlohmann/json.hpp>
 
+#include "envoy/grpc_conversation.h"
+#include "envoy/json_messages.h"
 #include "envoy/rate_limit_service.h"
 #include "envoy/rules_files.h"
 #include "tests/api/scripted_desk.h"
 #include "tests/api/some_users.h"
+#include "tests/envoy/grpc_client.h"
 
 namespace brigade::envoy::slots_test {
 
@@ -24,7 +28,11 @@ constexpr const char* kRules = R"(
     value: x
     rate_limit: {unit: day, requests_per_unit: 864000}
     metadata: {brigade: {adapt: {min: 1/s, latency: 2s, watch: db}}}
+  - {key: llm, rate_limit: {unit: day, requests_per_unit: 9}, metadata: {brigade: {charge: after}}}
+  - {key: soft, value: x, quota_mode: true, rate_limit: {unit: day, requests_per_unit: 0}}
 )";
+constexpr node::ReservationId kSlot{
+    .node = 1, .boot = 2, .sequence = node::ReservationId::kSlot | 3, .secret = 4};
 
 struct Reported final : api::ScriptedService {
   bool report(std::string_view /*limit*/, std::span<const node::Completion> ended) override {
@@ -41,12 +49,17 @@ struct Calling {
   }
   // "OK", "OVER", an error's message, or empty while it waits.
   std::string call(std::vector<Entry> entries) {
+    return call_all({{.entries = std::move(entries)}});
+  }
+  std::string call_all(std::vector<Descriptor> descriptors) {
     told.clear();
-    Descriptor descriptor;
-    descriptor.entries = std::move(entries);
-    service.ask({.domain = "d", .descriptors = {descriptor}}, authorization,
+    saved.clear();
+    service.ask({.domain = "d", .descriptors = std::move(descriptors)}, authorization,
                 [this](const RateLimitReply& reply) {
                   const auto* const response = std::get_if<RateLimitResponse>(&reply);
+                  if (response != nullptr && response->dynamic_metadata) {
+                    saved = response->dynamic_metadata->at("field").get<std::string>();
+                  }
                   told = response == nullptr           ? std::get<RateLimitFailure>(reply).message
                          : response->code == Code::kOk ? "OK"
                                                        : "OVER";
@@ -58,11 +71,12 @@ struct Calling {
   RateLimitService service{decisions, {}, [] {}};
   std::string authorization;
   std::string told;
+  std::string saved;  // in the last answer's metadata, as `field`
 };
 
 TEST_CASE("a rule's metadata declares slots, tenants and adapt") {
   const std::vector<bucket::LimitSpec> specs = rules_of(kRules)->specs();
-  REQUIRE(specs.size() == 4);
+  REQUIRE(specs.size() == 5);
   CHECK(specs[0].has_only_slots());
   CHECK(specs[0].hold == base::seconds(60));
   CHECK(specs[0].adapt.min_slots == 4);
@@ -149,6 +163,109 @@ TEST_CASE("only a user who may use a rule's limit can end its requests") {
   envoy.call(done);
   CHECK(envoy.decisions.asked.at(0).user != 0);
   CHECK(envoy.decisions.settles.at(0).first.user == envoy.decisions.asked[0].user);
+}
+
+TEST_CASE("a saved descriptor settles its own slot, and a refusal saves nothing") {
+  Calling envoy;
+  envoy.decisions.next->reservation = kSlot;
+  REQUIRE(envoy.call({{"pod", "a"}, {"brigade.save", "field"}}) == "OK");
+  const std::string saved = envoy.saved;
+  CHECK(envoy.decisions.settles.empty());
+  SUBCASE("under the same rules") {}
+  SUBCASE("after its rule has gone") {
+    envoy.service.use(std::make_shared<const Rules>(std::move(rules_of("  - key: k")).value()));
+  }
+  CHECK(envoy.call({{"brigade.saved", saved}, {"brigade.done", "true"}}) == "OK");
+  REQUIRE(envoy.decisions.settles.size() == 1);
+  CHECK(envoy.decisions.settles[0].first == kSlot);
+
+  envoy.decisions.next = node::Decision{.verdict = node::Verdict::kRefused};
+  envoy.call({{"pod", "a"}, {"brigade.save", "field"}});
+  CHECK(envoy.saved.empty());
+}
+
+TEST_CASE("a saved descriptor is charged under its first value, whatever its bytes") {
+  Calling envoy;
+  const std::string tenant("a&b=%\xff\0c", 8);
+  envoy.call_all({{.entries = {{"llm", tenant}, {"brigade.save", "field"}}, .hits = 0}});
+  const std::string saved = envoy.saved;
+  CHECK(saved == "&llm=a%26b%3d%25%ff%00c");
+  envoy.call_all({{.entries = {{"llm", "rewritten"}, {"brigade.saved", saved}}, .hits = 7}});
+  const auto charge = envoy.decisions.asked.at(1);
+  CHECK((charge.key == tenant && charge.charge && charge.cost == node::Tokens::whole(7)));
+}
+
+TEST_CASE("wrong uses of saved descriptors get an error") {
+  Calling envoy;
+  for (const char* text : {"", "pod", "1-2-3-4&pod=a", "x&pod=a", "&pod=%f"}) {
+    CHECK_MESSAGE(envoy.call({{"brigade.saved", text}}).starts_with("brigade.saved: "), text);
+  }
+  const Descriptor saving{.entries = {{"pod", "a"}, {"brigade.save", "field"}}};
+  CHECK(envoy.call_all({saving, saving}).starts_with("brigade.save: "));
+  CHECK(envoy.decisions.asked.empty());
+}
+
+TEST_CASE("a slot is called off when another part refuses its request") {
+  Calling envoy;
+  envoy.decisions.next->reservation = kSlot;
+  CHECK(envoy.call_all({{.entries = {{"pod", "a"}, {"brigade.save", "field"}}},
+                        {.entries = {{"soft", "x"}}}}) == "OVER");
+  REQUIRE(envoy.decisions.settles.size() == 1);
+  CHECK(envoy.decisions.settles[0].first == kSlot);
+}
+
+TEST_CASE("a slot is called off when the reset of its call crosses the answer") {
+  Calling envoy;
+  envoy.decisions.next->reservation = kSlot;
+  GrpcConversation server(envoy.service, [] {});
+  GrpcClient client;
+  const std::string message = framed(std::move(rate_limit_request_of_json(R"({"domain":"d",
+      "descriptors":[{"entries":[{"key":"pod","value":"a"},{"key":"brigade.id","value":"r"}]}]})"))
+                                         .value());
+  const char* const method = "/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit";
+  client.call(method, message);
+  const std::int32_t given_up = client.call(method, message);
+  REQUIRE(server.receive(client.take_output(), {}));
+  std::string answers;
+  server.take_output(answers);
+  REQUIRE(envoy.decisions.asked.size() == 2);
+
+  client.reset(given_up);
+  REQUIRE(server.receive(client.take_output(), {}));
+  client.receive(answers);
+  REQUIRE(server.receive(client.take_output(), {}));
+  REQUIRE(envoy.decisions.settles.size() == 1);
+  CHECK(envoy.decisions.settles[0].first == kSlot);
+  CHECK(envoy.decisions.settles[0].second == node::Tokens());
+}
+
+TEST_CASE("Envoy's details and gRPC's status correct the outcome of a status") {
+  struct Case {
+    const char* status;
+    const char* details;
+    const char* grpc;
+    const char* outcome;
+  };
+  for (const Case& one : std::vector<Case>{
+           {"200", "via_upstream", "0", "ok"},
+           {"200", "via_upstream", "14", "overload"},
+           {"200", "via_upstream", "5", "ignore"},
+           {"200", "response_timeout", "", "overload"},
+           {"200", "no_healthy_upstream", "", "overload"},
+           {"200", "upstream_reset_before_response_started{overflow}", "", "overload"},
+           {"200", "downstream_remote_disconnect", "", "left"},
+           {"200", "ext_authz_denied", "14", "ignore"},
+           {"503", "local_rate_limited", "", "ignore"},
+           {"503", "via_upstream", "", "overload"}}) {
+    Calling envoy;
+    envoy.call({{"all", "x"},
+                {"brigade.id", "r"},
+                {"brigade.done", "true"},
+                {"brigade.status", one.status},
+                {"brigade.details", one.details},
+                {"brigade.grpc_status", one.grpc}});
+    CHECK(envoy.decisions.ends == Texts{std::string("envoy/d/all:x||r|") + one.outcome});
+  }
 }
 
 }  // namespace brigade::envoy::slots_test
