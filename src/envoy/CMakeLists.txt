@@ -3,6 +3,7 @@ brigade_room(envoy
     call_decider.cc
     call_part.cc
     call_response.cc
+    differing_limits.cc
     dynamic_metadata.cc
     grpc_conversation.cc
     grpc_session.cc
@@ -21,5 +22,6 @@ brigade_room(envoy
     rules.cc
     rules_files.cc
     rules_subscription.cc
+    saved_descriptor.cc
   DEPS brigade_access brigade_api brigade_node brigade_base
   PRIVATE_DEPS brigade_nghttp2)
