@@ -28,7 +28,7 @@ endfunction()
 # brigade_test(ROOM SOURCES ... DEPS ...): one doctest executable per folder of tests/.
 # Cases are compiled into the executable: doctest cases in a static library vanish silently. Each file has a
 # namespace of its own name, so that files compile together. WITH_PROGRAMS: built with them; others only as `unit_tests`.
-# BY_FILE: that, and each file is a test of its own, so that long ones run beside each other.
+# BY_FILE: built only with the programs, and each file is a test of its own, so that long ones run beside each other.
 add_custom_target(unit_tests)
 add_library(brigade_test_main OBJECT ${CMAKE_SOURCE_DIR}/tests/support/main.cc)
 target_link_libraries(brigade_test_main PUBLIC doctest::doctest)
@@ -39,8 +39,8 @@ function(brigade_test room)
   target_include_directories(test_${room} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(test_${room} PRIVATE ${TEST_DEPS} brigade_test_main brigade_warnings)
   brigade_together(test_${room})
-  add_dependencies(unit_tests test_${room})
   if(NOT TEST_BY_FILE)
+    add_dependencies(unit_tests test_${room})
     if(NOT TEST_WITH_PROGRAMS)
       set_target_properties(test_${room} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()

@@ -18,33 +18,42 @@ skip() { # NAME REASON
   tell "skip  $1: $2"
 }
 
+timed() { # FILE COMMAND...: adds its CPU seconds to the file, and sends all its output to stdout
+  local TIMEFORMAT='%U %S'
+  { time "${@:2}" 2>&1; } 2>>"$1"
+}
+
 # In the background, so that this shell can react to a signal while the stage runs.
 begin_stage() { # NAME COMMAND...
+  local cpu_file
+  cpu_file=$(log_of "$1").cpu
+  : >"$cpu_file"
   (
     trap - INT QUIT
-    "${@:2}"
+    timed "$cpu_file" "${@:2}"
   ) >"$(log_of "$1")" 2>&1 &
   stage_name[$!]=$1
   stage_begun[$!]=$SECONDS
 }
 
 count_stage() { # PID EXIT_CODE
-  local name=${stage_name[$1]} took=$((SECONDS - ${stage_begun[$1]})) code=$2 log part failures tests
+  local name=${stage_name[$1]} took=$((SECONDS - ${stage_begun[$1]}))s code=$2 log part failures tests
   unset "stage_name[$1]"
   log=$(log_of "$name")
-  # ctest says how many it ran.
-  read -r failures tests < <(sed -n 's/^.* tests passed, \([0-9]*\) tests failed out of \([0-9]*\)$/\1 \2/p' "$log")
+  took+=$(awk '{ cpu += $1 + $2 } END { printf ", %.0fs of CPU", cpu }' "$log.cpu")
+  # ctest says how many it ran, and tests/e2e/conftest.py says it of pytest.
+  read -r failures tests < <(sed -nE 's/^(.* tests passed,|pytest:) ([0-9]+) tests failed out of ([0-9]+)$/\2 \3/p' "$log")
   if [ "$code" -eq 0 ]; then
     passed=$((passed + ${tests:-1}))
-    tell "ok    $name (${took}s)"
+    tell "ok    $name ($took)"
   elif [ "$code" -eq 77 ] || [ "$code" = "${skip_code:-}" ]; then
     skip "$name" "$(tail -n 1 "$log")"
     return
   else
     failures=$((${failures:-0} > 0 ? failures : 1))
     failed=$((failed + failures))
-    passed=$((passed + ${tests:-1} - failures))
-    tell "FAIL  $name (${took}s), last lines of $log:"
+    passed=$((passed + (${tests:-1} > failures ? ${tests:-1} - failures : 0)))
+    tell "FAIL  $name ($took), last lines of $log:"
     tail -n 60 "$log"
   fi
   while read -r part; do
@@ -77,11 +86,10 @@ paired_stage() { # NAME COMMAND...: runs beside one other paired stage
   begin_stage "$@"
 }
 
-finish() {
+finish() { # also ends what still runs in the background
   await_stages 0
   echo "$passed passed, $failed failed, $skipped skipped"
-  [ "$failed" -eq 0 ]
-  exit
+  stop_stages "$((failed > 0))"
 }
 
 descendants() { # PID

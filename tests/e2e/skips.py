@@ -7,7 +7,9 @@ EXIT_SKIPPED = 77
 
 
 def skip_test(reason: str) -> NoReturn:
-    """Ends a program that has tested nothing."""
+    """Ends a program that has tested nothing. Under pytest it skips only the test, or the file that is being imported."""
+    if pytest := sys.modules.get("pytest"):
+        pytest.skip(reason, allow_module_level=True)
     print(reason, flush=True)
     sys.exit(EXIT_SKIPPED)
 
