@@ -24,6 +24,21 @@ if(CCACHE_PROGRAM)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
 endif()
 
+# Ninja would start more compilers than there are processors, and each of them may take gigabytes.
+include(ProcessorCount)
+ProcessorCount(processors)
+if(processors GREATER 0)
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${processors})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
+endif()
+# GCC spends an eighth of its time on collecting garbage. Where each processor has 3 GB, it begins at 1.5 GB, in place of
+# 256 MB. A release would have the flag in its debug information, and so depend on the machine.
+cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR wanted_mb "3072 * ${processors}")
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND memory_mb GREATER_EQUAL wanted_mb AND NOT BRIGADE_STATIC)
+  add_compile_options(--param=ggc-min-heapsize=786432)
+endif()
+
 # GCC for another processor does not find it.
 find_program(LLD_PROGRAM ld.lld)
 if(LLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)

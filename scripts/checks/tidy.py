@@ -29,7 +29,7 @@ def compile_commands():
         for entry in entries:
             together = entry["file"]
             included = re.findall(r'^#include "(.*)"$', open(together).read(), re.M) if "/Unity/" in together else [together]
-            command = re.sub(r" -mstringop-strategy=\w+", "", entry["command"])  # only GCC knows it
+            command = re.sub(r" -mstringop-strategy=\w+| --param=\S+", "", entry["command"])  # only GCC knows them
             commands += [{**entry, "file": source, "command": command.replace(together, source)} for source in included]
         return commands
     return None
