@@ -50,7 +50,7 @@ def limits_surface(cluster: Cluster) -> Iterator[str]:
     for form in [f"name: a, {form}" for form in LIMIT_FORMS] + [f"name: {name}, {RATE}" for name in LIMIT_NAMES]:
         if cluster.accepts(form):
             yield f"limits file: {{{form}}}"
-    for inside in ("", "bucket", "lend", "queue"):  # the program lists its fields when it meets an unknown one
+    for inside in ("", "bucket", "lend", "queue", "adapt", "ban"):  # the program lists its fields when it meets an unknown one
         unknown = f"{inside}: {{zzz: 1}}" if inside else "zzz: 1"
         said = cluster.run("limit", "apply", "-", "--check", stdin=limits_file([f"name: a, {RATE}, {unknown}"])).stderr
         for names in re.findall(r"expected one of ([\w, ]+)", said):

@@ -36,6 +36,17 @@ STORED_LIMITS = [
     f"name: lowered, per: key, {SLOW}",
     "name: monthly, per: key, window: month, burst: 1000",
     "name: yearly, mode: strict, window: year, burst: 1000",
+    (f"name: tiers, per: key, {SLOW}, plans: {{gold: {{rate: 1/365d, burst: 5000}}, free: {{rate: 1/365d, burst: 200}}}},"
+     " keys: {acme: gold}, match: [{range: 10.0.0.0/8, exempt: true}, {range: '2001:db8::/32', rate: 0},"
+     " {prefix: trial-, plan: free}, {prefix: partner-, rate: 1/365d, burst: 3000}]"),
+    f"name: regrouped, per: key, {SLOW}",
+    f"name: logins, per: key, {SLOW}, ban: {{after: 1, within: 1m, for: 3650d}}",
+    # Its midnight is that of UTC all year.
+    "name: billed, per: key, mode: strict, window: month, time_zone: Atlantic/Reykjavik, burst: 1000",
+    "name: anniversary, per: key, window: month, time_zone: Asia/Tokyo, starts_on: 15, keep_keys: false, burst: 1000",
+    "name: slots, per: key, in_flight: 20, hold: 1s, keys: {acme: {in_flight: 40}}",
+    "name: adapting, in_flight: 50, hold: 1s, adapt: {min: 2, latency: 50ms}",
+    "name: adapting-rate, rate: 100/s, burst: 100, adapt: {min: 5/s, watch: db}",
     DELETED,
 ]
 STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
@@ -47,6 +58,10 @@ STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
     ("plans?key=globex", {"rate": "1/365d", "burst": 700}),
     ("plans?key=initech", {"rate": "5/s", "burst": 5, "for_ms": YEAR_MS}),
     ("plans?key=mallory", {"block": True}),
+    ("tiers?key=globex", {"plan": "gold"}),
+    ("tiers?key=monitor", {"exempt": True}),
+    ("slots?key=globex", {"in_flight": 3}),
+    ("adapting", {"pin": 30}),
 ]
 KEYS = [f"k{i}" for i in range(24)] + ["Zoë 東京", "x" * 2000]
 THROTTLE = ("CL.THROTTLE", "visitor", 999, 1, 365 * 86_400)
@@ -83,6 +98,15 @@ def serves(limit: str, *more: object) -> Callable[[Cluster], int]:
 def debt(cluster: Cluster) -> int:
     wait_ms = field(2, "BRIGADE.PEEK", "debts", "KEY", "a", "COST", 0)(cluster)
     return -round(wait_ms / YEAR_MS)
+
+
+def is_refused_as(reason: str, limit: str, key: str) -> Callable[[Cluster], int]:
+    return lambda cluster: cluster.redis("BRIGADE.PEEK", limit, "KEY", key, "REASON")[7:] == [reason]
+
+
+def left_by_usage(cluster: Cluster) -> int:
+    rows = cluster.get("/v1/usage/billed")["keys"]
+    return 1000 - round(sum(row["used"] for row in rows if row["key"] == "Zoë 東京"))
 
 
 # Ids and reservations age by shard time, which stands still in an archive (protocol 3.10).
@@ -130,6 +154,21 @@ READINGS = [
     Reading("CL.THROTTLE key", field(2, *THROTTLE, 0), 750, CHUNK),
     Reading("monthly quota of a key", level("monthly", "a"), 640, CHUNK, "%Y%m"),
     Reading("yearly strict quota", level("yearly"), 630, 0, "%Y"),
+    Reading("key with a plan of the file", level("tiers", "acme"), 4400, 250),
+    Reading("key with a plan by hand", level("tiers", "globex"), 4300, 250),
+    Reading("key with the plan of a prefix", level("tiers", "trial-1"), 80, 10),
+    Reading("key with the terms of a prefix", level("tiers", "partner-1"), 2200, 150),
+    Reading("key in an exempt range", field(0, "BRIGADE.PEEK", "tiers", "KEY", "10.1.2.3", "COST", 9000), 1),
+    Reading("key exempt by hand", field(0, "BRIGADE.PEEK", "tiers", "KEY", "monitor", "COST", 9000), 1),
+    Reading("key in a blocked range", field(2, "BRIGADE.PEEK", "tiers", "KEY", "2001:db8::1"), -2),
+    Reading("key that has yet to move to its pattern", level("regrouped", "trial-1"), 300, CHUNK),
+    Reading("banned key", is_refused_as("banned", "logins", "mallory"), 1),
+    Reading("banned CL.THROTTLE key", field(0, "CL.THROTTLE", "banned", *THROTTLE[2:], 1), 1),
+    Reading("quota in a time zone", level("billed", "Zoë 東京"), 620, 0, "%Y%m"),
+    Reading("use of a key, by its text", left_by_usage, 620, 0, "%Y%m"),
+    Reading("key with slots admits", serves("slots", "KEY", "acme"), 1),
+    Reading("adaptive slots admit", serves("adapting"), 1),
+    Reading("adaptive rate admits", serves("adapting-rate"), 1),
     Reading("shared limit admits", serves("shared"), 1),
     Reading("hot key admits", serves("quick", "KEY", "hot"), 1),
     Reading("limit with karma admits", serves("karma"), 1),
@@ -152,13 +191,18 @@ def fill(cluster: Cluster) -> list[str]:
         spend("strict-keys", key, 100 + 10 * i)
     for limit, key, cost in [("slow", "reset", 500), ("few", "", 4), ("strict", "", 123), ("classes", "a", 400),
                              ("plans", "acme", 110), ("plans", "globex", 110), ("lowered", "a", 200),
-                             ("deleted", "a", 300), ("monthly", "a", 360), ("yearly", "", 370)]:
+                             ("deleted", "a", 300), ("monthly", "a", 360), ("yearly", "", 370),
+                             ("tiers", "acme", 600), ("tiers", "globex", 700), ("tiers", "trial-1", 120),
+                             ("tiers", "partner-1", 800), ("regrouped", "trial-1", 200), ("billed", "Zoë 東京", 380),
+                             ("anniversary", "a", 100), ("logins", "mallory", 600), ("logins", "mallory", 600)]:
         spend(limit, key, cost)
     spend("debts", "a", 1100, "CHARGE")
     cluster.redis(*THROTTLE, 250)
+    cluster.redis("CL.THROTTLE", "banned", *THROTTLE[2:], 1, "BLOCK", 10 * YEAR_MS)
     cluster.http("POST", "/v1/reset", {"limit": "slow", "key": "reset"})
     cluster.http("DELETE", "/v1/limits/deleted")
-    cluster.declare(["name: lowered, per: key, rate: 1/365d, burst: 500"])
+    cluster.declare(["name: lowered, per: key, rate: 1/365d, burst: 500",
+                     f"name: regrouped, per: key, {SLOW}, match: [{{prefix: trial-, rate: 1/365d, burst: 500}}]"])
 
     for name in HOSTS:  # what came so far moves from RocksDB's log into its tables
         cluster.stop(signal.SIGTERM, name)
@@ -173,10 +217,11 @@ def fill(cluster: Cluster) -> list[str]:
     cluster.redis("BRIGADE.SETTLE", spend("slow", "settled", 500, "RESERVE")[4], 120)
     spend("ids", "", 40, "ID", "order-1")
     spend("reserved", "", 100, "RESERVE", "ID", "order-2")
-    busy_until = time.monotonic() + 4  # shares, loans and a hot key at every node
+    busy_until = time.monotonic() + 4  # shares, loans, slots and a hot key at every node
     while time.monotonic() < busy_until:
         for node in HOSTS:
-            for request in ({"limit": "quick", "key": "hot", "cost": 3}, {"limit": "karma"}, {"limit": "isolated"}):
+            for request in ({"limit": "quick", "key": "hot", "cost": 3}, {"limit": "karma"}, {"limit": "isolated"},
+                            {"limit": "slots", "key": "acme"}, {"limit": "adapting"}):
                 cluster.http("POST", "/v1/acquire", request, node=node)
         time.sleep(0.01)
     return unsupported

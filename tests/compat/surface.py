@@ -41,13 +41,15 @@ def breaks(recorded: set[str], found: set[str]) -> Iterator[str]:
             yield f"new: {line}"
 
 
-def check_surface(program: Path, clients: Path, release: Path) -> list[str]:
-    """Some lines depend on the moment, such as the fields of a shard that has a leader. What any attempt finds is offered."""
+def check_surface(program: Path, clients: Path, release: Path, found: set[str]) -> list[str]:
+    """Some lines depend on the moment, such as the fields of a shard that has a leader. What any attempt finds is offered.
+    `found` collects that, also for the next release."""
     recorded = set(json.loads((release / "surface.json").read_text()))
     if (changed := release / "changed.json").exists():  # beginnings of the lines that a later release overruled
         overruled = tuple(json.loads(changed.read_text()))
         recorded = {line for line in recorded if not line.startswith(overruled)}
-    found: set[str] = set()
+    if found and not any(breaks(recorded, found)):
+        return []
     for _ in range(ATTEMPTS):
         try:
             found |= surface(program, clients)

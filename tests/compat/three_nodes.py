@@ -144,7 +144,7 @@ class Cluster:
         with contextlib.closing(http.client.HTTPConnection(HOSTS[node], HTTP, timeout=PATIENCE)) as connection:
             connection.request(method, path, text and text.encode(), login | (headers or {}))
             reply = connection.getresponse()
-            return Reply(reply.status, {k.lower(): v for k, v in reply.getheaders()}, reply.read().decode())
+            return Reply(reply.status, {k.lower(): v for k, v in reply.getheaders()}, reply.read().decode(errors="replace"))
 
     def get(self, path: str, node: str = "n1") -> Any:
         until(lambda: self.http("GET", path, node=node).status != 503)
