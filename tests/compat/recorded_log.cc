@@ -1,0 +1,144 @@
+#include "tests/compat/recorded_log.h"
+
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include <zlib.h>
+
+#include "base/packed_pairs.h"
+#include "base/printable.h"
+#include "wire/store_codec.h"
+
+namespace brigade::compat {
+namespace {
+
+const wire::StoreCodec kCodec;
+constexpr std::string_view kEntry = "entry";
+
+// `written` is this program's encoding, and `recorded` may be an older one.
+bool same_record(const std::optional<std::string>& recorded,
+                 const std::optional<std::string>& written) {
+  if (recorded == written || !recorded || !written) {
+    return recorded == written;
+  }
+  const auto record = wire::decode_record(*recorded);
+  return record && kCodec.encode(*record) == *written;
+}
+
+bool restart(node::TokenStore& store, const Records& stored) {
+  std::vector<node::StateRecord> records;
+  for (const auto& [key, value] : stored) {
+    if (value && !kCodec.decode(*value, records.emplace_back())) {
+      return false;
+    }
+  }
+  return store.restore(records);
+}
+
+// Brings `stored` up to date with the entry, and says how what was written differs from it.
+std::string compare(const Entry& entry, const Records& written, Records& stored) {
+  for (const auto& [key, value] : entry.changes) {
+    if (!written.contains(key)) {
+      return "no longer changes the record " + base::escaped(key);
+    }
+    stored[key] = value;
+  }
+  for (const auto& [key, value] : written) {
+    if (!same_record(stored[key], value)) {
+      const char* const act = !value ? "erases" : stored[key] ? "gives another value to" : "adds";
+      return std::string(act) + " the record " + base::escaped(key);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+base::Result<Log> read_log(const std::string& path) {
+  gzFile file = gzopen(path.c_str(), "rb");
+  if (file == nullptr) {
+    return base::Error{path + " cannot be opened"};
+  }
+  Log log;
+  const auto add = [&](std::string_view name, std::string_view value) {
+    if (name == kEntry) {
+      log.push_back({.command = std::string(value), .changes = {}});
+    } else if (log.empty() || name.empty()) {
+      return false;
+    } else {
+      log.back().changes[std::string(name.substr(1))] =
+          name[0] == '+' ? std::optional(std::string(value)) : std::nullopt;
+    }
+    return true;
+  };
+  base::PairReader pairs;
+  std::array<char, 4096> part{};
+  int size = gzread(file, part.data(), part.size());
+  while (size > 0 && pairs.read({part.data(), static_cast<std::size_t>(size)}, add)) {
+    size = gzread(file, part.data(), part.size());
+  }
+  if (gzclose(file) != Z_OK || size != 0 || !pairs.whole()) {
+    return base::Error{path + " is damaged"};
+  }
+  return log;
+}
+
+bool write_log(const Log& log, const std::string& path) {
+  std::string bytes;
+  for (const Entry& entry : log) {
+    base::append_pair(bytes, kEntry, entry.command);
+    for (const auto& [key, value] : entry.changes) {
+      base::append_pair(bytes, (value ? "+" : "-") + key, value.value_or(""));
+    }
+  }
+  gzFile file = gzopen(path.c_str(), "wb9x");
+  if (file == nullptr) {
+    return false;
+  }
+  const bool written = gzfwrite(bytes.data(), 1, bytes.size(), file) == bytes.size();
+  return gzclose(file) == Z_OK && written;
+}
+
+std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
+                                   const std::string& command) {
+  if (command.empty()) {
+    store.begin_term();
+  } else if (const auto decoded = wire::decode_command(command)) {
+    store.apply(index, *decoded);
+  } else {
+    return std::nullopt;
+  }
+  Records written;
+  for (node::RecordWrite& write : store.take_writes(kCodec)) {
+    written[write.key] = std::move(write.value);
+  }
+  return written;
+}
+
+std::string first_difference(const Log& log, const Replay& replay) {
+  node::TokenStore store(kShard, kShards, replay.bug);
+  Records stored;
+  for (std::size_t index = 1; index <= log.size(); ++index) {
+    const Entry& entry = log[index - 1];
+    const std::string name = "entry " + std::to_string(index);
+    const auto written = apply_entry(store, index, entry.command);
+    if (!written) {
+      return name + " cannot be decoded";
+    }
+    if (const std::string how = compare(entry, *written, stored); !how.empty()) {
+      const std::size_t type =
+          entry.command.empty() ? 0 : wire::decode_command(entry.command)->index();
+      std::string text = name;
+      text += entry.command.empty() ? " (a new term) "
+                                    : " (alternative " + std::to_string(type) + " of Command) ";
+      return text + how;
+    }
+    if (replay.restart_every > 0 && index % replay.restart_every == 0 && !restart(store, stored)) {
+      return "the records after " + name + " cannot be restored";
+    }
+  }
+  return {};
+}
+
+}  // namespace brigade::compat

@@ -1,0 +1,47 @@
+// A shard's log with the records that each entry must change, as a release wrote both.
+//
+// Its file is compressed with gzip, and holds pairs (base/packed_pairs.h): "entry" with a command,
+// followed by "+KEY" with each changed record and "-KEY" for each erased one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "node/store/token_store.h"
+
+namespace brigade::compat {
+
+// Every log is that of the first of two shards, so that some limits are copies.
+constexpr node::ShardId kShard{0};
+constexpr std::uint32_t kShards = 2;
+
+// Encoded records by their keys. Without a value a record is erased.
+using Records = std::map<std::string, std::optional<std::string>>;
+
+struct Entry {
+  std::string command;  // empty: the first entry of a term
+  Records changes;
+};
+using Log = std::vector<Entry>;  // from index 1 on
+
+[[nodiscard]] base::Result<Log> read_log(const std::string& path);
+[[nodiscard]] bool write_log(const Log& log, const std::string& path);
+
+// Applies an entry as a replica does, and returns what it writes. Nothing: it cannot be decoded.
+std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
+                                   const std::string& command);
+
+struct Replay {
+  std::size_t restart_every = 0;  // entries between restarts from the recorded records; 0: none
+  node::Bug bug = node::Bug::kNone;
+};
+// Names the first entry after which this program's records differ; empty if none does. Records are
+// compared by their values, so a new field makes no difference while it has its default.
+[[nodiscard]] std::string first_difference(const Log& log, const Replay& replay = {});
+
+}  // namespace brigade::compat

@@ -1,0 +1,54 @@
+// Replicas of old and new programs share a log, so a released cluster version applies its entries
+// alike for ever. If a test here fails, make the change depend on a new cluster version. Never
+// record a log again. Run these from the project's root.
+#include <filesystem>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "tests/compat/recorded_log.h"
+
+namespace brigade::compat {
+namespace recorded_logs_test {
+
+Log recorded(const std::string& name) {
+  auto log = read_log("tests/compat/logs/" + name);
+  REQUIRE_MESSAGE(log.has_value(), log.error().message);
+  return std::move(log).value();
+}
+
+TEST_CASE("the logs of released cluster versions produce the records that they produced then") {
+  int logs = 0;
+  for (const auto& file : std::filesystem::directory_iterator("tests/compat/logs")) {
+    const std::string name = file.path().filename();
+    CAPTURE(name);
+    const Log log = recorded(name);
+    CHECK(log.size() > 1000);
+    CHECK(first_difference(log) == "");
+    CHECK(first_difference(log, {.restart_every = 50}) == "");
+    ++logs;
+  }
+  CHECK(logs >= 2);
+}
+
+TEST_CASE("a recorded log notices a change in how entries are applied") {
+  using enum node::Bug;
+  const auto notices = [](const std::string& name, const std::vector<node::Bug>& bugs) {
+    const Log log = recorded(name);
+    for (std::size_t i = 0; i < bugs.size(); ++i) {
+      CHECK_MESSAGE(first_difference(log, {.bug = bugs[i]}) != "", name, ", bug ", i);
+    }
+  };
+  notices("version-5.gz", {kGrowBeforeAck, kGrowFromTheTop, kKeyFromFull, kOldAckCounts,
+                           kOwedForgotten, kPartsStillOut, kReclaimGivesTokens, kResetTwice,
+                           kRestartFreesShare, kSlowFromFull, kWindowAgain, kAdmittedInDebt});
+  notices("version-9.gz",
+          {kAllowanceSwept, kDefaultLevelLeft, kIdlePlanUnmixed, kKeyNotMoved, kLateRestoreStep,
+           kLossUnannounced, kLostPlanUnmixed, kMatchedWithoutText, kMovedFromFull, kPlanFromFull,
+           kRemovedQuotaDrains, kSpreadRestoredFull, kUseUncorrected, kZoneChangeRefills});
+}
+
+}  // namespace recorded_logs_test
+}  // namespace brigade::compat
