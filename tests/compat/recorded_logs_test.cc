@@ -1,6 +1,7 @@
 // Replicas of old and new programs share a log, so a released cluster version applies its entries
 // alike for ever. If a test here fails, make the change depend on a new cluster version. Never
 // record a log again. Run these from the project's root.
+#include <cstdint>
 #include <filesystem>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/compat/random_log.h"
 #include "tests/compat/recorded_log.h"
 
 namespace brigade::compat {
@@ -48,6 +50,15 @@ TEST_CASE("a recorded log notices a change in how entries are applied") {
           {kAllowanceSwept, kDefaultLevelLeft, kIdlePlanUnmixed, kKeyNotMoved, kLateRestoreStep,
            kLossUnannounced, kLostPlanUnmixed, kMatchedWithoutText, kMovedFromFull, kPlanFromFull,
            kRemovedQuotaDrains, kSpreadRestoredFull, kUseUncorrected, kZoneChangeRefills});
+}
+
+TEST_CASE("a replica that restarts applies a random log of the newest version like the others") {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    CAPTURE(seed);
+    RandomLog random(seed);
+    random.extend(node::kNewestVersion, 1500);
+    CHECK(first_difference(random.log(), {.restart_every = 50}) == "");
+  }
 }
 
 }  // namespace recorded_logs_test

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "base/coverage.h"
 
@@ -57,14 +58,26 @@ SweepPace::Budget SweepPace::for_spends(std::size_t spends, const LoggedBuckets&
 
 void SweepPace::count_room(LoggedBuckets& buckets, const LimitCatalog& catalog) {
   for (const LoggedBuckets::Name& name : buckets.take_resized()) {
-    if (const auto before = room_of_.find(name); before != room_of_.end()) {
-      rooms_.erase(rooms_.find(before->second));
-      room_of_.erase(before);
-    }
-    if (const auto room = room_in(name, buckets, catalog)) {
-      room_of_.emplace(name, *room);
-      rooms_.insert(*room);
-    }
+    update(name, buckets, catalog);
+  }
+}
+
+void SweepPace::recount_room(std::string_view limit, const LoggedBuckets& buckets,
+                             const LimitCatalog& catalog) {
+  for (const std::string& table : buckets.tables_of(limit)) {
+    update({table, true}, buckets, catalog);
+  }
+}
+
+void SweepPace::update(const LoggedBuckets::Name& name, const LoggedBuckets& buckets,
+                       const LimitCatalog& catalog) {
+  if (const auto before = room_of_.find(name); before != room_of_.end()) {
+    rooms_.erase(rooms_.find(before->second));
+    room_of_.erase(before);
+  }
+  if (const auto room = room_in(name, buckets, catalog)) {
+    room_of_.emplace(name, *room);
+    rooms_.insert(*room);
   }
 }
 

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <map>
 #include <set>
+#include <string_view>
 
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
@@ -36,8 +37,14 @@ class SweepPace {
 
   // Updates the room of the limits that changed since the last call.
   void count_room(LoggedBuckets& buckets, const LimitCatalog& catalog);
+  // Updates the room in all tables of a limit, whose `max_keys` may have changed.
+  void recount_room(std::string_view limit, const LoggedBuckets& buckets,
+                    const LimitCatalog& catalog);
 
  private:
+  void update(const LoggedBuckets::Name& name, const LoggedBuckets& buckets,
+              const LimitCatalog& catalog);
+
   // How many more keys each limit can take. Only limits that have keys and accept new ones.
   std::map<LoggedBuckets::Name, std::size_t> room_of_;
   std::multiset<std::size_t> rooms_;  // the values of room_of_

@@ -146,7 +146,7 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   for (const bucket::LimitSpec& limit : command.limits) {
     declared.emplace_back(limit.name);
   }
-  follow_usage(declared);
+  follow_declared(declared);
   note_returned(command.buckets, command.credits);
   learned_.follow(catalog_);
   bans_.follow(catalog_);
@@ -177,9 +177,15 @@ void TokenStore::begin_term() {
   }
 }
 
-void TokenStore::follow_usage(const std::vector<std::string_view>& declared) {
+void TokenStore::follow_declared(const std::vector<std::string_view>& declared) {
   if (meta_.version >= kCustomersVersion) {
     buckets_.usage().follow(declared, catalog_, buckets_);
+  }
+  // Otherwise a replica that has restarted knows other rooms, and sweeps other keys.
+  if (meta_.version >= kRecountedRoomVersion) {
+    for (const std::string_view limit : declared) {
+      pace_.recount_room(limit, buckets_, catalog_);
+    }
   }
 }
 
@@ -294,7 +300,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const RaiseVersion& command) {
     for (const auto& [name, config] : catalog_.limits()) {
       declared.emplace_back(name);
     }
-    follow_usage(declared);
+    follow_declared(declared);
   }
   return {};
 }

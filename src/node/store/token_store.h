@@ -169,8 +169,8 @@ class TokenStore {
   bool lift_bans_reset_by(const Configure& command);
   // Call before the step changes the phase of the restore.
   void restore_bans(const Restore& step);
-  // Counts the use of these limits if they have windows, and stops counting those that have none.
-  void follow_usage(const std::vector<std::string_view>& declared);
+  // Starts or stops counting the use of these limits, and recounts the room in their tables.
+  void follow_declared(const std::vector<std::string_view>& declared);
   // A leader has given its credit back with these. Notes the loss if they had no room for all.
   void note_returned(const std::vector<LimitBuckets>& buckets,
                      const std::vector<LimitCredits>& credits);

@@ -26,6 +26,8 @@ constexpr ClusterVersion kFreshWindowVersion = 5;
 constexpr ClusterVersion kManyLimitsVersion = 6;
 // From this one on slow limits have allowances, and buckets are swept by elapsed shard time.
 constexpr ClusterVersion kAllowanceVersion = 7;
+// From this one on the pace of that sweep follows a change of `max_keys` at once.
+constexpr ClusterVersion kRecountedRoomVersion = 10;
 // From this one on limits store their retired settings (bucket::retired_settings), and can be
 // spread on request.
 constexpr ClusterVersion kRetiredSettingsVersion = 8;

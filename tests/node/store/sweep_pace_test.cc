@@ -131,6 +131,24 @@ TEST_SUITE("node/sweep_pace") {
     CHECK(swept_by_empty_entry() == 0);
   }
 
+  TEST_CASE("a restarted replica sweeps like the others after a change of max_keys") {
+    for (const ClusterVersion changed_at : {kCustomersVersion, kRecountedRoomVersion}) {
+      Shard shard(changed_at);
+      shard.add_keys("many", 50, {});
+      shard.apply(Configure{.limits = {slow_limit("many", 60)}});
+      shard.apply(RaiseVersion{.version = kRecountedRoomVersion});
+      TokenStore restarted(ShardId(0), 1);
+      REQUIRE(restarted.restore(shard.store.records()));
+      const SpendAhead spend{.stamp = {},
+                             .spends = {{.ledger = {.limit = "many", .key = nth_key(0)},
+                                         .implicit = {},
+                                         .amount = Tokens::whole(1)}}};
+      shard.apply(spend);
+      restarted.apply(shard.index, spend);
+      CHECK(restarted.meta().swept.key == shard.store.meta().swept.key);
+    }
+  }
+
   TEST_CASE("new keys keep the table small, though each of them is used once") {
     Shard shard;
     for (int ms = 0; ms < 5000; ++ms) {
