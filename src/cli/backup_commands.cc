@@ -97,7 +97,8 @@ Outcome contents_outcome(const BackupFlags& flags, const BackupContents& content
                          const std::string& sentence) {
   return {.out = (flags.node->as_json ? contents.as_json().dump()
                                       : printable(sentence) + ": " + contents.text()) +
-                 '\n'};
+                 '\n',
+          .err = contents.warnings()};
 }
 
 // ---- backup ----
@@ -158,7 +159,7 @@ Outcome back_up(const BackupFlags& flags) {
   Outcome outcome =
       contents_outcome(flags, contents, piped ? "backed up" : "backed up to " + flags.file);
   if (piped || flags.file == "/dev/stdout") {
-    std::swap(outcome.out, outcome.err);
+    outcome.err.insert(0, std::exchange(outcome.out, {}));
   }
   return outcome;
 }
@@ -271,7 +272,7 @@ class Restorer {
     }
     Outcome outcome =
         contents_outcome(flags_, contents_, "restored the backup of " + contents_.time_text());
-    outcome.err = warnings_;
+    outcome.err += warnings_;
     for (const std::string& member : texts_at(answer_, "pending")) {
       outcome.exit_code = kNegative;
       outcome.err += "brigade: " + printable(member) + " does not serve the restored limits yet\n";

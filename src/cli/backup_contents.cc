@@ -3,6 +3,8 @@
 #include <array>
 #include <ctime>
 
+#include "cli/table.h"
+
 namespace brigade::cli {
 
 void BackupContents::add(const node::BackupPage& page) {
@@ -18,6 +20,23 @@ void BackupContents::add(const node::BackupPage& page) {
   for (const node::SavedBuckets& saved : page.buckets) {
     buckets_ += saved.buckets.keys.size();
   }
+  for (const node::SavedUsage& saved : page.usage) {
+    for (const node::CountedWindow& window : {saved.present, saved.previous}) {
+      if (window.losses > 0 || window.recovered) {
+        inexact_.insert(saved.limit);
+      }
+    }
+  }
+}
+
+std::string BackupContents::warnings() const {
+  std::string lines;
+  for (const std::string& limit : inexact_) {
+    lines += "brigade: " + printable(limit) +
+             ": a leader was lost in this window or the last, so the backup may lack keys and "
+             "their latest use\n";
+  }
+  return lines;
 }
 
 std::string BackupContents::text() const {

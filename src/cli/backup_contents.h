@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "cli/json_read.h"
@@ -18,6 +19,8 @@ class BackupContents {
   // When the backup began: "2026-03-01 04:00:00 UTC".
   [[nodiscard]] std::string time_text() const;
   [[nodiscard]] json as_json() const;
+  // A line for each limit whose use the cluster did not know in full.
+  [[nodiscard]] std::string warnings() const;
 
  private:
   std::int64_t taken_ms_ = 0;
@@ -27,6 +30,7 @@ class BackupContents {
   std::uint64_t overrides_ = 0;  // of keys and of nodes
   std::uint64_t ids_ = 0;
   std::uint64_t bans_ = 0;
+  std::set<std::string> inexact_;  // limits
 };
 
 }  // namespace brigade::cli

@@ -2,6 +2,7 @@ brigade_test(cli WITH_PROGRAMS
   SOURCES
     adaptation_table_test.cc
     api_call_test.cc
+    backup_contents_test.cc
     command_tree_test.cc
     http_reply_test.cc
     keys_status_test.cc

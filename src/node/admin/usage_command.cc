@@ -97,7 +97,8 @@ struct WindowDoubts {
     if (lost) {
       view.notes.push_back("In " + which +
                            " a leader was lost while keys were in use. Their use may be too high "
-                           "or too low by the error that each key shows.");
+                           "or too low by the error that each key shows. Keys that were first used "
+                           "just before may be missing.");
     }
     if (deducted > Tokens{}) {
       view.notes.push_back("In " + which + " a crash took up to " +
