@@ -156,7 +156,8 @@ class Rate {
     return Tokens::micro(micro > Tokens::kMaxMicro ? Tokens::kMaxMicro
                                                    : static_cast<std::int64_t>(micro));
   }
-  // How long this rate needs for `amount`, rounded up; Duration::max() when it never gets there.
+  // How long this rate needs for `amount`, rounded up. Duration::max() says never, so a time that
+  // does not fit is just below that.
   [[nodiscard]] constexpr Duration time_for(Tokens amount) const {
     if (amount <= Tokens{}) {
       return Duration::zero();
@@ -176,7 +177,7 @@ class Rate {
       return Duration::max();
     }
     const Wide ns = (units + rate - 1) / rate;
-    return ns > Duration::max().count() ? Duration::max() : Duration(static_cast<std::int64_t>(ns));
+    return Duration(ns < INT64_MAX ? static_cast<std::int64_t>(ns) : INT64_MAX - 1);
   }
 
  private:

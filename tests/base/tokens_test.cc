@@ -66,7 +66,7 @@ TEST_SUITE("base/tokens") {
 
   TEST_CASE("the largest amounts and rates do not overflow") {
     const Rate slow = Rate::of(Tokens::micro(1), std::chrono::hours(24 * 36'500));
-    CHECK(slow.time_for(Tokens::micro(Tokens::kMaxMicro)) == Duration::max());
+    CHECK(slow.time_for(Tokens::micro(Tokens::kMaxMicro)) == Duration::max() - Duration(1));
     const Rate fast = Rate::of(Tokens::micro(Tokens::kMaxMicro - 1), seconds(3600));
     CHECK(fast.time_for(Tokens::micro(Tokens::kMaxMicro)) >= seconds(3600));
     CHECK(Rate::of(Tokens::micro(Tokens::kMaxMicro), milliseconds(1)).derated(Drift{1000}) >
@@ -81,7 +81,8 @@ TEST_SUITE("base/tokens") {
 
   TEST_CASE("long times saturate instead of overflowing") {
     CHECK(Rate::per_second(1'000'000'000).over(Duration::max()).micro() == Tokens::kMaxMicro);
-    CHECK(Rate::nano_per_second(1).time_for(Tokens::micro(Tokens::kMaxMicro)) == Duration::max());
+    CHECK(Rate::nano_per_second(1).time_for(Tokens::micro(Tokens::kMaxMicro)) ==
+          Duration::max() - Duration(1));
     CHECK(Rate{}.time_for(Tokens::whole(1)) == Duration::max());
   }
 

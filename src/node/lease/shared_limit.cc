@@ -81,7 +81,7 @@ base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant 
     if (!spec.lend.enabled) {
       // Nothing comes from other nodes. A share that is too small for the cost must grow first.
       const base::Duration here = share_.bucket().wait_for(cost, floor_of(index));
-      minting = here == base::Duration::max() ? minting : std::max(minting, here);
+      minting = here > base::Duration::max() / 2 ? minting : std::max(minting, here);
     }
     return wait_to_tell(minting, rules_.drift);
   }
@@ -503,7 +503,7 @@ TimePoint SharedLimit::next_deadline() const {
       const base::Duration mint =
           share_.bucket().wait_for(std::max(Tokens{}, one->cost - leased), floor_of(one->priority));
       // A request that lacks no tokens waits for its turn, not for a time.
-      if (mint > base::Duration::zero() && mint != base::Duration::max()) {
+      if (mint > base::Duration::zero() && mint < base::Duration::max() / 2) {
         next = std::min(next, share_.bucket().minted_until() + mint);
       }
     }

@@ -175,4 +175,17 @@ TEST_CASE("a refusal stays one when the owner of another limit does not answer")
   CHECK(refusal.refused_by == 1);
 }
 
+TEST_CASE("a cost that fits is not too costly, however many centuries it must wait") {
+  for (bucket::LimitSpec spec : {keyed_limit("rare", 1'000'000), strict_limit("rare", 1'000'000)}) {
+    spec.rate = Rate::of(Tokens::whole(1), std::chrono::hours(24));
+    Alone alone;
+    alone.declare({spec});
+    const AcquireRequest all = of_key("rare", spec.per_key ? "ann" : "", 1'000'000);
+    REQUIRE(alone.acquire(all).admitted());
+    const Decision refusal = alone.acquire(all);
+    CHECK(refusal.why() == Reason::kEmpty);
+    CHECK(refusal.retry_after > std::chrono::hours(24 * 365 * 290));
+  }
+}
+
 }  // namespace brigade::node::waits_test
