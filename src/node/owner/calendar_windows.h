@@ -47,6 +47,14 @@ class CalendarWindows {
     needs_scan_ = true;
   }
 
+  // Call when a limit with windows was changed. A table that has lost its window's number must get
+  // one before that window ends, or the next would count as its first and refill nothing.
+  void scan_now(Instant now) {
+    needs_scan_ = true;
+    next_scan_ = {};
+    follow(WallClock(clock_), now);
+  }
+
   [[nodiscard]] bool has_due() const { return !changing_ && !due_.empty(); }
   // Adds the windows that have begun to an entry, until it has `most` spends.
   void add_due(std::vector<AheadSpend>& spends, std::size_t most, Instant now);

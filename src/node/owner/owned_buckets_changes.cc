@@ -1,5 +1,6 @@
 // What an owner says of its buckets when limits change, or keys get terms of their own, and how it
 // goes on from what the log made of that (protocol 4.5, 4.9, 4.11).
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -166,6 +167,9 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
+  if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
+    ahead_.windows().scan_now(now);
+  }
   if (change.prune) {
     follow(now);  // it does not name what it deleted
     return;

@@ -135,6 +135,24 @@ TEST_CASE("a quota that is declared and spent in the last second of a day is who
   }
 }
 
+TEST_CASE("a window that begins just after a change of calendar refills every key") {
+  bucket::LimitSpec spec = quota(kKinds[1], bucket::Window::kWeek);
+  spec.keys = {{.key = "own",
+                .terms = {.rate = {.amount = Tokens::whole(70), .period = base::seconds(86'400)},
+                          .burst = Tokens::whole(70)}}};
+  Alone alone;
+  alone.node().wall_clock(kMonday + kHourMs, alone.now());
+  alone.declare({spec});
+  REQUIRE(alone.acquire(of_key("keys", "ann", kQuota)).admitted());
+  REQUIRE(alone.acquire(of_key("keys", "own", 70)).admitted());
+  alone.node().wall_clock(kMonday + kDayMs - 300, alone.now());
+  spec.window = bucket::Window::kDay;
+  spec.set_quota(Tokens::whole(kQuota));
+  alone.declare({spec});
+  CHECK(alone.acquire(of_key("keys", "ann", kQuota)).admitted());
+  CHECK(alone.acquire(of_key("keys", "own", 70)).admitted());
+}
+
 TEST_CASE("a request may wait for the next day") {
   for (const Kind& kind : kKinds) {
     CAPTURE(kind.limit);
