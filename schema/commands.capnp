@@ -151,6 +151,8 @@ struct StrictBatch {
   stamp @0 :Int64;
   takes @1 :List(Take);
   settles @2 :List(Settle);
+  idsKept @3 :UInt32;
+  reservationsKept @4 :UInt32;
 
   struct Take {
     ledger @0 :Common.LedgerId;
@@ -164,6 +166,7 @@ struct StrictBatch {
     holder @8 :UInt64;
     charge @9 :Bool;
     keyText @10 :Data;
+    noRoom @11 :Bool;
   }
   struct Settle {
     ledger @0 :Common.LedgerId;

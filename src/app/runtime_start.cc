@@ -35,13 +35,6 @@ std::size_t connections_max(std::size_t files) {
   return std::min<std::size_t>(10'000, files / 4);
 }
 
-// Half of --memory-max is for keys, at what one costs while its table has just grown: a slow one,
-// they are the larger.
-constexpr std::uint64_t kKeyBytes = 64;
-std::size_t keys_max(std::uint64_t memory_max) {
-  return memory_max == 0 ? SIZE_MAX : memory_max / 2 / kKeyBytes;
-}
-
 // "A, B": of a long list only the beginning.
 std::string listed(const std::vector<std::string>& texts) {
   constexpr std::size_t kMost = 8;
@@ -395,7 +388,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
                           .bms_term = options_.bms_term,
                           .start = facts_.starts,
                           .key_seed = initial_cluster.cluster.low,
-                          .keys_max = keys_max(options_.memory_max)};
+                          .memory_max = options_.memory_max};
   node_ =
       std::make_unique<node::Node>(std::move(config), codec_, base::Prng(host::draw_seed()), now);
   for (const auto& [shard, slot] : slots_) {

@@ -76,7 +76,7 @@ std::string reason_text(const std::string& reason) {
       {"banned", "banned (it was refused too often)"},
       {"too_costly", "too costly (the cost is more than the bucket can hold)"},
       {"no_slot", "no free slot"},
-      {"too_many_keys", "too many keys (max_keys is reached)"},
+      {"too_many_keys", "too many keys (max_keys or --memory-max is reached)"},
       {"queue_full", "too many requests wait"},
       {"unavailable", "no node could decide"},
   }};

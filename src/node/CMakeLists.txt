@@ -60,6 +60,7 @@ brigade_room(node
     leader/slot_recovery.cc
     leader/slot_server.cc
     leader/usage_reader.cc
+    leader/shard_memory.cc
     leader/service_watchers.cc
     lease/peer_table.cc
     lease/quota_share.cc
@@ -71,8 +72,10 @@ brigade_room(node
     owner/grouped_limits.cc
     owner/key_lender.cc
     owner/key_moves.cc
+    owner/memory_room.cc
     owner/move_windows.cc
     owner/owned_buckets_changes.cc
+    owner/room_waits.cc
     owner/slot_owner.cc
     owner/slot_pool.cc
     owner/slot_queue.cc

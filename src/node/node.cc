@@ -11,9 +11,6 @@ namespace {
 
 // Messages of one settle that this node sends to itself and that cause further ones.
 constexpr int kPasses = 16;
-constexpr Duration kRoomEvery = base::milliseconds(50);
-constexpr Duration kRoomEveryMost = base::seconds(1);
-constexpr std::int64_t kNewKeysPerMs = 4000;  // no node gets more
 
 // A lease of a key has its leader as the giver; others move between the nodes' shares of a limit.
 bool is_of_key(const LedgerId& id) {
@@ -339,24 +336,24 @@ void Node::on(NodeId from, const LeaseRequest& request, Instant now) {
 
 // ---- turns ----
 
-// What one more key may be is looked at often enough for no burst of new keys to go far beyond.
 void Node::share_memory(Instant now) {
-  if (config_.keys_max == SIZE_MAX || now.slow < next_room_) {
+  MemoryRoom& memory = replica_host_.memory();
+  if (!memory.is_due(now.slow)) {
     return;
   }
-  std::size_t used = 0;
+  MemoryUse use;
   for (const auto& [shard, replica] : replicas_) {
-    used += replica->owned() != nullptr ? replica->owned()->keys() : 0;
-  }
-  const std::size_t free = config_.keys_max - std::min(used, config_.keys_max);
-  for (const auto& [shard, replica] : replicas_) {
-    if (ShardLeader* leader = replica->leading()) {
-      leader->make_room(free);
+    use.add(replica->store());
+    if (const ShardLeader* leader = replica->leading()) {
+      leader->add_memory_use(use);
     }
   }
-  const auto filled_in = base::milliseconds(
-      static_cast<std::int64_t>(std::min<std::size_t>(free, INT32_MAX)) / kNewKeysPerMs);
-  next_room_ = now.slow + std::clamp<Duration>(filled_in, kRoomEvery, kRoomEveryMost);
+  memory.measured(use, now.slow);
+  for (const auto& [shard, replica] : replicas_) {
+    if (replica->serves()) {
+      replica->leading()->free_memory(now);
+    }
+  }
 }
 
 void Node::run_replicas(Instant now, Actions& out) {

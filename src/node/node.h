@@ -201,7 +201,6 @@ class Node {
   DecisionHistory history_;
   AdminOperations admin_;
   LimitCopies limit_copies_;
-  TimePoint next_room_{};
 };
 
 }  // namespace brigade::node

@@ -18,6 +18,7 @@ void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
   to.setHolder(take.holder);
   to.setCharge(take.charge);
   put_key_text(to, take.key_text);
+  to.setNoRoom(take.no_room);
 }
 template <class Reader>
 void get(Reader from, node::StrictTake& take, Checks& checks) {
@@ -30,6 +31,7 @@ void get(Reader from, node::StrictTake& take, Checks& checks) {
   take.holder = from.getHolder();
   take.charge = from.getCharge();
   take.key_text = to_key_text(from.getKeyText(), checks);
+  take.no_room = from.getNoRoom();
   checks.expect(take.cost >= base::Tokens{}, "a cost is negative");
 }
 
@@ -55,12 +57,16 @@ void put(EncodeOptions options, Builder to, const node::StrictBatch& command) {
   to.setStamp(command.stamp.count());
   put_each(options, to.initTakes(size_of(command.takes)), command.takes);
   put_each(options, to.initSettles(size_of(command.settles)), command.settles);
+  to.setIdsKept(command.ids_kept);
+  to.setReservationsKept(command.reservations_kept);
 }
 template <class Reader>
 void get(Reader from, node::StrictBatch& command, Checks& checks) {
   command.stamp = checks.span(from.getStamp());
   get_each(from.getTakes(), command.takes, checks);
   get_each(from.getSettles(), command.settles, checks);
+  command.ids_kept = from.getIdsKept();
+  command.reservations_kept = from.getReservationsKept();
 }
 
 }  // namespace brigade::wire

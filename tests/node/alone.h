@@ -43,8 +43,9 @@ inline bucket::LimitSpec strict_limit(const char* name, std::int64_t burst) {
 
 class Alone {
  public:
-  explicit Alone(Bug bug = Bug::kNone, std::uint32_t shards = 1, std::uint64_t key_seed = 0)
-      : node_(config(bug, shards, key_seed), codec_, base::Prng(1), now()) {
+  explicit Alone(Bug bug = Bug::kNone, std::uint32_t shards = 1, std::uint64_t key_seed = 0,
+                 std::size_t memory_max = 0)
+      : node_(config(bug, shards, key_seed, memory_max), codec_, base::Prng(1), now()) {
     for (std::uint32_t i = 0; i < shards; ++i) {
       ReplicaState state;
       state.raft.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(1)};
@@ -139,13 +140,15 @@ class Alone {
   [[nodiscard]] Instant now() const { return {.slow = time_, .fast = time_}; }
 
  private:
-  static NodeConfig config(Bug bug, std::uint32_t shards, std::uint64_t key_seed) {
+  static NodeConfig config(Bug bug, std::uint32_t shards, std::uint64_t key_seed,
+                           std::size_t memory_max) {
     return {.id = kSelf,
             .boot = {1, 1},
             .name = "n1",
             .shards = shards,
             .rules = {.bug = bug},
-            .key_seed = key_seed};
+            .key_seed = key_seed,
+            .memory_max = memory_max};
   }
   void write_due() {
     while (!unwritten_.empty() && unwritten_.front().first + disk_takes_ <= time_) {

@@ -121,8 +121,13 @@ TEST_SUITE("wire/golden") {
                      .actual = base::Tokens::micro(5),
                      .holder = 6}}};
     CHECK(base::hex(StoreCodec().encode(node::Command(batch))) ==
-          "1012500101010550010201011105071105375007025104050101030104010501"
+          "10135001010105500202010100001105071105375007025104050101030104010501"
           "0600005002010101010211012207617069");
+    // As version 9 wrote it.
+    CHECK(same(
+        *decode_command(unhex("1012500101010550010201011105071105375007025104050101030104010501"
+                              "0600005002010101010211012207617069")),
+        node::Command(batch)));
     // As version 8 wrote it.
     CHECK(same(
         *decode_command(unhex("1012500101010550010201011105071105375007015104050101030104010501"

@@ -68,7 +68,7 @@ std::string_view refusal_clause(const node::Explanation& explanation) {
     case node::Reason::kNoSlot:
       return "no slot is free";
     case node::Reason::kTooManyKeys:
-      return "the key is new, and the limit is at `max_keys`";
+      return "the key is new, and the limit is at `max_keys` or its node at `--memory-max`";
     case node::Reason::kQueueFull:
       return "too many requests wait";
     case node::Reason::kUnavailable:

@@ -31,7 +31,7 @@ struct NodeConfig {
   Rules rules;
   // The seed of the key hashes, the same at all nodes of a cluster. Only a restore changes it.
   std::uint64_t key_seed = 0;
-  std::size_t keys_max = SIZE_MAX;    // of all limits led here, for the memory that they take
+  std::size_t memory_max = 0;         // bytes; 0: no limit
   std::uint64_t seed_generation = 0;  // of key_seed; see KeySeed
 };
 

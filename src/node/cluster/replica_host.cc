@@ -44,7 +44,8 @@ ReplicaConfig ReplicaHost::config_of(ShardId shard, raft::ReplicaId self) const 
                        .check_every = node_.config.check_every,
                        .version = node_.config.version,
                        .snapshot_every = node_.config.snapshot_every,
-                       .snapshot_part = node_.config.snapshot_part};
+                       .snapshot_part = node_.config.snapshot_part,
+                       .memory = memory_};
   config.raft.self = self;
   config.raft.storage_patience = kStoragePatience;
   config.raft.transfer_max = kTransferMax;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "node/cluster/outbox.h"
@@ -19,6 +20,7 @@ class ReplicaHost {
       : node_(node), replicas_(replicas), codec_(codec) {}
 
   [[nodiscard]] const Codec& codec() const { return codec_; }
+  [[nodiscard]] MemoryRoom& memory() { return *memory_; }
 
   [[nodiscard]] ReplicaConfig config_of(ShardId shard, raft::ReplicaId self) const;
   // One that storage kept, or that this node founds.
@@ -83,6 +85,7 @@ class ReplicaHost {
   NodeContext node_;
   Replicas& replicas_;
   const Codec& codec_;
+  std::shared_ptr<MemoryRoom> memory_ = std::make_shared<MemoryRoom>(node_.config.memory_max);
   std::map<ShardId, ReplicaSlot> slots_;  // of replicas here, and of removed ones
   std::vector<GroupWrite> slot_writes_;
   std::uint64_t decided_ = 0;                 // by replicas that are here no more

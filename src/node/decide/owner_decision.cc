@@ -3,7 +3,7 @@
 namespace brigade::node {
 namespace {
 
-// A new key finds no room: keys are dropped all the time, and nobody knows when the next one is.
+// The shortest wait of a new key that finds no room. An older owner names none.
 constexpr Duration kRoomForKeys = base::seconds(1);
 
 // Duration::max(): no wait helps.
@@ -74,7 +74,9 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   if (terms.charge && (refused || reply.verdict == Verdict::kAdmitted)) {
     out.overdraft = reply.overdraft;
   }
-  out.retry_after = reply.verdict == Verdict::kTooManyKeys ? kRoomForKeys : wait;
+  out.retry_after = reply.verdict == Verdict::kTooManyKeys
+                        ? std::max(kRoomForKeys, wait_after(out, terms, reply, drift))
+                        : wait;
   if (terms.calendar.window != bucket::Window::kNone && wait > reply.banned_for &&
       reply.slots.allowed == 0) {
     out.window_left = wait;  // the owner's calendar counts, not this node's

@@ -160,7 +160,8 @@ void BanGate::begin(const DecisionRequest& request, Duration lasts, Instant now)
     return;
   }
   if (table.find(id.key) == nullptr && !unlogged_.contains(id.key) &&
-      !table.has_room(id.limit, unlogged_.size())) {
+      !(table.has_room(id.limit, unlogged_.size()) &&
+        context_.memory->claim_ban(request.key_text, unlogged_.size()))) {
     ++context_.counters.bans.skipped;
     return;
   }

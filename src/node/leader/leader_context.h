@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "node/allocator/session_server.h"
+#include "node/owner/memory_room.h"
 #include "node/owner/slot_owner.h"
 #include "node/store/token_store.h"
 #include "node/types/rules.h"
@@ -51,6 +53,7 @@ struct LeaderContext {
   const StepDown& step_down;
   LeaderCounters& counters;
   SessionWork& work;  // what leaves with this turn
+  std::shared_ptr<MemoryRoom> memory;
 };
 
 }  // namespace brigade::node

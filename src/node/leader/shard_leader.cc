@@ -39,7 +39,8 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
              OwnerTerm{.begins = context.core.first_of_term().value(),
                        .handover = handover,
                        .drift = context.rules.drift,
-                       .bug = context.rules.bug},
+                       .bug = context.rules.bug,
+                       .memory = context.memory},
              now),
       bans_(context_, handover, now),
       slots_(context_, owned_, bans_, handover, now),
@@ -150,7 +151,8 @@ bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
     owned_.want(now);
     return false;
   }
-  strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store);
+  strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
+                 context_.memory->is_limited() && !claim_strict_key(request, spec));
   return true;
 }
 
@@ -168,7 +170,8 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
     return true;
   }
   if (slots_.decides(request)) {
-    return slots_.decide(from, request, now);
+    return (context_.memory->is_limited() && refuses_slot_for_memory(from, request, now)) ||
+           slots_.decide(from, request, now);
   }
   auto reply = owned_.decide(request, now);
   if (reply) {
@@ -316,7 +319,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   const auto* change = std::get_if<Configure>(&command);
   const bool hands_over = std::holds_alternative<Handover>(command);
   if (const auto* batch = std::get_if<StrictBatch>(&command)) {
-    StrictBatches::add_window_waits(*batch, context_.store, owned_.ahead().windows(), now, outcome);
+    StrictBatches::add_waits(*batch, room_waits(now), outcome);
   }
   if (change != nullptr) {
     owned_.follow_keys(now);

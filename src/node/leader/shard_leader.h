@@ -104,8 +104,10 @@ class ShardLeader {
     owned_.ahead().windows().follow(clock, now);
     bans_.follow_clock(clock);
   }
-  // The node's memory has room for so many more keys.
-  void make_room(std::size_t more_keys) { owned_.make_room(more_keys); }
+  // Adds what this leader keeps besides the store.
+  void add_memory_use(MemoryUse& use) const;
+  // Call after the node has measured its memory.
+  void free_memory(Instant now);
 
   // ---- state ----
 
@@ -145,6 +147,11 @@ class ShardLeader {
   bool decide_owned(NodeId from, HeldRequest& held, Instant now);
   bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
                      Instant now);
+  // These take the memory that the request needs, and return false if there is none.
+  bool claim_strict_key(const DecisionRequest& request, const bucket::LimitSpec& spec);
+  bool claim_slot(const DecisionRequest& request, const bucket::LimitSpec& spec);
+  bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request, Instant now);
+  [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
   void answer_held(Instant now);
   void wake_waiters(Instant now);
   void answer_after_change(Instant now);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/owner/room_waits.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -37,7 +38,8 @@ InMemoryBuckets::InMemoryBuckets(const TokenStore& store, const OwnerTerm& term,
       drift_(term.drift),
       bug_(term.bug),
       unbroken_since_(now.slow),
-      lender_(term.begins, term.drift, term.bug) {
+      lender_(term.begins, term.drift, term.bug),
+      memory_(term.memory) {
   if (term.handover != nullptr) {
     inherit(*term.handover, now);
   } else if (term.is_first()) {
@@ -83,9 +85,11 @@ bucket::Spent InMemoryBuckets::implicit_spent(const bucket::LimitSpec& spec, Ins
     return &known->second;
   }
   if (tables_.size() >= kMaxImplicit + TokenStore::kMaxLimits + store_.key_limits().size() +
-                            store_.key_groups().size()) {
+                            store_.key_groups().size() ||
+      memory_->is_full()) {
     return nullptr;
   }
+  memory_->take(MemoryUse::kTableBytes);
   bucket::KeyBuckets keys(derated_terms(spec, drift_), implicit_spent(spec, now), now.slow);
   keys.allow(static_cast<std::size_t>(spec.max_keys));
   return &tables_.edit()
@@ -122,16 +126,6 @@ void InMemoryBuckets::sweep(Instant now) {
   swept_limit_ = it == tables_.end() ? std::string() : it->first;
 }
 
-void InMemoryBuckets::make_room(std::size_t more_keys) {
-  for (auto& [name, table] : tables_) {
-    // Nobody makes its key up.
-    const bool few = table.config != nullptr && (!table.spec.per_key || KeyLimits::is_one(name));
-    table.keys.allow(
-        std::min(std::max<std::size_t>(static_cast<std::size_t>(table.spec.max_keys), 1),
-                 table.keys.size() + more_keys + (few ? 1 : 0)));
-  }
-}
-
 // ---- decisions ----
 
 void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const KeyRequest& take,
@@ -139,6 +133,12 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
   bucket::KeyBuckets& keys = table.keys;
   cut(table, take.limit, take.key, now);
   const Tokens floor = spec.kept_from(take.priority, spec.burst);
+  if (lacks_memory(table, take.limit, take.key)) [[unlikely]] {
+    reply.verdict = Verdict::kTooManyKeys;
+    reply.remaining = std::max(Tokens{}, keys.level(take.key, now.slow));
+    return;
+  }
+  const std::size_t known = keys.size();
   const auto attempt = [&] {
     return take.peek || take.cost == Tokens{} ? keys.peek(take.key, take.cost, floor, now.slow)
                                               : keys.take(take.key, take.cost, floor, now.slow);
@@ -162,6 +162,9 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
     }
     outcome.wait = keys.peek(take.key, spec.needed({}), floor, now.slow).wait;
   }
+  if (keys.size() > known) {
+    memory_->take(MemoryUse::kBucketBytes);
+  }
   reply.remaining = spec.charges ? keys.level(take.key, now.slow) : outcome.level;
   switch (outcome.verdict) {
     case bucket::KeyBuckets::Verdict::kTaken:
@@ -177,6 +180,7 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
       break;
     case bucket::KeyBuckets::Verdict::kTooManyKeys:
       reply.verdict = Verdict::kTooManyKeys;
+      reply.retry_after = keys.terms().rate.time_for(lack_of_fullest(keys, take.key, now.slow));
       break;
   }
 }
@@ -200,7 +204,7 @@ void InMemoryBuckets::cut(Table& table, std::string_view limit, Instant now) {
 LeaseReply InMemoryBuckets::lend(NodeId holder, const LeaseRequest& request, const LedgerId& id,
                                  const bucket::LimitSpec& spec, base::Duration lasts, Instant now) {
   Table* const table = spec.per_key ? table_for(id.limit, spec, now) : nullptr;
-  if (table == nullptr) {
+  if (table == nullptr || lacks_memory(*table, id.limit, id.key)) {
     return {.ledger = request.ledger, .number = request.number};
   }
   cut(*table, id.limit, id.key, now);
@@ -422,10 +426,11 @@ void InMemoryBuckets::reload_all(base::Duration age, Instant now) {
 
 // ---- state ----
 
-std::size_t InMemoryBuckets::keys() const {
+std::size_t InMemoryBuckets::bytes() const {
   std::size_t sum = 0;
   for (const auto& [name, table] : tables_) {
-    sum += table.keys.size();
+    sum +=
+        table.keys.size() * MemoryUse::kBucketBytes + (table.implicit ? MemoryUse::kTableBytes : 0);
   }
   return sum;
 }

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -55,6 +56,8 @@ class InMemoryBuckets {
   }
   // Finds the table, or makes that of an implicit limit. Null if there is no room for another.
   Table* table_for(std::string_view limit, const bucket::LimitSpec& spec, Instant now);
+  // What the keys of an implicit limit without a table have spent.
+  [[nodiscard]] bucket::Spent implicit_spent(const bucket::LimitSpec& spec, Instant now) const;
   void decide(Table& table, const bucket::LimitSpec& spec, const KeyRequest& take, Instant now,
               DecisionReply& reply);
   // Keeps level + leased + refundable <= size. Call before anything else touches the key.
@@ -94,9 +97,7 @@ class InMemoryBuckets {
 
   // Ends leases, and forgets keys that are full.
   void sweep(Instant now);
-  // The node's memory has room for so many more keys.
-  void make_room(std::size_t more_keys);
-  [[nodiscard]] std::size_t keys() const;
+  [[nodiscard]] std::size_t bytes() const;
   [[nodiscard]] const base::NameMap<Table>& tables() const { return tables_; }
   // Nothing if the bucket is not kept here.
   [[nodiscard]] std::optional<Tokens> level(const LedgerId& bucket, Instant now) const;
@@ -110,7 +111,11 @@ class InMemoryBuckets {
   // Nothing of it is spent, neither here nor as the log has it.
   [[nodiscard]] bool is_unspent(const std::string& name, const Table& table, Instant now) const;
   void cut(Table& table, std::string_view limit, Instant now);
-  [[nodiscard]] bucket::Spent implicit_spent(const bucket::LimitSpec& spec, Instant now) const;
+  [[nodiscard]] bool lacks_memory(const Table& table, std::string_view limit,
+                                  const KeyHash& key) const {
+    return memory_->is_short() && !table.keys.contains(key) &&
+           !memory_->admits(store_, {.table = limit, .key = key, .unlogged = table.keys.size()});
+  }
   // As the log has them, or, where that is not to be relied on, empty.
   [[nodiscard]] bucket::KeyBuckets logged(const bucket::LimitSpec& spec, bool known,
                                           Instant now) const;
@@ -134,6 +139,7 @@ class InMemoryBuckets {
   base::NameMap<Table> tables_;
   std::string swept_limit_;  // where the next sweep goes on
   KeyLender lender_;
+  std::shared_ptr<MemoryRoom> memory_;
 };
 
 }  // namespace brigade::node

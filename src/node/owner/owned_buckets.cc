@@ -30,10 +30,11 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
     : store_(store),
       drift_(term.drift),
       bug_(term.bug),
+      memory_(term.memory),
       authority_(term.bug),
       reservations_(kReservations, false, term.bug),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
-      ahead_(store, term.drift, term.bug, now),
+      ahead_(store, term.drift, term.bug, now, term.memory),
       grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
@@ -86,9 +87,23 @@ void OwnedBuckets::sweep(Instant now) {
   reservations_.expire(clock_of(now));
 }
 
-void OwnedBuckets::make_room(std::size_t more_keys) {
-  ahead_.allow(more_keys);
-  in_memory_.make_room(more_keys);
+void OwnedBuckets::add_memory_use(MemoryUse& use) const {
+  // A key with unlogged spends will soon have a record, and perhaps a tally.
+  const std::size_t unlogged = ahead_.allowances().keys();
+  const std::size_t of_quotas =
+      store_.buckets().usage().empty()
+          ? 0
+          : unlogged * MemoryUse::kTallyBytes + ahead_.usage_notes().waiting_bytes();
+  use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes + of_quotas;
+  use.quota_bytes += of_quotas;
+  use.reservations += reservations_.count();
+}
+
+void OwnedBuckets::free_memory(Instant now) {
+  if (memory_->is_short()) {
+    sweep(now);
+  }
+  reservations_.trim(memory_->reservations_kept(reservations_.count()), clock_of(now));
 }
 
 // ---- decisions ----
@@ -180,6 +195,7 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
   if (kind == bucket::LimitKind::kInMemory && table == nullptr) {
     table = in_memory_.table_for(take.limit, *spec, now);
     if (table == nullptr) {
+      reply.remaining = spec->burst - in_memory_.implicit_spent(*spec, now).spent;
       return answer(Verdict::kTooManyKeys);
     }
   }
@@ -323,6 +339,17 @@ Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view tex
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
   return in_memory ? *in_memory : ahead_.spendable(id, now);
+}
+
+bool OwnedBuckets::has_bucket(const std::string& table, const KeyHash& key) const {
+  const auto held = in_memory_.tables().find(table);
+  if (held != in_memory_.tables().end()) {
+    return held->second.keys.contains(key);
+  }
+  const LoggedBuckets::Limit* logged = store_.buckets().find(table, key);
+  const Allowance* allowance = ahead_.allowances().find(table);
+  return (logged != nullptr && logged->keys.contains(key)) ||
+         (allowance != nullptr && allowance->levels().contains(key));
 }
 
 void OwnedBuckets::check_invariants() const {

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -147,17 +148,16 @@ class OwnedBuckets {
   void want(Instant now) { authority_.want(now); }
   // Forgets what is as full as if it had never been seen.
   void sweep(Instant now);
-  // The node's memory has room for so many more keys; at zero new keys are refused as at max_keys.
-  void make_room(std::size_t more_keys);
+  void add_memory_use(MemoryUse& use) const;
+  // Sweeps if memory is short, since nothing else does while no key is asked for.
+  void free_memory(Instant now);
 
   // The token store has other ledgers than before.
   void follow_shares(Instant now);
 
   // ---- state ----
 
-  [[nodiscard]] std::size_t keys() const {
-    return store_.buckets().keys_ahead() + ahead_.allowances().keys() + in_memory_.keys();
-  }
+  [[nodiscard]] bool has_bucket(const std::string& table, const KeyHash& key) const;
   [[nodiscard]] const InMemoryBuckets& in_memory() const { return in_memory_; }
   [[nodiscard]] PrepaidBuckets& ahead() { return ahead_; }
   [[nodiscard]] const PrepaidBuckets& ahead() const { return ahead_; }
@@ -206,6 +206,7 @@ class OwnedBuckets {
   const TokenStore& store_;
   Drift drift_;
   Bug bug_;
+  std::shared_ptr<MemoryRoom> memory_;
   Authority authority_;
   Reservations reservations_;
   RecentAnswers<DecisionReply> charged_{base::seconds(2)};  // without those that reserve

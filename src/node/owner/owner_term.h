@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
+#include "node/owner/memory_room.h"
 #include "node/types/commands.h"
 #include "node/types/injected_bugs.h"
 
@@ -16,6 +18,7 @@ struct OwnerTerm {
   const Handover* handover = nullptr;  // the entry directly before that, if it is one
   Drift drift;
   Bug bug = Bug::kNone;
+  std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>();
 
   // Whether nobody led this shard before.
   [[nodiscard]] bool is_first() const { return begins <= kFirstBegins; }

@@ -20,7 +20,8 @@ BucketTerms implicit_terms(const bucket::LimitSpec* spec) {
 
 }  // namespace
 
-PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now)
+PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now,
+                               std::shared_ptr<MemoryRoom> memory)
     : store_(store),
       drift_(drift),
       bug_(bug),
@@ -28,7 +29,8 @@ PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug b
       windows_(store, bug, now),
       allowances_(store, bug, now),
       moves_(store),
-      next_stamp_(now.slow + kStampEvery) {
+      next_stamp_(now.slow + kStampEvery),
+      memory_(std::move(memory)) {
   store_.buckets().forget_prepaid();  // of an earlier term
 }
 
@@ -113,7 +115,6 @@ bool PrepaidBuckets::pay_from_allowance(const KeyRequest& take, Tokens cost, con
   if (!key.allowance->spend(take.key, listed, view.level, after, key.stamp)) {
     return false;
   }
-  unlogged_keys_ += is_new ? 1 : 0;
   if (view.credit != nullptr) {
     view.credit->set_left(Tokens{});
   }
@@ -153,13 +154,6 @@ PrepaidBuckets::Holding PrepaidBuckets::holding(const KeyRequest& take,
   return key;
 }
 
-bool PrepaidBuckets::has_room(const Holding& key, const TokenStore::AheadView& view,
-                              const bucket::LimitSpec& spec) const {
-  const bool fits_memory = !spec.per_key || view.credit != nullptr ||
-                           store_.buckets().keys() + unlogged_keys_ < keys_max_;
-  return key.listed || (view.room && fits_memory);
-}
-
 bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spec, Instant now,
                             DecisionReply& reply) {
   if (spec.has_windows() && !windows_.is_logged(spec, now)) {
@@ -195,8 +189,9 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.retry_after =
         take.cost + floor > size ? Duration::max() : wait_for(take.cost + floor - total);
     after = total;
-  } else if (!has_room(key, *view, spec)) {
+  } else if (!key.listed && view->credit == nullptr && !(view->room && claim_memory(take, key))) {
     reply.verdict = Verdict::kTooManyKeys;
+    reply.retry_after = room_waits(now).of(spec, take.limit.text, take.key);
     after = total;
   } else if (!looks && (key.listed || !pay(take, cost, *view)) &&
              !pay_from_allowance(take, cost, key, *view, now)) {

@@ -23,6 +23,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -35,6 +36,8 @@
 #include "node/owner/chunk_sizes.h"
 #include "node/owner/held_requests.h"
 #include "node/owner/key_moves.h"
+#include "node/owner/memory_room.h"
+#include "node/owner/room_waits.h"
 #include "node/owner/shard_clock.h"
 #include "node/owner/usage_notes.h"
 #include "node/store/token_store.h"
@@ -61,7 +64,8 @@ class PrepaidBuckets {
   using Limits = std::set<std::string, std::less<>>;
 
   // Starts leading: this term's first entry is applied.
-  PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now);
+  PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now,
+                 std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>());
 
   // ---- decisions ----
 
@@ -101,10 +105,9 @@ class PrepaidBuckets {
   [[nodiscard]] Tokens give_up(const LedgerId& id, Instant now);
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
 
-  // At most so many more keys than now.
-  void allow(std::size_t more_keys) {
-    keys_max_ = store_.buckets().keys() + more_keys;
-    unlogged_keys_ = 0;
+  [[nodiscard]] RoomWaits room_waits(Instant now) const {
+    return {
+        .store = store_, .windows = windows_, .memory = *memory_, .stamp = stamp(now), .now = now};
   }
   // The shard's time by this leader's clock.
   [[nodiscard]] ShardTime stamp(Instant now) const { return clock_.stamp(now); }
@@ -166,8 +169,18 @@ class PrepaidBuckets {
   [[nodiscard]] Tokens largest_chunk(std::string_view limit, const BucketTerms& terms) const;
   [[nodiscard]] Holding holding(const KeyRequest& take, const TokenStore::AheadView& view,
                                 Instant now);
-  [[nodiscard]] bool has_room(const Holding& key, const TokenStore::AheadView& view,
-                              const bucket::LimitSpec& spec) const;
+  // Takes the memory of a key without a record. Returns false if there is none.
+  bool claim_memory(const KeyRequest& take, const Holding& key) {
+    const MemoryRoom::NewKey unseen{
+        .table = take.limit.text,
+        .key = take.key,
+        .unlogged = key.allowance != nullptr ? key.allowance->keys() : 0};
+    const bool fits = memory_->admits(store_, unseen);
+    if (fits && !take.peek && memory_->is_limited()) {
+      memory_->take_logged(store_, unseen, take.text);
+    }
+    return fits;
+  }
   // These return false if the request must wait for the log.
   bool pay(const KeyRequest& take, Tokens cost, const TokenStore::AheadView& view);
   bool pay_from_allowance(const KeyRequest& take, Tokens cost, const Holding& key,
@@ -211,8 +224,7 @@ class PrepaidBuckets {
   bool returns_credits_ = false;
   bool in_flight_ = false;
   base::TimePoint next_stamp_;
-  std::size_t keys_max_ = SIZE_MAX;
-  std::size_t unlogged_keys_ = 0;  // new since allow(), and admitted on an allowance
+  std::shared_ptr<MemoryRoom> memory_;
 };
 
 }  // namespace brigade::node

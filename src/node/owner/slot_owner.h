@@ -99,6 +99,7 @@ class SlotOwner {
 
   // By the key of their ledger, which no other limit or key has.
   [[nodiscard]] const std::map<KeyHash, SlotPool>& pools() const { return pools_; }
+  [[nodiscard]] std::size_t open_slots() const { return by_id_.size(); }
   [[nodiscard]] SlotControllers& controllers() { return controllers_; }
   [[nodiscard]] const SlotControllers& controllers() const { return controllers_; }
   void check_invariants() const;

@@ -30,7 +30,7 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
 }  // namespace
 
 void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens floor,
-                           const TokenStore& store) {
+                           const TokenStore& store, bool no_room) {
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
@@ -46,12 +46,14 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
                  .peek = request.peek,
                  .reserve = request.reserve,
                  .holder = request.ticket,
-                 .charge = request.charge});
+                 .charge = request.charge,
+                 .no_room = no_room});
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
-  if (limit != nullptr && (!limit->spec.match.empty() ||
-                           (!request.peek && store.buckets().usage().lacks_text(
-                                                 request.ledger.limit, request.ledger.key)))) {
+  if (limit != nullptr &&
+      (!limit->spec.match.empty() ||
+       (!request.peek && !no_room &&
+        store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key)))) {
     takes_.back().second.key_text = request.key_text;
   }
 }
@@ -102,23 +104,25 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
   return reply;
 }
 
-void StrictBatches::add_window_waits(const StrictBatch& batch, const TokenStore& store,
-                                     const CalendarWindows& windows, Instant now,
-                                     Outcome& outcome) {
+void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits, Outcome& outcome) {
   for (std::size_t i = 0; i < batch.takes.size(); ++i) {
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
     const ConfigRecord* config =
-        one.retry_after == base::Duration::max()
-            ? store.policy_of(take.ledger.limit, take.ledger.key, take.key_text)
+        one.retry_after == base::Duration::max() || one.applied == Applied::kNoRoom
+            ? waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text)
             : nullptr;
+    if (config != nullptr && one.applied == Applied::kNoRoom) {
+      one.retry_after = waits.of(config->spec, config->spec.name, take.ledger.key);
+      continue;
+    }
     if (config == nullptr || !config->spec.has_windows() || config->spec.blocked()) {
       continue;
     }
     const bucket::LimitSpec& spec = config->spec;
     const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor;
     if (needed <= spec.burst) {
-      one.retry_after = windows.wait_for(spec, needed - one.remaining, now);
+      one.retry_after = waits.windows.wait_for(spec, needed - one.remaining, waits.now);
     }
   }
 }

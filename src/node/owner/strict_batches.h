@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/owner/calendar_windows.h"
 #include "node/owner/held_requests.h"
+#include "node/owner/room_waits.h"
 #include "node/types/commands.h"
 #include "node/types/messages.h"
 
@@ -24,8 +24,9 @@ class StrictBatches {
   static constexpr std::size_t kTakesMax = 65'536;
   static constexpr std::size_t kSettlesMax = 8192;
 
-  // `floor`: what is kept from the class of this request.
-  void decide(NodeId from, const DecisionRequest& request, Tokens floor, const TokenStore& store);
+  // `floor`: what is kept from the class of this request. `no_room`: see StrictTake.
+  void decide(NodeId from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
+              bool no_room = false);
   void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);
   // Nobody waits for an entry that is not under way yet.
   [[nodiscard]] bool empty() const { return takes_.empty() && settles_.empty(); }
@@ -46,9 +47,9 @@ class StrictBatches {
 
   // The reply to an acquire that the store has decided.
   [[nodiscard]] static DecisionReply reply_to(Ticket ticket, const StrictAnswer& answer);
-  // The store has no calendar: adds to its refusals when a window brings what they lack.
-  static void add_window_waits(const StrictBatch& batch, const TokenStore& store,
-                               const CalendarWindows& windows, Instant now, Outcome& outcome);
+  // The store has no calendar: adds to its refusals when a window brings what they lack, or when
+  // there is room for their keys.
+  static void add_waits(const StrictBatch& batch, const RoomWaits& waits, Outcome& outcome);
 
  private:
   std::deque<std::pair<Requester, StrictTake>> takes_;

@@ -37,6 +37,7 @@ class UsageNotes {
               Instant now);
   // A text that is not logged yet; empty if there is none.
   [[nodiscard]] std::string_view text_of(const KeyHash& key) const;
+  [[nodiscard]] std::size_t waiting_bytes() const { return waiting_bytes_; }
   void applied(const SpendAhead& command);
 
  private:

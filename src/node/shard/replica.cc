@@ -100,7 +100,8 @@ void Replica::start_leading(Instant now) {
                                 .successors = placement_,
                                 .step_down = step_down_,
                                 .counters = counters_,
-                                .work = work_},
+                                .work = work_,
+                                .memory = config_.memory},
                   handover, wall_clock_, std::exchange(awaiting_election_, {}), now);
 }
 

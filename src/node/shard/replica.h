@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -34,6 +35,7 @@ struct ReplicaConfig {
   ClusterVersion version = kNewestVersion;        // that this program knows
   std::uint64_t snapshot_every = 10'000;          // entries between compactions
   std::size_t snapshot_part = SnapshotSender::kPartBytes;
+  std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>();  // the node's
 };
 
 // What storage kept of one replica.

@@ -35,6 +35,14 @@ void StrictLimits::expire(std::size_t takes, const MetaRecord& meta) {
 }
 
 Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
+  if (batch.ids_kept > 0 && ids_.count() > batch.ids_kept) {
+    const ShardTime later = shard.now + RequestIds::kWindow - Reservations::kLeastWindow;
+    const std::size_t most = std::min(ids_.count() - batch.ids_kept, Reservations::kTrimmedMax);
+    for (const StrictIdRecord& old : ids_.take_old(later, most)) {
+      writes_.drop(old);
+    }
+  }
+  reservations_.trim(batch.reservations_kept, shard.now);
   Outcome outcome;
   outcome.answers.reserve(batch.takes.size());
   for (const StrictTake& take : batch.takes) {
@@ -130,11 +138,13 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (known == nullptr || shard.ledgers.outstanding(spec)) {
     return {.applied = Applied::kNotYet};
   }
-  if (!known->keys.contains(id.key) && !shard.buckets.has_room(*known, most_keys)) {
-    return {.applied = Applied::kNoRoom};
-  }
   const Tokens level = strict_level(shard, id, spec.debt());
   answer.remaining = level;
+  if (!known->keys.contains(id.key) &&
+      (take.no_room || !shard.buckets.has_room(*known, most_keys))) {
+    answer.applied = Applied::kNoRoom;
+    return answer;
+  }
   const Tokens needed = spec.needed(take.cost) + take.floor;
   const Tokens usable = bug_ == Bug::kAdmittedInDebt ? level + spec.debt() : level;
   answer.admitted = needed == take.floor || usable >= needed;

@@ -123,6 +123,7 @@ class TokenStore {
 
   // ---- buckets that an owner decides ----
   [[nodiscard]] const RequestIds& request_ids() const { return strict_.ids(); }
+  [[nodiscard]] std::size_t refundable_buckets() const { return strict_.refunds().size(); }
   [[nodiscard]] const LoggedBuckets& buckets() const { return buckets_; }
   // What the limit says, or the default where none of that name is declared.
   [[nodiscard]] std::size_t max_keys(std::string_view limit) const {

@@ -149,18 +149,20 @@ bool UsageTables::restore(const UsageRecord& record) {
   Entry* const entry = found == tables_.end() ? nullptr : found->second.keys.find(record.id.key);
   if (entry != nullptr) {
     entry->apart = apart;
-    entry->text = record.text;
+    set_text(*entry, record.text);
   }
   return entry != nullptr;
 }
 
 void UsageTables::check_invariants() const {
   std::size_t keys = 0;
+  std::size_t bytes = 0;
   for (const auto& [name, usage] : tables_) {
     keys += usage.keys.size();
+    usage.keys.for_each([&](const KeyHash&, const Entry& entry) { bytes += bytes_of(entry.text); });
     BRIGADE_CHECK(passing_.contains(name) == (usage.head.pass != Pass::kNone));
   }
-  BRIGADE_CHECK(keys == keys_);
+  BRIGADE_CHECK(keys == keys_ && bytes == text_bytes_);
 }
 
 }  // namespace brigade::node

@@ -180,7 +180,15 @@ UsageTables::Entry* UsageTables::entry_of(Table& usage, const KeyHash& key) {
   return usage.keys.find(key);
 }
 
+void UsageTables::set_text(Entry& entry, std::string_view text) {
+  text_bytes_ = text_bytes_ - bytes_of(entry.text) + bytes_of(text);
+  std::string(text).swap(entry.text);  // an assignment would keep the old buffer
+}
+
 void UsageTables::erase(Table& usage, const KeyHash& key) {
+  if (Entry* const entry = usage.keys.find(key)) {
+    set_text(*entry, {});
+  }
   keys_ -= usage.keys.erase(key) ? 1 : 0;
   write(usage, key);
 }
@@ -217,7 +225,7 @@ void UsageTables::name(std::string_view limit, const KeyHash& key, std::string_v
   Table* const usage = text.empty() ? nullptr : counting(limit);
   Entry* const entry = usage != nullptr && usage->head.keeps_keys ? usage->keys.find(key) : nullptr;
   if (entry != nullptr && entry->text.empty()) {
-    entry->text = text.substr(0, bucket::kKeyMax);
+    set_text(*entry, text.substr(0, bucket::kKeyMax));
     write(*usage, key);
   }
 }
@@ -376,7 +384,7 @@ bool UsageTables::tidy(Table& usage, std::size_t& most) {
     erase(usage, key);
   }
   for (const KeyHash& key : named) {
-    std::string().swap(usage.keys.find(key)->text);
+    set_text(*usage.keys.find(key), {});
     write(usage, key);
   }
   return finished;

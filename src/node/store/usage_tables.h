@@ -125,6 +125,11 @@ class UsageTables {
                                      const LoggedBuckets& buckets);
   [[nodiscard]] bool empty() const { return tables_.size() == 0; }
   [[nodiscard]] std::size_t keys() const { return keys_; }
+  // What a text takes on the heap, and what all texts take.
+  [[nodiscard]] static std::size_t bytes_of(std::string_view text) {
+    return text.size() < 16 ? 0 : text.size() + 16;
+  }
+  [[nodiscard]] std::size_t text_bytes() const { return text_bytes_; }
 
   // ---- records ----
 
@@ -164,12 +169,14 @@ class UsageTables {
   bool tidy(Table& usage, std::size_t& most);
   // Null: there is no room for another key.
   Entry* entry_of(Table& usage, const KeyHash& key);
+  void set_text(Entry& entry, std::string_view text);
   void erase(Table& usage, const KeyHash& key);
   void write(const Table& usage) { changed_.try_emplace(usage.head.limit); }
   void write(const Table& usage, const KeyHash& key) { changed_[usage.head.limit].push_back(key); }
 
   Tables tables_;
   std::size_t keys_ = 0;
+  std::size_t text_bytes_ = 0;
   std::set<std::string, std::less<>> passing_;  // tables with a pass under way
   std::map<std::string, std::vector<KeyHash>, std::less<>> changed_;  // tables, and their keys
 };

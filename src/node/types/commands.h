@@ -155,6 +155,7 @@ struct StrictTake {
   std::uint64_t holder = 0;   // the request that is charged: the requester's ticket
   bool charge = false;        // taken below zero, too
   std::string key_text = {};  // if the store needs it, and from kCustomersVersion on
+  bool no_room = false;       // the leader has no memory for the key, if it is new
 };
 // Ends the reservation of this id, once; an id that is not known is called off.
 struct StrictSettle {
@@ -168,6 +169,14 @@ struct StrictBatch {
   ShardTime stamp{0};
   std::vector<StrictTake> takes;
   std::vector<StrictSettle> settles;  // after the takes
+  // Not 0: the leader is short of memory, and the oldest beyond so many are forgotten.
+  std::uint32_t ids_kept = 0;
+  std::uint32_t reservations_kept = 0;
+
+  [[nodiscard]] bool saves_memory() const {
+    return ids_kept > 0 || reservations_kept > 0 ||
+           std::any_of(takes.begin(), takes.end(), [](const auto& take) { return take.no_room; });
+  }
 };
 
 // Slow keys are spent only once that is logged (protocol 6.3): each takes a chunk out of a key's
@@ -302,6 +311,9 @@ using Command =
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
+  if (const auto* batch = std::get_if<StrictBatch>(&command); batch && batch->saves_memory()) {
+    return kMemoryVersion;
+  }
   if (needs_customers_version(command)) {
     return kCustomersVersion;
   }

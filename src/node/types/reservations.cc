@@ -190,6 +190,23 @@ void Reservations::expire(ShardTime now) {
   }
 }
 
+void Reservations::trim(std::size_t kept, ShardTime now) {
+  if (kept == 0 || count() <= kept) {
+    return;
+  }
+  const std::size_t least = std::max(kept, count() - std::min(count(), kTrimmedMax));
+  std::vector<KeyHash> open;
+  auto age = ages_.begin();
+  while (count() > least && age != ages_.end() && age->first + kLeastWindow < now) {
+    const KeyHash id = (age++)->second;
+    by_id_.at(id).refundable == Tokens{} ? forget(id) : open.push_back(id);
+  }
+  // A few long calls keep their refunds, however many short ones have come since.
+  for (std::size_t i = 0; count() > least && open.size() - i > kept / 2; ++i) {
+    forget(open[i]);
+  }
+}
+
 void Reservations::check_invariants() const {
   BRIGADE_CHECK(by_id_.size() <= most_ && by_id_.size() == ages_.size());
   Tokens sum;

@@ -51,6 +51,9 @@ class Reservations {
  public:
   // How long after it was made a reservation can be settled.
   static constexpr base::Duration kWindow = std::chrono::minutes(10);
+  // However short memory is, a request that is repeated within this time is charged once.
+  static constexpr base::Duration kLeastWindow = base::seconds(5);
+  static constexpr std::size_t kTrimmedMax = 8192;
 
   // `recorded`: every change is kept for take_changes().
   Reservations(std::size_t most, bool recorded, Bug bug);
@@ -90,6 +93,9 @@ class Reservations {
   void forget_limits(const std::function<bool(const std::string&)>& gone);
   // Forgets what is older than the window.
   void expire(ShardTime now);
+  // Forgets up to kTrimmedMax of those beyond `kept`: the oldest, and first those that can refund
+  // nothing. 0 keeps all.
+  void trim(std::size_t kept, ShardTime now);
 
   struct Change {
     Reservation reservation;

@@ -38,5 +38,7 @@ constexpr ClusterVersion kBackupVersion = 8;
 // From this one on limits may have plans, patterns, bans and time zones, and limits with windows
 // store the text and the use of their keys.
 constexpr ClusterVersion kCustomersVersion = 9;
+// From this one on a leader that is short of memory can say so in a StrictBatch.
+constexpr ClusterVersion kMemoryVersion = 10;
 
 }  // namespace brigade::node

@@ -31,12 +31,14 @@ struct Leader {
   TokenStore store{ShardId(0), 1};
   std::uint64_t index = 2;
   Account account;
+  std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>(1000);
   std::optional<OwnedBuckets> owner;
   Ticket ticket = 0;
 
   explicit Leader(std::int64_t burst) {
     account = apply(OpenSession{.node = NodeId(1), .boot = {1, 2}, .attempt = 1}, 0).account;
-    owner.emplace(store, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}}, at(0));
+    owner.emplace(store, OwnerTerm{.begins = 2, .handover = nullptr, .drift = {}, .memory = memory},
+                  at(0));
     configure(burst, 0);
   }
   Outcome apply(const Command& command, std::int64_t ms) {
@@ -98,7 +100,7 @@ TEST_CASE("few tokens are one bucket, whatever key a peer may name") {
   CHECK(leader.take(1, 0).verdict == Verdict::kRefused);
   CHECK(leader.take(1, 0, {1, 2}).verdict == Verdict::kNoRights);
   CHECK(leader.take(1, 51).verdict == Verdict::kAdmitted);
-  CHECK(leader.owner->keys() == 1);
+  CHECK(leader.owner->in_memory().bytes() == MemoryUse::kBucketBytes);
 }
 
 TEST_CASE("few tokens are not lent") {
@@ -111,11 +113,11 @@ TEST_CASE("few tokens are not lent") {
 
 TEST_CASE("few tokens have their place, however many keys there are") {
   Leader fast(5);
-  fast.owner->make_room(0);
+  fast.memory->take(1000);
   CHECK(fast.take(1, 0).verdict == Verdict::kAdmitted);
   Leader slow(100);
   slow.configure(mails(15, 1), 10);
-  slow.owner->make_room(0);
+  slow.memory->take(1000);
   slow.owner->confirmed(at(3000), at(3000));
   const DecisionRequest ask{.ledger = {.limit = kLimit, .key = kWhole}, .cost = whole(1)};
   CHECK_FALSE(slow.owner->decide(ask, at(3000)));  // it waits for the log

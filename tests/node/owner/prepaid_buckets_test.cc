@@ -367,7 +367,8 @@ TEST_SUITE("node/ahead_desk") {
 
   TEST_CASE("new keys are refused where the node's memory has no room") {
     Leader leader;
-    leader.owner().allow(0);
+    leader.memory() = MemoryRoom(1000);
+    leader.memory().take(500);
     const auto told = leader.take(1);
     REQUIRE(told);
     CHECK(told->verdict == Verdict::kTooManyKeys);

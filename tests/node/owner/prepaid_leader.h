@@ -40,7 +40,7 @@ class Leader {
     }
   }
   // A new leader; what the old one had in memory is gone.
-  void elect() { owner_.emplace(store_, kNoDrift, bug_, now()); }
+  void elect() { owner_.emplace(store_, kNoDrift, bug_, now(), memory_); }
   void pass(base::Duration time) { time_ += time; }
 
   std::optional<DecisionReply> take(std::int64_t cost, bool peek = false,
@@ -99,12 +99,14 @@ class Leader {
   [[nodiscard]] LedgerId id() const { return {.limit = spec_.name, .key = kAlice}; }
   [[nodiscard]] Instant now() const { return {.slow = time_, .fast = time_}; }
   PrepaidBuckets& owner() { return *owner_; }
+  MemoryRoom& memory() { return *memory_; }
   TokenStore& store() { return store_; }
 
  private:
   bucket::LimitSpec spec_;
   Bug bug_;
   TokenStore store_{ShardId(0), 1};
+  std::shared_ptr<MemoryRoom> memory_ = std::make_shared<MemoryRoom>();
   std::optional<PrepaidBuckets> owner_;
   HeldRequests waiting_;
   std::uint64_t index_ = 0;

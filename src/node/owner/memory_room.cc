@@ -1,0 +1,133 @@
+#include "node/owner/memory_room.h"
+
+#include <algorithm>
+
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr std::size_t kRequestIdBytes = 80;
+// With its places in three indexes.
+constexpr std::size_t kReservationBytes = sizeof(Reservation) + 8 * MemoryUse::kNodeBytes;
+constexpr std::size_t kRefundsBytes =
+    sizeof(LedgerId) + sizeof(StrictRefundsRecord) + MemoryUse::kNodeBytes;
+constexpr std::size_t kMarkBytes = sizeof(SlotMarks::ByHolder::value_type) + MemoryUse::kNodeBytes;
+constexpr std::size_t kBanBytes = sizeof(BanRecord) + 3 * MemoryUse::kNodeBytes;
+
+// This part of `--memory-max`, the end of the keys' half, is kept for tables with few keys.
+constexpr std::size_t kReservedPart = 16;
+// A table has few keys if all its shards would fit into that part at this size for a key.
+constexpr std::size_t kUsualKeyBytes = 512;
+
+constexpr base::Duration kMeasureEvery = base::seconds(1);
+constexpr base::Duration kTrimEvery = base::milliseconds(100);
+// Other nodes' leaders add keys too, so a node measures again when its own have added this part.
+constexpr std::size_t kUnmeasuredPart = 64;
+constexpr base::Duration kMeasuresApart = base::milliseconds(5);
+
+}  // namespace
+
+void MemoryUse::add(const TokenStore& store) {
+  const LoggedBuckets& buckets = store.buckets();
+  const UsageTables& usage = buckets.usage();
+  const std::size_t of_use = usage.keys() * kTallyBytes + usage.text_bytes();
+  const BanTable::ByKey& bans = store.bans().all();
+  bytes += buckets.keys() * kBucketBytes + buckets.implicit_limits() * kTableBytes + of_use +
+           store.refundable_buckets() * kRefundsBytes + store.slot_marks().size() * kMarkBytes +
+           bans.size() * kBanBytes +
+           sampled_text_bytes(bans, [](const BanRecord& ban) { return std::string_view(ban.key); });
+  quota_bytes += of_use + std::min(usage.keys(), buckets.keys()) * kBucketBytes +
+                 std::min(usage.keys(), store.refundable_buckets()) * kRefundsBytes;
+  ids += store.request_ids().count();
+  reservations += store.reservations().count();
+  ++replicas;
+}
+
+MemoryRoom::MemoryRoom(std::size_t memory_max)
+    : memory_max_(memory_max),
+      short_at_(memory_max == 0 ? SIZE_MAX : memory_max / 2 - memory_max / kReservedPart),
+      ids_max_(memory_max / 8 / kRequestIdBytes),
+      reservations_max_(memory_max / 8 / kReservationBytes) {}
+
+// ---- keys ----
+
+bool MemoryRoom::admits_when_short(const TokenStore& store, const NewKey& key) const {
+  const UsageTables::Table* usage = store.buckets().usage().find(key.table);
+  if (KeySpace::is_whole(key.key) || store.key_limits().record(key.key) != nullptr ||
+      (usage != nullptr && usage->keys.contains(key.key))) {
+    return true;
+  }
+  const LoggedBuckets::Limit* logged = store.buckets().find(key.table, key.key);
+  const std::size_t keys = std::max(logged != nullptr ? logged->keys.size() : 0,
+                                    usage != nullptr ? usage->keys.size() : 0);
+  const std::size_t few =
+      memory_max_ / kReservedPart / kUsualKeyBytes / std::max<std::size_t>(1, use_.replicas);
+  return !is_full() && keys + key.unlogged < few;
+}
+
+void MemoryRoom::take_logged(const TokenStore& store, const NewKey& key, std::string_view text) {
+  take(MemoryUse::kBucketBytes);
+  const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
+  if (table == nullptr) {
+    take(MemoryUse::kTableBytes);
+  } else if (!table->ahead) {
+    take(kRefundsBytes);
+  }
+  const UsageTables::Table* usage = store.buckets().usage().find(key.table);
+  if (usage != nullptr && !usage->keys.contains(key.key)) {
+    const std::size_t bytes =
+        MemoryUse::kTallyBytes + (usage->head.keeps_keys ? UsageTables::bytes_of(text) : 0);
+    take(bytes);
+    use_.quota_bytes += MemoryUse::kBucketBytes + bytes;
+  }
+}
+
+bool MemoryRoom::claim_ban(std::string_view text, std::size_t pending) {
+  const std::size_t bytes = kBanBytes + UsageTables::bytes_of(text);
+  if (is_overrun(pending * bytes)) {
+    return false;
+  }
+  take(bytes);
+  return true;
+}
+
+// ---- request ids and reservations ----
+
+// A shard keeps at least an equal part, so a busy one does not push out the ids of the others.
+std::uint32_t MemoryRoom::kept(std::size_t count, std::size_t total, std::size_t most) const {
+  const std::size_t part = most / std::max<std::size_t>(1, use_.replicas) + 1;
+  if (total <= most || count <= part) {
+    return 0;
+  }
+  return static_cast<std::uint32_t>(std::max(part, count - std::min(count, total - most)));
+}
+
+std::uint32_t MemoryRoom::ids_kept(std::size_t count) const {
+  return kept(count, use_.ids, ids_max_);
+}
+
+std::uint32_t MemoryRoom::reservations_kept(std::size_t count) const {
+  return kept(count, use_.reservations, reservations_max_);
+}
+
+// ---- measuring ----
+
+bool MemoryRoom::is_due(base::TimePoint now) const {
+  if (!is_limited()) {
+    return false;
+  }
+  if (use_.bytes - measured_bytes_ > memory_max_ / kUnmeasuredPart) {
+    return now >= measured_at_ + kMeasuresApart;
+  }
+  const bool trims = use_.ids > ids_max_ || use_.reservations > reservations_max_;
+  return now >= measured_at_ + (trims ? kTrimEvery : kMeasureEvery);
+}
+
+void MemoryRoom::measured(const MemoryUse& use, base::TimePoint now) {
+  use_ = use;
+  measured_bytes_ = use.bytes;
+  measured_at_ = now;
+}
+
+}  // namespace brigade::node
