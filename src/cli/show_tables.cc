@@ -290,9 +290,9 @@ std::string refused_text(const json& answer) {
   const auto& keys = list_at(answer, "keys");
   bool has_cut_key = false;
   for (std::size_t i = 0; i < std::min(keys.size(), kShown); ++i) {
-    const std::string key = printable(text_at(keys[i], "key"));
+    const std::string key = text_at(keys[i], "key");
     const std::string shown = shown_key(key);
-    has_cut_key = has_cut_key || shown != key;
+    has_cut_key = has_cut_key || shown != printable_key(key);
     table.row({shown, number(keys[i], "refused"), number(keys[i], "at_least")});
   }
   if (table.empty()) {

@@ -89,8 +89,16 @@ std::string printable(std::string_view text) {
   return base::escaped(text);
 }
 
+std::string printable_key(std::string_view key) {
+  std::string doubled;
+  for (const char c : key) {
+    doubled.append(c == '\\' ? 2 : 1, c);
+  }
+  return printable(doubled);
+}
+
 std::string shown_key(std::string_view key) {
-  return base::shortened_in_middle(printable(key), kShownKeyMax);
+  return base::shortened_in_middle(printable_key(key), kShownKeyMax);
 }
 
 std::string or_dash(std::string_view text) {

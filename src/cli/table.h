@@ -40,7 +40,9 @@ class Table {
 
 // What another program sent, for a terminal: see base::escaped.
 std::string printable(std::string_view text);
-// A key for a table: escaped, and cut in the middle with a mark if it is long.
+// The same with each backslash doubled, so that no two keys look alike.
+std::string printable_key(std::string_view key);
+// A key for a table: escaped so, and cut in the middle with a mark if it is long.
 std::string shown_key(std::string_view key);
 // `text`, or "-" when there is none.
 std::string or_dash(std::string_view text);

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "cli/table.h"
+
 namespace brigade::cli::usage_listing_test {
 namespace {
 
@@ -38,6 +40,14 @@ TEST_CASE("a key in CSV stays text in a spreadsheet") {
   CHECK(csv_key("\r=a").starts_with("\"\\"));
   CHECK(csv_key("a\",=b\n") == R"("a"",=b\n")");
   CHECK(csv_key("\xff") == R"("\xff")");
+}
+
+TEST_CASE("a key with a backslash does not look like one with a control character") {
+  CHECK(csv_key("a\\n") == R"("a\\n")");
+  Table table({{"KEY"}});
+  table.row({shown_key("a\\n")});
+  table.row({shown_key("a\n")});
+  CHECK(table.text() == "KEY\na\\\\n\na\\n\n");
 }
 
 TEST_CASE("a table of use is sorted over its pages, and says how exact it is") {

@@ -24,12 +24,17 @@ export function changeAddress(changes, how) {
   if (next !== fragment(address())) history[`${how}State`](null, '', next === '#' ? location.pathname + location.search : next);
 }
 
+/** Doubles backslashes, so that no key looks like the escape of another. @param {string} key */
+function keyText(key) {
+  return key.replaceAll('\\', '\\\\');
+}
+
 /** A link that looks a key up, and leaves the limits as they are. @param {string} key */
 export function keyLink(key) {
-  return link(fragment({...address(), key}), key);
+  return link(fragment({...address(), key}), keyText(key));
 }
 
 /** A listed key. One that is cut, or known only by its hash, cannot be looked up. @param {{key: string | null, hash?: string | null, cut?: boolean}} entry */
 export function keyCell({key, hash, cut}) {
-  return key === null ? element('span', 'faint', `hash ${hash}`) : cut ? key : keyLink(key);
+  return key === null ? element('span', 'faint', `hash ${hash}`) : cut ? keyText(key) : keyLink(key);
 }
