@@ -106,4 +106,8 @@ std::optional<std::string> all_limits_refusal(const User& user) {
   return "this concerns all limits; " + who(user) + " may use " + listed(user.limits);
 }
 
+std::optional<std::string> everything_refusal(const User& user) {
+  return user.limits.empty() ? all_keys_refusal(user) : all_limits_refusal(user);
+}
+
 }  // namespace brigade::access

@@ -75,5 +75,7 @@ std::optional<std::string> key_refusal(const User& user, std::string_view key);
 // The same for what concerns all keys of a limit, and for what concerns all limits.
 std::optional<std::string> all_keys_refusal(const User& user);
 std::optional<std::string> all_limits_refusal(const User& user);
+// For what concerns all keys of all limits.
+std::optional<std::string> everything_refusal(const User& user);
 
 }  // namespace brigade::access

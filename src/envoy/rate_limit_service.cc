@@ -142,7 +142,10 @@ std::optional<RateLimitFailure> RateLimitService::refusal(std::string_view autho
   if (auto failure = identify(caller, authorization, needs)) {
     return failure;
   }
-  auto refusal = caller.restricted() ? access::all_limits_refusal(caller.user()) : std::nullopt;
+  // Quota streams use no keys. Rules and metrics tell of all.
+  const auto check = needs == access::Permission::kDecide ? access::all_limits_refusal
+                                                          : access::everything_refusal;
+  auto refusal = caller.restricted() ? check(caller.user()) : std::nullopt;
   return refusal ? std::optional(failure_of(
                        {.reason = api::Denial::kNotAllowed, .message = *std::move(refusal)}))
                  : std::nullopt;

@@ -1,5 +1,7 @@
 #include "api/http/admin_exchange.h"
 
+#include <algorithm>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -17,6 +19,7 @@ constexpr std::size_t kLargeBody = 4096;
 constexpr std::size_t kLargeStatus = 100;  // limits with their keys and patterns, or overrides
 
 using ParsedCall = std::variant<AdminCall, HttpResponse>;
+using Render = std::function<HttpResponse(const node::AdminReply&)>;
 
 struct Exchange {
   AdminService& service;
@@ -26,6 +29,10 @@ struct Exchange {
   OpenLevels open_levels;
   std::function<void(HttpResponse)> answer;
 };
+
+bool sees_all(const std::optional<access::User>& user) {
+  return !user || (user->limits.empty() && user->keys.empty());
+}
 
 bool is_large(const node::AdminReply& reply) {
   if (const auto* overrides = std::get_if<std::vector<node::Override>>(&reply)) {
@@ -53,12 +60,9 @@ void make_in_background(const Exchange& exchange, Make make, Use use) {
   }
 }
 
-void answer_with(const Exchange& exchange,
-                 const std::function<HttpResponse(const node::AdminReply&)>& render,
-                 const node::AdminReply& reply) {
+void answer_with(const Exchange& exchange, const Render& render, const node::AdminReply& reply) {
   const auto shown = [user = exchange.user, render](const node::AdminReply& whole) {
-    const bool sees_all = !user || (user->limits.empty() && user->keys.empty());
-    return sees_all ? render(whole) : render(seen_by(*user, whole));
+    return sees_all(user) ? render(whole) : render(seen_by(*user, whole));
   };
   if (!is_large(reply)) {
     exchange.answer(shown(reply));
@@ -68,6 +72,34 @@ void answer_with(const Exchange& exchange,
       exchange,
       [shown, copy = std::make_shared<const node::AdminReply>(reply)] { return shown(*copy); },
       exchange.answer);
+}
+
+// The cursor of a page is the hash of its last ban. So the page of a restricted user is filled with
+// bans that it may see, from as many pages of the node as that takes.
+void list_own_bans(const Exchange& exchange, const node::BansQuery& query, node::BanList found,
+                   Render render) {
+  node::ListBans page{.query = query};
+  page.query.most = node::BansQuery::kMost;
+  exchange.service.admin(std::move(page), exchange.who,
+                         [exchange, rest = query, found = std::move(found),
+                          render = std::move(render)](const node::AdminReply& reply) mutable {
+                           node::AdminReply seen = seen_by(*exchange.user, reply);
+                           auto* const list = std::get_if<node::BanList>(&seen);
+                           if (list == nullptr) {
+                             exchange.answer(render(seen));
+                             return;
+                           }
+                           std::ranges::move(list->bans, std::back_inserter(found.bans));
+                           if (found.bans.size() >= rest.most) {
+                             found.bans.resize(rest.most);
+                             found.next = found.bans.back().id.key;
+                           } else if (list->next) {
+                             rest.after = *list->next;
+                             list_own_bans(exchange, rest, std::move(found), std::move(render));
+                             return;
+                           }
+                           exchange.answer(render(found));
+                         });
 }
 
 void carry_out(const Exchange& exchange, ParsedCall call) {
@@ -85,6 +117,11 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
   }
   if (auto error = review_keys(admin, exchange.open_levels)) {
     exchange.answer(std::move(*error));
+    return;
+  }
+  if (const auto* bans = std::get_if<node::ListBans>(&admin.request);
+      bans != nullptr && !sees_all(exchange.user)) {
+    list_own_bans(exchange, bans->query, {}, std::move(admin.render));
     return;
   }
   exchange.service.admin(

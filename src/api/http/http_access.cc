@@ -9,6 +9,7 @@
 
 #include "api/http/json_views.h"
 #include "base/base64.h"
+#include "base/one_of.h"
 
 namespace brigade::api {
 namespace {
@@ -34,7 +35,11 @@ std::string name_for_access(const std::string& limit) {
   return limit.starts_with(bucket::kImplicitNames) ? std::string(access::kThrottleLimit) : limit;
 }
 
-// Whether a user may change something; what concerns no limit by name concerns them all.
+// No limit can have this name.
+constexpr const char* kNoLimit = "?";
+
+// Whether a user may change something. A change that names no limit concerns all limits, and one
+// that names no key all keys.
 struct Authorizer {
   const User& user;
   using Answer = std::optional<std::string>;
@@ -48,9 +53,9 @@ struct Authorizer {
         return access::matches(patterns, name) && (!asked || asked(name));
       };
     }
-    return std::nullopt;
+    return hide(status.limit);
   }
-  Answer operator()(const node::ListOverrides&) const { return std::nullopt; }  // seen_by()
+  Answer operator()(node::ListOverrides& list) const { return hide(list.limit); }  // seen_by()
   Answer operator()(const node::Explain& one) const { return key(one.limit, one.key); }
   Answer operator()(const node::ListRefused& one) const { return limit(one.limit); }
   // The command filters, so that the largest users are those among the user's own keys.
@@ -76,16 +81,13 @@ struct Authorizer {
     }
     return std::nullopt;
   }
-  Answer operator()(const node::DeleteLimit& one) const {
-    const Answer refusal = limit(one.name);
-    return refusal ? refusal : access::all_keys_refusal(user);
-  }
+  Answer operator()(const node::DeleteLimit& one) const { return change(one.name, {}); }
   Answer operator()(const node::PutOverride& one) const {
-    return key(one.override_.limit, one.override_.key);
+    return change(one.override_.limit, one.override_.key);
   }
-  Answer operator()(const node::DeleteOverride& one) const { return key(one.limit, one.key); }
+  Answer operator()(const node::DeleteOverride& one) const { return change(one.limit, one.key); }
   Answer operator()(const node::ResetBucket& one) const {
-    return key(name_for_access(one.limit), one.key);
+    return change(name_for_access(one.limit), one.key);
   }
   // seen_by() filters the reply.
   Answer operator()(const node::ListBans& list) const {
@@ -93,18 +95,15 @@ struct Authorizer {
     return query.limit.empty() ? access::key_refusal(user, query.key)
                                : key(name_for_access(query.limit), query.key);
   }
-  Answer operator()(const node::Transfer& one) const { return limit(one.limit); }
-  Answer operator()(const node::Drain&) const { return access::all_limits_refusal(user); }
-  Answer operator()(const node::Leave&) const { return access::all_limits_refusal(user); }
-  Answer operator()(const node::Remove&) const { return access::all_limits_refusal(user); }
-  Answer operator()(const node::RecoverShard&) const { return access::all_limits_refusal(user); }
+  Answer operator()(const node::Transfer& one) const { return change(one.limit, {}); }
+  Answer operator()(const node::Drain&) const { return everything(); }
+  Answer operator()(const node::Leave&) const { return everything(); }
+  Answer operator()(const node::Remove&) const { return everything(); }
+  Answer operator()(const node::RecoverShard&) const { return everything(); }
   Answer operator()(const node::ReadBackup&) const { return everything(); }
   Answer operator()(const node::RestoreBackup&) const { return everything(); }
 
-  [[nodiscard]] Answer everything() const {
-    const Answer refusal = access::all_limits_refusal(user);
-    return refusal ? refusal : access::all_keys_refusal(user);
-  }
+  [[nodiscard]] Answer everything() const { return access::everything_refusal(user); }
   [[nodiscard]] Answer limit(const std::string& name) const {
     return access::limit_refusal(user, name);
   }
@@ -112,6 +111,17 @@ struct Authorizer {
   [[nodiscard]] Answer key(const std::string& name, const std::string& of) const {
     const Answer refusal = limit(name);
     return refusal ? refusal : access::key_refusal(user, of);
+  }
+  [[nodiscard]] Answer change(const std::string& name, const std::string& of) const {
+    const Answer refusal = key(name, of);
+    return refusal || !of.empty() ? refusal : access::all_keys_refusal(user);
+  }
+  // Which shards must answer depends on the limit, so an error could tell that it exists.
+  Answer hide(std::string& name) const {
+    if (!name.empty() && limit(name)) {
+      name = kNoLimit;
+    }
+    return std::nullopt;
   }
 };
 
@@ -128,6 +138,97 @@ bucket::Patterns patterns_seen_by(const User& user, const bucket::Patterns& matc
   }
   return {std::move(seen), {match.groups().begin(), match.groups().end()}};
 }
+
+// Removes from a reply what the user may not see. A new kind of reply does not compile until it is
+// listed here.
+struct ReplyFilter {
+  const User& user;
+
+  void operator()(node::StatusView& status) const {
+    std::erase_if(status.limits,
+                  [&](const node::LimitView& limit) { return !sees_limit(limit.spec.name); });
+    if (!sees_limit(std::string(access::kThrottleLimit))) {
+      status.throttle.reset();
+    }
+    for (node::LimitView& limit : status.limits) {
+      filter(limit);
+    }
+    // An event without a key may name any key. One about "shard 3" may name any limit.
+    std::erase_if(status.changes, [&](const node::ChangeEvent& one) {
+      const bool of_cluster = one.limit.find(' ') != std::string::npos;
+      return !sees_limit(of_cluster ? "" : one.limit) || !sees_key(one.key);
+    });
+  }
+  void operator()(std::vector<node::Override>& overrides) const {
+    std::erase_if(overrides, [&](const node::Override& one) {
+      return !sees_limit(one.limit) || (!one.key.empty() && !sees_key(one.key));
+    });
+    for (node::Override& one : overrides) {
+      if (one.key.empty()) {
+        filter_shared(one.rule);
+      }
+    }
+  }
+  void operator()(node::Explanation& explanation) const {
+    // CL.THROTTLE has no view.
+    const bool has_keys =
+        !explanation.view || explanation.view->spec.per_key || explanation.view->spec.has_tenants();
+    if (has_keys && !sees_key(explanation.key)) {
+      explanation.last_refusal = {};
+      explanation.refused_by.clear();
+      explanation.refusals_since_ms = explanation.as_of_ms;
+    }
+    if (explanation.view) {
+      filter(*explanation.view);
+    }
+    if (explanation.pin) {
+      filter_shared(*explanation.pin);
+    }
+    for (node::ExplainedShare& share : explanation.shares) {
+      if (share.by_hand) {
+        filter_shared(*share.by_hand);
+      }
+    }
+  }
+  // `next` may be the hash of another's key: the exchange replaces it.
+  void operator()(node::BanList& list) const {
+    std::erase_if(list.bans, [&](const node::BanRecord& ban) {
+      return !sees_limit(ban.id.limit) || !sees_key(ban.key);
+    });
+  }
+  void operator()(node::RefusedReport& report) const {
+    std::erase_if(report.keys, [&](const node::RefusedKey& one) { return !sees_key(one.key); });
+  }
+  // Its command has filtered it, by ListUsage::matches.
+  void operator()(node::UsageView& /*usage*/) const {}
+  // These are only about what Authorizer has let the request name.
+  void operator()(base::OneOf<node::Refusal, node::Done, node::Transferred, node::EncodedPage,
+                              node::Restored> auto& /*reply*/) const {}
+
+  [[nodiscard]] bool sees_limit(const std::string& name) const {
+    return access::matches(user.limits, name_for_access(name));
+  }
+  // Empty: it may be any key.
+  [[nodiscard]] bool sees_key(const std::string& key) const {
+    return key.empty() ? user.keys.empty() : access::matches(user.keys, key);
+  }
+  void filter(node::LimitView& limit) const {
+    std::erase_if(limit.spec.keys,
+                  [&](const bucket::NamedKeyTerms& one) { return !sees_key(one.key); });
+    limit.spec.match = patterns_seen_by(user, limit.spec.match);
+    // These are no totals, but figures of whichever key is worst off.
+    if (limit.spec.per_key && !user.keys.empty()) {
+      limit.adapt.reset();
+      limit.slots.latency = {};
+    }
+  }
+  // An override without a key holds for the user's keys too, but its reason may name any key.
+  void filter_shared(node::OverrideRule& rule) const {
+    if (!user.keys.empty()) {
+      rule.reason.clear();
+    }
+  }
+};
 
 }  // namespace
 
@@ -200,39 +301,7 @@ std::optional<std::string> authorize(const User& user, node::AdminRequest& reque
 
 node::AdminReply seen_by(const User& user, const node::AdminReply& reply) {
   node::AdminReply seen = reply;
-  if (auto* status = std::get_if<node::StatusView>(&seen)) {
-    std::erase_if(status->limits, [&](const node::LimitView& limit) {
-      return !access::matches(user.limits, limit.spec.name);
-    });
-    if (!access::matches(user.limits, access::kThrottleLimit)) {
-      status->throttle.reset();
-    }
-    for (node::LimitView& limit : status->limits) {
-      std::erase_if(limit.spec.keys, [&](const bucket::NamedKeyTerms& one) {
-        return !access::matches(user.keys, one.key);
-      });
-      limit.spec.match = patterns_seen_by(user, limit.spec.match);
-    }
-    std::erase_if(status->changes, [&](const node::ChangeEvent& one) {
-      // What is told of a whole limit names others' keys.
-      const bool of_all = one.key.empty() && !user.keys.empty();
-      return of_all || !access::matches(user.limits, name_for_access(one.limit)) ||
-             access::key_refusal(user, one.key);
-    });
-  } else if (auto* overrides = std::get_if<std::vector<node::Override>>(&seen)) {
-    std::erase_if(*overrides, [&](const node::Override& one) {
-      return !access::matches(user.limits, one.limit) || access::key_refusal(user, one.key);
-    });
-  } else if (auto* list = std::get_if<node::BanList>(&seen)) {
-    std::erase_if(list->bans, [&](const node::BanRecord& ban) {
-      return !access::matches(user.limits, name_for_access(ban.id.limit)) ||
-             (ban.key.empty() ? !user.keys.empty() : !access::matches(user.keys, ban.key));
-    });
-  } else if (auto* refused = std::get_if<node::RefusedReport>(&seen)) {
-    std::erase_if(refused->keys, [&](const node::RefusedKey& one) {
-      return access::key_refusal(user, one.key).has_value();
-    });
-  }
+  std::visit(ReplyFilter{user}, seen);
   return seen;
 }
 

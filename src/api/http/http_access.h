@@ -35,8 +35,8 @@ HttpResponse user_response(const access::Caller& caller);
 // Returns why the user may not make this request, or nullopt if it may. Narrows a status request to
 // the limits that the user may see.
 std::optional<std::string> authorize(const access::User& user, node::AdminRequest& request);
-// The reply without limits that this user may not use: it cannot tell them from such as are not
-// declared.
+// The reply without the limits and keys that this user may not use: it cannot tell them from such
+// as do not exist.
 node::AdminReply seen_by(const access::User& user, const node::AdminReply& reply);
 
 }  // namespace brigade::api

@@ -416,15 +416,20 @@ HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& reque
   if (!limit) {
     return bad_request("the path is not percent-encoded");
   }
-  const auto refused = refusal(*limit);
-  return refused ? *refuse(Denial::kNotAllowed, *refused)
-                 : HttpResponse{.body = dump(limit_history_json(history, *limit))};
+  if (const auto refused = refusal(*limit)) {
+    return *refuse(Denial::kNotAllowed, *refused);
+  }
+  // With `per: key`, latencies are those of whichever key is worst off.
+  const bucket::LimitSpec* const spec = service_.declared_limit(*limit);
+  const bool of_others =
+      caller_.restricted() && !caller_.user().keys.empty() && (spec == nullptr || spec->per_key);
+  return {.body = dump(limit_history_json(history, *limit, /*latencies=*/!of_others))};
 }
 
 HttpResponse HttpSession::metrics() {
-  // They name all limits.
+  // They name all limits, and have figures of single keys.
   const auto refusal =
-      caller_.restricted() ? access::all_limits_refusal(caller_.user()) : std::nullopt;
+      caller_.restricted() ? access::everything_refusal(caller_.user()) : std::nullopt;
   return refusal ? *refuse(Denial::kNotAllowed, *refusal)
                  : HttpResponse{.content_type = "text/plain; version=0.0.4; charset=utf-8",
                                 .body = service_.metrics()};

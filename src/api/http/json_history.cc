@@ -76,7 +76,8 @@ ordered_json history_json(const ClusterHistory& history,
   return out;
 }
 
-ordered_json limit_history_json(const ClusterHistory& history, const std::string& limit) {
+ordered_json limit_history_json(const ClusterHistory& history, const std::string& limit,
+                                bool latencies) {
   ordered_json out;
   out["name"] = limit;
   out["points"] = ordered_json::array();
@@ -89,7 +90,10 @@ ordered_json limit_history_json(const ClusterHistory& history, const std::string
          {"refused_per_s", point.amount.refused.as_double() / seconds},
          {"would_refuse_per_s", point.amount.would_refuse.as_double() / seconds}});
   }
-  for (const LimitLevels::Sample& sample : history.levels(limit)) {
+  for (LimitLevels::Sample sample : history.levels(limit)) {
+    if (!latencies) {
+      sample.latency = sample.unloaded_latency = {};
+    }
     out["levels"].push_back({{"at_ms", sample.at_ms},
                              {"limit", sample.limit},
                              {"used", sample.used},

@@ -61,7 +61,7 @@ struct Row {
 
 // Every route, by its entry in the table of routes: for a limit that "few" may use. But those for
 // proxies, whose token has its own header (http_check_test.cc, http_done_test.cc). "few" may use
-// few keys, too, and therefore change no limit.
+// few keys, too, and therefore change nothing that has no key.
 const std::map<std::string, Row> kRoutes{
     {"POST /v1/acquire", {"/v1/acquire", R"({"limit":"api"})", kDeciders}},
     {"POST /v1/settle", {"/v1/settle", R"({"reservation":"1-2-3-4","cost":1})", kDeciders}},
@@ -78,14 +78,12 @@ const std::map<std::string, Row> kRoutes{
     {"GET /v1/bans", {"/v1/bans", "", kReaders}},
     {"GET /v1/overrides", {"/v1/overrides", "", kReaders}},
     {"GET /v1/overrides/", {"/v1/overrides/api/n1", "", kReaders}},
-    {"PUT /v1/overrides/",
-     {"/v1/overrides/api/n1", R"({"pin":1,"reason":"r"})", {"operate", "operate-few"}}},
-    {"DELETE /v1/overrides/", {"/v1/overrides/api/n1", "", {"operate", "operate-few"}}},
-    {"POST /v1/reset", {"/v1/reset", R"({"limit":"api"})", {"operate", "operate-few"}}},
+    {"PUT /v1/overrides/", {"/v1/overrides/api/n1", R"({"pin":1,"reason":"r"})", {"operate"}}},
+    {"DELETE /v1/overrides/", {"/v1/overrides/api/n1", "", {"operate"}}},
+    {"POST /v1/reset",
+     {"/v1/reset", R"({"limit":"api","key":"eu:1"})", {"operate", "operate-few"}}},
     {"POST /v1/transfer",
-     {"/v1/transfer",
-      R"({"limit":"api","from":"a","to":"b","tokens":1})",
-      {"operate", "operate-few"}}},
+     {"/v1/transfer", R"({"limit":"api","from":"a","to":"b","tokens":1})", {"operate"}}},
     {"POST /v1/drain", {"/v1/drain", "", {"operate"}}},
     {"POST /v1/leave", {"/v1/leave", "", {"operate"}}},
     {"POST /v1/remove", {"/v1/remove", R"({"node":"a"})", {"operate"}}},
