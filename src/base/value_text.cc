@@ -14,8 +14,6 @@ namespace brigade::base {
 namespace {
 
 constexpr std::string_view kDecimalDigits = "0123456789";
-// No value is longer. This bounds the work on a text of any size.
-constexpr std::size_t kLongestValue = 1024;
 
 bool digit_at(std::string_view text, std::size_t at) {
   return at < text.size() && text[at] >= '0' && text[at] <= '9';
@@ -82,8 +80,10 @@ struct NumberAndUnit {
 };
 
 Result<NumberAndUnit> split_unit(std::string_view whole) {
-  std::string_view text = trim_blanks(whole.size() > kLongestValue ? "" : whole);
-  text.remove_prefix(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0);
+  const std::string_view text = trim_blanks(whole.size() > kLongestValue ? "" : whole);
+  if (text.starts_with('+')) {
+    return sign_error(text);
+  }
   std::string digits;
   std::size_t at = 0;
   while (at < text.size()) {
@@ -199,6 +199,22 @@ Error expected_error(std::string_view what, std::string_view text) {
 
 Error ambiguous_error(std::string_view text, const std::string& one, const std::string& other) {
   return {quoted_value(text) + " is ambiguous: write " + one + ", or " + other};
+}
+
+Error sign_error(std::string_view text) {
+  return {"expected no sign, got " + quoted_value(text) +
+          ": write the whole value, since nothing is added to the present one"};
+}
+
+std::string without_signs(std::string_view text) {
+  std::string plain;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const bool begins_number = at == 0 || text[at - 1] == '/' || text[at - 1] == ' ';
+    if (text[at] != '+' || !begins_number) {
+      plain += text[at];
+    }
+  }
+  return plain;
 }
 
 Result<double> parse_number(std::string_view text, std::string_view what) {
@@ -334,7 +350,7 @@ Result<WrittenRate> parse_rate(std::string_view text) {
   const auto amount = parse_tokens(parts->amount);
   if (!amount) {
     // What is wrong with a number is more helpful than examples of rates.
-    const bool numeric = digit_at(parts->amount, 0);
+    const bool numeric = digit_at(parts->amount, 0) || parts->amount.starts_with('+');
     return numeric ? amount.error() : expected_error(kWhat, text);
   }
   if (auto error = calendar_error(text, *parts)) {

@@ -37,7 +37,12 @@ TEST_CASE("units have long names in any case, and terms add up") {
   CHECK(parse_duration("1 day 2 hours") == 26h);
   CHECK(parse_duration("1H30M") == 90min);
   CHECK(parse_duration("1_500\u00b5s") == 1500us);
-  CHECK(parse_duration("+5ns") == 5ns);
+  CHECK(parse_duration("1w 1d 1h 1m 1s 0ms 0us 0ns") == 8 * 24h + 1h + 61s);
+}
+
+TEST_CASE("a duration has no sign and few terms") {
+  CHECK(duration_error("+1h").starts_with("expected no sign"));
+  CHECK_FALSE(parse_duration("1s1s1s1s1s1s1s1s1s1s1s"));
 }
 
 TEST_CASE("other texts are not durations") {
