@@ -62,7 +62,7 @@ std::string from_wide(std::string_view bytes, const WideEncoding& encoding) {
 std::size_t utf8_prefix(std::string_view text) {
   std::size_t valid = 0;
   for (std::size_t length = 1; length > 0 && valid < text.size(); valid += length) {
-    length = utf8_length(text.substr(valid));
+    length = static_cast<unsigned char>(text[valid]) < 0x80 ? 1 : utf8_length(text.substr(valid));
   }
   return valid;
 }

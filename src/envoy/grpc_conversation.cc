@@ -12,6 +12,8 @@ constexpr std::string_view kStreamQuotas =
 constexpr std::string_view kCheck = "/grpc.health.v1.Health/Check";
 constexpr std::string_view kWatch = "/grpc.health.v1.Health/Watch";
 
+// Health checks need no token.
+constexpr std::size_t kHealthRequestMax = 4096;
 // An Envoy has one stream for each domain of its configuration.
 constexpr std::size_t kQuotasMax = 64;
 // What has changed for quotas is told at this pace.
@@ -72,6 +74,11 @@ void GrpcConversation::called(const GrpcSession::Call& call) {
 }
 
 void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
+  access::Caller caller(service_.decisions().access_control());
+  if (const auto failure = service_.authenticate(caller, call.authorization)) {
+    session_.finish(call.stream, failure->status, failure->message);
+    return;
+  }
   const auto request = call.too_large ? std::optional(RateLimitRequest{.too_large = true})
                                       : read_rate_limit_request(call.message);
   if (!request) {
@@ -79,9 +86,8 @@ void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
     return;
   }
   const StreamId stream = call.stream;
-  const auto ticket =
-      service_.ask(*request, call.authorization,
-                   [this, stream](const RateLimitReply& reply) { answer(stream, reply); });
+  const auto ticket = service_.ask(
+      *request, caller, [this, stream](const RateLimitReply& reply) { answer(stream, reply); });
   if (ticket == 0) {
     return;
   }
@@ -133,15 +139,15 @@ void GrpcConversation::ended(StreamId stream) {
 // ---- quotas ----
 
 void GrpcConversation::take_report(const GrpcSession::Call& call) {
+  // It names any limit, now or later.
+  if (const auto failure = service_.refusal(call.authorization, access::Permission::kDecide)) {
+    session_.finish(call.stream, failure->status, failure->message);
+    return;
+  }
   const auto reports = read_quota_reports(call.message);
   if (!reports) {
     session_.finish(call.stream, GrpcStatus::kInvalidArgument,
                     "expected RateLimitQuotaUsageReports");
-    return;
-  }
-  // It names any limit, now or later.
-  if (const auto failure = service_.refusal(call.authorization, access::Permission::kDecide)) {
-    session_.finish(call.stream, failure->status, failure->message);
     return;
   }
   if (stopping_ || !service_.serves() ||
@@ -200,7 +206,9 @@ Health GrpcConversation::health() const {
 }
 
 void GrpcConversation::check_health(const GrpcSession::Call& call, bool watch) {
-  const auto name = call.too_large ? std::nullopt : read_health_request(call.message);
+  const auto name = call.too_large || call.message.size() > kHealthRequestMax
+                        ? std::nullopt
+                        : read_health_request(call.message);
   if (!name) {
     session_.finish(call.stream, GrpcStatus::kInvalidArgument, "expected a HealthCheckRequest");
     return;

@@ -89,7 +89,7 @@ void HttpConversation::process() {
 void HttpConversation::refuse_unread() {
   last_ = true;
   reader_ = std::make_unique<api::HttpRequestReader>(kReadLimits);
-  ask({.too_large = true}, {});
+  ask({.too_large = true}, access::Caller(service_.decisions().access_control()));
 }
 
 void HttpConversation::handle(const api::HttpRequest& request) {
@@ -138,22 +138,27 @@ void HttpConversation::limit(const api::HttpRequest& request) {
     answer({.status = 403, .content_type = kText, .body = "not for web pages\n"});
     return;
   }
-  if (has_too_many_values(request.body)) {
-    ask({.too_large = true}, {});
+  access::Caller caller(service_.decisions().access_control());
+  if (const auto failure = service_.authenticate(caller, request.authorization)) {
+    answer(failure_response(*failure));
     return;
   }
   const auto bytes = rate_limit_request_of_json(request.body);
+  if (!bytes && is_too_large(bytes.error())) {
+    ask({.too_large = true}, caller);
+    return;
+  }
   const auto message = bytes ? read_rate_limit_request(*bytes) : std::nullopt;
   if (!message) {
     const std::string why = bytes ? "expected a RateLimitRequest" : bytes.error().message;
     answer({.status = 400, .content_type = kText, .body = why + "\n"});
     return;
   }
-  ask(*message, request.authorization);
+  ask(*message, caller);
 }
 
-void HttpConversation::ask(const RateLimitRequest& request, std::string_view authorization) {
-  ticket_ = service_.ask(request, authorization, [this](const RateLimitReply& reply) {
+void HttpConversation::ask(const RateLimitRequest& request, const access::Caller& caller) {
+  ticket_ = service_.ask(request, caller, [this](const RateLimitReply& reply) {
     ticket_ = 0;
     answer(json_response(reply));
   });

@@ -38,7 +38,7 @@ class HttpConversation final : public Conversation {
   void process();
   void handle(const api::HttpRequest& request);
   void limit(const api::HttpRequest& request);
-  void ask(const RateLimitRequest& request, std::string_view authorization);
+  void ask(const RateLimitRequest& request, const access::Caller& caller);
   // Ends the connection with OVER_LIMIT, and reads no more.
   void refuse_unread();
   void answer(const api::HttpResponse& response);

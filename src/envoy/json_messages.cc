@@ -21,6 +21,7 @@ namespace {
 
 constexpr std::uint64_t kUint32Max = std::numeric_limits<std::uint32_t>::max();
 constexpr std::uint64_t kUint64Max = std::numeric_limits<std::uint64_t>::max();
+constexpr const char* kTooManyJsonBytes = "expected at most 4 MiB of UTF-8";
 
 using nlohmann::json;
 
@@ -38,9 +39,9 @@ class MessageWriter {
       return;
     }
     for (const auto& [name, value] : object.items()) {
-      const auto field = fields.find(camel(name));
+      const auto field = fields.find(camel(std::string_view(name).substr(0, api::kNameMax)));
       if (field == fields.end()) {
-        fail("unknown field '" + name + "'");
+        fail("unknown field '" + base::shortened(name, api::kNameMax) + "'");
       } else if (!value.is_null()) {
         field->second(out, value);
       }
@@ -169,7 +170,7 @@ std::string with_valid_strings(std::string_view text) {
   constexpr unsigned kHigh = 0xd800;
   constexpr unsigned kLow = 0xdc00;
   constexpr unsigned kKind = 0xfc00;
-  std::string valid = as_utf8(text);
+  std::string valid = as_utf8(text, RateLimitRequest::kBytesMax);
   for (std::size_t at = valid.find('\\'); at != std::string::npos; at = valid.find('\\', at + 2)) {
     const unsigned kind = escaped_unit(valid, at) & kKind;
     if (kind == kHigh && (escaped_unit(valid, at + 6) & kKind) == kLow) {
@@ -183,26 +184,16 @@ std::string with_valid_strings(std::string_view text) {
 
 }  // namespace
 
-bool has_too_many_values(std::string_view text) {
-  // An entry has a bracket and two commas; a descriptor has a few more.
-  constexpr std::size_t kMarksMax =
-      3 * RateLimitRequest::kEntriesMax + 12 * RateLimitRequest::kDescriptorsMax;
-  std::size_t marks = 0;
-  bool in_string = false;
-  for (std::size_t at = 0; at < text.size() && marks <= kMarksMax; ++at) {
-    const char c = text[at];
-    at += c == '\\' ? 1 : 0;
-    in_string = in_string != (c == '"');
-    marks += !in_string && (c == ',' || c == '{' || c == '[') ? 1 : 0;
-  }
-  return marks > kMarksMax;
+bool is_too_large(const base::Error& error) {
+  return error.message == api::kTooManyJsonValues || error.message == kTooManyJsonBytes;
 }
 
 base::Result<std::string> rate_limit_request_of_json(std::string_view text) {
-  auto object = api::parse_json_object(text);
-  if (!object) {
-    object = api::parse_json_object(with_valid_strings(text));
+  const std::string valid = with_valid_strings(text);
+  if (valid.size() > RateLimitRequest::kBytesMax) {
+    return base::Error{kTooManyJsonBytes};
   }
+  const auto object = api::parse_json_object(valid);
   if (!object) {
     return object.error();
   }

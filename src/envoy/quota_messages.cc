@@ -64,7 +64,7 @@ QuotaUsage read_usage(pbf_reader message) {
     switch (message.tag_and_type()) {
       case tag_and_type(1, kQuotaBytes): {
         pbf_reader id = message.get_message();
-        while (id.next(1, kQuotaBytes)) {
+        while (usage.bucket.size() <= RateLimitRequest::kEntriesMax && id.next(1, kQuotaBytes)) {
           usage.bucket.push_back(read_pair(id.get_message()));
         }
         break;
@@ -126,6 +126,9 @@ std::optional<QuotaReports> read_quota_reports(std::string_view bytes) {
           break;
         case tag_and_type(2, kQuotaBytes):
           reports.usages.push_back(read_usage(message.get_message()));
+          if (reports.usages.back().bucket.size() > RateLimitRequest::kEntriesMax) {
+            return std::nullopt;
+          }
           break;
         default:
           message.skip();

@@ -25,7 +25,7 @@ struct QuotaReports {
   std::string_view domain;
   std::vector<QuotaUsage> usages;
 };
-// Nullopt when the bytes are no such message.
+// Nullopt when the bytes are no such message, or a bucket has more entries than a call may have.
 std::optional<QuotaReports> read_quota_reports(std::string_view bytes);
 
 // ---- what it is told ----

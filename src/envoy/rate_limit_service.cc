@@ -153,13 +153,29 @@ std::optional<RateLimitFailure> RateLimitService::refusal(std::string_view autho
 
 // ---- calls ----
 
-std::optional<RateLimitFailure> RateLimitService::failure_before(const RateLimitRequest& request,
-                                                                 std::string_view authorization,
-                                                                 access::Caller& caller) const {
+std::optional<RateLimitFailure> RateLimitService::authenticate(access::Caller& caller,
+                                                               std::string_view authorization) {
   auto failure = identify(caller, authorization, access::Permission::kDecide);
-  if (!failure) {
-    failure = mistake_in(request);
+  if (failure) {
+    ++requests_;
+    ++errors_;
   }
+  return failure;
+}
+
+RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
+                                               std::string_view authorization, Answer answer) {
+  access::Caller caller(decisions_.access_control());
+  if (const auto failure = authenticate(caller, authorization)) {
+    answer(*failure);
+    return 0;
+  }
+  return ask(request, caller, std::move(answer));
+}
+
+std::optional<RateLimitFailure> RateLimitService::failure_before(
+    const RateLimitRequest& request) const {
+  auto failure = mistake_in(request);
   if (!failure && !rules_) {
     failure = RateLimitFailure{.message = "no rate limit configuration loaded"};
   }
@@ -167,7 +183,7 @@ std::optional<RateLimitFailure> RateLimitService::failure_before(const RateLimit
 }
 
 RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
-                                               std::string_view authorization, Answer answer) {
+                                               const access::Caller& caller, Answer answer) {
   ++requests_;
   if (request.too_large) {
     // Never an error: Envoy would let the request pass, and its visitor chooses the size.
@@ -177,8 +193,7 @@ RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
     answer(RateLimitResponse{.code = options_.shadow ? Code::kOk : Code::kOverLimit});
     return 0;
   }
-  access::Caller caller(decisions_.access_control());
-  if (const auto failure = failure_before(request, authorization, caller)) {
+  if (const auto failure = failure_before(request)) {
     fail(answer, *failure);
     return 0;
   }

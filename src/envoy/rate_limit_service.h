@@ -70,7 +70,14 @@ class RateLimitService {
   void count_report() { ++reports_; }
   void declare_again() { undeclared_(); }
 
-  // Answers at once and returns 0, or later once. The views live for the call.
+  // Makes `caller` the user of this Authorization header. Returns why it may not ask: then its
+  // request must not be parsed, and is counted as one that failed.
+  std::optional<RateLimitFailure> authenticate(access::Caller& caller,
+                                               std::string_view authorization);
+  // Answers at once and returns 0, or later once. The views live for the call. Requires: `caller`
+  // is authenticated, unless the request is too large.
+  Ticket ask(const RateLimitRequest& request, const access::Caller& caller, Answer answer);
+  // Both steps, for a request that is parsed already.
   Ticket ask(const RateLimitRequest& request, std::string_view authorization, Answer answer);
   // The client waits no longer: answers now, with a refusal where tokens were short, else with an
   // error. Nothing when it is answered.
@@ -87,10 +94,8 @@ class RateLimitService {
   struct Call;
   std::optional<RateLimitFailure> identify(access::Caller& caller, std::string_view authorization,
                                            access::Permission needs) const;
-  // Why the request gets no decision; `caller` is who asks.
-  std::optional<RateLimitFailure> failure_before(const RateLimitRequest& request,
-                                                 std::string_view authorization,
-                                                 access::Caller& caller) const;
+  // Why the request gets no decision.
+  std::optional<RateLimitFailure> failure_before(const RateLimitRequest& request) const;
   // Answers it. `late`: its client waits no longer.
   void finish(Call& call, bool late);
   void fail(const Answer& answer, const RateLimitFailure& failure);

@@ -95,24 +95,21 @@ std::string limit_name(std::string_view domain,
 // ---- the tree ----
 
 bool Rule::has(std::string_view other_key, std::string_view other_value) const {
-  return exact_.contains({other_key, other_value}) ||
-         std::any_of(patterns_.begin(), patterns_.end(), [&](const Rule* pattern) {
-           return pattern->key == other_key && pattern->value == other_value;
-         });
+  return named_.contains({other_key, other_value});
 }
 
 void Rule::add(std::unique_ptr<Rule> rule) {
   const Rule* const added = below.emplace_back(std::move(rule)).get();
   if (added->values == Values::kPattern) {
     patterns_.push_back(added);
-  } else {
-    exact_.emplace(Name(added->key, added->value), added);
   }
+  named_.emplace(Name(added->key, added->value), added);
 }
 
 const Rule* Rule::find(const Entry& entry) const {
   if (!entry.value.empty()) {
-    if (const auto exact = exact_.find({entry.key, entry.value}); exact != exact_.end()) {
+    const auto exact = named_.find({entry.key, entry.value});
+    if (exact != named_.end() && exact->second->values != Values::kPattern) {
       return exact->second;
     }
   }
@@ -121,8 +118,8 @@ const Rule* Rule::find(const Entry& entry) const {
       return pattern;
     }
   }
-  const auto all = exact_.find({entry.key, std::string_view()});
-  return all == exact_.end() ? nullptr : all->second;
+  const auto all = named_.find({entry.key, std::string_view()});
+  return all == named_.end() ? nullptr : all->second;
 }
 
 namespace {

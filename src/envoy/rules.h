@@ -75,7 +75,7 @@ struct Rule {
 
  private:
   using Name = std::pair<std::string_view, std::string_view>;  // views into `below`
-  std::map<Name, const Rule*> exact_;                          // kAll under an empty value
+  std::map<Name, const Rule*> named_;                          // kAll under an empty value
   std::vector<const Rule*> patterns_;                          // in the file's order
 };
 

@@ -31,8 +31,9 @@ using Path = std::vector<std::pair<std::string, std::string>>;  // keys and valu
 constexpr std::size_t kWrongFilesMax = 5;  // whose mistakes are told
 constexpr std::size_t kDepthMax = 32;
 constexpr std::size_t kRulesMax = 100'000;
-constexpr std::size_t kMetadataValuesMax = 1'000'000;  // of all rules
-constexpr std::size_t kLimitsMax = 10'000;             // as many as a cluster keeps
+constexpr std::size_t kPathBytesMax = std::size_t{256} << 20U;  // each rule copies its path
+constexpr std::size_t kMetadataValuesMax = 1'000'000;           // of all rules
+constexpr std::size_t kLimitsMax = 10'000;                      // as many as a cluster keeps
 
 constexpr std::array<std::pair<base::TimeUnit, Unit>, 7> kUnits{
     {{base::TimeUnit::kSecond, Unit::kSecond},
@@ -385,8 +386,14 @@ class RulesReader {
 
   void read_rule(const YamlNode& node, Rule& above, Path path) {
     auto rule = std::make_unique<Rule>();
-    if (path.size() >= kDepthMax || ++count_ > kRulesMax) {
-      in_.stop(node, "expected at most 32 levels and 100000 descriptors");
+    path_bytes_ += domain_.size();
+    for (const auto& [key, value] : path) {
+      path_bytes_ += key.size() + value.size();
+    }
+    if (path.size() >= kDepthMax || ++count_ > kRulesMax || path_bytes_ > kPathBytesMax) {
+      in_.stop(node, path_bytes_ > kPathBytesMax
+                         ? "expected shorter names above so many descriptors"
+                         : "expected at most 32 levels and 100000 descriptors");
       return;
     }
     const std::size_t before = in_.mistakes().count();
@@ -561,6 +568,7 @@ class RulesReader {
   std::vector<std::string> open_;  // keys of the levels down to here with a bucket for each value
   std::size_t together_ = 0;       // levels with one for all values that fit
   std::size_t count_ = 0;
+  std::size_t path_bytes_ = 0;
   std::size_t kept_ = 0;
   std::size_t metadata_room_ = kMetadataValuesMax;
 };

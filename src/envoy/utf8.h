@@ -12,12 +12,12 @@
 
 namespace brigade::envoy {
 
-// Each byte that is not UTF-8 becomes U+FFFD.
-inline std::string as_utf8(std::string_view text) {
+// Each byte that is not UTF-8 becomes U+FFFD. It stops once the result has more than `most` bytes.
+inline std::string as_utf8(std::string_view text, std::size_t most = std::string::npos) {
   std::string valid;
   valid.reserve(text.size());
-  while (!text.empty()) {
-    const std::size_t length = base::utf8_length(text);
+  while (!text.empty() && valid.size() <= most) {
+    const std::size_t length = base::utf8_prefix(text);
     valid += length == 0 ? "\xEF\xBF\xBD" : text.substr(0, length);
     text.remove_prefix(std::max<std::size_t>(1, length));
   }

@@ -163,6 +163,9 @@ std::string encode(const gossip::Ballot& ballot) {
 }
 
 base::Result<gossip::BootstrapMessage> decode_bootstrap(std::string_view bytes) {
+  if (is_packed(bytes)) {
+    return base::Error{"not a plain message"};
+  }
   return decode_root<schema::BootstrapMessage, gossip::BootstrapMessage>(bytes);
 }
 

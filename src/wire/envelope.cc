@@ -109,13 +109,13 @@ void read_packed(std::string_view bytes,
   }
 }
 
+}  // namespace
+
 // A plain message begins with four bytes for the number of its segments, of which all but the first
 // are zero. In a packed one the second byte is the first of the message that is not.
 bool is_packed(std::string_view bytes) {
   return bytes.size() > 1 && bytes[1] != 0;
 }
-
-}  // namespace
 
 std::string to_bytes(capnp::MessageBuilder& message, Packing packing) {
   const auto segments = message.getSegmentsForOutput();

@@ -37,6 +37,10 @@ std::string encode_root(const Value& value, Packing packing = Packing::kPlain);
 template <class Root, class Value>
 base::Result<Value> decode_root(std::string_view bytes);
 
+// Packed bytes may stand for a thousand times their size. What nodes ask before they know each
+// other is never packed, and must be refused if it is.
+bool is_packed(std::string_view bytes);
+
 // ---- texts and blobs ----
 inline kj::StringPtr text(const std::string& value) {
   return {value.c_str(), value.size()};

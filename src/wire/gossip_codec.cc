@@ -252,6 +252,9 @@ base::Result<gossip::Datagram> decode_datagram(std::string_view bytes) {
   return decode_root<schema::Datagram, gossip::Datagram>(bytes);
 }
 base::Result<gossip::StreamMessage> decode_stream(std::string_view bytes) {
+  if (is_packed(bytes)) {
+    return base::Error{"not a plain message"};
+  }
   return decode_root<schema::StreamMessage, gossip::StreamMessage>(bytes);
 }
 

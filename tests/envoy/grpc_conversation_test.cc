@@ -60,6 +60,20 @@ struct Connected {
   GrpcClient client;
 };
 
+TEST_CASE("no message is parsed before its sender is known") {
+  Connected one;
+  api::SomeUsers users;
+  one.decisions.users = &users.control;
+  for (const char* method :
+       {kMethod,
+        "/envoy.service.rate_limit_quota.v3.RateLimitQuotaService/StreamRateLimitQuotas"}) {
+    CHECK(one.call(method, framed("\xff")).headers.at("grpc-status") == "16");
+    const auto known =
+        one.call(method, framed("\xff"), {{"authorization", "Bearer " + users.tokens["decide"]}});
+    CHECK(known.headers.at("grpc-status") == "3");
+  }
+}
+
 TEST_CASE("a call shows its token as metadata") {
   Connected one;
   api::SomeUsers users;

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "envoy/rules_files.h"
+#include "tests/api/some_users.h"
 #include "tests/envoy/counting_service.h"
 
 namespace brigade::envoy::http_conversation_test {
@@ -53,6 +54,29 @@ TEST_CASE("POST /json answers as the gRPC method does") {
   CHECK(one.say(Connected::post(kAsk)).starts_with("503 "));
 }
 
+TEST_CASE("POST /json is not parsed before its sender is known") {
+  Connected one;
+  api::SomeUsers users;
+  one.decisions.users = &users.control;
+  const std::string token = "Authorization: Bearer " + users.tokens["decide"] + "\r\n";
+  CHECK(one.say(Connected::post("{")).starts_with("401 "));
+  CHECK(one.say(Connected::post("{", token)).starts_with("400 "));
+  CHECK(one.say(Connected::post(kAsk, token)).starts_with("200 "));
+}
+
+TEST_CASE("rules and metrics are not for users of some keys") {
+  Connected one;
+  access::User user{.name = "eu", .keys = {"eu:*"}};
+  const std::string token = access::make_token({1});
+  user.secrets = {access::hash_of(token)};
+  user.may.add(access::Permission::kRead);
+  const access::AccessControl control(std::move(access::Users::make({user}, {})).value());
+  one.decisions.users = &control;
+  const std::string rest = " HTTP/1.1\r\nAuthorization: Bearer " + token + "\r\n\r\n";
+  CHECK(one.say("GET /rlconfig" + rest).starts_with("403 "));
+  CHECK(one.say("GET /metrics" + rest).starts_with("403 "));
+}
+
 TEST_CASE("no value and no cost turns a refusal of POST /json into an error") {
   const auto with = [](const std::string& value, const std::string& hits = "1") {
     return Connected::post(R"({"domain":"d","descriptors":[{"entries":[{"key":"k","value":"v"}]},)"
@@ -78,6 +102,7 @@ TEST_CASE("a POST /json that is too large to read is over the limit") {
   }
   for (const std::string& request :
        {Connected::post(std::string(5'000'000, ' ')), Connected::post(values + "]}"),
+        Connected::post(R"({"domain":")" + std::string(1'500'000, '\xff') + R"("})"),
         Connected::post(kAsk, "tracestate: " + std::string(70'000, 'x') + "\r\n")}) {
     Connected one;
     CHECK(one.say(request).starts_with(R"(429 {"overallCode":"OVER_LIMIT")"));

@@ -92,6 +92,12 @@ TEST_SUITE("wire/hostile") {
     }
   }
 
+  TEST_CASE("a question of a stranger is not unpacked") {
+    const std::string packed = encode(Sampler(1).make<gossip::Datagram>(), Packing::kPacked);
+    CHECK(decode_stream(packed).error().message == "not a plain message");
+    CHECK(decode_bootstrap(packed).error().message == "not a plain message");
+  }
+
   TEST_CASE("any membership message may be cut or damaged anywhere") {
     for (std::uint64_t seed = 0; seed < 4; ++seed) {
       Sampler sampler(seed);

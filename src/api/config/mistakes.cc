@@ -8,6 +8,8 @@ namespace brigade::api {
 namespace {
 
 constexpr std::size_t kMistakesMax = 100;
+// Aliases repeat a mistake, which is told once but costs its time again.
+constexpr std::size_t kRepeatedMistakesMax = 1000;
 constexpr std::size_t kMistakeLengthMax = 1000;
 
 }  // namespace
@@ -21,14 +23,14 @@ void Mistakes::add(const YamlNode& at, std::string_view what) {
 }
 
 void Mistakes::add(const Mistakes& others) {
-  count_ += others.count_;
   for (std::size_t i = 0; i < others.told_.size() && !full(); ++i) {
     told_.push_back(others.told_[i]);
   }
+  count_ += others.count_;
 }
 
 bool Mistakes::full() const {
-  return told_.size() >= kMistakesMax;
+  return told_.size() >= kMistakesMax || count_ >= kRepeatedMistakesMax;
 }
 
 base::Error Mistakes::error(const std::string& source) const {
@@ -41,7 +43,8 @@ base::Error Mistakes::error(const std::string& source) const {
     lines.append(std::to_string(line)).append(": ").append(what);
   }
   if (full()) {
-    lines += "\n" + source + ": stopped after " + std::to_string(kMistakesMax) + " mistakes";
+    const std::size_t most = told_.size() < kMistakesMax ? kRepeatedMistakesMax : kMistakesMax;
+    lines += "\n" + source + ": stopped after " + std::to_string(most) + " mistakes";
   }
   return {lines};
 }

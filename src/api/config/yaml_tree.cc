@@ -64,7 +64,12 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
   }
 
   // Notes an event, and returns its line.
-  int line_of(const YAML::Mark& mark) {
+  int line_of(const YAML::Mark& mark, const std::string& tag = {}) {
+    // yaml-cpp copies the prefix of a %TAG directive into each tag that uses it.
+    constexpr std::size_t kTagMax = 1024;
+    if (tag.size() > kTagMax) {
+      throw YamlRefusal{mark.line + 1, "expected a tag of at most 1024 bytes"};
+    }
     tokens_ahead_ = 0;
     after_comma_ = false;
     return mark.line + 1;
@@ -95,7 +100,7 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
 
   void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                 const std::string& value) override {
-    const int line = line_of(mark);
+    const int line = line_of(mark, tag);
     if (tag == "tag:yaml.org,2002:binary") {
       const std::vector<unsigned char> bytes = YAML::DecodeBase64(value);
       builder_.add(Kind::kQuoted, line, std::string(bytes.begin(), bytes.end()), anchor);
@@ -118,13 +123,13 @@ class YamlEvents final : public YAML::EventHandler, private std::streambuf {
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
     builder_.add_alias(line_of(mark), anchor);
   }
-  void OnSequenceStart(const YAML::Mark& mark, const std::string& /*tag*/, YAML::anchor_t anchor,
+  void OnSequenceStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                        YAML::EmitterStyle::value /*style*/) override {
-    builder_.open(Kind::kList, line_of(mark), anchor);
+    builder_.open(Kind::kList, line_of(mark, tag), anchor);
   }
-  void OnMapStart(const YAML::Mark& mark, const std::string& /*tag*/, YAML::anchor_t anchor,
+  void OnMapStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                   YAML::EmitterStyle::value /*style*/) override {
-    builder_.open(Kind::kMap, line_of(mark), anchor);
+    builder_.open(Kind::kMap, line_of(mark, tag), anchor);
   }
   void OnSequenceEnd() override { builder_.close(); }
   void OnMapEnd() override { builder_.close(); }

@@ -12,6 +12,9 @@
 
 namespace brigade::api {
 
+// Buckets that one request can be charged for.
+constexpr std::size_t kCheckLimitsMax = 32;
+
 constexpr std::string_view kCheckPath = "/v1/check/";
 constexpr std::string_view kDonePath = "/v1/done/";
 

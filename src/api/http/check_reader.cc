@@ -191,8 +191,11 @@ void CheckReader::read_name(char c) {
   }
 }
 
+// Runs for each header line. `by` names a header for each limit, and further ones mean nothing.
 bool CheckReader::names_key() const {
-  for (std::string_view by = options_.by; !by.empty() && name_.size() <= kHeaderNameMax;) {
+  std::string_view by = options_.by;
+  for (std::size_t i = 0; i < kCheckLimitsMax && !by.empty() && name_.size() <= kHeaderNameMax;
+       ++i) {
     if (take_item(by) == name_) {
       return !name_.empty();
     }

@@ -105,7 +105,7 @@ Call put_limits(const HttpRequest& request) {
 
 // The body is one limit as JSON. Its name may be left out, since the path says it.
 Call put_limit(const HttpRequest& request, const std::string& name) {
-  const auto object = parse_json_object(request.body);
+  const auto object = parse_json_object(request.body, /*bounded=*/false);
   if (!object) {
     return bad_request(object.error().message);
   }

@@ -11,9 +11,6 @@
 namespace brigade::api {
 namespace {
 
-// Buckets that one request can be charged for.
-constexpr std::size_t kLimitsMax = 32;
-
 // The last address is the one that the proxy itself has seen; those before it are hearsay.
 void read_visitor(const HttpRequest& request, std::string& key) {
   std::string_view seen = last_header_value(request.headers, "x-forwarded-for");
@@ -145,7 +142,7 @@ void add_reading(std::vector<CheckPart> others, bool probably_visitors, CheckReq
     }
     const bool of_others =
         part.key.empty() || (!known && (!check.options.key.empty() || is_address_key(part.key)));
-    if ((probably_visitors && of_others) || (!known && check.charged.size() == kLimitsMax)) {
+    if ((probably_visitors && of_others) || (!known && check.charged.size() == kCheckLimitsMax)) {
       check.peeked.push_back(std::move(part));
     } else if (known) {
       same->cost = part.cost;
@@ -158,14 +155,14 @@ void add_reading(std::vector<CheckPart> others, bool probably_visitors, CheckReq
 // Requires: check.options are read.
 std::optional<std::string> read_limits(std::string_view names, const HttpRequest& request,
                                        const DecisionService& service, CheckRequest& check) {
-  if (static_cast<std::size_t>(std::count(names.begin(), names.end(), ',')) >= kLimitsMax) {
+  if (static_cast<std::size_t>(std::count(names.begin(), names.end(), ',')) >= kCheckLimitsMax) {
     return "expected at most 32 limits";
   }
   if (!PartsReader(request, service, check.charged).read(names, check.options)) {
     return "expected names of limits, percent-encoded";
   }
   check.peeked.clear();
-  check.refused = request.keys_dropped || check.charged.size() > kLimitsMax;
+  check.refused = request.keys_dropped || check.charged.size() > kCheckLimitsMax;
   return std::nullopt;
 }
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
-#include <set>
 #include <utility>
 
 #include "base/duration_text.h"
+#include "base/printable.h"
 #include "base/value_text.h"
 
 namespace brigade::api {
@@ -15,7 +15,7 @@ using base::Error;
 using base::Tokens;
 using nlohmann::json;
 
-constexpr int kDeepest = 8;
+constexpr std::size_t kDeepest = 8;
 
 // Whole numbers exactly, others rounded up to a micro-token.
 std::optional<Tokens> amount_of(const json& value) {
@@ -38,37 +38,75 @@ std::optional<Tokens> amount_of(const json& value) {
   return Tokens::micro(static_cast<std::int64_t>(amount));
 }
 
+// Builds a value from the events of json::sax_parse, and stops at the first mistake. The library's
+// own builder either takes repeated keys or, with a callback, walks a list after each of its items.
+class JsonBuilder {
+ public:
+  JsonBuilder(json& root, std::size_t values_max) : next_(&root), values_left_(values_max) {}
+
+  [[nodiscard]] const std::string& mistake() const { return mistake_; }
+
+  bool null() { return add(nullptr); }
+  bool boolean(bool value) { return add(value); }
+  bool number_integer(std::int64_t value) { return add(value); }
+  bool number_unsigned(std::uint64_t value) { return add(value); }
+  bool number_float(double value, const std::string& /*text*/) { return add(value); }
+  bool string(const std::string& text) { return add(text); }
+  static bool binary(const json::binary_t& /*bytes*/) { return false; }
+  bool start_object(std::size_t /*size*/) { return add(json::object()); }
+  bool start_array(std::size_t /*size*/) { return add(json::array()); }
+  bool end_object() { return end_array(); }
+  bool end_array() {
+    open_.pop_back();
+    return true;
+  }
+  bool key(const std::string& name) {
+    const auto [field, fresh] = open_.back()->get_ref<json::object_t&>().try_emplace(name);
+    next_ = &field->second;
+    return fresh || fail("'" + base::shortened(name, kNameMax) + "' is given twice");
+  }
+  bool parse_error(std::size_t /*at*/, const std::string& /*token*/,
+                   const json::exception& /*error*/) {
+    return fail("expected one valid JSON object");
+  }
+
+ private:
+  bool add(json value) {
+    if (open_.size() > kDeepest) {
+      return fail("the JSON is nested too deeply");
+    }
+    if (values_left_-- == 0) {
+      return fail(kTooManyJsonValues);
+    }
+    json& place =
+        !open_.empty() && open_.back()->is_array() ? open_.back()->emplace_back() : *next_;
+    place = std::move(value);
+    if (place.is_structured()) {
+      open_.push_back(&place);
+    }
+    return true;
+  }
+  bool fail(std::string what) {
+    mistake_ = std::move(what);
+    return false;
+  }
+
+  std::vector<json*> open_;  // only the last one grows, so the others do not move
+  json* next_;               // the root, or the value of the latest key
+  std::size_t values_left_;
+  std::string mistake_;
+};
+
 }  // namespace
 
-base::Result<json> parse_json_object(std::string_view text) {
-  bool too_deep = false;
-  std::string twice;
-  std::vector<std::set<std::string>> keys;
-  const auto watch = [&](int depth, json::parse_event_t event, json& parsed) {
-    if (event == json::parse_event_t::object_start) {
-      keys.emplace_back();
-    } else if (event == json::parse_event_t::object_end) {
-      keys.pop_back();
-    } else if (event == json::parse_event_t::key) {
-      if (!keys.back().insert(parsed.get_ref<const std::string&>()).second && twice.empty()) {
-        twice = parsed.get<std::string>();
-      }
-    }
-    too_deep = too_deep || depth > kDeepest;
-    return !too_deep;
-  };
-  json value = json::parse(text, watch, false);
-  if (too_deep) {
-    return Error{"the JSON is nested too deeply"};
-  }
-  if (value.is_discarded()) {
-    return Error{"expected one valid JSON object"};
+base::Result<json> parse_json_object(std::string_view text, bool bounded) {
+  json value;
+  JsonBuilder builder(value, bounded ? kJsonValuesMax : SIZE_MAX);
+  if (!json::sax_parse(text, &builder)) {
+    return Error{builder.mistake()};
   }
   if (!value.is_object()) {
     return Error{"expected a JSON object"};
-  }
-  if (!twice.empty()) {
-    return Error{"'" + twice + "' is given twice"};
   }
   return value;
 }
@@ -223,8 +261,7 @@ base::Status JsonFields::done() {
           expected += expected.empty() ? "" : ", ";
           expected += name;
         }
-        std::string unknown = "unknown key '";
-        fail(unknown.append(key).append("'; expected one of ").append(expected));
+        fail("unknown key '" + base::shortened(key, kNameMax) + "'; expected one of " + expected);
         break;
       }
     }

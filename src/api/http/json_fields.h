@@ -20,8 +20,13 @@ namespace brigade::api {
 // Longest name in a request, in bytes.
 constexpr std::size_t kNameMax = 128;
 
+// More than the largest report and the largest call of Envoy's service have.
+constexpr std::size_t kJsonValuesMax = 40'000;
+constexpr const char* kTooManyJsonValues = "expected JSON with at most 40000 values";
+
 // Parses a body that must be one JSON object without repeated keys. Nesting is at most 8 deep.
-base::Result<nlohmann::json> parse_json_object(std::string_view text);
+// Only a caller that does not run on the event loop may lift the bound on values.
+base::Result<nlohmann::json> parse_json_object(std::string_view text, bool bounded = true);
 
 // Fields that are absent or null leave their target as it was. A number or boolean may also be a
 // string in the common grammar (base/value_text.h). Requires: the object outlives this.

@@ -191,9 +191,18 @@ RedisSession::Parsed RedisSession::parse_array() {
     return count == kIncompleteLength ? Parsed::kIncomplete
                                       : broken("ERR Protocol error: invalid multibulk length");
   }
-  for (std::int64_t i = 0; i < count; ++i) {
-    if (at == end) {
+  // A command that arrives in pieces is checked from where the last piece ended, and read once it
+  // is whole.
+  const Checked checked = std::exchange(checked_, {});
+  const char* const begin = input_.data() + at_;
+  at = checked.args > 0 ? begin + checked.bytes : at;
+  for (std::int64_t i = checked.args; i < count; ++i) {
+    const auto incomplete = [&, argument = at] {
+      checked_ = {.args = i, .bytes = argument - begin};
       return Parsed::kIncomplete;
+    };
+    if (at == end) {
+      return incomplete();
     }
     if (*at != '$') {
       return broken("ERR Protocol error: expected '$'");
@@ -201,11 +210,11 @@ RedisSession::Parsed RedisSession::parse_array() {
     ++at;
     const std::int64_t size = read_length(at, end, kFrameMax);
     if (size < 0) {
-      return size == kIncompleteLength ? Parsed::kIncomplete
+      return size == kIncompleteLength ? incomplete()
                                        : broken("ERR Protocol error: invalid bulk length");
     }
     if (end - at < size + 2) {
-      return Parsed::kIncomplete;
+      return incomplete();
     }
     args_.emplace_back(at, static_cast<std::size_t>(size));
     at += size;
@@ -213,6 +222,9 @@ RedisSession::Parsed RedisSession::parse_array() {
       return broken("ERR Protocol error: a bulk string must end with CRLF");
     }
     at += 2;
+  }
+  if (checked.args > 0) [[unlikely]] {
+    return parse();
   }
   at_ = static_cast<std::size_t>(at - input_.data());
   return Parsed::kCommand;

@@ -143,6 +143,11 @@ class RedisSession final : public DecisionReceiver {
   std::string own_id_;  // that of the request as the caller's own
   std::string input_;
   std::size_t at_ = 0;
+  // The part of the incomplete command at at_ that is known to be well-formed.
+  struct Checked {
+    std::int64_t args = 0;
+    std::ptrdiff_t bytes = 0;
+  } checked_;
   std::vector<std::string_view> args_;  // point into input_ while a command runs
   std::string output_;
   std::string* out_ = &output_;  // where the next answer goes: output_, or behind an awaited one

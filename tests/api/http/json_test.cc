@@ -5,6 +5,7 @@
 
 #include "api/config/limits_file.h"
 #include "api/http/http_message.h"
+#include "api/http/json_fields.h"
 #include "api/http/json_limits.h"
 #include "api/http/json_text.h"
 #include "base/prng.h"
@@ -136,6 +137,25 @@ TEST_CASE("paths and queries are decoded") {
   CHECK(query_value("a=1&prune=true", "prune") == "true");
   CHECK(query_value("prune", "prune") == "");
   CHECK(!query_value("xprune=1", "prune").has_value());
+}
+
+TEST_CASE("a JSON body is read as the library reads it, within its bounds") {
+  const auto error = [](const std::string& text) {
+    const auto object = parse_json_object(text);
+    return object ? std::string() : object.error().message;
+  };
+  const std::string nested = R"({"a":[1,-2,0.5,{"a":[[],{}],"b":null},"x"],"b":{"a":true}})";
+  CHECK(parse_json_object(nested).value() == nlohmann::json::parse(nested));
+  CHECK(error(R"({"a":[{"b":{},"b":1}]})") == "'b' is given twice");
+  CHECK(error(R"({"a":[[[[[[[1]]]]]]]})") == "");
+  CHECK(error(R"({"a":[[[[[[[[1]]]]]]]]})") == "the JSON is nested too deeply");
+  std::string list = R"({"a":[{})";
+  for (std::size_t values = 3; values < kJsonValuesMax; ++values) {
+    list += ",{}";
+  }
+  CHECK(error(list + "]}") == "");
+  CHECK(error(list + ",{}]}") == kTooManyJsonValues);
+  CHECK(parse_json_object(list + ",{}]}", /*bounded=*/false));
 }
 
 }  // namespace brigade::api::json_test

@@ -53,4 +53,20 @@ TEST_CASE("INFO prints the sections that are asked for") {
   }
 }
 
+TEST_CASE("a long command that arrives byte by byte is read once it is whole") {
+  Asking client;
+  std::string command = "*8194\r\n$7\r\nCOMMAND\r\n$4\r\nINFO\r\n";
+  for (int i = 0; i < 8192; ++i) {
+    command += "$3\r\nget\r\n";
+  }
+  for (const char c : command) {
+    client.session.feed({&c, 1});
+  }
+  CHECK(std::exchange(client.session.output(), {}).starts_with("*8192\r\n$-1\r\n"));
+  client.session.feed("*2\r\n$4\r\nECHO\r\n$1\r\n");
+  CHECK(client.say("a") == "$1\r\na\r\n");
+  client.session.feed("*2\r\n$4\r\nECHO\r\n");
+  CHECK(client.say("a") == "-ERR Protocol error: expected '$'\r\n");
+}
+
 }  // namespace brigade::api::redis_connection_test
