@@ -29,7 +29,7 @@ class AdminService {
 
   // Runs the request and later calls `answer` once. `who` is the author in audit events: a user's
   // name, or a client's address.
-  virtual void admin(const node::AdminRequest& request, const std::string& who,
+  virtual void admin(node::AdminRequest request, const std::string& who,
                      std::function<void(const node::AdminReply&)> answer) = 0;
   // Runs `work` on another thread, where it holds up no decision, and afterwards `then` on this
   // one. False: too much work waits already, and neither is called.

@@ -24,7 +24,8 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 
 // So many fields of one limit are told of in an event: it may have thousands of keys.
 constexpr std::size_t kFieldsOfEvent = 20;
-// So many keys, and as many patterns, are compared field by field. Each further one counts as one.
+// So many keys of a request, and as many patterns, are compared field by field. Each further one
+// counts as one.
 constexpr std::size_t kTermsOfEvent = 1000;
 constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
 
@@ -125,10 +126,10 @@ std::string side_text(const std::vector<FieldChange>& fields, std::string FieldC
   return text;
 }
 
-ChangeEvent limit_event(const node::ChangedLimit& limit) {
+ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms) {
   const LimitSpec* const before = limit.before ? &*limit.before : nullptr;
   const LimitSpec* const after = limit.after ? &*limit.after : nullptr;
-  const DifferingTerms differing = differing_terms(before, after, kTermsOfEvent);
+  const DifferingTerms differing = differing_terms(before, after, most_terms);
   const auto fields = compare_fields(differing);
   const std::size_t more = differing.left_out;
   ChangeEvent event{.limit = (after != nullptr ? after : before)->name,
@@ -193,7 +194,7 @@ std::vector<ChangeEvent> limit_events(const node::AdminReply& reply) {
   }
   const node::ChangedLimits& changed = done != nullptr ? done->changed : refusal->changed;
   for (const node::ChangedLimit& limit : changed.listed) {
-    events.push_back(limit_event(limit));
+    events.push_back(limit_event(limit, kTermsOfEvent / changed.listed.size()));
   }
   if (changed.more > 0) {
     events.push_back({.to = std::to_string(changed.more) + " more limits"});

@@ -26,26 +26,27 @@ void AdminGateway::serve(node::Node& node, ProcessFacts facts) {
   facts_ = std::move(facts);
 }
 
-void AdminGateway::admin(const node::AdminRequest& request, const std::string& who,
+void AdminGateway::admin(node::AdminRequest request, const std::string& who,
                          std::function<void(const node::AdminReply&)> answer) {
   const auto replaced = api::overrides_replaced_by(request);
   if (node_ == nullptr || !replaced) {
-    submit_audited(request, {}, who, std::move(answer));
+    submit_audited(std::move(request), {}, who, std::move(answer));
     return;
   }
-  submit(*replaced,
-         [this, request, who, answer = std::move(answer)](const node::AdminReply& reply) {
-           const auto* before = std::get_if<std::vector<node::Override>>(&reply);
-           const std::vector<node::Override> none;
-           submit_audited(request, before != nullptr ? *before : none, who, answer);
-         });
+  submit(*replaced, [this, request = std::move(request), who,
+                     answer = std::move(answer)](const node::AdminReply& reply) {
+    const auto* before = std::get_if<std::vector<node::Override>>(&reply);
+    const std::vector<node::Override> none;
+    submit_audited(request, before != nullptr ? *before : none, who, answer);
+  });
 }
 
-void AdminGateway::submit_audited(const node::AdminRequest& request,
+void AdminGateway::submit_audited(node::AdminRequest request,
                                   const std::vector<node::Override>& before, const std::string& who,
                                   AdminDone done) {
-  submit(request, [this, intended = api::override_events(request, before), who,
-                   done = std::move(done)](const node::AdminReply& reply) {
+  auto of_request = api::override_events(request, before);
+  submit(std::move(request), [this, intended = std::move(of_request), who,
+                              done = std::move(done)](const node::AdminReply& reply) {
     if (auto events = api::audit_events(intended, reply); !events.empty()) {
       record(std::move(events), who);
     }
@@ -92,12 +93,12 @@ void AdminGateway::report(const std::vector<node::CopyProblem>& problems) {
   }
 }
 
-void AdminGateway::submit(const node::AdminRequest& request, AdminDone done) {
+void AdminGateway::submit(node::AdminRequest request, AdminDone done) {
   calls_.invalidate_metrics();
   const node::Ticket ticket = next_ticket_++;
   admins_.emplace(ticket, std::move(done));
   if (node_ != nullptr) {
-    node_->admin(request, ticket, clock_.now());
+    node_->admin(std::move(request), ticket, clock_.now());
   } else {
     early_.push_back({.ticket = ticket,
                       .reply = node::Refusal::unavailable("not a member of a cluster yet: " +

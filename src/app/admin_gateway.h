@@ -53,7 +53,7 @@ class AdminGateway final : public api::AdminService {
   void follow_cluster();
 
   // ---- api::AdminService ----
-  void admin(const node::AdminRequest& request, const std::string& who,
+  void admin(node::AdminRequest request, const std::string& who,
              std::function<void(const node::AdminReply&)> answer) override;
   bool in_background(const std::function<void()>& work, const std::function<void()>& then) override;
   [[nodiscard]] std::vector<api::KeyHolder> key_holders() const override {
@@ -64,9 +64,9 @@ class AdminGateway final : public api::AdminService {
  private:
   using AdminDone = std::function<void(const node::AdminReply&)>;
 
-  void submit(const node::AdminRequest& request, AdminDone done);
+  void submit(node::AdminRequest request, AdminDone done);
   // Submits the request and records what it changed. `before` holds the overrides that it replaces.
-  void submit_audited(const node::AdminRequest& request, const std::vector<node::Override>& before,
+  void submit_audited(node::AdminRequest request, const std::vector<node::Override>& before,
                       const std::string& who, AdminDone done);
   // Logs the events and tells them to all members.
   void record(std::vector<node::ChangeEvent> events, const std::string& who);

@@ -95,8 +95,8 @@ class Node {
   // What the wall clock shows: ends overrides and begins calendar windows, by way of the log. No
   // limit with windows is decided here before the first call.
   void wall_clock(std::int64_t wall_ms, Instant now);
-  void admin(const AdminRequest& request, Ticket ticket, Instant now) {
-    admin_.begin(request, ticket, now);
+  void admin(AdminRequest request, Ticket ticket, Instant now) {
+    admin_.begin(std::move(request), ticket, now);
   }
   // Clients of this node changed limits or overrides: every member can tell of it from now on.
   void changed(const std::vector<ChangeEvent>& changes) { admin_.changed(changes); }

@@ -18,7 +18,9 @@ brigade_test(api
     http/http_session_test.cc
     http/http_users_test.cc
     http/json_test.cc
+    http/key_users_test.cc
     http/key_warnings_test.cc
+    http/large_bodies_test.cc
     limit_changes_test.cc
     metrics/cluster_history_test.cc
     metrics/decision_metrics_test.cc

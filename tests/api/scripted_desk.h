@@ -98,9 +98,9 @@ class ScriptedService : public DecisionService, public AdminService {
     abandoned.push_back(&receiver);
     std::erase_if(parked, [&](const Waiting& one) { return one.receiver == &receiver; });
   }
-  void admin(const node::AdminRequest& request, const std::string& who,
+  void admin(node::AdminRequest request, const std::string& who,
              std::function<void(const node::AdminReply&)> answer) override {
-    admins.push_back(request);
+    admins.push_back(std::move(request));
     changed_by.push_back(who);
     if (answer_admin) {
       answer(reply);

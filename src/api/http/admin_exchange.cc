@@ -14,7 +14,8 @@
 namespace brigade::api {
 namespace {
 
-// What is smaller takes a few milliseconds at most, and must not queue behind what is large.
+// What is smaller and has no YAML alias takes a few milliseconds at most, and must not queue behind
+// what is large.
 constexpr std::size_t kLargeBody = 4096;
 constexpr std::size_t kLargeStatus = 100;  // limits with their keys and patterns, or overrides
 
@@ -125,7 +126,7 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
     return;
   }
   exchange.service.admin(
-      admin.request, exchange.who,
+      std::move(admin.request), exchange.who,
       [exchange, render = std::move(admin.render)](const node::AdminReply& reply) {
         answer_with(exchange, render, reply);
       });
@@ -145,7 +146,8 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
                           .open_levels = open_levels,
                           .answer = std::move(answer)};
   const bool declares = routed.route == Route::kPutLimits || routed.route == Route::kPutLimit;
-  if (!declares || request.body.size() <= kLargeBody) {
+  if (!declares ||
+      (request.body.size() <= kLargeBody && request.body.find('*') == std::string_view::npos)) {
     HttpRequest known = request;
     known.user = name;
     // Who may not use a limit learns nothing of it from an error.
@@ -159,9 +161,15 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
   make_in_background<ParsedCall>(
       exchange,
       [route = routed.route, needs = routed.needs, rest = std::string(routed.rest),
-       query = std::string(request.query), body = std::string(request.body), wall_ms] {
-        return admin_call({.route = route, .needs = needs, .rest = rest},
-                          {.query = query, .body = body}, wall_ms);
+       query = std::string(request.query), body = std::make_shared<const std::string>(request.body),
+       wall_ms] {
+        ParsedCall call = admin_call({.route = route, .needs = needs, .rest = rest},
+                                     {.query = query, .body = *body}, wall_ms);
+        // Envoy's rules belong to the loop. The warnings do without them.
+        if (auto* const admin = std::get_if<AdminCall>(&call)) {
+          admin->key_warnings = key_warnings(admin->request, nullptr);
+        }
+        return call;
       },
       [exchange](ParsedCall call) { carry_out(exchange, std::move(call)); });
 }

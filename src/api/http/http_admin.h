@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "api/http/http_message.h"
 #include "api/http/http_routes.h"
@@ -21,6 +22,8 @@ namespace brigade::api {
 struct AdminCall {
   node::AdminRequest request;
   std::function<HttpResponse(const node::AdminReply&)> render;
+  // Of a request that was parsed in the background: it may name a million keys.
+  std::optional<std::vector<std::string>> key_warnings = {};
 };
 
 HttpResponse refusal_response(const node::Refusal& refusal);

@@ -30,7 +30,8 @@ std::optional<HttpResponse> review_keys(AdminCall& call, const OpenLevels& level
   if (const auto error = key_error(call.request, levels)) {
     return bad_request(*error);
   }
-  std::vector<std::string> warnings = key_warnings(call.request, levels);
+  std::vector<std::string> warnings =
+      call.key_warnings ? *call.key_warnings : key_warnings(call.request, levels);
   // The answer may be made when the rules are gone, so a list is reviewed without them.
   call.render = [render = std::move(call.render),
                  warnings = std::move(warnings)](const node::AdminReply& reply) {

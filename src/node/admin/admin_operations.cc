@@ -26,7 +26,7 @@ AdminOperations::AdminOperations(const NodeContext& node, Sessions& sessions, Lo
                .responder = responder_,
                .peeks = peeks_} {}
 
-void AdminOperations::begin(const AdminRequest& request, Ticket ticket, Instant now) {
+void AdminOperations::begin(AdminRequest request, Ticket ticket, Instant now) {
   const auto refuse = [&](Refusal refusal) {
     context_.node.outbox.answer(AdminAnswer{.ticket = ticket, .reply = std::move(refusal)});
   };
@@ -35,7 +35,7 @@ void AdminOperations::begin(const AdminRequest& request, Ticket ticket, Instant 
     return;
   }
   auto command =
-      std::visit([this](const auto& one) { return make_command(context_, one); }, request);
+      std::visit([this](auto& one) { return make_command(context_, std::move(one)); }, request);
   if (auto refusal = command->start(ticket, now)) {
     refuse(*std::move(refusal));
     return;

@@ -31,7 +31,7 @@ class AdminOperations {
                   Lifecycle& lifecycle, Traffic traffic);
 
   // Starts a command. Its answer goes to the outbox once, under this ticket.
-  void begin(const AdminRequest& request, Ticket ticket, Instant now);
+  void begin(AdminRequest request, Ticket ticket, Instant now);
   // What members tell each other about these; answers to others' tickets are ignored.
   void on(NodeId from, const ProposeReply& reply, Instant now);
   void on(NodeId from, const SurveyRequest& request, Instant now);

@@ -10,7 +10,7 @@ namespace brigade::node {
 using CommandPtr = std::unique_ptr<AdminCommand>;
 
 // limit_operation.cc
-CommandPtr make_command(AdminContext& context, const PutLimits& request);
+CommandPtr make_command(AdminContext& context, PutLimits request);
 CommandPtr make_command(AdminContext& context, const DeleteLimit& request);
 // bucket_commands.cc
 CommandPtr make_command(AdminContext& context, const PutOverride& request);

@@ -50,8 +50,8 @@ class DeleteLimitCommand final : public LimitOperation {
 
 }  // namespace
 
-CommandPtr make_command(AdminContext& context, const PutLimits& request) {
-  return std::make_unique<LimitOperation>(context, request);
+CommandPtr make_command(AdminContext& context, PutLimits request) {
+  return std::make_unique<LimitOperation>(context, std::move(request));
 }
 
 CommandPtr make_command(AdminContext& context, const DeleteLimit& request) {
@@ -384,7 +384,7 @@ std::optional<AdminReply> LimitOperation::outcome(Instant now) {
       refusal_->message += "; some keys of " + plan_.limits()[first_].name() +
                            " may be changed: send the request again for the rest";
     }
-    const ChangedLimits& changed = refusal_->changed = plan_.changed();
+    const ChangedLimits& changed = refusal_->changed = plan_.take_changed();
     const std::size_t listed = static_cast<std::size_t>(
         std::count_if(changed.listed.begin(), changed.listed.end(),
                       [](const ChangedLimit& one) { return one.confirmed; }));
@@ -408,7 +408,7 @@ std::optional<AdminReply> LimitOperation::outcome(Instant now) {
   for (const ShardId shard : behind_) {
     done.laggards.push_back("shard " + std::to_string(shard.value()));
   }
-  done.changed = plan_.changed();
+  done.changed = plan_.take_changed();
   return done;
 }
 

@@ -171,8 +171,9 @@ void LimitPlan::add_deletions() {
 }
 
 bool LimitPlan::compare() {
-  const std::size_t end = std::min(request_.limits.size(), compared_ + kComparedMax);
-  while (compared_ < end && !refusal_) {
+  for (std::size_t work = 0;
+       work < kComparedMax && compared_ < request_.limits.size() && !refusal_;) {
+    work += 1 + request_.limits[compared_].keys.size() / kKeysPerLimit;
     compare(std::move(request_.limits[compared_++]));
   }
   if (refusal_ || compared_ < request_.limits.size()) {
@@ -260,9 +261,9 @@ std::optional<Refusal> LimitPlan::check_count(const std::vector<const LimitPlan*
 }
 
 // What was declared comes first: that is what the request says.
-ChangedLimits LimitPlan::changed() const {
-  std::vector<const PlannedLimit*> all;
-  for (const PlannedLimit& one : planned_) {
+ChangedLimits LimitPlan::take_changed() {
+  std::vector<PlannedLimit*> all;
+  for (PlannedLimit& one : planned_) {
     if (one.differs && one.state != PlannedLimit::State::kPlanned) {
       all.push_back(&one);
     }
@@ -277,7 +278,7 @@ ChangedLimits LimitPlan::changed() const {
   for (auto one = all.begin(); one != all.end(); ++one) {
     const bool confirmed = (*one)->state == PlannedLimit::State::kDecided;
     if (one < listed) {
-      changed.listed.push_back((*one)->change);
+      changed.listed.push_back(std::move((*one)->change));
       changed.listed.back().confirmed = confirmed;
     } else {
       ++(confirmed ? changed.more : changed.more_unconfirmed);

@@ -39,6 +39,7 @@ struct PlannedLimit {
 class LimitPlan {
  public:
   static constexpr std::size_t kComparedMax = 1000;
+  static constexpr std::size_t kKeysPerLimit = 32;  // so many cost about as much as a limit
   // Of all limits together. Every replica has a copy of each pattern, and a table for each group:
   // for a plan, or for the patterns that have the same terms.
   static constexpr std::size_t kAllPatternsMax = 100'000;
@@ -70,8 +71,8 @@ class LimitPlan {
 
   // Once it is complete: the deletions come first, and each kind is in the order of its shards.
   [[nodiscard]] std::vector<PlannedLimit>& limits() { return planned_; }
-  // What has happened of the plan so far.
-  [[nodiscard]] ChangedLimits changed() const;
+  // What has happened of the plan, at its end: the listed limits are moved out of it.
+  [[nodiscard]] ChangedLimits take_changed();
 
  private:
   void compare(bucket::LimitSpec limit);
