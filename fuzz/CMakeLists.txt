@@ -31,7 +31,7 @@ brigade_fuzzer(envoy brigade_envoy)
 brigade_fuzzer(rules brigade_envoy)
 
 # Writes the first inputs.
-add_executable(fuzz_seeds seeds.cc)
+add_executable(fuzz_seeds seeds.cc long_seeds.cc)
 target_include_directories(fuzz_seeds PRIVATE ${CMAKE_SOURCE_DIR})
 file(ARCHIVE_EXTRACT INPUT ${CMAKE_SOURCE_DIR}/tests/legacy/history.tar.xz DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/history)
 target_compile_definitions(fuzz_seeds PRIVATE OLD_DIRECTORIES="${CMAKE_CURRENT_BINARY_DIR}")

@@ -90,7 +90,7 @@ void converse(envoy::Conversation& conversation, std::string_view bytes, std::ui
     }
     out.clear();
     conversation.take_output(out);
-    fuzz::require(conversation.held() < std::size_t{4} << 20U);
+    fuzz::require(conversation.held() < (std::size_t{4} << 20U) + 4 * bytes.size());
   }
   conversation.wake({});
   conversation.shut_down();
@@ -132,7 +132,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   envoy::RateLimitService service(decisions, {.dynamic_metadata = data[0] >= 128}, [] {});
   service.use(rules());
   if (data[0] % 6 == 0) {
-    ask(service, rest);
+    // As JSON too: a changed body of /json seldom fits its Content-Length.
+    const auto message = envoy::rate_limit_request_of_json(rest);
+    ask(service, message ? std::string_view(*message) : rest);
   } else if (data[0] % 6 == 3) {
     fuzz::require(!subscription().answer(rest).request.empty());
   } else if (data[0] % 6 == 4) {

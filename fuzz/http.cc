@@ -1,8 +1,11 @@
 // HTTP: whatever a client sends, in whatever pieces, is the same requests; each has one answer.
 #include <algorithm>
+#include <array>
+#include <utility>
 
 #include "api/http/http_request_reader.h"
 #include "api/http/http_session.h"
+#include "api/http/json_fields.h"
 #include "fuzz/bytes.h"
 #include "tests/api/scripted_desk.h"
 
@@ -11,13 +14,14 @@ using namespace brigade;
 namespace {
 
 // What was understood, as text.
-std::string run(const std::vector<std::string_view>& parts, bool may_have_body) {
+std::string run(const std::vector<std::string_view>& parts, bool may_have_body,
+                const api::HttpReadLimits& limits) {
   using State = api::HttpRequestReader::State;
   api::ScriptedService desk;
   desk.next = node::Decision{.verdict = node::Verdict::kRefused};
   desk.per_key = {"web"};
   api::HttpSession session(desk, desk, [] { return 1; });
-  api::HttpRequestReader reader({.body = 4096, .head = 1024});
+  api::HttpRequestReader reader(limits);
   std::string log;
   for (std::string_view part : parts) {
     while (!part.empty()) {
@@ -76,6 +80,29 @@ void refused_visitor_stays_refused(std::string_view input) {
   fuzz::require(status == 200 ? charged : status == 429 || status == 403);
 }
 
+// A changed body seldom fits its Content-Length, so the input is also tried as a body by itself.
+void as_body(std::string_view body, std::uint8_t choice) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kRoutes{
+      {{"POST", "/v1/acquire"},
+       {"POST", "/v1/settle"},
+       {"POST", "/v1/report"},
+       {"POST", "/v1/reset"},
+       {"POST", "/v1/transfer"},
+       {"POST", "/v1/recover"},
+       {"PUT", "/v1/overrides/a/n1"},
+       {"PUT", "/v1/limits/a"}}};
+  const auto object = api::parse_json_object(body);
+  fuzz::require(!object || *object == nlohmann::json::parse(body));
+  api::ScriptedService desk;
+  desk.next = node::Decision{.verdict = node::Verdict::kRefused};
+  api::HttpSession session(desk, desk, [] { return 1; });
+  const auto& [method, path] = kRoutes.at(choice % kRoutes.size());
+  int answers = 0;
+  session.handle({.method = method, .path = path, .body = body},
+                 [&](const api::HttpResponse&) { ++answers; });
+  fuzz::require(answers == 1);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -87,7 +114,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::transform(lower.begin(), lower.end(), lower.begin(), api::lower_case);
   std::erase(lower, '\r');
   const bool may_have_body = lower.find("content-length") != std::string::npos;
-  fuzz::require(run({all}, may_have_body) == run(fuzz::pieces(all, data[0]), may_have_body));
+  // Short inputs reach only small bounds.
+  const auto limits =
+      size <= 8192 ? api::HttpReadLimits{.body = 4096, .head = 1024} : api::HttpReadLimits();
+  fuzz::require(run({all}, may_have_body, limits) ==
+                run(fuzz::pieces(all, data[0]), may_have_body, limits));
+  as_body(all, data[0]);
   refused_visitor_stays_refused(all);
   return 0;
 }

@@ -70,15 +70,16 @@ class World {
 
 }  // namespace
 
-// (from: u8, time: u8, size: u16, frame)*
+// (from: u8, time: u8, size: u16, frame)*; the size 0xffff stands for all that follows
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   World world;
   std::string_view rest = fuzz::text(data, size);
-  while (rest.size() >= 4) {
+  for (int frames = 0; frames < 2048 && rest.size() >= 4; ++frames) {
     const auto from = static_cast<std::uint8_t>(rest[0]);
     const auto time = static_cast<std::uint8_t>(rest[1]);
+    const std::size_t stated = base::load_le<std::uint16_t>(rest, 2);
     const std::size_t length =
-        std::min<std::size_t>(base::load_le<std::uint16_t>(rest, 2), rest.size() - 4);
+        stated == 0xffff ? rest.size() - 4 : std::min(stated, rest.size() - 4);
     world.pass(base::milliseconds(time * time / 8));
     world.receive(base::NodeId(2 + from % 3), std::string(rest.substr(4, length)));
     world.settle();

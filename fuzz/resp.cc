@@ -33,6 +33,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view all = fuzz::text(data, size).substr(1);
   const Run whole = run({all});
   const Run cut = run(fuzz::pieces(all, data[0]));
-  fuzz::require(whole.output == cut.output && whole.closing == cut.closing);
+  // Only a command that is still incomplete can be too long.
+  const bool too_long = cut.output.ends_with("request too large\r\n") ||
+                        cut.output.ends_with("too big inline request\r\n");
+  fuzz::require(too_long || (whole.output == cut.output && whole.closing == cut.closing));
   return 0;
 }

@@ -1,7 +1,5 @@
 // Writes the first inputs of every fuzzer: FOLDER/TARGET/NUMBER.
 #include <cstdio>
-#include <filesystem>
-#include <fstream>
 #include <string>
 
 #include <protozero/pbf_writer.hpp>
@@ -9,6 +7,7 @@
 #include "base/endian.h"
 #include "base/packed_pairs.h"
 #include "envoy/json_messages.h"
+#include "fuzz/corpus.h"
 #include "node/types/replica_id.h"
 #include "storage/layout.h"
 #include "tests/envoy/grpc_client.h"
@@ -21,26 +20,13 @@
 #include "wire/store_codec.h"
 
 using namespace brigade;
+using fuzz::Corpus;
 
 namespace {
 
 constexpr const char* kLimitWithPlans =
     "limits:\n- {name: a, per: key, rate: 1/s, burst: 1, plans: {p: {rate: 0}}, keys: {k: p},\n"
     "  match: [{range: '::1', exempt: true}, {prefix: t, plan: p}], match_part: 2}\n";
-
-class Corpus {
- public:
-  Corpus(const std::string& root, const char* target) : folder_(root + "/" + target) {
-    std::filesystem::create_directories(folder_);
-  }
-  void add(const std::string& bytes) {
-    std::ofstream(folder_ + "/seed" + std::to_string(next_++), std::ios::binary) << bytes;
-  }
-
- private:
-  std::string folder_;
-  int next_ = 0;
-};
 
 std::string spoken(std::uint8_t from, const std::string& frame) {
   std::string out(1, static_cast<char>(from));
@@ -161,6 +147,7 @@ void rate_limits(const std::string& root) {
   client.reset(client.call("/grpc.health.v1.Health/Watch", envoy::framed("")));
   Corpus envoy(root, "envoy");
   envoy.add(std::string("\0\7", 2) + message);
+  envoy.add(std::string("\0\7", 2) + ask);
   envoy.add("\1\7" + client.take_output());
   envoy.add("\2\7POST /json HTTP/1.1\r\nContent-Length: " + std::to_string(ask.size()) +
             "\r\n\r\n" + ask + "GET /healthcheck HTTP/1.1\r\n\r\n");
@@ -226,6 +213,8 @@ void texts(const std::string& root) {
         "limits: []"}) {
     http.add("7" + std::string(request));
   }
+  http.add(R"(0{"all":[{"limit":"a","key":"k","cost":"1k"},{"limit":"b","wait_ms":"1s"}]})");
+  http.add(R"(2{"limit":"a","outcomes":[{"outcome":"ok","latency_ms":1.5}]})");
   Corpus limits(root, "limits");
   limits.add(
       "limits:\n  - name: a\n    rate: 90/30s\n    burst: 2000\n    per: key\n"
@@ -298,8 +287,8 @@ void backups(Corpus corpus) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  if (argc != 2) {
-    std::fprintf(stderr, "usage: fuzz_seeds FOLDER\n");
+  if (argc != 3) {
+    std::fprintf(stderr, "usage: fuzz_seeds FOLDER FOLDER_OF_LONG_SEEDS\n");
     return 2;
   }
   const std::string root = argv[1];
@@ -311,5 +300,6 @@ int main(int argc, char** argv) {
   texts(root);
   rate_limits(root);
   settings(root);
+  fuzz::write_long_seeds(argv[2]);
   return 0;
 }
