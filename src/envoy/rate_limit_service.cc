@@ -175,7 +175,10 @@ std::optional<RateLimitFailure> RateLimitService::refusal(std::string_view autho
   if (auto failure = identify(caller, authorization, needs)) {
     return failure;
   }
-  auto refusal = caller.restricted() ? access::all_limits_refusal(caller.user()) : std::nullopt;
+  // Quota streams use no keys. Rules and metrics tell of all.
+  const auto check = needs == access::Permission::kDecide ? access::all_limits_refusal
+                                                          : access::everything_refusal;
+  auto refusal = caller.restricted() ? check(caller.user()) : std::nullopt;
   return refusal ? std::optional(failure_of(
                        {.reason = api::Denial::kNotAllowed, .message = *std::move(refusal)}))
                  : std::nullopt;
@@ -183,13 +186,29 @@ std::optional<RateLimitFailure> RateLimitService::refusal(std::string_view autho
 
 // ---- calls ----
 
-std::optional<RateLimitFailure> RateLimitService::failure_before(const RateLimitRequest& request,
-                                                                 std::string_view authorization,
-                                                                 access::Caller& caller) const {
+std::optional<RateLimitFailure> RateLimitService::authenticate(access::Caller& caller,
+                                                               std::string_view authorization) {
   auto failure = identify(caller, authorization, access::Permission::kDecide);
-  if (!failure) {
-    failure = mistake_in(request);
+  if (failure) {
+    ++requests_;
+    ++errors_;
   }
+  return failure;
+}
+
+RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
+                                               std::string_view authorization, Answer answer) {
+  access::Caller caller(decisions_.access_control());
+  if (const auto failure = authenticate(caller, authorization)) {
+    answer(*failure);
+    return 0;
+  }
+  return ask(request, caller, std::move(answer));
+}
+
+std::optional<RateLimitFailure> RateLimitService::failure_before(
+    const RateLimitRequest& request) const {
+  auto failure = mistake_in(request);
   if (!failure && !rules_) {
     failure = RateLimitFailure{.message = "no rate limit configuration loaded"};
   }
@@ -197,7 +216,7 @@ std::optional<RateLimitFailure> RateLimitService::failure_before(const RateLimit
 }
 
 RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
-                                               std::string_view authorization, Answer answer) {
+                                               const access::Caller& caller, Answer answer) {
   ++requests_;
   if (request.too_large) {
     // Never an error: Envoy would let the request pass, and its visitor chooses the size.
@@ -207,8 +226,7 @@ RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
     answer(RateLimitResponse{.code = options_.shadow ? Code::kOk : Code::kOverLimit});
     return 0;
   }
-  access::Caller caller(decisions_.access_control());
-  if (const auto failure = failure_before(request, authorization, caller)) {
+  if (const auto failure = failure_before(request)) {
     fail(answer, *failure);
     return 0;
   }

@@ -31,8 +31,9 @@ using Path = std::vector<std::pair<std::string, std::string>>;  // keys and valu
 constexpr std::size_t kWrongFilesMax = 5;  // whose mistakes are told
 constexpr std::size_t kDepthMax = 32;
 constexpr std::size_t kRulesMax = 100'000;
-constexpr std::size_t kMetadataValuesMax = 1'000'000;  // of all rules
-constexpr std::size_t kLimitsMax = 10'000;             // as many as a cluster keeps
+constexpr std::size_t kPathBytesMax = std::size_t{256} << 20U;  // each rule copies its path
+constexpr std::size_t kMetadataValuesMax = 1'000'000;           // of all rules
+constexpr std::size_t kLimitsMax = 10'000;                      // as many as a cluster keeps
 
 constexpr std::array<std::pair<base::TimeUnit, Unit>, 7> kUnits{
     {{base::TimeUnit::kSecond, Unit::kSecond},
@@ -46,6 +47,7 @@ constexpr std::array<std::pair<base::TimeUnit, Unit>, 7> kUnits{
 // Reads fields of any kind, and collects the mistakes of one file.
 class FieldReader {
  public:
+  explicit FieldReader(api::Reading reading) : reading_(reading) {}
   [[nodiscard]] const api::Mistakes& mistakes() const { return mistakes_; }
 
   void fail(const YamlNode& at, const std::string& what) { mistakes_.add(at, what); }
@@ -65,6 +67,10 @@ class FieldReader {
     }
     return std::string(node.text());
   }
+  std::string amount(const YamlNode& node, const char* what) {
+    const std::string written = text(node, what);
+    return reading_ == api::Reading::kStrict ? written : base::without_signs(written);
+  }
   bool flag(const YamlNode& node) {
     const auto value = base::parse_boolean(node.text());
     if (!node.is_nothing() && !value) {
@@ -73,7 +79,7 @@ class FieldReader {
     return value && *value;
   }
   std::uint32_t count(const YamlNode& node, std::uint32_t least) {
-    const auto value = base::parse_whole(text(node, "a whole number"), least, UINT32_MAX);
+    const auto value = base::parse_whole(amount(node, "a whole number"), least, UINT32_MAX);
     if (!value) {
       fail(node, value.error().message);
     }
@@ -128,6 +134,7 @@ class FieldReader {
            base::did_you_mean(name, known);
   }
 
+  api::Reading reading_;
   api::Mistakes mistakes_;
   bool stopped_ = false;
 };
@@ -226,7 +233,7 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
     in.fields(value, kOfAdapt, [&](const std::string& inner, const YamlNode& setting) {
       read_slots(in, "adapt." + inner, setting, slots);
     });
-  } else if (const auto status = slots.read(name, in.text(value, "one value")); !status) {
+  } else if (const auto status = slots.read(name, in.amount(value, "one value")); !status) {
     in.fail(value, name + ": " + status.error().message);
   }
 }
@@ -330,7 +337,7 @@ class RulesReader {
     if (!tree) {
       return tree.error();
     }
-    in_ = {};
+    in_ = FieldReader(options_.reading);
     for (const YamlNode& root : tree->documents) {
       read_document(root, tree->documents.size() > 1 ? "file or document" : "file");
     }
@@ -379,8 +386,14 @@ class RulesReader {
 
   void read_rule(const YamlNode& node, Rule& above, Path path) {
     auto rule = std::make_unique<Rule>();
-    if (path.size() >= kDepthMax || ++count_ > kRulesMax) {
-      in_.stop(node, "expected at most 32 levels and 100000 descriptors");
+    path_bytes_ += domain_.size();
+    for (const auto& [key, value] : path) {
+      path_bytes_ += key.size() + value.size();
+    }
+    if (path.size() >= kDepthMax || ++count_ > kRulesMax || path_bytes_ > kPathBytesMax) {
+      in_.stop(node, path_bytes_ > kPathBytesMax
+                         ? "expected shorter names above so many descriptors"
+                         : "expected at most 32 levels and 100000 descriptors");
       return;
     }
     const std::size_t before = in_.mistakes().count();
@@ -534,7 +547,7 @@ class RulesReader {
     spec.per_key = !open_.empty();
     // What is quota never refuses by itself.
     spec.shadow = limit.shadow || limit.quota || options_.shadow;
-    const api::Mistakes of_terms = read_rule_terms(said.ours.terms, open_, spec);
+    const api::Mistakes of_terms = read_rule_terms(said.ours.terms, open_, options_.reading, spec);
     if (of_terms.count() > 0) {
       in_.fail(of_terms);
       return;
@@ -549,12 +562,13 @@ class RulesReader {
   }
 
   const RulesOptions& options_;
-  FieldReader in_;
+  FieldReader in_{options_.reading};
   Rules rules_;
   std::string domain_;
   std::vector<std::string> open_;  // keys of the levels down to here with a bucket for each value
   std::size_t together_ = 0;       // levels with one for all values that fit
   std::size_t count_ = 0;
+  std::size_t path_bytes_ = 0;
   std::size_t kept_ = 0;
   std::size_t metadata_room_ = kMetadataValuesMax;
 };
