@@ -42,13 +42,12 @@ bool is_name(const std::string& text) {
 }
 
 CLI::Validator duration_validator() {
-  return {[](std::string& text) { return base::duration_error(text = base::without_signs(text)); },
-          "DURATION"};
+  return {base::duration_error, "DURATION"};
 }
 
 CLI::Validator size_validator() {
-  return {[](std::string& text) {
-            const auto size = base::parse_size(text = base::without_signs(text));
+  return {[](const std::string& text) {
+            const auto size = base::parse_size(text);
             return size ? std::string() : size.error().message;
           },
           "SIZE"};
@@ -60,8 +59,8 @@ CLI::Validator count_reader(const char* flag, std::int64_t least, std::int64_t m
                             SettingsReport& report) {
   return {[=, &report](std::string& text) {
             const auto octal = base::octal_reading(text);
-            const auto value = base::parse_whole(
-                octal ? std::to_string(*octal) : base::without_signs(text), least, most);
+            const auto value =
+                base::parse_whole(octal ? std::to_string(*octal) : text, least, most);
             if (!value) {
               return value.error().message;
             }
@@ -349,18 +348,18 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
   node.add_option_function<std::string>(
           "--bms-term", [&](const std::string& text) { options.bms_term = *parse_duration(text); },
           "how long a node leads a shard before it hands over; 0s: never rotate")
-      ->transform(duration_validator())
+      ->check(duration_validator())
       ->default_str("60s");
   node.add_option_function<std::string>(
           "--replace-after",
           [&](const std::string& text) { options.replace_after = *parse_duration(text); },
           "how long a member may be absent before other nodes take over its replicas")
-      ->transform(duration_validator())
+      ->check(duration_validator())
       ->default_str("10m");
   node.add_option_function<std::string>(
           "--grace", [&](const std::string& text) { options.grace = *parse_duration(text); },
           "how long to keep deciding after SIGTERM while /readyz returns 503")
-      ->transform(duration_validator())
+      ->check(duration_validator())
       ->default_str("0s");
   node.add_option_function<std::string>(
           "--on-stop",
@@ -375,7 +374,7 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
           "--memory-max",
           [&](const std::string& text) { options.memory_max = *base::parse_size(text); },
           "refuse new keys beyond this much memory")
-      ->transform(size_validator());
+      ->check(size_validator());
 }
 
 void add_watch_flag(CLI::App& node, NodeOptions& options) {

@@ -57,7 +57,7 @@ base::Status add_watched(std::string_view item, std::vector<host::WatchedService
   const std::string_view value = item.substr(equals + 1);
   if (name == "cores" || name == "memory" || name == "bandwidth") {
     return services.empty() ? base::Error{"expected after the NAME=PATH of its service"}
-                            : set_capacity(name, base::without_signs(value), services.back());
+                            : set_capacity(name, value, services.back());
   }
   if (name.size() > kWatchNameMax || !std::ranges::all_of(name, bucket::is_name_char)) {
     return base::Error{"expected a name of up to 128 characters of A-Z a-z 0-9 . _ : / -"};

@@ -87,16 +87,13 @@ std::optional<TimeUnit> time_unit(std::string_view name) {
 Result<Duration> read_duration(std::string_view text) {
   constexpr Duration kLongestSpan = std::chrono::hours(1'000'000);
   text = trim_blanks(text);
-  if (text.starts_with('+')) {
-    return sign_error(text);
+  if (text.size() > kLongestValue) {
+    return expected_error(kDurationExamples, text);
   }
+  text.remove_prefix(text.starts_with('+') ? 1 : 0);
   long double nanoseconds = 0;
   std::string_view rest = text;
-  std::size_t terms = 0;
   do {
-    if (++terms > kTimeUnits.size() || text.size() > kLongestValue) {
-      return expected_error(kDurationExamples, text);
-    }
     const auto term = take_term(rest, text);
     if (!term) {
       return term.error();

@@ -80,10 +80,8 @@ struct NumberAndUnit {
 };
 
 Result<NumberAndUnit> split_unit(std::string_view whole) {
-  const std::string_view text = trim_blanks(whole.size() > kLongestValue ? "" : whole);
-  if (text.starts_with('+')) {
-    return sign_error(text);
-  }
+  std::string_view text = trim_blanks(whole.size() > kLongestValue ? "" : whole);
+  text.remove_prefix(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0);
   std::string digits;
   std::size_t at = 0;
   while (at < text.size()) {
@@ -201,20 +199,11 @@ Error ambiguous_error(std::string_view text, const std::string& one, const std::
   return {quoted_value(text) + " is ambiguous: write " + one + ", or " + other};
 }
 
-Error sign_error(std::string_view text) {
-  return {"expected no sign, got " + quoted_value(text) +
-          ": write the whole value, since nothing is added to the present one"};
-}
-
-std::string without_signs(std::string_view text) {
-  std::string plain;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const bool begins_number = at == 0 || text[at - 1] == '/' || text[at - 1] == ' ';
-    if (text[at] != '+' || !begins_number) {
-      plain += text[at];
-    }
-  }
-  return plain;
+std::string sign_error(std::string_view text) {
+  return trim_blanks(text).starts_with('+')
+             ? "expected no sign, got " + quoted_value(text) +
+                   ": write the whole value, since an override adds nothing to the present one"
+             : "";
 }
 
 Result<double> parse_number(std::string_view text, std::string_view what) {
@@ -350,7 +339,7 @@ Result<WrittenRate> parse_rate(std::string_view text) {
   const auto amount = parse_tokens(parts->amount);
   if (!amount) {
     // What is wrong with a number is more helpful than examples of rates.
-    const bool numeric = digit_at(parts->amount, 0) || parts->amount.starts_with('+');
+    const bool numeric = digit_at(parts->amount, 0);
     return numeric ? amount.error() : expected_error(kWhat, text);
   }
   if (auto error = calendar_error(text, *parts)) {

@@ -41,14 +41,14 @@ Result<WrittenRate> parse_rate(std::string_view text);
 // differs from the decimal reading: 8 for "010".
 std::optional<std::int64_t> octal_reading(std::string_view text);
 
-// A `+` before a number is refused: it reads as an addition to the present value. Earlier releases
-// ignored it, so settings that a node starts with pass through this first.
-std::string without_signs(std::string_view text);
-
 // ---- for other parsers ----
 
 // No value is longer. This bounds the work on a text of any size.
 constexpr std::size_t kLongestValue = 1024;
+
+// Says what is wrong with an override's amount that begins with `+`, or nothing. Other values may
+// have the sign, but this one would be taken for an addition.
+std::string sign_error(std::string_view text);
 
 // Without blanks at either end.
 std::string_view trim_blanks(std::string_view text);
@@ -57,6 +57,5 @@ std::string ascii_lower(std::string_view text);
 Error expected_error(std::string_view what, std::string_view text);
 // "'TEXT' is ambiguous: write ONE or OTHER".
 Error ambiguous_error(std::string_view text, const std::string& one, const std::string& other);
-Error sign_error(std::string_view text);
 
 }  // namespace brigade::base

@@ -7,6 +7,7 @@
 
 #include "api/config/limits_file.h"
 #include "base/printable.h"
+#include "base/value_text.h"
 #include "bucket/limit_spec.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
@@ -173,6 +174,10 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   settings->add_flag("--exempt", wanted->exempt, "with --key: admit every request");
   settings->add_flag("--block", wanted->block, "with --key: refuse every request");
   settings->require_option(1, 0);
+  for (const char* name : {"--pin", "--min", "--max", "--rate", "--burst", "--in-flight"}) {
+    // As a transform it runs first, while the text is as it was written.
+    settings->get_option(name)->transform(CLI::Validator(base::sign_error, ""));
+  }
   command->add_option("--for", wanted->lasting, "how long it lasts (default: until cleared)")
       ->check(duration_validator());
   command->add_option("--reason", wanted->reason, "the reason, for the audit log")->required();

@@ -42,8 +42,8 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
 }
 
 api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::string> open_levels,
-                              api::Reading reading, bucket::LimitSpec& spec) {
-  api::YamlFields reader(api::YamlFields::Nulls::kLeftOut, reading);
+                              bucket::LimitSpec& spec) {
+  api::YamlFields reader(api::YamlFields::Nulls::kLeftOut);
   nodes.start.read(reader, spec);
   api::read_terms(reader, nodes.keys, {.default_part = matched_level(open_levels)}, spec);
   if (nodes.keys.match_part != nullptr &&

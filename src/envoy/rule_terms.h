@@ -31,6 +31,6 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
 // levels whose values make up the limit's keys. With several, `match` applies to the last one that
 // holds the client's address, or else to the last one.
 api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::string> open_levels,
-                              api::Reading reading, bucket::LimitSpec& spec);
+                              bucket::LimitSpec& spec);
 
 }  // namespace brigade::envoy

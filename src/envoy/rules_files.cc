@@ -47,7 +47,6 @@ constexpr std::array<std::pair<base::TimeUnit, Unit>, 7> kUnits{
 // Reads fields of any kind, and collects the mistakes of one file.
 class FieldReader {
  public:
-  explicit FieldReader(api::Reading reading) : reading_(reading) {}
   [[nodiscard]] const api::Mistakes& mistakes() const { return mistakes_; }
 
   void fail(const YamlNode& at, const std::string& what) { mistakes_.add(at, what); }
@@ -67,10 +66,6 @@ class FieldReader {
     }
     return std::string(node.text());
   }
-  std::string amount(const YamlNode& node, const char* what) {
-    const std::string written = text(node, what);
-    return reading_ == api::Reading::kStrict ? written : base::without_signs(written);
-  }
   bool flag(const YamlNode& node) {
     const auto value = base::parse_boolean(node.text());
     if (!node.is_nothing() && !value) {
@@ -79,7 +74,7 @@ class FieldReader {
     return value && *value;
   }
   std::uint32_t count(const YamlNode& node, std::uint32_t least) {
-    const auto value = base::parse_whole(amount(node, "a whole number"), least, UINT32_MAX);
+    const auto value = base::parse_whole(text(node, "a whole number"), least, UINT32_MAX);
     if (!value) {
       fail(node, value.error().message);
     }
@@ -134,7 +129,6 @@ class FieldReader {
            base::did_you_mean(name, known);
   }
 
-  api::Reading reading_;
   api::Mistakes mistakes_;
   bool stopped_ = false;
 };
@@ -233,7 +227,7 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
     in.fields(value, kOfAdapt, [&](const std::string& inner, const YamlNode& setting) {
       read_slots(in, "adapt." + inner, setting, slots);
     });
-  } else if (const auto status = slots.read(name, in.amount(value, "one value")); !status) {
+  } else if (const auto status = slots.read(name, in.text(value, "one value")); !status) {
     in.fail(value, name + ": " + status.error().message);
   }
 }
@@ -337,7 +331,7 @@ class RulesReader {
     if (!tree) {
       return tree.error();
     }
-    in_ = FieldReader(options_.reading);
+    in_ = {};
     for (const YamlNode& root : tree->documents) {
       read_document(root, tree->documents.size() > 1 ? "file or document" : "file");
     }
@@ -547,7 +541,7 @@ class RulesReader {
     spec.per_key = !open_.empty();
     // What is quota never refuses by itself.
     spec.shadow = limit.shadow || limit.quota || options_.shadow;
-    const api::Mistakes of_terms = read_rule_terms(said.ours.terms, open_, options_.reading, spec);
+    const api::Mistakes of_terms = read_rule_terms(said.ours.terms, open_, spec);
     if (of_terms.count() > 0) {
       in_.fail(of_terms);
       return;
@@ -562,7 +556,7 @@ class RulesReader {
   }
 
   const RulesOptions& options_;
-  FieldReader in_{options_.reading};
+  FieldReader in_;
   Rules rules_;
   std::string domain_;
   std::vector<std::string> open_;  // keys of the levels down to here with a bucket for each value

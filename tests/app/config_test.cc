@@ -106,15 +106,6 @@ TEST_CASE(
   CHECK(read.warnings().starts_with("f:3: unknown name `shrads`"));
 }
 
-TEST_CASE("a node still starts with settings that have a sign") {
-  const Configured read("shards=+4\ngrace=+2s\nmemory-max=+1GiB\n", "--bms-term +30s");
-  CHECK(read.error() == "");
-  CHECK(read.options.shards == 4);
-  CHECK(read.options.grace == std::chrono::seconds(2));
-  CHECK(read.options.bms_term == std::chrono::seconds(30));
-  CHECK(read.options.memory_max == 1U << 30U);
-}
-
 TEST_CASE("all mistakes are told, each with its line") {
   CHECK(Configured("zone=a\nzone=b\ngrace=soon\nname=\"a\",\"b\"\nseed=[x\n").error() ==
         "f:2: `zone` is set in line 1 and in line 2: keep one\n"

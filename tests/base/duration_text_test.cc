@@ -1,6 +1,7 @@
 #include "base/duration_text.h"
 
 #include <chrono>
+#include <string>
 
 #include <doctest/doctest.h>
 
@@ -37,15 +38,11 @@ TEST_CASE("units have long names in any case, and terms add up") {
   CHECK(parse_duration("1 day 2 hours") == 26h);
   CHECK(parse_duration("1H30M") == 90min);
   CHECK(parse_duration("1_500\u00b5s") == 1500us);
-  CHECK(parse_duration("1w 1d 1h 1m 1s 0ms 0us 0ns") == 8 * 24h + 1h + 61s);
-}
-
-TEST_CASE("a duration has no sign and few terms") {
-  CHECK(duration_error("+1h").starts_with("expected no sign"));
-  CHECK_FALSE(parse_duration("1s1s1s1s1s1s1s1s1s1s1s"));
+  CHECK(parse_duration("+5ns") == 5ns);
 }
 
 TEST_CASE("other texts are not durations") {
+  CHECK_FALSE(parse_duration(std::string(1024, '0') + "1s"));
   for (const char* text :
        {"", "5", "s", ".s", "-5s", "1e3s", "1.2.3s", "1h30", "1h-5m", "infs", "1month", "1 m s"}) {
     CAPTURE(text);

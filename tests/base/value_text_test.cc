@@ -19,7 +19,7 @@ std::string error_of(const Result<T>& result) {
 
 TEST_CASE("numbers have groups, factors and exponents") {
   const std::vector<std::pair<const char*, double>> rows{
-      {"12", 12},          {"010", 10},       {"007", 7},      {"-0.5", -0.5},
+      {"12", 12},          {"010", 10},       {"+7", 7},       {"-0.5", -0.5},
       {"1.000", 1},        {"2E3", 2000},     {"1e-06", 1e-6}, {"1.0e+3", 1000},
       {"25_000", 25000},   {"25 000", 25000}, {"1'500", 1500}, {"2,500,000", 2.5e6},
       {"1,000.5", 1000.5}, {"1.1k", 1100},    {"3 K", 3000},   {"2M", 2e6},
@@ -31,21 +31,10 @@ TEST_CASE("numbers have groups, factors and exponents") {
     CHECK(*value == row.second);
   }
   for (const char* text : {"", "k", "_1", "1_", "1__0", "1 2", "1kk", "1e3k", "1x", "inf", "nan",
-                           "1.2.3", "1.000,5", "1,00,000", ",", "0x", "-+1", "1e999"}) {
+                           "1.2.3", "1.000,5", "1,00,000", ",", "0x", "+-1", "1e999"}) {
     CAPTURE(text);
     CHECK(error_of(parse_number(text)).starts_with("expected a number"));
   }
-}
-
-TEST_CASE("a plus sign is refused in every kind of value") {
-  for (const std::string& error :
-       {error_of(parse_tokens("+500")), error_of(parse_whole(" +5", 0, 9)),
-        error_of(parse_fraction("+5%")), error_of(parse_size("+1GiB")),
-        error_of(parse_rate("+5/s"))}) {
-    CHECK(error.starts_with("expected no sign, got '+"));
-  }
-  CHECK(without_signs("+1e+3/+5s") == "1e+3/5s");
-  CHECK(without_signs("1+2") == "1+2");
 }
 
 TEST_CASE("an ambiguous number gets both readings") {

@@ -232,14 +232,6 @@ descriptors:
   CHECK(read_rules(files, {.shadow = true})->specs()[0].shadow);
 }
 
-TEST_CASE("a sign is refused, except in the reading that a node falls back to") {
-  const std::string text = rule(
-      "rate_limit: {unit: hour, requests_per_unit: +5}, metadata: {brigade: {in_flight: +2, "
-      "keys: {a: {rate: +9/h, burst: +9}}}}");
-  CHECK(error_of(text).starts_with("a.yaml:3: expected no sign"));
-  CHECK(error_of(text, {.reading = api::Reading::kWithSigns}) == "");
-}
-
 TEST_CASE("a long name above many rules is refused") {
   std::string text = R"({"domain":")" + std::string(1'000'000, 'd') + R"(","descriptors":[)";
   for (int i = 0; i < 300; ++i) {

@@ -37,11 +37,10 @@ base::Result<Permille> read_permille(std::string_view text) {
 // Fields of a limit that are not just texts.
 class Reader : public YamlFields {
  public:
-  explicit Reader(const TermsOptions& options)
-      : YamlFields(Nulls::kLeftOut, options.reading), options_(options) {}
+  explicit Reader(const TermsOptions& options) : YamlFields(Nulls::kLeftOut), options_(options) {}
 
   [[nodiscard]] const TermsOptions& options() const { return options_; }
-  [[nodiscard]] bool strict() const { return options_.reading != Reading::kLenient; }
+  [[nodiscard]] bool strict() const { return options_.reading == Reading::kStrict; }
 
   template <class T>
   Field amount(T& out) {
@@ -118,8 +117,7 @@ Reader::Field adapt(Reader& reader, bucket::AdaptSpec& spec) {
     }
     const auto min = [&](const YamlNode& inner) {
       // A rate has a unit of time, which a number lacks.
-      const bool is_rate =
-          !base::parse_number(base::without_signs(inner.text())) && inner.is_text();
+      const bool is_rate = !base::parse_number(inner.text()) && inner.is_text();
       (is_rate ? reader.rate(spec.min_rate)
                : reader.count(spec.min_slots, 1, bucket::kInFlightMax))(inner);
     };

@@ -9,23 +9,17 @@ namespace brigade::api {
 
 enum class Reading : std::uint8_t {
   kStrict,
-  // As strict, but a number may have a `+` before it.
-  kWithSigns,
   // Only the first YAML document counts, texts may have any bytes, and ambiguities pass.
   kLenient,
 };
 
-// Returns the strict result of `read(Reading)`, unless only a laxer one is a success. In that
+// Returns the strict result of `read(Reading)`, unless only the lenient one is a success. In that
 // case `warning` gets the strict reading's error.
 template <class Read>
 auto read_or_warn(const Read& read, std::string& warning) {
   auto strict = read(Reading::kStrict);
   if (strict) {
     return strict;
-  }
-  if (auto with_signs = read(Reading::kWithSigns)) {
-    warning = strict.error().message + "; until this is fixed, the node ignores the sign";
-    return with_signs;
   }
   auto lenient = read(Reading::kLenient);
   if (!lenient) {

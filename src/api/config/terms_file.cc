@@ -144,7 +144,7 @@ class TermsReader {
   }
 
   bucket::KeyTerms terms_of(const YamlNode& node, WrittenTerms written, bool allow_missing_plan) {
-    if (options_.reading == Reading::kLenient && written.rate &&
+    if (options_.reading != Reading::kStrict && written.rate &&
         written.rate->amount == base::Tokens{}) {
       written.burst.reset();
     }

@@ -25,8 +25,7 @@ class YamlFields {
   // What `field: null` means: a field that is left out, or a value for its Field to judge.
   enum class Nulls : std::uint8_t { kLeftOut, kRead };
 
-  explicit YamlFields(Nulls nulls, Reading reading = Reading::kStrict)
-      : nulls_(nulls), reading_(reading) {}
+  explicit YamlFields(Nulls nulls) : nulls_(nulls) {}
 
   // The field `name` of an entry, wherever in it that stands; `otherwise` when there is none.
   static std::string name_of(const YamlNode& entry, const std::string& otherwise);
@@ -58,13 +57,7 @@ class YamlFields {
     return [this, &out, what, parse](const YamlNode& node) {
       if (!node.is_text()) {
         expected(node, what);
-        return;
-      }
-      auto value = parse(node.text());
-      if (!value && reading_ != Reading::kStrict) {
-        value = parse(base::without_signs(node.text()));
-      }
-      if (value) {
+      } else if (const auto value = parse(node.text())) {
         out = static_cast<T>(*value);
       } else {
         fail(node, value.error().message);
@@ -101,7 +94,6 @@ class YamlFields {
   static std::string unknown(const std::string& key, const Fields& fields);
 
   Nulls nulls_;
-  Reading reading_;
   std::string subject_;
   std::vector<std::string_view> path_;  // the field that is read now, from the outermost
   Mistakes mistakes_;

@@ -26,7 +26,7 @@ namespace {
 class YamlEvents final : public YAML::EventHandler, private std::streambuf {
  public:
   YamlEvents(std::string text, Reading reading, YamlBuilder& builder)
-      : text_(std::move(text)), strict_(reading != Reading::kLenient), builder_(builder) {
+      : text_(std::move(text)), strict_(reading == Reading::kStrict), builder_(builder) {
     if (strict_) {
       wrapped_ = wrap_escapes(text_);
       // Before an end marker, a quote that is not closed is an error. Before the end of the text it
@@ -170,7 +170,7 @@ std::string binary_scalar(std::string_view bytes) {
 // The one place where exceptions of yaml-cpp and of the builder end.
 base::Result<YamlFile> parse_yaml(std::string_view text, const std::string& source,
                                   const YamlOptions& options) {
-  const bool strict = options.reading != Reading::kLenient;
+  const bool strict = options.reading == Reading::kStrict;
   const auto decoded = [&] {
     return strict ? base::decode_text(std::string(text)) : std::string(text);
   };

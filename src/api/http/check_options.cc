@@ -42,8 +42,7 @@ bool read_check_option(std::string_view name, std::string_view value, CheckOptio
     if (to_tokens(value, options.cost)) {  // plain digits, without allocating
       return true;
     }
-    // An error here would let the requests of a proxy through.
-    const auto cost = base::parse_tokens(base::without_signs(value));
+    const auto cost = base::parse_tokens(value);
     options.cost = cost ? *cost : options.cost;
     return cost.has_value();
   }

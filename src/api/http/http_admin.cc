@@ -270,6 +270,14 @@ Call put_override(const HttpRequest& request, Pair pair, std::int64_t wall_ms,
   node::OverrideRule rule;
   std::int64_t for_ms = 0;
   JsonFields fields(*object, "override");
+  for (const char* amount : {"pin", "min", "max", "rate", "burst", "in_flight"}) {
+    const auto text = object->find(amount);
+    if (text != object->end() && text->is_string()) {
+      if (const std::string error = base::sign_error(text->get<std::string>()); !error.empty()) {
+        fields.fail(std::string(amount) + ": " + error);
+      }
+    }
+  }
   fields.text("author", rule.author, kNameMax);
   fields.name("reason", rule.reason, kReasonMax);
   fields.milliseconds("for_ms", for_ms, 1, kYearMs);

@@ -132,7 +132,7 @@ base::Status read_xds(const Variables& variables, XdsOptions& xds) {
        {std::pair("XDS_CLIENT_BACKOFF_INITIAL_INTERVAL", &xds.retry_min),
         {"XDS_CLIENT_BACKOFF_MAX_INTERVAL", &xds.retry_max}}) {
     if (const std::string text = variables.text(name); !text.empty()) {
-      const auto duration = base::read_duration(base::without_signs(text));
+      const auto duration = base::read_duration(text);
       if (!duration) {
         return base::Error{std::string(name) + ": " + duration.error().message};
       }
@@ -163,8 +163,7 @@ void read_metrics(const Variables& variables, EnvoyOptions& envoy) {
                                                                        address.substr(colon + 1)));
   }
   envoy.metrics_path = variables.text("PROMETHEUS_PATH");
-  const auto ratio =
-      base::parse_fraction(base::without_signs(variables.text("NEAR_LIMIT_RATIO", "0.8")));
+  const auto ratio = base::parse_fraction(variables.text("NEAR_LIMIT_RATIO", "0.8"));
   if (ratio) {
     envoy.near_limit_ratio = *ratio;
   } else {

@@ -211,6 +211,8 @@ TEST_CASE("a key is overridden by its rate and burst, or blocked") {
   const auto why = [](const char* body) {
     return refused("PUT", "/v1/overrides/a", body, "key=k");
   };
+  CHECK(why(R"({"rate":"5/s","burst":"+500","reason":"x"})")
+            .starts_with("override: burst: expected no sign"));
   CHECK(why(R"({"rate":"5/s","reason":"x"})") ==
         "override: expected rate and burst, or block, plan or exempt");
   CHECK(why(R"({"rate":"5/s","burst":7,"block":true,"reason":"x"})") ==
