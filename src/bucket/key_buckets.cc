@@ -26,6 +26,11 @@ std::int64_t owed_by(const KeyMap<std::int64_t>& owed, const KeyHash& key) {
   return found == nullptr ? 0 : *found;
 }
 
+bool may_forget(const Spent& own, const Spent& fresh, Forget forget) {
+  return forget == Forget::kEqual ? own == fresh
+                                  : own.spent <= fresh.spent && own.owed <= fresh.owed;
+}
+
 }  // namespace
 
 KeyBuckets::KeyBuckets(const BucketTerms& terms, const Spent& fresh, TimePoint now)
@@ -332,12 +337,16 @@ std::vector<KeyHash> KeyBuckets::change(const BucketTerms& terms, TimePoint now,
   if (some_over) {
     const std::int64_t most = base_.meter.whole + terms.size.micro();
     buckets_.for_each([&](const KeyHash& key, const Bucket& bucket) {
-      if (bucket.full_at > most || owed_.contains(key)) {
+      if (bucket.full_at > most || owed_by(owed_, key) > 0) {
         touched.push_back(key);
       }
     });
   } else {
-    owed_.for_each([&](const KeyHash& key, std::int64_t) { touched.push_back(key); });
+    owed_.for_each([&](const KeyHash& key, std::int64_t owed) {
+      if (owed > 0) {
+        touched.push_back(key);
+      }
+    });
   }
   base_.most_spent = terms.size > Tokens{} ? terms.size.micro() : base_.most_spent;
   const bool some_owe = !owed_.empty();
@@ -353,7 +362,8 @@ std::vector<KeyHash> KeyBuckets::change(const BucketTerms& terms, TimePoint now,
   return touched;
 }
 
-std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoint now) {
+std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoint now,
+                                       Forget forget) {
   const Meter meter = meter_at(now);
   const Spent fresh = spent(base_.fresh, meter);
   std::vector<KeyHash> dropped;
@@ -364,10 +374,12 @@ std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoi
       return false;
     }
     --most;
-    const bool as_full = bucket.full_at - meter.whole <= fresh.spent.micro();
-    if (as_full &&
-        spent({.full_at = bucket.full_at, .owed = owed_by(owed_, key)}, meter).owed <= fresh.owed) {
-      dropped.push_back(key);
+    if (bucket.full_at - meter.whole <= fresh.spent.micro()) {
+      const Balance own{.full_at = bucket.full_at, .owed = owed_by(owed_, key)};
+      const bool kept = own.owed < 0 && meter.whole < own.full_at - own.owed;
+      if (!kept && may_forget(spent(own, meter), fresh, forget)) {
+        dropped.push_back(key);
+      }
     }
     return true;
   });
@@ -377,6 +389,19 @@ std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoi
     owed_.erase(key);
   }
   return dropped;
+}
+
+Tokens KeyBuckets::kept_for(const KeyHash& key, TimePoint now) const {
+  const Balance own = balance(key);
+  const std::int64_t until = own.full_at - std::min<std::int64_t>(own.owed, 0);
+  const std::int64_t minted = contains(key) ? until - meter_at(now).whole : 0;
+  return Tokens::micro(std::clamp<std::int64_t>(minted, 0, Tokens::kMaxMicro));
+}
+
+void KeyBuckets::keep(const KeyHash& key, Tokens minted) {
+  if (minted > Tokens{} && contains(key)) {
+    owed_.insert(key, -minted.micro());
+  }
 }
 
 // ---- views ----
@@ -404,12 +429,12 @@ Tokens KeyBuckets::most_owed(TimePoint now) const {
   return most;
 }
 
-KeyListing KeyBuckets::listing(std::size_t most, TimePoint now) const {
+KeyListing KeyBuckets::listing(std::size_t most, TimePoint now, Forget forget) const {
   const Meter meter = meter_at(now);
   KeyListing listing{.fresh = spent(base_.fresh, meter), .keys = {}};
   buckets_.for_each([&](const KeyHash& key, const Bucket&) {
     const Spent own = spent(balance(key), meter);
-    if (own.spent > listing.fresh.spent || own.owed > listing.fresh.owed) {
+    if (!may_forget(own, listing.fresh, forget)) {
       listing.keys.push_back({.key = key, .spent = own});
     }
   });
@@ -438,12 +463,12 @@ void KeyBuckets::forget_prepaid() const {
 
 bool KeyBuckets::restore(const KeyHash& key, const Balance& balance) {
   if (buckets_.contains(key) || balance.full_at < kMeterMin ||
-      balance.full_at > base_.meter.whole + kSpentMax || balance.owed < 0 ||
+      balance.full_at > base_.meter.whole + kSpentMax || balance.owed < -Tokens::kMaxMicro ||
       balance.owed > kSpentMax) {
     return false;
   }
   buckets_.insert(key, {.full_at = balance.full_at, .prepaid = {}});
-  if (balance.owed > 0) {
+  if (balance.owed != 0) {
     owed_.insert(key, balance.owed);
   }
   return true;
@@ -453,7 +478,7 @@ void KeyBuckets::check_invariants() const {
   BRIGADE_CHECK(consistent(base_));
   buckets_.check_invariants();
   owed_.for_each([&](const KeyHash& key, std::int64_t owed) {
-    BRIGADE_CHECK(owed > 0 && buckets_.contains(key));
+    BRIGADE_CHECK(owed != 0 && buckets_.contains(key));
   });
 }
 

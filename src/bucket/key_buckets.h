@@ -9,8 +9,8 @@
 // brings that much less, and what is minted into the full bucket pays it (protocol 4.4).
 //
 // An absent key has spent what the *fresh* bucket has: nothing, except where an owner begins
-// without knowing what was spent (protocol 6.8). A key is dropped only when its bucket has as much
-// as the fresh one, so dropping never adds a token.
+// without knowing what was spent (protocol 6.8). A key is dropped only when its bucket equals
+// the fresh one, so dropping neither adds nor takes a token.
 //
 // Threads: single-threaded (owner: whoever holds it). Time: any clock; a reading older than the
 // latest counts as the latest. Rates are handed in derated. Limits: the keys that allow() says; one
@@ -63,6 +63,12 @@ struct KeyListing {
   std::vector<Key> keys;
 };
 
+// Which keys a sweep drops, and a listing leaves out.
+enum class Forget : std::uint8_t {
+  kEqual,  // those that have what the fresh bucket has
+  kAsFull  // also those that have more, and lose it; old logs are applied so
+};
+
 // What the log has as spent of a bucket and its owner has not spent yet, in 8 bytes (protocol 6.3).
 class Prepaid {
  public:
@@ -103,7 +109,8 @@ class KeyBuckets {
     TimePoint at;
     friend bool operator==(const Meter&, const Meter&) = default;
   };
-  // In micro-tokens. `owed` is what it was when the bucket was full at `full_at`.
+  // In micro-tokens. `owed` is what it was when the bucket was full at `full_at`. Below zero it
+  // owes nothing, and is not dropped until so much more was minted (keep()).
   struct Balance {
     std::int64_t full_at = 0;
     std::int64_t owed = 0;
@@ -159,10 +166,14 @@ class KeyBuckets {
   std::vector<KeyHash> change(const BucketTerms& terms, TimePoint now, Tokens debt = {});
   // From now on at most this many keys; those that are more stay until they can be dropped.
   void allow(std::size_t max_keys) { max_keys_ = max_keys; }
-  // Drops keys that have spent no more than the fresh bucket. Looks at no more than `most` from
-  // `from` on, and counts that down; `from` is where to go on, zero at the end. Returns the
-  // dropped.
-  std::vector<KeyHash> sweep(KeyHash& from, std::size_t& most, TimePoint now);
+  // Drops keys that need no bucket of their own. Looks at no more than `most` from `from` on, and
+  // counts that down; `from` is where to go on, zero at the end. Returns the dropped.
+  std::vector<KeyHash> sweep(KeyHash& from, std::size_t& most, TimePoint now,
+                             Forget forget = Forget::kEqual);
+  // How much must be minted before the key is full and may be dropped. Zero if it is absent.
+  [[nodiscard]] Tokens kept_for(const KeyHash& key, TimePoint now) const;
+  // No sweep drops this full key until `minted` more was minted, or its balance changes.
+  void keep(const KeyHash& key, Tokens minted);
 
   // Below zero where it is overdrawn.
   [[nodiscard]] Tokens level(const KeyHash& key, TimePoint now) const;
@@ -175,9 +186,10 @@ class KeyBuckets {
   }
   // The most that any key owes.
   [[nodiscard]] Tokens most_owed(TimePoint now) const;
-  // At most `most` keys: where more have spent more than the fresh bucket, a fresh one that is low
-  // enough for the rest.
-  [[nodiscard]] KeyListing listing(std::size_t most, TimePoint now) const;
+  // At most `most` keys: where more differ from the fresh bucket, a fresh one that is low enough
+  // for the rest.
+  [[nodiscard]] KeyListing listing(std::size_t most, TimePoint now,
+                                   Forget forget = Forget::kEqual) const;
   // Null: the key has no bucket of its own. Valid until the next one is added or dropped.
   [[nodiscard]] Prepaid* prepaid(const KeyHash& key) const;
   void forget_prepaid() const;
@@ -229,7 +241,7 @@ class KeyBuckets {
   Base base_;
   std::size_t max_keys_ = SIZE_MAX;
   KeyMap<Bucket> buckets_;
-  KeyMap<std::int64_t> owed_;  // of keys that owe something
+  KeyMap<std::int64_t> owed_;  // of keys that owe something, or are kept
   bool restarted_ = false;
 };
 

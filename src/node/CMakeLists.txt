@@ -93,6 +93,7 @@ brigade_room(node
     store/key_groups.cc
     store/key_limits.cc
     store/limit_transitions.cc
+    store/logged_buckets_by_hand.cc
     store/node_table.cc
     store/override_table.cc
     store/session_table.cc

@@ -381,6 +381,30 @@ TEST_SUITE("bucket/key_buckets") {
     table.check_invariants();
   }
 
+  TEST_CASE("a key that is fuller than the fresh bucket is kept and listed") {
+    KeyBuckets table = table_of(Rate::per_second(1), 10, 6);
+    table.set(key(1), {.spent = Tokens::whole(2), .owed = {}}, kStart);
+    table.set(key(2), {.spent = Tokens::whole(6), .owed = {}}, kStart);
+    CHECK(heir(table, 10, kStart).level(key(1), kStart) == Tokens::whole(8));
+    CHECK(table.listing(10, kStart, Forget::kAsFull).keys.empty());
+    CHECK(sweep(table, 10, kStart + seconds(5)) == 1);
+    CHECK(table.level(key(1), kStart + seconds(5)) == Tokens::whole(10));
+    CHECK(sweep(table, 10, kStart + seconds(6)) == 1);
+  }
+
+  TEST_CASE("a full key that is kept owes nothing, and goes when its time is over") {
+    KeyBuckets table = table_of(Rate::per_second(1), 10);
+    table.set(key(1), {}, kStart);
+    table.keep(key(1), Tokens::whole(7));
+    table.change({Rate::per_second(1), Tokens::whole(5)}, kStart);
+    table = restored(table);
+    table.check_invariants();
+    CHECK(table.spent(key(1), kStart) == Spent{});
+    CHECK(table.kept_for(key(1), kStart + seconds(3)) == Tokens::whole(4));
+    CHECK(sweep(table, 10, kStart + seconds(6)) == 0);
+    CHECK(sweep(table, 10, kStart + seconds(7)) == 1);
+  }
+
   TEST_CASE("no new keys come where no more are allowed, and old ones stay") {
     KeyBuckets table = table_of(Rate::per_second(1), 10);
     for (std::uint64_t n = 1; n <= 3; ++n) {
@@ -470,7 +494,7 @@ TEST_SUITE("bucket/key_buckets") {
     KeyBuckets next(table.base());
     CHECK_FALSE(next.restore(key(1), {.full_at = INT64_MIN, .owed = 0}));
     CHECK_FALSE(next.restore(key(1), {.full_at = INT64_MAX, .owed = 0}));
-    CHECK_FALSE(next.restore(key(1), {.full_at = 0, .owed = -1}));
+    CHECK_FALSE(next.restore(key(1), {.full_at = 0, .owed = INT64_MIN}));
     CHECK(next.restore(key(1), {.full_at = 1, .owed = 1}));
     CHECK_FALSE(next.restore(key(1), {.full_at = 1, .owed = 1}));
   }

@@ -43,7 +43,7 @@ void refill_saved(SavedBuckets& saved, Duration elapsed, int windows) {
   for (bucket::KeyListing::Key& key : saved.buckets.keys) {
     refill(key.spent);
   }
-  if (!saved.own_terms) {
+  if (!saved.own_terms && saved.buckets.fresh == bucket::Spent{}) {
     std::erase_if(saved.buckets.keys,
                   [](const bucket::KeyListing::Key& key) { return key.spent == bucket::Spent{}; });
   }

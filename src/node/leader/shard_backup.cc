@@ -298,7 +298,7 @@ class PageReader {
       if (table < tables.size() && (own == nullptr || is_left_behind(*own, tables[table]))) {
         bucket::KeyListing& listing = tables[table].saved.buckets;
         const bucket::Spent spent = spent_of(tables[table], key);
-        if (spent.spent > listing.fresh.spent || spent.owed > listing.fresh.owed) {
+        if (spent != listing.fresh) {
           listing.keys.push_back({.key = key, .spent = spent});
         }
       }

@@ -104,7 +104,7 @@ bucket::KeyBuckets InMemoryBuckets::logged(const bucket::LimitSpec& spec, bool k
     return {terms, bucket::Spent{.spent = terms.size + debt, .owed = owed}, now.slow};
   }
   const base::TimePoint shards_now(clock_.stamp(now));
-  return {terms, buckets->keys.listing(SIZE_MAX, shards_now), SIZE_MAX, now.slow};
+  return {terms, buckets->keys.listing(SIZE_MAX, shards_now, forgets()), SIZE_MAX, now.slow};
 }
 
 void InMemoryBuckets::sweep(Instant now) {
@@ -115,7 +115,7 @@ void InMemoryBuckets::sweep(Instant now) {
     it = it == tables_.end() ? tables_.begin() : it;
     Table& table = it->second;
     std::size_t most = kSweptKeys * (tables_.size() / kSweptLimits + 1);
-    table.keys.sweep(table.swept, most, now.slow);
+    table.keys.sweep(table.swept, most, now.slow, forgets());
     const bool over = table.implicit && table.keys.as_new(now.slow);
     it = over ? tables_.erase(it) : std::next(it);
   }
@@ -146,7 +146,7 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
   auto outcome = attempt();
   if (outcome.verdict == bucket::KeyBuckets::Verdict::kTooManyKeys) {
     std::size_t most = kSweptWhenFull;
-    keys.sweep(table.swept, most, now.slow);
+    keys.sweep(table.swept, most, now.slow, forgets());
     outcome = attempt();
   }
   const bool below = take.charge || (bug_ == Bug::kAdmittedInDebt && spec.charges && !take.peek);
@@ -239,12 +239,12 @@ void InMemoryBuckets::settle_leases(Instant now) {
 // ---- changes and handovers ----
 
 LimitBuckets InMemoryBuckets::listing(const std::string& name, const Table& table, std::size_t most,
-                                      Instant now) {
+                                      Instant now) const {
   return {.limit = name,
           .per_key = table.implicit || table.spec.per_key,
           .implicit = table.implicit,
           .terms = table.keys.terms(),
-          .buckets = table.keys.listing(most, now.slow)};
+          .buckets = table.keys.listing(most, now.slow, forgets())};
 }
 
 // Those with the fewest keys first: what they leave of the room is for the others.

@@ -114,8 +114,9 @@ class InMemoryBuckets {
   // As the log has them, or, where that is not to be relied on, empty.
   [[nodiscard]] bucket::KeyBuckets logged(const bucket::LimitSpec& spec, bool known,
                                           Instant now) const;
-  [[nodiscard]] static LimitBuckets listing(const std::string& name, const Table& table,
-                                            std::size_t most, Instant now);
+  [[nodiscard]] bucket::Forget forgets() const { return store_.buckets().forgets(); }
+  [[nodiscard]] LimitBuckets listing(const std::string& name, const Table& table, std::size_t most,
+                                     Instant now) const;
   void say_all(const LimitNames& names, std::vector<LimitBuckets>& out, std::size_t& room,
                Instant now) const;
   // Its limit is deleted, or is of another kind now.

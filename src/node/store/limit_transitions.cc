@@ -311,7 +311,7 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
     return "it has no bucket to reset: its slots end when they are settled, or after `hold`";
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
-  buckets_.set(bucket, {}, meta_.stamp);
+  buckets_.reset(bucket, meta_.stamp);
   leave_other_tables(bucket, nullptr);
   return {};
 }

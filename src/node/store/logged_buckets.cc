@@ -163,7 +163,7 @@ void LoggedBuckets::forget_owed(const std::string& name, ShardTime now) {
     const KeyHash any{.high = per_key ? 1U : 0U, .low = 0};
     const Limit* const known = find(name, any);
     if (known != nullptr && known->keys.most_owed(base::TimePoint(now)) > Tokens{}) {
-      bucket::KeyListing all = known->keys.listing(SIZE_MAX, base::TimePoint(now));
+      bucket::KeyListing all = known->keys.listing(SIZE_MAX, at(now), forgets_);
       all.fresh.owed = {};
       for (bucket::KeyListing::Key& one : all.keys) {
         one.spent.owed = {};
@@ -254,7 +254,8 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
     // A key that has left a mixed table is held back by its record, not by the default level (G3).
     const bool keeps = limit->second.mixed_until != 0 && keys.fresh(at(now)) != bucket::Spent{};
     KeyHash from = name == next.limit && !keeps ? next.key : KeyHash{};
-    for (const KeyHash& key : keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now))) {
+    for (const KeyHash& key :
+         keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now), forgets_)) {
       COVERED("a key that is full again is dropped");
       --keys_;
       keys_ahead_ -= limit->second.ahead ? 1 : 0;

@@ -91,6 +91,14 @@ class LoggedBuckets {
 
   explicit LoggedBuckets(Bug bug = Bug::kNone) : bug_(bug) {}
 
+  // Call whenever the shard's cluster version is set.
+  void follow_version(ClusterVersion version) {
+    const bool keeps = version >= kKeptRecordsVersion && bug_ != Bug::kFullerRecordDropped;
+    forgets_ = keeps ? bucket::Forget::kEqual : bucket::Forget::kAsFull;
+  }
+  // Which records are dropped, here and in the owner's tables (protocol 6.8).
+  [[nodiscard]] bucket::Forget forgets() const { return forgets_; }
+
   // ---- limits ----
 
   // The limit has these terms from now on; what was spent stays spent. False: there is no room for
@@ -153,6 +161,15 @@ class LoggedBuckets {
   // Moves the key's record, if it has one, to this policy's table. What it has spent stays spent.
   void move_key(const LedgerId& from, const bucket::LimitSpec& to, ShardTime now);
   void erase_key(const LedgerId& id);
+
+  // ---- by an operator's hand ----
+
+  // Fills the key's bucket. Its record stays as long as it would have, and so does its place among
+  // `max_keys` (protocol 4.10).
+  void reset(const LedgerId& id, ShardTime now);
+  // Takes this part of its size from every bucket (protocol 3.12). It notes no writes: the caller
+  // stores all records.
+  void withhold(int percent, const LimitCatalog& catalog, ShardTime now);
 
   // ---- backups and restores ----
 
@@ -261,6 +278,7 @@ class LoggedBuckets {
   [[nodiscard]] static BucketsRecord record_of(const Limits::value_type& named);
 
   Bug bug_;
+  bucket::Forget forgets_ = bucket::Forget::kAsFull;
   Limits limits_;
   UsageTables usage_;
   std::size_t keys_ = 0;

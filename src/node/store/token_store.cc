@@ -288,6 +288,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const MarkSlots& command) {
 Outcome TokenStore::apply_one(std::uint64_t, const RaiseVersion& command) {
   if (command.version > meta_.version) {
     meta_.version = command.version;
+    buckets_.follow_version(meta_.version);
     writes_.touch(meta_);
     std::vector<std::string_view> declared;
     declared.reserve(catalog_.limits().size());

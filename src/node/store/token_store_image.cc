@@ -94,6 +94,7 @@ std::vector<StateRecord> TokenStore::records() const {
 bool TokenStore::restore(const StateRecord& record) {
   if (const auto* meta = std::get_if<MetaRecord>(&record)) {
     meta_ = *meta;
+    buckets_.follow_version(meta_.version);
   } else if (const auto* config = std::get_if<ConfigRecord>(&record)) {
     return catalog_.restore(*config);
   } else if (const auto* own = std::get_if<KeyRecord>(&record)) {

@@ -77,7 +77,9 @@ enum class Bug : std::uint8_t {
   kDebtForgotten,          // a new leader takes keys for empty that may be in debt
   kChangeMissed,           // one node's replicas take changes of limits for entries without effect
   kRecoveredAtOnce,        // a lost shard goes on while its lost voters' sessions last
-  kRecoveredFull,          // and with what its buckets had
+  kRecoveredFull,          // and with what its buckets had, although all is to be withheld
+  kRecoveredEmpty,         // or with empty buckets, although nothing is
+  kFullerRecordDropped,    // a record that is fuller than its table's default level is forgotten
   kAssignmentsForgotten,   // a share is reclaimed while proxies use their parts of it
   kAssignedTwice,          // a part that is made smaller is given to another proxy at once
   kAssignedUncharged,      // a proxy's bucket starts full of tokens that nobody gave up

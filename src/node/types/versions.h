@@ -38,5 +38,8 @@ constexpr ClusterVersion kBackupVersion = 8;
 // From this one on limits may have plans, patterns, bans and time zones, and limits with windows
 // store the text and the use of their keys.
 constexpr ClusterVersion kCustomersVersion = 9;
+// From this one on a record that is fuller than its table's default level is kept, a default level
+// goes only where keys can go, and a restore keeps the terms of any number of keys.
+constexpr ClusterVersion kKeptRecordsVersion = 10;
 
 }  // namespace brigade::node

@@ -79,6 +79,8 @@ constexpr std::array kBugs{
     std::pair{"change-missed", node::Bug::kChangeMissed},
     std::pair{"recovered-at-once", node::Bug::kRecoveredAtOnce},
     std::pair{"recovered-full", node::Bug::kRecoveredFull},
+    std::pair{"recovered-empty", node::Bug::kRecoveredEmpty},
+    std::pair{"fuller-record-dropped", node::Bug::kFullerRecordDropped},
     std::pair{"assignments-forgotten", node::Bug::kAssignmentsForgotten},
     std::pair{"assigned-twice", node::Bug::kAssignedTwice},
     std::pair{"assigned-uncharged", node::Bug::kAssignedUncharged},
