@@ -73,6 +73,7 @@ brigade_room(node
     owner/key_moves.cc
     owner/move_windows.cc
     owner/owned_buckets_changes.cc
+    owner/premature_change.cc
     owner/slot_owner.cc
     owner/slot_pool.cc
     owner/slot_queue.cc

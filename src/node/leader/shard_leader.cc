@@ -5,6 +5,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/owner/premature_change.h"
 #include "node/store/shard_restore.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
@@ -495,7 +496,11 @@ void ShardLeader::flush_changes(Instant now) {
     }
     auto [origin, change] = std::move(changes_.front());
     changes_.pop_front();
-    if (auto mistake = context_.store.mistake_in(change)) {
+    auto mistake = context_.store.mistake_in(change);
+    if (!mistake) {
+      mistake = why_premature(change, context_.store, owned_.in_memory(), context_.rules.bug, now);
+    }
+    if (mistake) {
       answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)},
              now);
       continue;

@@ -94,8 +94,14 @@ void GroupTransitions::finish(const ChangeTable& change_table) {
   const bool regroups = moves_plan_keys_ || regroups_keys(before != nullptr ? before->match : none,
                                                           after_ != nullptr ? after_->match : none);
   if (changes_buckets(before, after_) && (regroups || may_have_strays())) {
-    carry(shard_, limit_,
-          {.in_memory = levels_.in_memory, .logged = regroups ? levels_.logged : Tokens{}});
+    const bool to_all =
+        regroups || shard_.version < kKeptRecordsVersion || shard_.bug == Bug::kDefaultLevelSpread;
+    for (const std::string& table : shard_.buckets.tables_of(limit_)) {
+      if (to_all || gains_keys(table == limit_ ? before : former_policy(table))) {
+        carry(shard_, table,
+              {.in_memory = levels_.in_memory, .logged = regroups ? levels_.logged : Tokens{}});
+      }
+    }
   }
   if (regroups) {
     mark_mixed(shard_, limit_);
@@ -167,21 +173,17 @@ GroupTransitions::DefaultLevels GroupTransitions::default_levels(const Parts& sh
 }
 
 // A key without a record may come from any table of the limit (G5).
-void GroupTransitions::carry(const Parts& shard, const std::string& limit,
+void GroupTransitions::carry(const Parts& shard, const std::string& table,
                              const DefaultLevels& levels) {
-  if (shard.bug == Bug::kDefaultLevelLeft) {
-    return;
-  }
-  for (const std::string& name : shard.buckets.tables_of(limit)) {
-    const ConfigRecord* const policy = shard.catalog.limit(name);
-    const Tokens size = keyed_table(shard.buckets, name)->keys.terms().size;
-    const Tokens spent =
-        std::max(levels.in_memory, std::min(levels.logged, size.scaled(1, kCarriedPart)));
-    if (policy != nullptr && size > Tokens{} && spent > Tokens{}) {
-      COVERED("a default level is carried to the other tables of a limit");
-      const Tokens inside = std::min(spent, size + policy->spec.debt());
-      shard.buckets.raise_fresh(name, {.spent = inside, .owed = spent - inside}, shard.now);
-    }
+  const ConfigRecord* const policy = shard.catalog.limit(table);
+  const Tokens size = keyed_table(shard.buckets, table)->keys.terms().size;
+  const Tokens spent =
+      std::max(levels.in_memory, std::min(levels.logged, size.scaled(1, kCarriedPart)));
+  if (policy != nullptr && size > Tokens{} && spent > Tokens{} &&
+      shard.bug != Bug::kDefaultLevelLeft) {
+    COVERED("a default level is carried to the other tables of a limit");
+    const Tokens inside = std::min(spent, size + policy->spec.debt());
+    shard.buckets.raise_fresh(table, {.spent = inside, .owed = spent - inside}, shard.now);
   }
 }
 
@@ -218,8 +220,10 @@ void GroupTransitions::finish_restore(const Parts& shard) {
   for (const std::string& limit : shard.buckets.limits_with_groups()) {
     const ConfigRecord* const declared = shard.catalog.declared(limit);
     const bool strict = is_strict(declared != nullptr ? &declared->spec : nullptr);
-    carry(shard, limit,
-          {.in_memory = default_levels(shard, limit, strict).in_memory, .logged = {}});
+    const Tokens in_memory = default_levels(shard, limit, strict).in_memory;
+    for (const std::string& table : shard.buckets.tables_of(limit)) {
+      carry(shard, table, {.in_memory = in_memory, .logged = {}});
+    }
     mark_mixed(shard, limit);
   }
 }

@@ -25,6 +25,7 @@ class GroupTransitions {
     StrictLimits& strict;
     ShardTime now;
     Bug bug;
+    ClusterVersion version = kOldestVersion;  // only a change of a limit needs it
   };
   // Changes one table from one policy to another. Either may be null.
   using ChangeTable = std::function<void(const bucket::LimitSpec*, const bucket::LimitSpec*)>;
@@ -41,6 +42,11 @@ class GroupTransitions {
   // Whether the change concerns buckets of groups. The owner then lists all tables of the limit.
   [[nodiscard]] static bool changes_buckets(const bucket::LimitSpec* before,
                                             const bucket::LimitSpec* after);
+  // Whether a group can gain keys by a change that regroups none (G5). Those that it had while it
+  // spent no tokens never came to its table. `former` is null for a new group.
+  [[nodiscard]] static bool gains_keys(const bucket::LimitSpec* former) {
+    return former == nullptr || !spends_tokens(*former);
+  }
   // Call when a table of the limit has logged this window. Tables of removed groups end with it.
   static void begin_window(const Parts& shard, std::string_view limit, std::int64_t window);
   // Call when a restore has loaded all tables. Patterns may have changed during the backup.
@@ -55,7 +61,7 @@ class GroupTransitions {
 
   [[nodiscard]] static DefaultLevels default_levels(const Parts& shard, const std::string& limit,
                                                     bool strict);
-  static void carry(const Parts& shard, const std::string& limit, const DefaultLevels& levels);
+  static void carry(const Parts& shard, const std::string& table, const DefaultLevels& levels);
   static void mark_mixed(const Parts& shard, const std::string& limit);
   // Whether a key may have last spent in another table than that of its policy.
   [[nodiscard]] bool may_have_strays() const;

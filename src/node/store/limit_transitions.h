@@ -63,7 +63,7 @@ class LimitTransitions {
   // is the bucket's policy, and the bucket takes over what they have spent.
   void leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir);
   [[nodiscard]] GroupTransitions::Parts group_parts() const {
-    return {catalog_, buckets_, strict_, meta_.stamp, bug_};
+    return {catalog_, buckets_, strict_, meta_.stamp, bug_, meta_.version};
   }
   [[nodiscard]] std::int64_t window_of(const std::string& limit, const KeyHash& key) const;
   // Updates the keys with terms of their own, after their limit changed.

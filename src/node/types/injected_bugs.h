@@ -109,6 +109,7 @@ enum class Bug : std::uint8_t {
   kKeyNotMoved,           // G3: a key is decided in its new group while its record is in the old
   kMovedFromFull,         // G4: a key that moves starts with a full bucket
   kDefaultLevelLeft,      // G5: a key without a record leaves its old default level behind
+  kDefaultLevelSpread,    // G7: a change just after a crash empties the tables that refill slowly
   kRemovedQuotaDrains,    // G6: the quota of a removed group drains before its window ends
   // Backup and restore:
   kBackupFromLog,          // B1: a backup leaves out unlogged spends

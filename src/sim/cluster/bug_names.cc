@@ -14,6 +14,7 @@ constexpr std::array kBugs{
     std::pair{"key-not-moved", node::Bug::kKeyNotMoved},
     std::pair{"moved-from-full", node::Bug::kMovedFromFull},
     std::pair{"default-level-left", node::Bug::kDefaultLevelLeft},
+    std::pair{"default-level-spread", node::Bug::kDefaultLevelSpread},
     std::pair{"removed-quota-drains", node::Bug::kRemovedQuotaDrains},
     std::pair{"renew-after-reclaim", node::Bug::kRenewAfterReclaim},
     std::pair{"grant-added-twice", node::Bug::kGrantAddedTwice},

@@ -1,0 +1,91 @@
+// A limit changes just after its leader has crashed. What its in-memory buckets lack then must not
+// cost any customer a day's tokens (protocol 4.11, G5 and G7).
+#include <cstdint>
+#include <map>
+#include <string>
+#include <variant>
+
+#include <doctest/doctest.h>
+
+#include "sim/cluster/backup_site.h"
+#include "tests/node/patterns.h"
+#include "wire/store_codec.h"
+
+namespace brigade::sim::crash_and_change_test {
+namespace {
+
+constexpr Duration kDay = base::seconds(86'400);
+
+bucket::LimitSpec filling_in(Duration time, std::int64_t burst) {
+  bucket::LimitSpec spec;
+  spec.name = "api";
+  spec.per_key = true;
+  spec.burst = Tokens::whole(burst);
+  spec.set_rate({.amount = spec.burst, .period = time});
+  return spec;
+}
+
+bucket::LimitSpec with_fast_range(const bucket::LimitSpec& spec) {
+  return node::matching(spec, {{"10.0.0.0/8", node::filling(5000, base::seconds(8))}});
+}
+
+struct Result {
+  bool served = false;  // a known and a new key each got most of a day's tokens
+  Duration took{0};
+};
+
+Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
+                          node::Bug bug = node::Bug::kNone) {
+  const wire::StoreCodec codec;
+  std::map<std::string, Tokens> admitted;
+  BackupSite site({.machines = 3, .founders = 3, .shards = 1, .bug = bug}, codec, TimePoint{},
+                  [&](const BackupChecker::Request& request, const node::Decision& decision) {
+                    admitted[request.bucket.key] += decision.admitted() ? request.cost : Tokens{};
+                  });
+  const auto declare = [&](const bucket::LimitSpec& spec) {
+    bool done = false;
+    for (int tries = 0; tries < 20 && !done; ++tries) {
+      done = std::holds_alternative<node::Done>(site.call(node::PutLimits{.limits = {spec}}));
+    }
+    REQUIRE(done);
+  };
+  site.run(base::seconds(3));
+  declare(before);
+  site.ask({.limit = "api", .key = "known"}, Tokens::whole(10));
+  site.run(base::seconds(1));
+  site.world().crash_leader(node::ShardId(0));
+  site.run(base::seconds(3));
+  const TimePoint began = site.now();
+  declare(after);
+  const Duration took = site.now() - began;
+  site.run(base::seconds(3));
+  admitted.clear();
+  for (const char* key : {"known", "new"}) {
+    site.ask({.limit = "api", .key = key}, Tokens::whole(950));
+  }
+  site.run(base::seconds(2));
+  REQUIRE_MESSAGE(site.holds(), site.world().broken());
+  return {.served = admitted["known"] > Tokens{} && admitted["new"] > Tokens{}, .took = took};
+}
+
+}  // namespace
+
+TEST_CASE("after a crash, a raise beside a fast pattern is made at once and empties no bucket") {
+  const bucket::LimitSpec before = with_fast_range(filling_in(kDay, 1000));
+  const bucket::LimitSpec after = with_fast_range(filling_in(kDay, 1100));
+  const Result result = change_after_crash(before, after);
+  CHECK(result.served);
+  CHECK(result.took < base::seconds(2));
+  CHECK_FALSE(change_after_crash(before, after, node::Bug::kDefaultLevelSpread).served);
+}
+
+TEST_CASE("after a crash, keys go from a fast table to a slow one only when it has refilled") {
+  const bucket::LimitSpec slow = filling_in(kDay, 1000);
+  for (const bucket::LimitSpec& before :
+       {with_fast_range(slow), filling_in(base::seconds(8), 1000)}) {
+    CHECK(change_after_crash(before, slow).served);
+    CHECK_FALSE(change_after_crash(before, slow, node::Bug::kDefaultLevelSpread).served);
+  }
+}
+
+}  // namespace brigade::sim::crash_and_change_test
