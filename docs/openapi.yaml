@@ -2077,6 +2077,7 @@ components:
       required: [shard]
       properties:
         shard: {type: integer, minimum: 0}
+        withhold: {type: integer, minimum: 0, maximum: 100, default: 0, description: The percentage of its burst that every bucket loses.}
         confirmed: {type: boolean, default: false}
     RestoreStep:
       type: object

@@ -233,9 +233,11 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
                  .to = only_ban ? "reset: its ban is lifted" : "reset: its bucket is full"}};
       },
       [](const node::RecoverShard& recover) -> Events {
+        const std::string withheld =
+            recover.withhold == 0 ? "" : ", less " + std::to_string(recover.withhold) + " %";
         return {{.limit = "shard " + std::to_string(recover.shard.value()),
                  .from = "most voters lost",
-                 .to = "goes on from this node's copy"}};
+                 .to = "goes on from this node's copy" + withheld}};
       },
       [](const node::RestoreBackup& restore) -> Events {
         using Step = node::RestoreBackup::Step;

@@ -28,6 +28,7 @@ brigade_room(cli
     private_file.cc
     rate_unit.cc
     read_flags.cc
+    recover_command.cc
     show_commands.cc
     show_tables.cc
     table.cc

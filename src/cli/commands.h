@@ -13,10 +13,11 @@ void add_client_commands(CLI::App& app, int& exit_code);
 void add_show_commands(CLI::App& app, int& exit_code);  // status, members, limits, ...
 void add_usage_command(CLI::App& app, int& exit_code);
 void add_ban_commands(CLI::App& app, int& exit_code);
-void add_top_command(CLI::App& app, int& exit_code);        // top
-void add_limit_commands(CLI::App& app, int& exit_code);     // limit apply, get, delete
-void add_decide_commands(CLI::App& app, int& exit_code);    // acquire, settle
-void add_control_commands(CLI::App& app, int& exit_code);   // override, transfer, drain, ...
+void add_top_command(CLI::App& app, int& exit_code);       // top
+void add_limit_commands(CLI::App& app, int& exit_code);    // limit apply, get, delete
+void add_decide_commands(CLI::App& app, int& exit_code);   // acquire, settle
+void add_control_commands(CLI::App& app, int& exit_code);  // override, transfer, drain, ...
+void add_recover_command(CLI::App& app, int& exit_code);
 void add_backup_commands(CLI::App& app, int& exit_code);    // backup, restore
 void add_document_commands(CLI::App& app, int& exit_code);  // man, completion
 void add_user_commands(CLI::App& app, int& exit_code);      // user new; asks no node

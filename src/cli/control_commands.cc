@@ -292,24 +292,7 @@ void add_leaving(CLI::App& app, int& exit_code) {
         run(*leave_flags, post("/v1/leave", json::object(), "left the cluster"), base::seconds(30));
   });
 
-  CLI::App* recover = app.add_subcommand(
-      "recover", "recover a shard that has permanently lost a majority of its voters");
-  const auto shard = std::make_shared<std::uint32_t>(0);
-  const auto confirmed = std::make_shared<bool>(false);
-  recover->add_option("SHARD", *shard, "its number, as in `brigade shards`")
-      ->required()
-      ->transform(whole_number(0, UINT32_MAX));
-  recover->add_flag("--yes", *confirmed,
-                    "confirm that the missing voters and their disks are gone permanently");
-  const auto recover_flags = add_node_flags(*recover);
-  recover->callback([recover_flags, shard, confirmed, &exit_code] {
-    exit_code =
-        run(*recover_flags,
-            post("/v1/recover", {{"shard", *shard}, {"confirmed", *confirmed}},
-                 "shard " + std::to_string(*shard) +
-                     " is back: apply the limits file again in case a recent change was lost"),
-            base::seconds(15));
-  });
+  add_recover_command(app, exit_code);
 
   CLI::App* remove =
       app.add_subcommand("remove", "remove a dead node from the cluster permanently");

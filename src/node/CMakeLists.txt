@@ -101,6 +101,7 @@ brigade_room(node
     store/shard_restore.cc
     store/token_store_bans.cc
     store/token_store_image.cc
+    store/token_store_recovery.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc

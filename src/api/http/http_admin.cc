@@ -367,16 +367,18 @@ Call remove(const HttpRequest& request) {
   return told_call(std::move(remove), std::move(removed));
 }
 
-Call recover(const HttpRequest& request) {
+Call recover(const HttpRequest& request, std::int64_t wall_ms) {
   const auto object = parse_json_object(request.body);
   if (!object) {
     return bad_request(object.error().message);
   }
   std::int64_t shard = -1;
-  node::RecoverShard recover;
+  std::int64_t withhold = 0;
+  node::RecoverShard recover{.shard = {}, .wall_ms = wall_ms};
   JsonFields fields(*object, "recover");
   fields.integer("shard", shard, 0, kShardsMax);
   fields.flag("confirmed", recover.confirmed);
+  fields.integer("withhold", withhold, 0, 100);
   if (shard < 0) {
     fields.fail("shard: expected its number, as in /v1/shards");
   }
@@ -384,6 +386,7 @@ Call recover(const HttpRequest& request) {
     return bad_request(status.error().message);
   }
   recover.shard = base::ShardId(static_cast<std::uint32_t>(shard));
+  recover.withhold = static_cast<int>(withhold);
   return told_call(recover, {{"recovered", shard}});
 }
 
@@ -544,7 +547,7 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kRemove:
       return remove(request);
     case Route::kRecover:
-      return recover(request);
+      return recover(request, wall_ms);
     case Route::kExplain:
       return explain_call(request, routed.rest, wall_ms);
     case Route::kUsage:

@@ -11,12 +11,26 @@ namespace {
 
 constexpr const char* kGoesOn =
     ". If one of them still has its disk, start or reconnect that node instead. Otherwise this "
-    "node can continue alone: their replicas are discarded, changes to limits that only they had "
-    "are lost, and buckets start empty. Confirm that with --yes";
+    "node can continue from its own copy: their replicas are discarded, and changes to limits that "
+    "only they had are lost";
 constexpr const char* kBeginsAnew =
     ". If a stopped node still has a copy, start that node instead. Otherwise this node can "
-    "recreate the shard with the limits that it knows: overrides and per-key rates are lost, and "
-    "buckets start empty. Confirm that with --yes";
+    "recreate the shard with the limits that it knows. Overrides, per-key rates and counted use "
+    "are lost, unless you then load a backup with `brigade restore --replace`";
+
+// What becomes of the buckets, and how to go on.
+std::string buckets_text(int withhold, bool has_copy) {
+  const std::string start =
+      has_copy ? ". Buckets keep the levels of this copy" : ". Buckets start full";
+  if (withhold == 0) {
+    return start + ", so " + (has_copy ? "what only the lost voters knew as" : "all that was") +
+           " spent can be spent again; --withhold PERCENT takes that part of the burst from every "
+           "key. Confirm with --yes";
+  }
+  return start + ", less " + std::to_string(withhold) +
+         " % of their burst. Every key of a calendar quota, also a new one, lacks that until its "
+         "window ends. Confirm with --yes";
+}
 
 }  // namespace
 
@@ -95,15 +109,24 @@ std::optional<Refusal> ShardRecovery::begin(const RecoverShard& recover, const S
     }
   }
   if (!recover.confirmed) {
-    return Refusal::conflict(copy != nullptr ? name + " does not hear from " +
-                                                   lost_voters(*copy, there) + kGoesOn
-                                             : "no member has a copy of " + name + kBeginsAnew);
+    const std::string lost =
+        copy != nullptr ? name + " does not hear from " + lost_voters(*copy, there) + kGoesOn
+                        : "no member has a copy of " + name + kBeginsAnew;
+    return Refusal::conflict(lost + buckets_text(recover.withhold, copy != nullptr));
+  }
+  if (const auto begun = due_.find(shard);
+      begun != due_.end() && begun->second.withhold != recover.withhold) {
+    return Refusal::conflict(name + " is being recovered already, with --withhold " +
+                             std::to_string(begun->second.withhold));
   }
   COVERED("an operator has a shard go on without most of its voters");
   const Rules& rules = node_.config.rules;
   const bool at_once = rules.bug == Bug::kRecoveredAtOnce;
-  due_[shard] =
-      now.slow + (at_once ? base::Duration(0) : rules.drift.outlast(rules.tau + assigned_for()));
+  const base::Duration wait =
+      at_once ? base::Duration(0) : rules.drift.outlast(rules.tau + assigned_for());
+  due_[shard] = {.at = now.slow + wait,
+                 .withhold = recover.withhold,
+                 .clock = {.read_ms = recover.wall_ms, .read_at = now.slow}};
   return std::nullopt;
 }
 
@@ -136,14 +159,17 @@ bool ShardRecovery::is_led(ShardId shard) const {
 void ShardRecovery::run(Instant now) {
   for (auto it = due_.begin(); it != due_.end();) {
     const auto [shard, due] = *it;
-    if (now.slow < due) {
+    if (now.slow < due.at) {
       ++it;
       continue;
     }
     it = due_.erase(it);
     if (!is_led(shard)) {
-      host_.recover(
-          shard, {.limits = limits_.configs(), .version = sessions_.of(shard).config_known()}, now);
+      host_.recover(shard,
+                    {.limits = limits_.configs(),
+                     .version = sessions_.of(shard).config_known(),
+                     .wall_ms = due.clock.known() ? due.clock.ms_at(now) : 0},
+                    due.withhold, now);
     }
   }
 }
@@ -151,7 +177,7 @@ void ShardRecovery::run(Instant now) {
 TimePoint ShardRecovery::next_deadline() const {
   TimePoint next = base::kNever;
   for (const auto& [shard, due] : due_) {
-    next = std::min(next, due);
+    next = std::min(next, due.at);
   }
   return next;
 }

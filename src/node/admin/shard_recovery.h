@@ -12,6 +12,7 @@
 #include "node/cluster/replica_host.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/sessions.h"
+#include "node/types/wall_clock.h"
 
 namespace brigade::node {
 
@@ -32,6 +33,12 @@ class ShardRecovery {
   [[nodiscard]] TimePoint next_deadline() const;
 
  private:
+  struct Due {
+    TimePoint at;  // slow line
+    int withhold = 0;
+    WallClock clock;
+  };
+
   [[nodiscard]] base::Duration assigned_for() const;
   // Who has the copy that knows most; of equals, and where nobody has any, the lowest id.
   [[nodiscard]] static NodeId chosen(ShardId shard, const Surveys& surveys);
@@ -45,7 +52,7 @@ class ShardRecovery {
   ReplicaHost& host_;
   const LocalLimits& limits_;
   const Sessions& sessions_;
-  std::map<ShardId, TimePoint> due_;  // slow line
+  std::map<ShardId, Due> due_;
 };
 
 }  // namespace brigade::node

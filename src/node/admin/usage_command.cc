@@ -113,7 +113,7 @@ struct WindowDoubts {
     if (recovered) {
       view.notes.push_back("In " + which +
                            " a shard was recovered from an old copy. Use after that copy is "
-                           "missing, and the shard's keys lost the rest of their quota.");
+                           "missing.");
     }
   }
 };

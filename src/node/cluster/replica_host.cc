@@ -59,13 +59,15 @@ void ReplicaHost::add(const ReplicaConfig& config, const ReplicaState& state, In
       std::make_unique<Replica>(config, codec_, base::Prng(node_.rng.next()), state, now);
 }
 
-void ReplicaHost::recover(ShardId shard, const Known& known, Instant now) {
+void ReplicaHost::recover(ShardId shard, const Known& known, int withhold, Instant now) {
   LastCopy copy{
       .store = TokenStore(shard, node_.config.shards),
       .end = {},
       .there = {},
       .bug = node_.config.rules.bug,
-      .seed = {.generation = node_.config.seed_generation, .value = node_.config.key_seed}};
+      .seed = {.generation = node_.config.seed_generation, .value = node_.config.key_seed},
+      .withhold = withhold,
+      .wall_ms = known.wall_ms};
   if (const auto slot = slots_.find(shard); slot != slots_.end()) {
     copy.there = slot->second.id;
   }
@@ -79,6 +81,12 @@ void ReplicaHost::recover(ShardId shard, const Known& known, Instant now) {
       all.limits.push_back(config.spec);
       all.versions.push_back(config.version);
     }
+    // As its leader would, but now: only then is use counted, and can be marked as incomplete.
+    RaiseVersion raise{.version = node_.config.version};
+    for (const auto& [id, peer] : node_.members.peers()) {
+      raise.version = std::min(raise.version, peer.version);
+    }
+    copy.store.apply(1, raise);
     copy.store.apply(1, all);
     copy.end = last_known(known.version.value());
   }
@@ -86,7 +94,7 @@ void ReplicaHost::recover(ShardId shard, const Known& known, Instant now) {
   for (const auto& [id, peer] : node_.members.peers()) {
     members.push_back(id);
   }
-  const RecoveredShard next = recovered(copy, node_.config.id, members);
+  const RecoveredShard next = recovered(std::move(copy), node_.config.id, members);
   add(config_of(shard, next.self), next.state, now);
   const raft::Restored& raft = next.state.raft;
   GroupWrite write{.shard = shard, .replica = next.self, .slot = slots_.at(shard)};

@@ -27,10 +27,11 @@ class ReplicaHost {
   struct Known {
     const ConfigsByName& limits;
     Version version;  // of the newest change that its leader told
+    std::int64_t wall_ms = 0;
   };
   // Most voters of this shard are lost for good: it goes on from what is here, or anew with what is
   // known. Requires: their sessions have ended, and nobody else does the same.
-  void recover(ShardId shard, const Known& known, Instant now);
+  void recover(ShardId shard, const Known& known, int withhold, Instant now);
   // Storage kept the tombstone of one that was removed.
   void had(ShardId shard, raft::ReplicaId id) { slots_[shard] = {.id = id, .removed = true}; }
 

@@ -12,25 +12,11 @@ namespace {
 constexpr std::uint64_t kEntriesSkipped = std::uint64_t{1} << 32U;
 constexpr std::uint64_t kTermsSkipped = std::uint64_t{1} << 20U;
 constexpr int kIdsSkipped = 1024;
+constexpr int kAllWithheld = 100;
 
 std::uint16_t behind(std::uint16_t generation, int more) {
   constexpr int kMost = std::numeric_limits<std::uint16_t>::max();
   return static_cast<std::uint16_t>(std::min(kMost, generation + more));
-}
-
-// Who knows what was spent is gone: all of it was. Of a limit that ended, what any key had spent.
-BucketsRecord emptied(const BucketsRecord& record, const TokenStore& store) {
-  const ConfigRecord* config = store.limit(record.limit);
-  const Tokens debt = config == nullptr ? Tokens{} : config->spec.debt();
-  const BucketTerms& terms = record.base.terms;
-  const Tokens spent = terms.size > Tokens{} ? terms.size : Tokens::micro(record.base.most_spent);
-  BucketsRecord empty = record;
-  empty.allowance = {};
-  empty.base =
-      bucket::KeyBuckets(terms, bucket::Spent{.spent = spent + debt, .owed = record.unseen_owed},
-                         base::TimePoint(store.meta().stamp))
-          .base();
-  return empty;
 }
 
 LedgerRecord emptied(const LedgerRecord& record, ShardTime now) {
@@ -40,9 +26,8 @@ LedgerRecord emptied(const LedgerRecord& record, ShardTime now) {
                            {.spent = ledger.burst(), .owed = ledger.pool().owed}, now)};
 }
 
-// Of sessions, reservations and what may be given back nothing is left; nor of single buckets,
-// which are as empty as all.
-void keep(const StateRecord& record, const TokenStore& store, Version begin,
+// Sessions end, and with them the tokens of spread limits. Empty buckets take no refunds.
+void keep(const StateRecord& record, const TokenStore& store, Version begin, bool empty,
           std::vector<StateRecord>& kept) {
   const ShardTime now = store.meta().stamp;
   if (const auto* meta = std::get_if<MetaRecord>(&record)) {
@@ -59,13 +44,13 @@ void keep(const StateRecord& record, const TokenStore& store, Version begin,
     if (ledger->ledger.burst() > Tokens{}) {  // else it only waited for sessions to end
       kept.emplace_back(emptied(*ledger, now));
     }
-  } else if (const auto* buckets = std::get_if<BucketsRecord>(&record)) {
-    kept.emplace_back(emptied(*buckets, store));
-  } else if (std::holds_alternative<SetOverride>(record) ||
-             std::holds_alternative<KeyRecord>(record) ||
-             std::holds_alternative<SlotMark>(record) ||
-             std::holds_alternative<BanRecord>(record) ||
-             std::holds_alternative<StrictIdRecord>(record)) {
+  } else if (std::holds_alternative<Reservation>(record) ||
+             std::holds_alternative<StrictRefundsRecord>(record)) {
+    if (!empty) {
+      kept.push_back(record);
+    }
+  } else if (!std::holds_alternative<SessionRecord>(record) &&
+             !std::holds_alternative<NodeRecord>(record)) {
     kept.push_back(record);
   }
 }
@@ -76,7 +61,7 @@ raft::EntryId last_known(std::uint64_t index) {
   return {.term = raft::Term(index / kEntriesSkipped * kTermsSkipped), .index = raft::Index(index)};
 }
 
-RecoveredShard recovered(const LastCopy& copy, NodeId self, const std::vector<NodeId>& members) {
+RecoveredShard recovered(LastCopy copy, NodeId self, const std::vector<NodeId>& members) {
   const raft::EntryId begin{.term = raft::Term(copy.end.term.value() + kTermsSkipped),
                             .index = copy.end.index.next(kEntriesSkipped)};
   std::map<NodeId, NodeRecord> nodes;
@@ -84,6 +69,10 @@ RecoveredShard recovered(const LastCopy& copy, NodeId self, const std::vector<No
     nodes[member] = {.node = member};
   }
   nodes[self] = {.node = self, .generation = generation_of(copy.there)};
+  const int withhold = copy.bug == Bug::kRecoveredFull    ? 0
+                       : copy.bug == Bug::kRecoveredEmpty ? kAllWithheld
+                                                          : copy.withhold;
+  copy.store.recover(withhold, copy.wall_ms);
   RecoveredShard next;
   RecordPosition from;
   copy.store.visit_records(from, SIZE_MAX, [&](const StateRecord& record) {
@@ -93,15 +82,9 @@ RecoveredShard recovered(const LastCopy& copy, NodeId self, const std::vector<No
                .generation = std::max(known.generation, node->generation),
                .removed = node->removed};
     }
-    if (copy.bug == Bug::kRecoveredFull && !std::holds_alternative<NodeRecord>(record)) {
-      next.state.records.push_back(record);
-    } else {
-      keep(record, copy.store, Version(begin.index.value()), next.state.records);
-    }
+    keep(record, copy.store, Version(begin.index.value()), withhold == kAllWithheld,
+         next.state.records);
   });
-  if (copy.bug != Bug::kRecoveredFull) {
-    copy.store.buckets().usage().add_recovered(next.state.records);
-  }
   for (StateRecord& record : next.state.records) {
     if (auto* meta = std::get_if<MetaRecord>(&record);
         meta != nullptr && meta->seed.generation < copy.seed.generation) {

@@ -1,8 +1,8 @@
 // What a shard goes on with when most of its voters are lost for good (protocol 3.12).
 //
 // One copy is the beginning of a new group with one voter. Nobody can tell what the lost voters had
-// committed last, so nothing of it is relied on: numbers of entries, terms and replicas go on far
-// behind theirs, and every bucket begins empty.
+// committed last, so numbers of entries, terms and replicas go on far behind theirs. Buckets keep
+// what the copy knows, less what the operator withholds.
 #pragma once
 
 #include <vector>
@@ -17,6 +17,8 @@ struct LastCopy {
   raft::ReplicaId there;  // the last one on this node; zero: there was none
   Bug bug = Bug::kNone;
   KeySeed seed = {};  // this node's; the copy may have missed a restore
+  int withhold = 0;   // percent of its size that every bucket loses
+  std::int64_t wall_ms = 0;
 };
 
 struct RecoveredShard {
@@ -29,7 +31,7 @@ struct RecoveredShard {
 [[nodiscard]] raft::EntryId last_known(std::uint64_t index);
 
 // `members`: every node that may have had a replica.
-[[nodiscard]] RecoveredShard recovered(const LastCopy& copy, NodeId self,
+[[nodiscard]] RecoveredShard recovered(LastCopy copy, NodeId self,
                                        const std::vector<NodeId>& members);
 
 }  // namespace brigade::node

@@ -46,6 +46,9 @@ class TokenStore {
   Outcome apply(std::uint64_t index, const Command& command);
   // Applies the first entry of a term. What the last leader had not logged is lost.
   void begin_term();
+  // Makes this copy the start of a recovered shard, whose buckets lose `withhold` percent. The
+  // caller stores all records. `wall_ms`: 0 if it is not known.
+  void recover(int withhold, std::int64_t wall_ms);
   // Replaces everything by these records (what storage kept). False: they are not consistent, and
   // the store is of no use.
   bool restore(const std::vector<StateRecord>& records);

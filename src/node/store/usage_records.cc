@@ -1,4 +1,4 @@
-// The usage tables as records: storage, snapshots and recovered shards.
+// The usage tables as records: storage and snapshots.
 #include <algorithm>
 #include <utility>
 
@@ -103,18 +103,6 @@ bool UsageTables::visit_keys(const LoggedBuckets& buckets, RecordPosition::Bucke
     });
   }
   return more;
-}
-
-void UsageTables::add_recovered(std::vector<StateRecord>& records) const {
-  for (const auto& [name, usage] : tables_) {
-    UsageTableRecord head = usage.head;
-    head.present.recovered = true;
-    records.emplace_back(head);
-    usage.keys.for_each([&](const KeyHash& key, const Entry& entry) {
-      records.emplace_back(UsageRecord{
-          .id = {.limit = head.limit, .key = key}, .text = entry.text, .tally = entry.tally()});
-    });
-  }
 }
 
 bool UsageTables::restore(const UsageTableRecord& record) {

@@ -289,6 +289,13 @@ void UsageTables::note_loss(const std::vector<AllowanceChange>& open, ShardTime 
   note_settled();
 }
 
+void UsageTables::note_recovery() {
+  for (auto& [name, usage] : tables_) {
+    usage.head.present.recovered = true;
+    write(usage);
+  }
+}
+
 // ---- passes ----
 
 void UsageTables::start(Table& usage, Pass pass) {

@@ -95,6 +95,8 @@ class UsageTables {
   void note_settled();
   // What the leader had in memory is gone: its credit, and the spends of the open allowances.
   void note_loss(const std::vector<AllowanceChange>& open, ShardTime now);
+  // The shard goes on from a copy that may lack use of the present windows (protocol 3.12).
+  void note_recovery();
 
   // ---- passes ----
 
@@ -140,8 +142,6 @@ class UsageTables {
   // Looks at `most` keys from there on. False: no others follow.
   bool visit_keys(const LoggedBuckets& buckets, RecordPosition::Bucket& from, std::size_t most,
                   const RecordVisit& visit) const;
-  // All records for a copy of the shard that goes on without its buckets (protocol 3.12).
-  void add_recovered(std::vector<StateRecord>& records) const;
   // False: it contradicts what was restored before. A table comes before its keys.
   bool restore(const UsageTableRecord& record);
   bool restore(const UsageRecord& record);

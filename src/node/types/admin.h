@@ -177,6 +177,8 @@ struct Remove {
 struct RecoverShard {
   ShardId shard;
   bool confirmed = false;  // else it is only told what would be lost
+  int withhold = 0;        // percent of its burst that every bucket loses
+  std::int64_t wall_ms = 0;
 };
 // Which keys are refused most.
 struct ListRefused {

@@ -189,7 +189,7 @@ class World {
   // An operator has the cluster forget it, at some living machine, until the cluster has.
   void remove(std::size_t machine);
   // An operator has this machine bring a shard back whose other voters are lost for good.
-  void recover(std::size_t machine, node::ShardId shard);
+  void recover(std::size_t machine, node::ShardId shard, int withhold);
   // An operator has it leave; it ends when it has.
   void leave(std::size_t machine);
   // An operator has it drain, or take part again; nothing happens while it is down or paused.

@@ -131,8 +131,8 @@ void World::ask(std::size_t number, const node::AdminRequest& request) {
   }
 }
 
-void World::recover(std::size_t number, ShardId shard) {
-  ask(number, node::RecoverShard{.shard = shard, .confirmed = true});
+void World::recover(std::size_t number, ShardId shard, int withhold) {
+  ask(number, node::RecoverShard{.shard = shard, .confirmed = true, .withhold = withhold});
 }
 
 void World::drain(std::size_t number, bool undo) {

@@ -282,6 +282,12 @@ TEST_CASE("nodes drain, leave and are removed") {
       request<node::RecoverShard>("POST", "/v1/recover", R"({"shard":3,"confirmed":true})");
   CHECK(recovered.shard == base::ShardId(3));
   CHECK(recovered.confirmed);
+  CHECK(recovered.withhold == 0);
+  CHECK(
+      request<node::RecoverShard>("POST", "/v1/recover", R"({"shard":0,"withhold":40})").withhold ==
+      40);
+  CHECK(refused("POST", "/v1/recover", R"({"shard":0,"withhold":101})")
+            .starts_with("recover: withhold"));
   CHECK_FALSE(request<node::RecoverShard>("POST", "/v1/recover", R"({"shard":0})").confirmed);
   CHECK(refused("POST", "/v1/recover", "{}") ==
         "recover: shard: expected its number, as in /v1/shards");
