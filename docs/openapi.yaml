@@ -1507,6 +1507,7 @@ components:
         limit: {type: string}
         key: {type: string, nullable: true}
         reset: {type: boolean}
+        only_ban: {type: boolean, description: "Present if the limit has only slots, so that only a ban was lifted."}
         warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object

@@ -27,6 +27,7 @@ constexpr std::size_t kFieldsOfEvent = 20;
 // So many keys, and as many patterns, are compared field by field. Each further one counts as one.
 constexpr std::size_t kTermsOfEvent = 1000;
 constexpr const char* kUnconfirmed = " (not confirmed by its shard)";
+constexpr const char* kBanLifted = "reset: its ban is lifted";
 
 // Requests that have no audit events, or whose events come from the reply (limit_events).
 template <class Request>
@@ -230,7 +231,7 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
         const bool only_ban = reset.limit.starts_with(bucket::kImplicitNames);
         return {{.limit = reset.limit,
                  .key = reset.key,
-                 .to = only_ban ? "reset: its ban is lifted" : "reset: its bucket is full"}};
+                 .to = only_ban ? kBanLifted : "reset: its bucket is full"}};
       },
       [](const node::RecoverShard& recover) -> Events {
         const std::string withheld =
@@ -274,6 +275,10 @@ std::vector<ChangeEvent> audit_events(const std::vector<ChangeEvent>& intended,
   std::vector<ChangeEvent> events = limit_events(reply);
   if (std::holds_alternative<node::Done>(reply) || std::holds_alternative<node::Restored>(reply)) {
     events.insert(events.end(), intended.begin(), intended.end());
+    if (const auto* done = std::get_if<node::Done>(&reply);
+        done != nullptr && done->only_ban && !intended.empty()) {
+      events.back().to = kBanLifted;
+    }
   } else if (const auto* refusal = std::get_if<node::Refusal>(&reply);
              refusal != nullptr && refusal->unconfirmed) {
     for (ChangeEvent event : intended) {

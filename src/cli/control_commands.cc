@@ -230,12 +230,17 @@ void add_reset(CLI::App& app, int& exit_code) {
       body["key"] = subject->key;
       what += " for the key " + subject->key;
     }
-    what = subject->limit.starts_with(bucket::kImplicitNames)
-               ? "ban of the key " + subject->key + " in " + subject->limit + " is lifted"
-               : what + " is full again";
-    exit_code =
-        run(*flags, {.ask = {.method = "POST", .target = "/v1/reset", .body = text_of(body)},
-                     .show = [what](const json& answer) { return done_outcome(what, answer); }});
+    const auto show = [what, subject](const json& answer) {
+      const bool only_ban =
+          subject->limit.starts_with(bucket::kImplicitNames) || flag_at(answer, "only_ban");
+      return done_outcome(
+          only_ban ? "ban of the key " + subject->key + " in " + subject->limit + " is lifted"
+                   : what + " is full again",
+          answer);
+    };
+    exit_code = run(
+        *flags,
+        {.ask = {.method = "POST", .target = "/v1/reset", .body = text_of(body)}, .show = show});
   });
 }
 

@@ -56,6 +56,7 @@ brigade_test(node
     shard/voter_placement_test.cc
     single_node_test.cc
     store/deleted_limits_test.cc
+    store/kept_records_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc
     store/request_ids_test.cc

@@ -320,7 +320,14 @@ Call reset(const HttpRequest& request) {
   ordered_json told{{"limit", reset.limit}};
   told["key"] = reset.key.empty() ? ordered_json() : ordered_json(reset.key);
   told["reset"] = true;
-  return told_call(std::move(reset), std::move(told));
+  return AdminCall{.request = std::move(reset),
+                   .render = rendered<node::Done>([told](const node::Done& done) {
+                     ordered_json reply = told;
+                     if (done.only_ban) {
+                       reply["only_ban"] = true;
+                     }
+                     return json_response(reply);
+                   })};
 }
 
 Call transfer(const HttpRequest& request) {

@@ -137,6 +137,14 @@ class ResetBucketCommand final : public ProposingCommand {
     return mistake_in(request_, context_.declared(request_.limit));
   }
 
+  std::optional<AdminReply> result(Instant now) override {
+    std::optional<AdminReply> reply = entries_.result(now);
+    if (Done* const done = reply ? std::get_if<Done>(&*reply) : nullptr) {
+      done->only_ban = !entries_.omissions().empty();
+    }
+    return reply;
+  }
+
  private:
   ResetBucket request_;
 };

@@ -1,6 +1,7 @@
 #include "node/admin/key_plan.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "node/admin/survey_step.h"
@@ -63,6 +64,9 @@ std::optional<Refusal> KeyPlan::check_count() const {
   }
   std::vector<std::size_t> all(shards_);
   std::vector<std::size_t> own(shards_);
+  // A restore may have left a shard with too many. Those may stay, but no key may join them.
+  std::set<std::uint32_t> gain_key;
+  std::set<std::uint32_t> gain_own;
   for_each_key(
       [&](const std::string& key, const bucket::NamedKeyTerms* wanted, const KnownKey* known) {
         const bool by_hand = known != nullptr && known->by_hand;
@@ -72,13 +76,23 @@ std::optional<Refusal> KeyPlan::check_count() const {
         const KeyHash hash = known != nullptr ? known->hash : space_.hash(key);
         const std::uint32_t shard = space_.home(hash, shards_).value();
         ++all[shard];
-        if ((wanted != nullptr && wanted->terms.plan.empty()) ||
-            (by_hand && known->by_hand->plan.empty())) {
+        if (known == nullptr) {
+          gain_key.insert(shard);
+        }
+        if (by_hand && known->by_hand->plan.empty()) {
           ++own[shard];
+        } else if (wanted != nullptr && wanted->terms.plan.empty()) {
+          ++own[shard];
+          if (known == nullptr || !known->declared || !known->declared->plan.empty()) {
+            gain_own.insert(shard);
+          }
         }
       });
-  const bool too_many_own = std::ranges::max(own) > bucket::kKeyTermsMax;
-  if (!too_many_own && std::ranges::max(all) <= KeyLimits::kKeysMax) {
+  const bool too_many_own = std::ranges::any_of(
+      gain_own, [&](std::uint32_t shard) { return own[shard] > bucket::kKeyTermsMax; });
+  if (!too_many_own && std::ranges::all_of(gain_key, [&](std::uint32_t shard) {
+        return all[shard] <= KeyLimits::kKeysMax;
+      })) {
     return std::nullopt;
   }
   return Refusal::conflict(

@@ -106,7 +106,7 @@ void LimitOperation::on_propose_reply(NodeId from, const ProposeReply& reply, In
     const std::string why = outcome.reason.empty() ? "refused by the token store" : outcome.reason;
     if (!outcome.version && step_ != Step::kKeys) {
       // The plan found room, so the shard still has copies of deleted limits. Its leader drops
-      // them within a second.
+      // them within a second. Or its in-memory buckets must refill first (G7).
       COVERED("a shard refuses limits for which the cluster has room");
       entry->second.refused = why;
       return;
@@ -331,6 +331,9 @@ void LimitOperation::give_up_entries() {
   for (const auto& [shard, entry] : std::exchange(entries_, {})) {
     if (step_ == Step::kCopy) {
       behind_.insert(shard);
+      if (!entry.refused.empty()) {
+        refusal_ = Refusal::conflict(entry.refused);
+      }
       continue;
     }
     refusal_ = entry.refused.empty() ? no_leader_commits(shard) : Refusal::conflict(entry.refused);

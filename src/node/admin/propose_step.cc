@@ -45,6 +45,8 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
     no_effect_ = true;
   } else if (reply.outcome.applied == Applied::kNotYet) {
     unfinished_.insert(shard);
+  } else if (!reply.outcome.reason.empty()) {
+    omissions_.insert(reply.outcome.reason);
   }
   versions_[shard] = reply.outcome.version;
   if (waiting_.empty()) {

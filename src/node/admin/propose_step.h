@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 
 #include "node/admin/admin_command.h"
 
@@ -27,6 +28,8 @@ class ProposeStep {
   std::optional<AdminReply> result(Instant now);
   // Whether an entry changed nothing, and no earlier attempt can be the reason.
   [[nodiscard]] bool had_no_effect() const { return no_effect_; }
+  // Why parts of entries that were accepted had no effect.
+  [[nodiscard]] const std::set<std::string>& omissions() const { return omissions_; }
   // The shards that answered Applied::kNotYet.
   [[nodiscard]] const std::set<ShardId>& unfinished() const { return unfinished_; }
   // The version of each shard's configuration after its latest entry.
@@ -42,6 +45,7 @@ class ProposeStep {
   std::map<ShardId, Ticket> asked_;
   std::map<ShardId, Version> versions_;
   std::set<ShardId> unfinished_;
+  std::set<std::string> omissions_;
   std::optional<Refusal> refused_;
   bool repeated_ = false;  // an earlier attempt may have committed without a reply
   bool no_effect_ = false;

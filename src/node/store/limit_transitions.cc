@@ -270,7 +270,10 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   } else {
     next.by_hand = terms ? change.rule : OverrideRule{};
   }
-  if (!catalog_.key_limits().has_room(next)) {
+  // A restore may bring the keys of several shards into one.
+  const bool unbounded = meta_.restore.unfinished() && meta_.version >= kKeptRecordsVersion;
+  if (!unbounded && !catalog_.key_limits().has_room(next)) {
+    lacked_room_ = true;
     return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
            " keys, or plans for " + std::to_string(bucket::kPlanKeysMax) + ": no more have a place";
   }

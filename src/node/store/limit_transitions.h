@@ -35,6 +35,8 @@ class LimitTransitions {
   Outcome apply(std::uint64_t index, const Configure& command);
   // How many limits apply() has deleted.
   [[nodiscard]] std::size_t deleted() const { return deleted_; }
+  // Whether apply() has refused the terms of a key because the shard has too many.
+  [[nodiscard]] bool lacked_room() const { return lacked_room_; }
 
   // Whether a limit's buckets stay as they are when it changes from one to the other.
   [[nodiscard]] static bool keeps_buckets(const bucket::LimitSpec& from,
@@ -79,6 +81,7 @@ class LimitTransitions {
   StrictLimits& strict_;
   Bug bug_;
   std::size_t deleted_ = 0;
+  bool lacked_room_ = false;
 };
 
 }  // namespace brigade::node

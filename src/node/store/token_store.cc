@@ -131,15 +131,22 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   const bool lifted = lift_bans_reset_by(command);
   LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_);
   Outcome outcome = transitions.apply(index, command);
-  if (lifted && command.keys.size() == 1) {
-    outcome = {.version = meta_.config_version};  // also if the key has no bucket to refill
+  if (command.keys.size() == 1 && resets_blocked_key(command.keys.front())) {
+    // Also a repeated entry says so: the answer to the first may be lost.
+    outcome.applied = Applied::kRefused;
+    outcome.reason = std::string(lifted ? "its ban is lifted, but " : "") +
+                     "it is blocked: a full bucket changes nothing";
+  } else if (lifted && command.keys.size() == 1) {
+    outcome.applied = Applied::kDone;  // also if the key has no bucket to refill
   }
   if (command.restore) {
     restore_bans(*command.restore);
-    // Keys that the transitions refuse are skipped: their limit was declared during the backup.
+    // Other keys that the transitions refuse are skipped, and the reason stays: their limit was
+    // declared during the backup.
     const Applied applied = apply_restore(
         index, *command.restore, {meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_});
-    outcome = {.applied = applied, .version = meta_.config_version};
+    outcome.applied = transitions.lacked_room() ? Applied::kRefused : applied;
+    outcome.version = meta_.config_version;
   }
   std::vector<std::string_view> declared;
   declared.reserve(command.limits.size());

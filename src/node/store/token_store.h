@@ -170,6 +170,8 @@ class TokenStore {
   void begin_bans(const std::vector<BanRecord>& begun);
   // Call before the command's resets are remembered. Returns whether a ban was lifted.
   bool lift_bans_reset_by(const Configure& command);
+  // Whether the change is the reset of a key that is blocked, which is refused.
+  [[nodiscard]] bool resets_blocked_key(const KeyChange& change) const;
   // Call before the step changes the phase of the restore.
   void restore_bans(const Restore& step);
   // Counts the use of these limits if they have windows, and stops counting those that have none.

@@ -23,9 +23,19 @@ void TokenStore::begin_bans(const std::vector<BanRecord>& begun) {
   }
 }
 
+bool TokenStore::resets_blocked_key(const KeyChange& change) const {
+  const ConfigRecord* policy = change.act == KeyChange::Act::kReset
+                                   ? catalog_.policy_of(change.id.limit, change.id.key, change.key)
+                                   : nullptr;
+  return policy != nullptr && policy->spec.blocked();
+}
+
 bool TokenStore::lift_bans_reset_by(const Configure& command) {
   bool lifted = false;
   for (const KeyChange& change : command.keys) {
+    if (meta_.version >= kKeptRecordsVersion && resets_blocked_key(change)) {
+      continue;
+    }
     // A late copy of a reset must not lift a ban that has begun since.
     if (change.act == KeyChange::Act::kReset && !strict_.ids().find(change.request)) {
       lifted = bans_.lift(change.id.key) || lifted;

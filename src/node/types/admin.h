@@ -252,6 +252,7 @@ struct Done {
   std::uint64_t version = 0;
   std::vector<std::string> laggards;
   ChangedLimits changed = {};
+  bool only_ban = false;  // a reset lifted a ban, and the key has no bucket
 };
 struct Transferred {
   base::Tokens amount;

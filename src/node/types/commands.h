@@ -370,7 +370,7 @@ struct Outcome {
   std::vector<Applied> changes;       // ChangeShares, SpendAhead: one per change or spend
   std::vector<StrictAnswer> answers;  // StrictBatch: one per take
   std::vector<Settled> settled;       // StrictBatch: one per settlement
-  std::string reason;                 // Configure: why it was refused
+  std::string reason;                 // Configure: why it, or a part of it, was refused
   Version version;                    // Configure: the shard's configuration now
 };
 

@@ -251,6 +251,8 @@ TEST_CASE("a bucket is reset, and who is refused most is told") {
   CHECK(reset.key == "k");
   CHECK(rendered(node::Done{}, "POST", "/v1/reset", R"({"limit":"a"})").body ==
         R"({"limit":"a","key":null,"reset":true})");
+  CHECK(rendered(node::Done{.only_ban = true}, "POST", "/v1/reset", R"({"limit":"a","key":"k"})")
+            .body == R"({"limit":"a","key":"k","reset":true,"only_ban":true})");
   CHECK(refused("POST", "/v1/reset", "{}") == "reset: limit is missing");
   const node::RefusedReport report{.keys = {{.key = "k", .refused = 9, .over = 2}}, .others = 0};
   CHECK(rendered(report, "GET", "/v1/refused/a%2Fb").body ==

@@ -167,6 +167,17 @@ Pages backup_of_every_kind() {
   return old.back_up();
 }
 
+// As if a recovery had withheld this much from the keys of all tables.
+void lower_default_levels(Pages& pages, std::int64_t spent) {
+  for (std::string& encoded : pages) {
+    BackupPage page = *wire::StoreCodec().decode_page(encoded);
+    for (SavedBuckets& saved : page.buckets) {
+      saved.buckets.fresh.spent = Tokens::whole(spent);
+    }
+    encoded = wire::StoreCodec().encode_page(page);
+  }
+}
+
 bool is_refusal(const AdminReply& reply, const char* words) {
   const auto* refusal = std::get_if<Refusal>(&reply);
   return refusal != nullptr && refusal->message.find(words) != std::string::npos;
@@ -488,6 +499,37 @@ TEST_CASE("keys keep what they have spent in present and in removed groups") {
   Site later(1, 7, old.wall_ms() + 25 * kDayMs);
   later.restore(pages);
   CHECK(later.left("month", key_of(0)) == 3000);
+}
+
+TEST_CASE("backup: keys that have more than the default level keep it") {
+  Site first(1, 1);
+  first.declare({quota("month", bucket::Window::kMonth)});
+  first.spend("month", "light", 100);
+  first.spend("month", "pardoned", 900);
+  Pages pages = first.back_up();
+  lower_default_levels(pages, 500);
+  Site second(1, 2);
+  second.restore(pages);
+  REQUIRE(
+      std::holds_alternative<Done>(second.admin(ResetBucket{.limit = "month", .key = "pardoned"})));
+  Site third(2, 3);
+  third.restore(second.back_up());
+  third.pass(base::seconds(3));
+  CHECK(third.left("month", "light") == 900);
+  CHECK(third.left("month", "pardoned") == 1000);
+  CHECK(third.left("month", "unseen") == 500);
+}
+
+TEST_CASE("backup: a restore names the terms that it leaves out") {
+  Site old(1, 1);
+  old.declare({quota("late", bucket::Window::kMonth)});
+  old.set_terms("late", "vip", 3000);
+  Pages pages = old.back_up();
+  pages.erase(pages.begin() + 1);  // as if the limit was declared after its page was read
+  Site next(1, 2);
+  CHECK(next.load(next.begin(pages), pages) ==
+        std::vector<std::string>{
+            "the terms of some keys, because no limit with `per: key` is named late"});
 }
 
 }  // namespace brigade::node::backup_test

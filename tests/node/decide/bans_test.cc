@@ -134,6 +134,22 @@ TEST_CASE("bans: a reset lifts the ban and forgets the count, for every kind of 
   CHECK(gate.why("memory", "bot", 2) == Reason::kEmpty);
 }
 
+TEST_CASE("bans: a reset says so if the key has no bucket, and fails if the key is blocked") {
+  Gate gate({banning("api"), only_slots("slots")});
+  const auto reset = [&](const char* limit) {
+    return gate.admin(ResetBucket{.limit = limit, .key = "bot"});
+  };
+  gate.ban("slots");
+  CHECK(std::get<Done>(reset("slots")).only_ban);
+  gate.ban("api");
+  CHECK_FALSE(std::get<Done>(reset("api")).only_ban);
+  gate.ban("api");
+  const bucket::KeyTerms blocked{.rate = {.amount = {}, .period = base::seconds(1)}, .burst = {}};
+  gate.admin(PutOverride{.override_ = {.limit = "api", .rule = {.terms = blocked}, .key = "bot"}});
+  CHECK(std::get<Refusal>(reset("api")).message.starts_with("it is blocked"));
+  CHECK(gate.list().bans.size() == 1);
+}
+
 TEST_CASE("bans: one that is not logged yet does not come back behind its reset") {
   bucket::LimitSpec spec = banning("api");
   spec.ban.after = 1;
