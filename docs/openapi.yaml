@@ -1507,6 +1507,7 @@ components:
         limit: {type: string}
         key: {type: string, nullable: true}
         reset: {type: boolean}
+        only_ban: {type: boolean, description: "Present if the limit has only slots, so that only a ban was lifted."}
         warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object
@@ -2081,6 +2082,7 @@ components:
       required: [shard]
       properties:
         shard: {type: integer, minimum: 0}
+        withhold: {type: integer, minimum: 0, maximum: 100, default: 0, description: The percentage of its burst that every bucket loses.}
         confirmed: {type: boolean, default: false}
     RestoreStep:
       type: object

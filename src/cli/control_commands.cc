@@ -235,12 +235,17 @@ void add_reset(CLI::App& app, int& exit_code) {
       body["key"] = subject->key;
       what += " for the key " + subject->key;
     }
-    what = subject->limit.starts_with(bucket::kImplicitNames)
-               ? "ban of the key " + subject->key + " in " + subject->limit + " is lifted"
-               : what + " is full again";
-    exit_code =
-        run(*flags, {.ask = {.method = "POST", .target = "/v1/reset", .body = text_of(body)},
-                     .show = [what](const json& answer) { return done_outcome(what, answer); }});
+    const auto show = [what, subject](const json& answer) {
+      const bool only_ban =
+          subject->limit.starts_with(bucket::kImplicitNames) || flag_at(answer, "only_ban");
+      return done_outcome(
+          only_ban ? "ban of the key " + subject->key + " in " + subject->limit + " is lifted"
+                   : what + " is full again",
+          answer);
+    };
+    exit_code = run(
+        *flags,
+        {.ask = {.method = "POST", .target = "/v1/reset", .body = text_of(body)}, .show = show});
   });
 }
 
@@ -297,24 +302,7 @@ void add_leaving(CLI::App& app, int& exit_code) {
         run(*leave_flags, post("/v1/leave", json::object(), "left the cluster"), base::seconds(30));
   });
 
-  CLI::App* recover = app.add_subcommand(
-      "recover", "recover a shard that has permanently lost a majority of its voters");
-  const auto shard = std::make_shared<std::uint32_t>(0);
-  const auto confirmed = std::make_shared<bool>(false);
-  recover->add_option("SHARD", *shard, "its number, as in `brigade shards`")
-      ->required()
-      ->transform(whole_number(0, UINT32_MAX));
-  recover->add_flag("--yes", *confirmed,
-                    "confirm that the missing voters and their disks are gone permanently");
-  const auto recover_flags = add_node_flags(*recover);
-  recover->callback([recover_flags, shard, confirmed, &exit_code] {
-    exit_code =
-        run(*recover_flags,
-            post("/v1/recover", {{"shard", *shard}, {"confirmed", *confirmed}},
-                 "shard " + std::to_string(*shard) +
-                     " is back: apply the limits file again in case a recent change was lost"),
-            base::seconds(15));
-  });
+  add_recover_command(app, exit_code);
 
   CLI::App* remove =
       app.add_subcommand("remove", "remove a dead node from the cluster permanently");

@@ -75,6 +75,7 @@ brigade_room(node
     owner/memory_room.cc
     owner/move_windows.cc
     owner/owned_buckets_changes.cc
+    owner/premature_change.cc
     owner/room_waits.cc
     owner/slot_owner.cc
     owner/slot_pool.cc
@@ -96,12 +97,14 @@ brigade_room(node
     store/key_groups.cc
     store/key_limits.cc
     store/limit_transitions.cc
+    store/logged_buckets_by_hand.cc
     store/node_table.cc
     store/override_table.cc
     store/session_table.cc
     store/shard_restore.cc
     store/token_store_bans.cc
     store/token_store_image.cc
+    store/token_store_recovery.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc

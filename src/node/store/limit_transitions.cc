@@ -270,7 +270,10 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   } else {
     next.by_hand = terms ? change.rule : OverrideRule{};
   }
-  if (!catalog_.key_limits().has_room(next)) {
+  // A restore may bring the keys of several shards into one.
+  const bool unbounded = meta_.restore.unfinished() && meta_.version >= kKeptRecordsVersion;
+  if (!unbounded && !catalog_.key_limits().has_room(next)) {
+    lacked_room_ = true;
     return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
            " keys, or plans for " + std::to_string(bucket::kPlanKeysMax) + ": no more have a place";
   }
@@ -311,7 +314,7 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
     return "it has no bucket to reset: its slots end when they are settled, or after `hold`";
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
-  buckets_.set(bucket, {}, meta_.stamp);
+  buckets_.reset(bucket, meta_.stamp);
   leave_other_tables(bucket, nullptr);
   return {};
 }

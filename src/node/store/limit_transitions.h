@@ -35,6 +35,8 @@ class LimitTransitions {
   Outcome apply(std::uint64_t index, const Configure& command);
   // How many limits apply() has deleted.
   [[nodiscard]] std::size_t deleted() const { return deleted_; }
+  // Whether apply() has refused the terms of a key because the shard has too many.
+  [[nodiscard]] bool lacked_room() const { return lacked_room_; }
 
   // Whether a limit's buckets stay as they are when it changes from one to the other.
   [[nodiscard]] static bool keeps_buckets(const bucket::LimitSpec& from,
@@ -63,7 +65,7 @@ class LimitTransitions {
   // is the bucket's policy, and the bucket takes over what they have spent.
   void leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir);
   [[nodiscard]] GroupTransitions::Parts group_parts() const {
-    return {catalog_, buckets_, strict_, meta_.stamp, bug_};
+    return {catalog_, buckets_, strict_, meta_.stamp, bug_, meta_.version};
   }
   [[nodiscard]] std::int64_t window_of(const std::string& limit, const KeyHash& key) const;
   // Updates the keys with terms of their own, after their limit changed.
@@ -79,6 +81,7 @@ class LimitTransitions {
   StrictLimits& strict_;
   Bug bug_;
   std::size_t deleted_ = 0;
+  bool lacked_room_ = false;
 };
 
 }  // namespace brigade::node

@@ -46,6 +46,9 @@ class TokenStore {
   Outcome apply(std::uint64_t index, const Command& command);
   // Applies the first entry of a term. What the last leader had not logged is lost.
   void begin_term();
+  // Makes this copy the start of a recovered shard, whose buckets lose `withhold` percent. The
+  // caller stores all records. `wall_ms`: 0 if it is not known.
+  void recover(int withhold, std::int64_t wall_ms);
   // Replaces everything by these records (what storage kept). False: they are not consistent, and
   // the store is of no use.
   bool restore(const std::vector<StateRecord>& records);
@@ -168,6 +171,8 @@ class TokenStore {
   void begin_bans(const std::vector<BanRecord>& begun);
   // Call before the command's resets are remembered. Returns whether a ban was lifted.
   bool lift_bans_reset_by(const Configure& command);
+  // Whether the change is the reset of a key that is blocked, which is refused.
+  [[nodiscard]] bool resets_blocked_key(const KeyChange& change) const;
   // Call before the step changes the phase of the restore.
   void restore_bans(const Restore& step);
   // Starts or stops counting the use of these limits, and recounts the room in their tables.

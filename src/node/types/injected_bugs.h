@@ -77,7 +77,9 @@ enum class Bug : std::uint8_t {
   kDebtForgotten,          // a new leader takes keys for empty that may be in debt
   kChangeMissed,           // one node's replicas take changes of limits for entries without effect
   kRecoveredAtOnce,        // a lost shard goes on while its lost voters' sessions last
-  kRecoveredFull,          // and with what its buckets had
+  kRecoveredFull,          // and with what its buckets had, although all is to be withheld
+  kRecoveredEmpty,         // or with empty buckets, although nothing is
+  kFullerRecordDropped,    // a record that is fuller than its table's default level is forgotten
   kAssignmentsForgotten,   // a share is reclaimed while proxies use their parts of it
   kAssignedTwice,          // a part that is made smaller is given to another proxy at once
   kAssignedUncharged,      // a proxy's bucket starts full of tokens that nobody gave up
@@ -107,6 +109,7 @@ enum class Bug : std::uint8_t {
   kKeyNotMoved,           // G3: a key is decided in its new group while its record is in the old
   kMovedFromFull,         // G4: a key that moves starts with a full bucket
   kDefaultLevelLeft,      // G5: a key without a record leaves its old default level behind
+  kDefaultLevelSpread,    // G7: a change just after a crash empties the tables that refill slowly
   kRemovedQuotaDrains,    // G6: the quota of a removed group drains before its window ends
   // Backup and restore:
   kBackupFromLog,          // B1: a backup leaves out unlogged spends

@@ -253,6 +253,8 @@ TEST_CASE("a bucket is reset, and who is refused most is told") {
   CHECK(reset.key == "k");
   CHECK(rendered(node::Done{}, "POST", "/v1/reset", R"({"limit":"a"})").body ==
         R"({"limit":"a","key":null,"reset":true})");
+  CHECK(rendered(node::Done{.only_ban = true}, "POST", "/v1/reset", R"({"limit":"a","key":"k"})")
+            .body == R"({"limit":"a","key":"k","reset":true,"only_ban":true})");
   CHECK(refused("POST", "/v1/reset", "{}") == "reset: limit is missing");
   const node::RefusedReport report{.keys = {{.key = "k", .refused = 9, .over = 2}}, .others = 0};
   CHECK(rendered(report, "GET", "/v1/refused/a%2Fb").body ==
@@ -284,6 +286,12 @@ TEST_CASE("nodes drain, leave and are removed") {
       request<node::RecoverShard>("POST", "/v1/recover", R"({"shard":3,"confirmed":true})");
   CHECK(recovered.shard == base::ShardId(3));
   CHECK(recovered.confirmed);
+  CHECK(recovered.withhold == 0);
+  CHECK(
+      request<node::RecoverShard>("POST", "/v1/recover", R"({"shard":0,"withhold":40})").withhold ==
+      40);
+  CHECK(refused("POST", "/v1/recover", R"({"shard":0,"withhold":101})")
+            .starts_with("recover: withhold"));
   CHECK_FALSE(request<node::RecoverShard>("POST", "/v1/recover", R"({"shard":0})").confirmed);
   CHECK(refused("POST", "/v1/recover", "{}") ==
         "recover: shard: expected its number, as in /v1/shards");
