@@ -49,7 +49,6 @@ void LoggedBuckets::touch(Limits::value_type& named, const Act& act) {
   const std::size_t before = limit.keys.size();
   act(limit.keys);
   keys_ += limit.keys.size() - before;
-  keys_ahead_ += limit.ahead ? limit.keys.size() - before : 0;
   changed_.try_emplace(named.first);
   if (limit.keys.size() != before) {
     resized_.insert(named.first);
@@ -75,9 +74,7 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTim
   implicit_ += terms.implicit && !known.implicit ? 1 : 0;
   implicit_ -= !terms.implicit && known.implicit ? 1 : 0;
   known.implicit = terms.implicit;
-  keys_ahead_ -= known.ahead ? known.keys.size() : 0;
   known.ahead = terms.ahead;
-  keys_ahead_ += known.ahead ? known.keys.size() : 0;
   touch(*found, [&](bucket::KeyBuckets& keys) {
     const std::vector<KeyHash> others = keys.change(terms.bucket, at(now), terms.debt);
     std::vector<KeyHash>& changed = changed_[found->first];
@@ -122,7 +119,6 @@ bool LoggedBuckets::begin_window(std::string_view limit, bool per_key, std::int6
 
 void LoggedBuckets::erase(Limits::iterator limit) {
   keys_ -= limit->second.keys.size();
-  keys_ahead_ -= limit->second.ahead ? limit->second.keys.size() : 0;
   implicit_ -= limit->second.implicit ? 1 : 0;
   if (limit->second.mixed_until != 0) {
     mixed_.erase(limit->first.first);
@@ -258,7 +254,6 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
          keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now), forgets_)) {
       COVERED("a key that is full again is dropped");
       --keys_;
-      keys_ahead_ -= limit->second.ahead ? 1 : 0;
       dropped.push_back({.limit = name, .key = key});
       write(*limit, key);
       resized_.insert(limit->first);
@@ -580,19 +575,16 @@ bool LoggedBuckets::restore(const BucketRecord& record) {
     return false;
   }
   ++keys_;
-  keys_ahead_ += found->second.ahead ? 1 : 0;
   return record.tally.period == 0 || usage_.restore_carried(record.id, record.tally);
 }
 
 void LoggedBuckets::check_invariants() const {
   std::size_t keys = 0;
-  std::size_t ahead = 0;
   for (const auto& [name, limit] : limits_) {
     limit.keys.check_invariants();
     keys += limit.keys.size();
-    ahead += limit.ahead ? limit.keys.size() : 0;
   }
-  BRIGADE_CHECK(keys == keys_ && ahead == keys_ahead_);
+  BRIGADE_CHECK(keys == keys_);
   usage_.check_invariants();
 }
 

@@ -213,8 +213,6 @@ class LoggedBuckets {
     return implicit_ < kMaxImplicit && keys_ < kMaxKeys;
   }
   [[nodiscard]] std::size_t keys() const { return keys_; }
-  // Keys that are logged ahead.
-  [[nodiscard]] std::size_t keys_ahead() const { return keys_ahead_; }
   [[nodiscard]] std::size_t limits() const { return limits_.size(); }
   [[nodiscard]] std::size_t implicit_limits() const { return implicit_; }
 
@@ -282,7 +280,6 @@ class LoggedBuckets {
   Limits limits_;
   UsageTables usage_;
   std::size_t keys_ = 0;
-  std::size_t keys_ahead_ = 0;
   std::size_t implicit_ = 0;
   std::map<Name, std::vector<KeyHash>> changed_;  // limits, and their keys
   std::set<Name> resized_;

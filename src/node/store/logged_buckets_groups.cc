@@ -88,7 +88,6 @@ void LoggedBuckets::erase_key(const LedgerId& id) {
   if (found != limits_.end() && found->second.keys.contains(id.key)) {
     found->second.keys.erase(id.key);
     --keys_;
-    keys_ahead_ -= found->second.ahead ? 1 : 0;
     write(*found, id.key);
     resized_.insert(found->first);
   }

@@ -306,7 +306,7 @@ TEST_SUITE("node/logged_buckets: limits that change") {
     CHECK(shard.spend(kSlowAlice, 100, 0));
     shard.declare(spec("slow", 20, 100), 1);
     CHECK(shard.level(kSlowAlice, 1) == -1);
-    CHECK(shard.store().buckets().keys_ahead() == 0);
+    CHECK_FALSE(shard.store().buckets().find(kSlowAlice.limit, kSlowAlice.key)->ahead);
     CHECK(shard.store().buckets().level(kSlowAlice, base::seconds(2)) == Tokens::whole(21));
     shard.declare(kSlow, 2);
     CHECK(shard.level(kSlowAlice, 2) == 21);
