@@ -10,6 +10,8 @@ namespace {
 
 // Marks that Raft refused are proposed again after this long.
 constexpr Duration kMarkAgain = base::milliseconds(10);
+// Unknown slots end by shard time, which only entries advance. A crash loses this much of it.
+constexpr Duration kStampUnknownEvery = base::seconds(1);
 
 SlotOwner& taken_over(SlotOwner& owner, const Handover* handover, Instant now) {
   owner.take_over(handover, now.slow);
@@ -279,12 +281,14 @@ std::optional<MarkSlots> SlotServer::next_marks(ShardTime stamp, Instant now) {
   if (std::exchange(was_refused_, false)) {
     next_marks_ = now.slow + kMarkAgain;
   }
-  if (proposed_ || !owner_.has_marks_to_log() || now.slow < next_marks_) {
+  const bool stamps = owner_.awaits_end() && now.slow >= next_stamp_;
+  if (proposed_ || !(stamps || owner_.has_marks_to_log()) || now.slow < next_marks_) {
     return std::nullopt;
   }
   if (MarkSlots command = owner_.next_marks(stamp, now.slow);
-      !command.marks.empty() || !command.learned.empty()) {
+      stamps || !command.marks.empty() || !command.learned.empty()) {
     proposed_ = std::move(command);
+    next_stamp_ = now.slow + kStampUnknownEvery;
   }
   return proposed_;
 }
@@ -320,9 +324,10 @@ TimePoint SlotServer::next_deadline(Instant now) const {
   if (owner_.may_admit() && buckets_.in_authority(now)) {
     return now.slow;
   }
-  const bool marks = !proposed_ && owner_.has_marks_to_log();
+  const TimePoint stamp = owner_.awaits_end() ? next_stamp_ : base::kNever;
+  const TimePoint entry = owner_.has_marks_to_log() ? now.slow : stamp;
   return std::min({owner_.next_deadline(), recovery_.next_deadline(),
-                   marks ? std::max(now.slow, next_marks_) : base::kNever});
+                   proposed_ ? base::kNever : std::max({now.slow, entry, next_marks_})});
 }
 
 }  // namespace brigade::node

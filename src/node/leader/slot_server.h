@@ -94,6 +94,7 @@ class SlotServer {
   std::optional<MarkSlots> proposed_;
   bool was_refused_ = false;
   TimePoint next_marks_{};
+  TimePoint next_stamp_{};
 };
 
 }  // namespace brigade::node

@@ -22,6 +22,7 @@ struct HolderSlots {
   std::uint32_t logged = 0;  // the mark as it was last applied
   std::uint32_t usable = 0;  // less while a lower mark, or one with an end, is proposed or logged
   std::uint32_t peak = 0;    // of count() since the last review
+  bool end_logged = false;   // the applied mark says when its slots end
 
   [[nodiscard]] std::uint32_t count() const {
     return granted + unknown + static_cast<std::uint32_t>(unmarked.size());
@@ -32,16 +33,28 @@ struct HolderSlots {
   }
   [[nodiscard]] bool only_unknown() const { return unknown > 0 && unknown == count(); }
 
+  [[nodiscard]] static std::uint32_t mark_for(std::uint32_t need, std::uint32_t ceiling) {
+    return std::max(need, std::min(ceiling, need + need / 4));
+  }
+  [[nodiscard]] bool is_far_above(std::uint32_t mark) const { return mark < logged - logged / 4; }
+  // False if no review would change anything until the holder's slots change.
+  [[nodiscard]] bool needs_review(std::uint32_t ceiling) const {
+    if (only_unknown()) {
+      return !end_logged;
+    }
+    return peak > count() || count() == 0 || is_far_above(mark_for(count(), ceiling));
+  }
+
   // The mark to log now, if any. A review also lowers it, and begins a new peak.
   std::optional<std::uint32_t> next_mark(std::uint32_t ceiling, bool review) {
     const std::uint32_t need = review ? std::max(peak, count()) : count();
-    const std::uint32_t roomy = std::max(need, std::min(ceiling, need + need / 4));
+    const std::uint32_t roomy = mark_for(need, ceiling);
     peak = review ? count() : peak;
     if (review && only_unknown()) {
-      return unknown;
+      return end_logged ? std::nullopt : std::optional(unknown);
     }
     const bool too_low = unmarked.size() > covers();
-    const bool too_high = review && roomy < logged - logged / 4;
+    const bool too_high = review && is_far_above(roomy);
     return too_low || too_high ? std::optional(roomy) : std::nullopt;
   }
 };

@@ -243,6 +243,7 @@ void SlotOwner::applied(const MarkSlots& command, TimePoint now) {
   for (const SlotMark& mark : command.marks) {
     SlotPool& pool = make_pool(mark.ledger, now);
     pool.marked(mark);
+    last_end_ = std::max(last_end_, mark.ends);
     changed(pool);
   }
 }
@@ -296,6 +297,7 @@ void SlotOwner::take_over(const Handover* handover, TimePoint now) {
   for (const auto& [name, mark] : store_.slot_marks()) {
     SlotPool& pool = make_pool(mark.ledger, now);
     pool.marked(mark);
+    last_end_ = std::max(last_end_, mark.ends);
     if (!listed.contains(mark.ledger.key) && bug_ != Bug::kSlotsForgotten) {
       COVERED("a new leader counts a mark as unknown slots");
       const Duration left = mark.ends == ShardTime{0}

@@ -84,6 +84,8 @@ class SlotOwner {
   void applied(const MarkSlots& command, TimePoint now);
   // The command is in no log.
   void refused(const MarkSlots& command);
+  // Whether a logged mark has an end that shard time has not reached.
+  [[nodiscard]] bool awaits_end() const { return store_.meta().stamp < last_end_; }
 
   // ---- from one leader to the next ----
 
@@ -123,6 +125,7 @@ class SlotOwner {
   std::unordered_map<KeyHash, SlotPool*, base::KeyHashed> by_id_;
   std::set<std::pair<KeyHash, KeyHash>> by_name_;  // name and id
   std::size_t waiting_ = 0;
+  ShardTime last_end_{0};  // of the logged marks
   // These name pools.
   base::Schedule<KeyHash, base::KeyHashed> due_;
   std::set<KeyHash> to_wake_;

@@ -11,7 +11,7 @@ namespace {
 // What a refused request is told while no slot has been settled yet.
 constexpr Duration kFirstSlotRetry = base::milliseconds(500);
 constexpr std::int64_t kLatencySamples = 8;
-// While slots are unknown, reviews keep shard time close to true time.
+// Unknown slots have their end logged this soon, unless their holder reports them.
 constexpr Duration kReviewUnknownEvery = base::seconds(1);
 
 }  // namespace
@@ -225,7 +225,8 @@ void SlotPool::add_marks(MarkSlots& command, TimePoint now) {
 void SlotPool::marked(const SlotMark& mark) {
   HolderSlots& held = holders_[mark.holder];
   held.logged = mark.most;
-  const std::uint32_t usable = mark.ends == ShardTime{0} ? mark.most : 0;
+  held.end_logged = mark.ends != ShardTime{0};
+  const std::uint32_t usable = held.end_logged ? 0 : mark.most;
   held.usable = bug_ == Bug::kLowerMarkIgnored ? std::max(held.usable, usable) : usable;
   if (mark.most == 0 && held.count() == 0 && held.usable == 0) {
     holders_.erase(mark.holder);
@@ -302,7 +303,9 @@ bool SlotPool::has_unknown(const SlotHolder& holder) const {
 // ---- state ----
 
 TimePoint SlotPool::next_deadline() const {
-  TimePoint next = std::min(review_at_, queue_.next_deadline());
+  const bool reviews = std::ranges::any_of(
+      holders_, [&](const auto& one) { return one.second.needs_review(ceiling_); });
+  TimePoint next = std::min(reviews ? review_at_ : base::kNever, queue_.next_deadline());
   if (controller_ != nullptr) {
     next = std::min(next, controller_->next_release());
   }
