@@ -47,9 +47,8 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     return true;
   }
   const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger, request.key_text);
-  SlotPool* const pool =
-      owner_.full() ? nullptr : owner_.pool_for(request.ledger, now.slow, request.key_text);
-  if (pool == nullptr) {
+  SlotPool* const pool = owner_.pool_for(request.ledger, now.slow, request.key_text);
+  if (pool == nullptr || !owner_.has_room_for_slot(*pool)) {
     refuse({.from = from, .request = request}, Verdict::kTooManyKeys, now);
     return true;
   }

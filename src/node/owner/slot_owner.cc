@@ -13,6 +13,12 @@ constexpr Duration kReviewEvery = base::seconds(5);
 // When half of the pools are in use, idle keys must make room sooner.
 constexpr Duration kCrowdedReviewEvery = base::milliseconds(250);
 
+// A limit may take four times what is still free in its shard. So one limit alone gets `most`, and
+// a flood of one limit leaves room for the others.
+bool limit_has_room(std::size_t of_limit, std::size_t of_shard, std::size_t most) {
+  return of_limit + 4 * of_shard < 5 * most;
+}
+
 }  // namespace
 
 const bucket::LimitSpec* SlotOwner::spec_of(const LedgerId& ledger, std::string_view text) const {
@@ -43,9 +49,11 @@ void SlotOwner::follow(SlotPool& pool, TimePoint now) {
 // ---- pools and indexes ----
 
 SlotPool& SlotOwner::make_pool(const LedgerId& ledger, TimePoint now, std::string_view key_text) {
-  const auto [found, fresh] = pools_.try_emplace(ledger.key, ledger, drift_, bug_);
-  if (fresh) {
-    ++pools_of_[ledger.limit];
+  auto found = pools_.find(ledger.key);
+  if (found == pools_.end()) {
+    SlotRoom& room = rooms_[ledger.limit];
+    ++room.pools;
+    found = pools_.try_emplace(ledger.key, ledger, room, drift_, bug_).first;
     found->second.set_key_text(key_text);
     follow(found->second, now);
   }
@@ -63,19 +71,23 @@ SlotPool* SlotOwner::pool_for(const LedgerId& ledger, TimePoint now, std::string
     }
     return &found->second;
   }
-  const auto others = pools_of_.find(ledger.limit);
+  const auto others = rooms_.find(ledger.limit);
   // A limit's first pool always has room: the keys of other limits must not shut it out.
-  if (others != pools_of_.end() &&
-      (pools_.size() >= kPoolsMax || others->second >= store_.max_keys(ledger.limit))) {
+  if (others != rooms_.end() && (!limit_has_room(others->second.pools, pools_.size(), kPoolsMax) ||
+                                 others->second.pools >= store_.max_keys(ledger.limit))) {
     return nullptr;
   }
   return &make_pool(ledger, now, key_text);
 }
 
+bool SlotOwner::has_room_for_slot(const SlotPool& pool) const {
+  return limit_has_room(pool.room().slots, by_id_.size(), kSlotsMax);
+}
+
 void SlotOwner::erase(const SlotPool& pool) {
   const KeyHash key = pool.ledger().key;
-  if (const auto count = pools_of_.find(pool.ledger().limit); --count->second == 0) {
-    pools_of_.erase(count);
+  if (--pool.room().pools == 0) {
+    rooms_.erase(pool.ledger().limit);
   }
   controllers_.detach(pool.ledger());
   due_.erase(key);
@@ -159,10 +171,12 @@ bool SlotOwner::enqueue(SlotPool& pool, SlotRequest waiter, const bucket::LimitS
                         TimePoint now) {
   SlotQueue& queue = pool.queue();
   if (!queue.contains(waiter.request.id)) {
-    if (waiting_ >= kWaitingMax || queue.size() >= std::max(1U, spec.queue.max_waiting)) {
+    if (!limit_has_room(pool.room().waiting, waiting_, kWaitingMax) ||
+        queue.size() >= std::max(1U, spec.queue.max_waiting)) {
       return false;
     }
     ++waiting_;
+    ++pool.room().waiting;
   }
   const bucket::Permille reserved = spec.reserved(waiter.request.priority);
   queue.push(std::move(waiter), reserved, now);
@@ -173,8 +187,13 @@ bool SlotOwner::enqueue(SlotPool& pool, SlotRequest waiter, const bucket::LimitS
 void SlotOwner::dequeue(SlotPool& pool, const KeyHash& id) {
   if (pool.queue().contains(id)) {
     pool.queue().erase(id);
-    --waiting_;
+    end_waits(pool, 1);
   }
+}
+
+void SlotOwner::end_waits(const SlotPool& pool, std::size_t count) {
+  waiting_ -= count;
+  pool.room().waiting -= count;
 }
 
 // ---- turns ----
@@ -188,11 +207,11 @@ std::vector<SlotRequest> SlotOwner::run(TimePoint now) {
       unindex(*slot);
       ++totals_[pool.ledger().limit].expired;
     }
-    waiting_ -= pool.queue().size();
+    const std::size_t waited = pool.queue().size();
     while (auto waiter = pool.queue().pop_overdue(now)) {
       overdue.push_back(*std::move(waiter));
     }
-    waiting_ += pool.queue().size();
+    end_waits(pool, waited - pool.queue().size());
     if (pool.unused()) {
       erase(pool);
       continue;
@@ -208,8 +227,9 @@ std::vector<SlotRequest> SlotOwner::run(TimePoint now) {
 
 std::optional<SlotRequest> SlotOwner::pop_waiter(TimePoint now) {
   for (; !to_wake_.empty(); to_wake_.erase(to_wake_.begin())) {
-    if (auto waiter = pools_.at(*to_wake_.begin()).pop_waiter(now)) {
-      --waiting_;
+    SlotPool& pool = pools_.at(*to_wake_.begin());
+    if (auto waiter = pool.pop_waiter(now)) {
+      end_waits(pool, 1);
       return waiter;
     }
   }
@@ -340,6 +360,11 @@ void SlotOwner::check_invariants() const {
     waiting += pool.queue().size();
   }
   BRIGADE_CHECK(slots == by_id_.size() && waiting == waiting_ && due_.size() == pools_.size());
+  for (const auto& [limit, room] : rooms_) {
+    slots -= room.slots;
+    waiting -= room.waiting;
+  }
+  BRIGADE_CHECK(slots == 0 && waiting == 0);
 }
 
 }  // namespace brigade::node

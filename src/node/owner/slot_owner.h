@@ -1,8 +1,9 @@
 // All slots that a shard's leader owns: a SlotPool for each limit or key that is in use, the
 // indexes that find a slot by its id or name, and what is due of them (protocol 9).
 //
-// Threads: single-threaded (owner: SlotServer). Limits: kPoolsMax, kSlotsMax and kWaitingMax;
-// requests beyond them are refused. All times are on the slow line.
+// Threads: single-threaded (owner: SlotServer). Limits: kPoolsMax, kSlotsMax and kWaitingMax for
+// one limit, and a quarter more for all; requests beyond them are refused. All times are on the
+// slow line.
 #pragma once
 
 #include <cstddef>
@@ -54,7 +55,7 @@ class SlotOwner {
   // The pool that has this slot, or null.
   [[nodiscard]] SlotPool* pool_with(const KeyHash& id) const;
   [[nodiscard]] std::vector<KeyHash> named(const KeyHash& name) const;
-  [[nodiscard]] bool full() const { return by_id_.size() >= kSlotsMax; }
+  [[nodiscard]] bool has_room_for_slot(const SlotPool& pool) const;
   const Slot& take(SlotPool& pool, const Slot& slot, TimePoint now);
   // Requires: pool_with(id).
   Slot settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now);
@@ -114,14 +115,15 @@ class SlotOwner {
   // Notes what is due after a change of the pool.
   void changed(SlotPool& pool);
   void erase(const SlotPool& pool);
+  void end_waits(const SlotPool& pool, std::size_t count);
 
   const TokenStore& store_;
   SlotTotalsByLimit& totals_;
   Drift drift_;
   Bug bug_;
   SlotControllers controllers_;
+  std::map<std::string, SlotRoom> rooms_;  // by limit
   std::map<KeyHash, SlotPool> pools_;
-  std::map<std::string, std::size_t> pools_of_;  // by limit
   std::unordered_map<KeyHash, SlotPool*, base::KeyHashed> by_id_;
   std::set<std::pair<KeyHash, KeyHash>> by_name_;  // name and id
   std::size_t waiting_ = 0;

@@ -89,6 +89,7 @@ Duration SlotPool::retry_after(TimePoint now) const {
 // ---- slots ----
 
 Slot& SlotPool::add(Slot slot) {
+  ++room_.slots;
   ++by_tenant_[slot.tenant];
   return slots_.emplace(slot.id, slot).first->second;
 }
@@ -131,6 +132,7 @@ std::vector<const Slot*> SlotPool::grant(TimePoint now) {
 
 Slot SlotPool::remove(KeyHash id) {
   const Slot slot = slots_.extract(id).mapped();
+  --room_.slots;
   HolderSlots& held = holders_.at(slot.holder);
   if (slot.granted()) {
     by_end_.erase({slot.ends, id});

@@ -4,6 +4,7 @@
 // Threads: single-threaded (owner: SlotOwner). All times are on the slow line.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -35,13 +36,21 @@ struct Slot {
   [[nodiscard]] bool granted() const { return ends != base::kNever; }
 };
 
+// What all pools of one limit take of their shard's room.
+struct SlotRoom {
+  std::size_t pools = 0;
+  std::size_t slots = 0;
+  std::size_t waiting = 0;
+};
+
 class SlotPool {
  public:
   // A tenant may have this many times the free slots.
   static constexpr std::uint64_t kTenantFactor = 8;
 
-  SlotPool(LedgerId ledger, Drift drift, Bug bug)
-      : ledger_(std::move(ledger)), drift_(drift), bug_(bug) {}
+  // `room` must outlive this.
+  SlotPool(LedgerId ledger, SlotRoom& room, Drift drift, Bug bug)
+      : ledger_(std::move(ledger)), room_(room), drift_(drift), bug_(bug) {}
 
   // Takes on the limit's or key's settings. Null: it has no slots any more, and the caller ends
   // those that are open. `controller` is null unless the slots adapt, and is used until the next
@@ -106,6 +115,7 @@ class SlotPool {
   // ---- state ----
 
   [[nodiscard]] const LedgerId& ledger() const { return ledger_; }
+  [[nodiscard]] SlotRoom& room() const { return room_; }
   // Only with patterns. After a crash it is empty until the next request.
   [[nodiscard]] const std::string& key_text() const { return key_text_; }
   void set_key_text(std::string_view text) { key_text_ = text; }
@@ -126,6 +136,7 @@ class SlotPool {
   void drop_idle_holders();
 
   LedgerId ledger_;
+  SlotRoom& room_;
   std::string key_text_;
   Drift drift_;
   Bug bug_;

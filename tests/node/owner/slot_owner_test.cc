@@ -86,4 +86,18 @@ TEST_CASE("slots: unknown ones have their end logged once, and need no work unti
   CHECK_FALSE(next.awaits_end());
 }
 
+TEST_CASE("slots: the keys of one limit leave room for those of another") {
+  Shard shard;
+  const auto fill = [&](const std::string& limit) {
+    std::uint64_t keys = 0;
+    while (shard.take(limit, keys)) {
+      ++keys;
+    }
+    return keys;
+  };
+  CHECK(fill("a") == SlotOwner::kPoolsMax);
+  CHECK(fill("b") == SlotOwner::kPoolsMax / 5 + 1);
+  shard.owner.check_invariants();
+}
+
 }  // namespace brigade::node::slot_owner_test
