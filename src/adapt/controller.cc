@@ -93,7 +93,11 @@ void Controller::observe(base::TimePoint now, const Tally& tally) {
   }
   if (state_.age >= 0) {
     state_.tally += tally;
-    advance(now);
+    // Slots that are stuck would look like demand that is being served, and raise the limit.
+    const bool stuck = tally.in_flight_sum > 0 && state_.since_outcome > 2 * state_.latency;
+    if (!stuck || silent()) {
+      advance(now);
+    }
   }
 }
 
@@ -232,11 +236,18 @@ double Controller::round_length() const {
 }
 
 bool Controller::silent() const {
-  if (state_.tally.outcomes() > 0 || state_.tally.admitted < kFewestOutcomes) {
+  const Tally& tally = state_.tally;
+  const auto abandoned = abandoned_after();
+  if (!abandoned || tally.admitted < kFewestOutcomes) {
     return false;
   }
-  const auto patience = abandoned_after();
-  return patience && round_length() > std::max(1.0, to_seconds(*patience));
+  const double patience = std::max(1.0, to_seconds(*abandoned));
+  // The round of a rate may have got a few outcomes before the service stalled.
+  const double usual =
+      tally.admitted * state_.recent_outcomes / std::max(1.0, state_.recent_admitted);
+  const bool stopped = settings_.unit == Unit::kRate && state_.since_outcome > patience &&
+                       usual > 4 * std::max(kFewestOutcomes, tally.outcomes());
+  return (tally.outcomes() == 0 || stopped) && round_length() > patience;
 }
 
 // Slots limit themselves when nothing ends. A rate does not, so it stays below the knee.

@@ -221,6 +221,35 @@ TEST_CASE("a rate stays below its last overload when the reports stop") {
   CHECK(controller.status(now).reason == Reason::kSilence);
 }
 
+TEST_CASE("a few outcomes at the start of a round do not hide a stall from a rate") {
+  base::TimePoint now;
+  State state;
+  state.limit = state.steering.knee = 400;
+  state.latency = state.baseline.latency = 0.1;
+  state.recent_admitted = state.recent_outcomes = 1000;
+  state.tally = successes(5, 0.1);
+  state.since_outcome = 0;
+  Controller controller(kRate, state, now);
+  for (int i = 0; i < 50; ++i) {
+    now += base::milliseconds(100);
+    controller.report(now, {.admitted = 40}, base::milliseconds(100), 1);
+    controller.advance(now);
+  }
+  CHECK(controller.limit() == doctest::Approx(360));
+}
+
+TEST_CASE("slots that are stuck in the service do not raise the limit") {
+  base::TimePoint now;
+  Controller controller(kSlots, Learned{.limit = 16, .unloaded_latency = 0.002}, now);
+  now += base::milliseconds(10);
+  controller.observe(now, successes(60, 0.002));
+  for (int i = 0; i < 500; ++i) {
+    now += base::milliseconds(1);
+    controller.observe(now, {.refused = 5, .in_flight_sum = 5 * 16});
+  }
+  CHECK(controller.limit() == 16);
+}
+
 TEST_CASE("a controller continues from another one's state on a different clock") {
   Loop first;
   first.run(3.3);

@@ -178,6 +178,28 @@ TEST_CASE("a grant that is accepted after the report to the next leader is caugh
   CHECK(found);
 }
 
+// The leader's own node has the pinned number of slots, and crashes.
+bool holds_when_pinned(node::Bug bug) {
+  bucket::LimitSpec limit = slots("a", 10);
+  limit.adapt.min_slots = 1;
+  SlotCluster cluster({limit}, {.bug = bug});
+  cluster.may_break = true;
+  cluster.world.at_node(0, [&](node::Node& node, Instant now) {
+    node.admin(node::PutOverride{{.limit = "a", .rule = {.pin = Tokens::whole(2)}}},
+               cluster.world.new_ticket(), now);
+  });
+  cluster.run(seconds(1));
+  CHECK(cluster.fill({.limit = "a"}, cluster.leader()).size() == 2);
+  cluster.crash_leader();
+  cluster.ask(Part{.limit = "a"});
+  return cluster.world.broken().empty();
+}
+
+TEST_CASE("a slot above a pin is caught") {
+  CHECK(holds_when_pinned(node::Bug::kNone));
+  CHECK_FALSE(holds_when_pinned(node::Bug::kSlotAbovePin));
+}
+
 TEST_CASE("the other injected bugs of slots are caught") {
   for (const auto& [name, likely] : {std::pair{"slot-above-limit", 1U},
                                      {"slot-ends-early", 1},

@@ -9,6 +9,8 @@ namespace {
 // A cohort spans this part of the time after which its slots stop counting.
 constexpr std::int64_t kCohortsPerLifetime = 16;
 constexpr std::size_t kCohortsMax = 2 * kCohortsPerLifetime;
+// A slot is late after this part of that time. Younger ones are overtaken in the usual course.
+constexpr std::int64_t kLatesPerLifetime = 3;
 
 }  // namespace
 
@@ -39,6 +41,10 @@ std::vector<SlotController::Cohort>::iterator SlotController::cohort_of(base::Ti
 }
 
 void SlotController::opened(base::TimePoint taken) {
+  if (wants_scout() && taken >= stalled_since_) {
+    scout_ = taken;
+  }
+  stalled_since_.reset();
   const base::Duration width =
       controller_.abandoned_after().value_or(base::seconds(1)) / kCohortsPerLifetime;
   if (cohorts_.empty() || (taken - cohorts_.back().first > width && taken > cohorts_.back().last &&
@@ -54,10 +60,14 @@ void SlotController::opened(base::TimePoint taken) {
 }
 
 void SlotController::closed(base::TimePoint taken) {
+  if (scout_ == taken) {
+    scout_.reset();
+  }
   if (const auto cohort = cohort_of(taken); cohort != cohorts_.end() && taken <= cohort->last) {
     --recent_;
     if (--cohort->open == 0) {
       cohorts_.erase(cohort);
+      stalled_since_.reset();  // until advance() has looked at the others
     }
   }
 }
@@ -70,6 +80,10 @@ void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, bas
   switch (outcome) {
     case bucket::Outcome::kOk:
       result.add_ok(now - taken);
+      if (now - taken < controller_.abandoned_after().value_or(base::Duration::max())) {
+        answered_ = now;
+        scout_.reset();
+      }
       break;
     case bucket::Outcome::kOverload:
       result.overload = 1;
@@ -89,15 +103,23 @@ void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, bas
   controller_.observe(now, result);
 }
 
+base::TimePoint SlotController::first_abandoned(base::Duration lifetime) const {
+  const bool overtaken =
+      !cohorts_.empty() && answered_ >= cohorts_.front().last + lifetime / kLatesPerLifetime;
+  return overtaken ? cohorts_.front().last + lifetime : base::kNever;
+}
+
 void SlotController::advance(base::TimePoint now) {
   while (!cooling_.empty() && cooling_.top() <= now) {
     cooling_.pop();
   }
   const auto lifetime = controller_.abandoned_after();
-  while (lifetime && !cohorts_.empty() && cohorts_.front().last + *lifetime <= now) {
+  while (lifetime && first_abandoned(*lifetime) <= now) {
     recent_ -= cohorts_.front().open;
     cohorts_.erase(cohorts_.begin());
   }
+  const bool stalled = lifetime && !cohorts_.empty() && cohorts_.back().last + *lifetime <= now;
+  stalled_since_ = stalled ? std::optional(stalled_since_.value_or(now)) : std::nullopt;
 }
 
 std::optional<double> SlotController::binding_cap() const {
@@ -133,8 +155,12 @@ bool SlotController::at_floor() const {
 
 base::TimePoint SlotController::next_release() const {
   const auto lifetime = controller_.abandoned_after();
-  return std::min(cooling_.empty() ? base::kNever : cooling_.top(),
-                  lifetime && !cohorts_.empty() ? cohorts_.front().last + *lifetime : base::kNever);
+  const base::TimePoint cooled = cooling_.empty() ? base::kNever : cooling_.top();
+  if (!lifetime || cohorts_.empty()) {
+    return cooled;
+  }
+  return std::min({cooled, first_abandoned(*lifetime),
+                   stalled_since_ ? base::kNever : cohorts_.back().last + *lifetime});
 }
 
 }  // namespace brigade::node

@@ -2,8 +2,12 @@
 // counts the slots that weigh on the service.
 //
 // That count differs from the open slots, which the ceiling bounds. A slot that is much older than
-// the usual latency has probably lost its holder, and no longer counts. A slot that ended with a
-// quick `overload` counts a little longer: otherwise it would only make room for the next error.
+// the usual latency is overdue: either its client is gone, or the service stalls. It stops counting
+// only if the service has answered another request in time while the slot was late. When all slots
+// that count are overdue, one more request, the scout, is admitted to find that out.
+//
+// A slot that ended with a quick `overload` counts a little longer: otherwise it would only make
+// room for the next error.
 //
 // Threads: single-threaded (owner: SlotControllers).
 #pragma once
@@ -38,11 +42,14 @@ struct SlotWatch {
 
 class SlotController {
  public:
-  // The outcomes of slots that were taken before `measures_from` are ignored. `watch` must outlive
-  // this.
+  // The outcomes of slots that were taken before `measures_from` are ignored. `answered` is when
+  // the service last answered. `watch` must outlive this.
   SlotController(const adapt::Controller& controller, SlotWatch& watch,
-                 base::TimePoint measures_from)
-      : controller_(controller), watch_(watch), measures_from_(measures_from) {}
+                 base::TimePoint measures_from, base::TimePoint answered = base::TimePoint::min())
+      : controller_(controller),
+        watch_(watch),
+        measures_from_(measures_from),
+        answered_(answered) {}
 
   void configure(const adapt::Settings& settings, std::optional<double> pin, base::TimePoint now);
 
@@ -61,7 +68,9 @@ class SlotController {
   [[nodiscard]] std::uint32_t counted() const {
     return recent_ + static_cast<std::uint32_t>(cooling_.size());
   }
-  // When `advance` will next lower counted().
+  // Whether one request may pass although counted() has reached allowed().
+  [[nodiscard]] bool wants_scout() const { return stalled_since_ && !scout_; }
+  // When `advance` will next lower counted(), or ask for a scout.
   [[nodiscard]] base::TimePoint next_release() const;
 
   [[nodiscard]] adapt::Status status(base::TimePoint now) const;
@@ -78,14 +87,19 @@ class SlotController {
 
   // The cohort that a slot of this time is in, or end() if it is older than all.
   std::vector<Cohort>::iterator cohort_of(base::TimePoint taken);
+  // When the oldest cohort stops counting; kNever while it may be stuck in the service.
+  [[nodiscard]] base::TimePoint first_abandoned(base::Duration lifetime) const;
   // The watched service's cap, if it decides instead of the controller.
   [[nodiscard]] std::optional<double> binding_cap() const;
 
   adapt::Controller controller_;
   SlotWatch& watch_;
   base::TimePoint measures_from_;
-  std::vector<Cohort> cohorts_;  // oldest first
-  std::uint32_t recent_ = 0;     // their sum
+  base::TimePoint answered_;                      // the last `ok` of a slot that was not overdue
+  std::optional<base::TimePoint> stalled_since_;  // every slot that counts is overdue
+  std::optional<base::TimePoint> scout_;          // when its slot was taken
+  std::vector<Cohort> cohorts_;                   // oldest first
+  std::uint32_t recent_ = 0;                      // their sum
   // When each of the slots that ended with a quick `overload` stops counting.
   std::priority_queue<base::TimePoint, std::vector<base::TimePoint>, std::greater<>> cooling_;
 };

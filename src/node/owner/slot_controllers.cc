@@ -218,9 +218,10 @@ void SlotControllers::inherit(const HandedSlots& handed, TimePoint now) {
     COVERED("a controller of slots is handed over");
     Limit& limit = limits_[handed.ledger.limit];
     const adapt::Controller controller(slot_settings(*spec), *handed.controller, now);
-    limit.entries.emplace(handed.ledger.key,
-                          Entry{.slots = SlotController(controller, limit.watch, TimePoint::min()),
-                                .key_text = handed.key_text});
+    const auto silent_for = controller.status(now).since_outcome;
+    const SlotController slots(controller, limit.watch, TimePoint::min(),
+                               silent_for ? now - *silent_for : TimePoint::min());
+    limit.entries.emplace(handed.ledger.key, Entry{.slots = slots, .key_text = handed.key_text});
   }
 }
 

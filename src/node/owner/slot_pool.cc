@@ -54,14 +54,20 @@ std::uint32_t SlotPool::slots_of(std::uint64_t tenant) const {
   return found == by_tenant_.end() ? 0 : found->second;
 }
 
+std::uint32_t SlotPool::hard_cap() const {
+  const bool pinned = controller_ != nullptr && controller_->controller().pinned();
+  return pinned && bug_ != Bug::kSlotAbovePin ? allowed() : ceiling_;
+}
+
 std::uint32_t SlotPool::free() const {
   const auto rest = [](std::uint32_t of, std::uint32_t used) { return of - std::min(of, used); };
-  const std::uint32_t under_ceiling = rest(ceiling_, in_use());
+  const std::uint32_t under_ceiling = rest(hard_cap(), in_use());
   if (controller_ == nullptr) {
     return under_ceiling;
   }
   const auto unmarked = static_cast<std::uint32_t>(slots_.size() - by_end_.size());
-  return std::min(under_ceiling, rest(allowed(), controller_->counted() + unmarked));
+  const std::uint32_t adapted = rest(allowed(), controller_->counted() + unmarked);
+  return std::min(under_ceiling, std::max(adapted, wants_scout() ? 1U : 0U));
 }
 
 void SlotPool::count_request(bool admitted, TimePoint now) {
@@ -72,8 +78,10 @@ void SlotPool::count_request(bool admitted, TimePoint now) {
 
 bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant) const {
   const std::int64_t kept = std::int64_t{allowed()} * reserved / bucket::kOne;
+  // A scout may be of any class, but does not take what is kept of the hard cap.
+  const std::int64_t left = wants_scout() ? std::int64_t{hard_cap()} - in_use() : free();
   const std::int64_t usable =
-      free() - kept + (bug_ == Bug::kSlotAboveLimit && in_use() == allowed() ? 1 : 0);
+      left - kept + (bug_ == Bug::kSlotAboveLimit && in_use() == allowed() ? 1 : 0);
   return usable > 0 &&
          (!has_tenants_ || slots_of(tenant) < kTenantFactor * static_cast<std::uint64_t>(usable));
 }

@@ -127,6 +127,11 @@ class SlotPool {
   void check_invariants() const;
 
  private:
+  // The most slots that may be open or unknown: `in_flight`, or the pin.
+  [[nodiscard]] std::uint32_t hard_cap() const;
+  [[nodiscard]] bool wants_scout() const {
+    return controller_ != nullptr && controller_->wants_scout() && !has_unmarked();
+  }
   [[nodiscard]] std::uint32_t slots_of(std::uint64_t tenant) const;
   [[nodiscard]] TimePoint end_after(Duration left, TimePoint now) const;
   Slot& add(Slot slot);

@@ -93,6 +93,7 @@ enum class Bug : std::uint8_t {
   kFactorAboveOne,         // P1: a node takes a leader's factor as it comes
   kRefundAtAnotherPrice,   // P2: what a reservation used is priced when it is settled
   kSlotAboveLimit,         // S1: a leader grants one slot more than the limit
+  kSlotAbovePin,           // S1: a pin counts only the slots that the controller counts
   kSlotEndsEarly,          // S3: a slot ends after half of its hold
   kSlotBeforeMark,         // S4: a slot is granted before a mark covers it
   kLowerMarkIgnored,       // S5: a leader goes on granting up to a mark that it has lowered

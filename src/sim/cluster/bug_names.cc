@@ -94,6 +94,7 @@ constexpr std::array kBugs{
     std::pair{"factor-above-one", node::Bug::kFactorAboveOne},
     std::pair{"refund-at-another-price", node::Bug::kRefundAtAnotherPrice},
     std::pair{"slot-above-limit", node::Bug::kSlotAboveLimit},
+    std::pair{"slot-above-pin", node::Bug::kSlotAbovePin},
     std::pair{"slot-ends-early", node::Bug::kSlotEndsEarly},
     std::pair{"slot-before-mark", node::Bug::kSlotBeforeMark},
     std::pair{"lower-mark-ignored", node::Bug::kLowerMarkIgnored},

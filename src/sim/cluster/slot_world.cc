@@ -83,6 +83,7 @@ class SlotWorkload {
                with_tokens(with_slots("quick", 4), 6, 6),
                with_tokens(for_each_key(with_slots("slow", 2)), 2, 60),
                adapting_from(2, with_slots("adapting", 6)),
+               adapting_from(1, with_slots("pinned", 8)),
                adapting_from(1, for_each_key(with_slots("adapting-pods", 3)))};
     for (const bucket::LimitSpec& spec : limits_) {
       world_.declare(spec);
@@ -95,6 +96,7 @@ class SlotWorkload {
     flow({{.limit = "changing"}}, 12);
     flow({{.limit = "quick"}}, 8);
     flow({{.limit = "adapting"}}, 30);
+    flow({{.limit = "pinned"}}, 6);
     flow({{.limit = "adapting-pods", .key = "a"}}, 12);
     world_.checkers().asks_for({.limit = "adapting-pods", .key = "a"});
     for (const char* key : {"a", "b", "c"}) {
@@ -106,7 +108,7 @@ class SlotWorkload {
     flow({{.limit = "pods", .key = "a"}, {.limit = "classes"}, {.limit = "quick"}}, 4);
   }
 
-  // Changes a limit and a key's slots while the world runs.
+  // Changes a limit, a key's slots and a pin while the world runs.
   void run() {
     for (TimePoint at = begin_ + kBetweenSlotChanges; at < end_ && world_.run(at);
          at += kBetweenSlotChanges) {
@@ -114,6 +116,11 @@ class SlotWorkload {
       const bucket::KeyTerms own{.in_flight = static_cast<std::uint32_t>(rng_.below(4))};
       world_.change_key({.limit = "pods", .key = "b"},
                         own.in_flight > 0 ? std::optional(own) : std::nullopt);
+      world_.at_node(0, [&](node::Node& node, Instant now) {
+        const node::Override pin{.limit = "pinned",
+                                 .rule = {.pin = Tokens::whole(1 + own.in_flight)}};
+        node.admin(node::PutOverride{pin}, world_.new_ticket(), now);
+      });
     }
     world_.run(end_ + kSlotWait);
   }

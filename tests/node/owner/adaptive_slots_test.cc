@@ -116,18 +116,46 @@ TEST_CASE("each key has its own controller") {
   CHECK(service.room("sick") == 2);
 }
 
-TEST_CASE("slots of dead holders stop counting after ten latencies, but not against the ceiling") {
+TEST_CASE("a stalled service gets one more request, and no other until it answers") {
+  Service service(adaptive("orders"));
+  service.serve(10, Outcome::kOk);
+  const auto stuck = service.fill();
+  REQUIRE(stuck.size() < 50);
+  service.pass(base::milliseconds(500));
+  CHECK(service.fill().empty());
+  service.pass(base::milliseconds(1500));
+  CHECK(service.fill().size() == 1);
+  for (std::size_t round = 0; round < 5; ++round) {
+    service.pass(base::milliseconds(1500));
+    CHECK(service.fill().empty());
+  }
+  service.end({stuck.back()}, Outcome::kOk);  // a late answer frees only its own slot
+  CHECK(service.fill().size() <= 1);
+}
+
+TEST_CASE("slots of dead clients stop counting when the service answers, but not for the ceiling") {
   Service service(adaptive("orders"));
   service.serve(10, Outcome::kOk);
   std::size_t open = service.fill().size();
   REQUIRE(open < 50);
-  service.pass(base::milliseconds(500));
-  CHECK(service.fill().empty());
   for (int round = 0; round < 10; ++round) {
     service.pass(base::milliseconds(1500));
+    service.serve(1, Outcome::kOk);
     open += service.fill().size();
   }
   CHECK(open == 100);
+}
+
+TEST_CASE("a pin counts every open slot, however old") {
+  Service service(adaptive("orders"));
+  service.serve(10, Outcome::kOk);
+  service.pin(5);
+  REQUIRE(service.fill("", 4).size() == 4);
+  service.pass(base::seconds(2));
+  service.serve(1, Outcome::kOk);
+  CHECK(service.fill().size() == 1);
+  service.pass(base::seconds(2));
+  CHECK(service.fill().empty());
 }
 
 TEST_CASE("a quick overload keeps its slot for one unloaded latency") {

@@ -22,7 +22,12 @@ void SlotChecker::asked(const Pool& pool) {
             ? nullptr
             : replica->second->store().policy_of(pool.first, key, pool.second);
     if (config != nullptr && config->spec.has_slots()) {
-      seen.ceilings[config->spec.in_flight] = scene_.now();
+      std::int64_t most = config->spec.in_flight;
+      const auto& overrides = replica->second->store().overrides();
+      if (const auto pin = overrides.find({pool.first, node::NodeId()}); pin != overrides.end()) {
+        most = std::min(most, pin->second.rule.pin.value_or(Tokens::whole(most)).floor());
+      }
+      seen.ceilings[static_cast<std::uint32_t>(most)] = scene_.now();
       seen.hold = std::min(seen.hold, config->spec.hold);
     }
   }
@@ -40,7 +45,7 @@ void SlotChecker::granted(const Pool& pool, node::Ticket request, TimePoint aske
   }
   if (ceiling > 0 && seen.open.contains(request) && seen.open.size() > ceiling) {
     scene_.fail(pool.first + (pool.second.empty() ? "" : " of " + pool.second) + " has " +
-                std::to_string(seen.open.size()) + " slots in use, above in_flight " +
+                std::to_string(seen.open.size()) + " slots in use, above its in_flight or pin " +
                 std::to_string(ceiling) + ", at " + std::to_string(scene_.elapsed_us()) + " us");
   }
 }
