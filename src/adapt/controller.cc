@@ -205,7 +205,7 @@ Status Controller::status(base::TimePoint now) const {
 
 std::optional<Learned> Controller::learned() const {
   const Baseline& baseline = state_.baseline;
-  if (!baseline.known()) {
+  if (!baseline.known() && state_.overload_part == 0) {
     return std::nullopt;
   }
   return Learned{.limit = state_.probe ? state_.probe->limit_before : state_.limit,

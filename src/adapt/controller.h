@@ -92,7 +92,7 @@ class Controller {
   // A request this old has probably lost its client. Empty while the latency is unknown.
   [[nodiscard]] std::optional<base::Duration> abandoned_after() const;
   [[nodiscard]] Status status(base::TimePoint now) const;
-  // Empty before the first round.
+  // Empty before the first round. Its latency is 0 if no request has succeeded yet.
   [[nodiscard]] std::optional<Learned> learned() const;
   [[nodiscard]] State state(base::TimePoint now) const;
   [[nodiscard]] const Settings& settings() const { return settings_; }

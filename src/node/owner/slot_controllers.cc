@@ -100,11 +100,14 @@ void SlotControllers::detach(const LedgerId& ledger) {
   if (KeySpace::is_whole(ledger.key)) {
     return;
   }
-  if (!entry->slots.controller().learned()) {
+  const adapt::Controller& controller = entry->slots.controller();
+  if (!controller.has_outcomes()) {
     erase(ledger);
     return;
   }
-  entry->in_idle_keys = idle_keys_.insert(idle_keys_.end(), ledger);
+  // A key that has not finished a round must not push out one that has.
+  entry->in_idle_keys =
+      idle_keys_.insert(controller.learned() ? idle_keys_.end() : idle_keys_.begin(), ledger);
   if (idle_keys_.size() > kIdleKeysMax) {
     const LedgerId oldest = idle_keys_.front();
     erase(oldest);

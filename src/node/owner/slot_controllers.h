@@ -84,7 +84,7 @@ class SlotControllers {
 
   const TokenStore& store_;
   std::map<std::string, Limit, std::less<>> limits_;
-  std::list<LedgerId> idle_keys_;  // the longest idle first
+  std::list<LedgerId> idle_keys_;  // in the order in which they make room
 };
 
 }  // namespace brigade::node

@@ -86,6 +86,21 @@ TEST_CASE("overload takes the slots to the floor, and a pause in the traffic for
   CHECK(service.room() == 2);
 }
 
+TEST_CASE("a service that has only ever failed keeps its cut, as an idle key and in the log") {
+  Service keyed(adaptive("orders", true));
+  for (int visit = 0; visit < 12; ++visit) {  // no visit is enough for a round
+    keyed.serve(1, Outcome::kOverload, "sick");
+    keyed.pass(base::seconds(20));
+  }
+  CHECK(keyed.room("sick") == 2);
+
+  Service whole(adaptive("orders"));
+  whole.serve(60, Outcome::kOverload);
+  const auto& logged = whole.node().replicas().at(ShardId(0))->store().learned_limits();
+  REQUIRE(logged.size() == 1);
+  CHECK(logged.at("orders").learned.limit == 2);
+}
+
 TEST_CASE("a watched service that is short of CPU loses slots, and gets them back") {
   bucket::LimitSpec spec = adaptive("orders");
   spec.adapt.watch = "db";
@@ -251,6 +266,7 @@ TEST_CASE("the controllers of idle keys are bounded") {
   const KeySpace space("orders", {});
   adapt::State experienced;
   experienced.limit = 7;
+  experienced.since_outcome = 0;
   experienced.baseline.latency = 0.1;
   const auto ledger = [&](std::size_t key) {
     return LedgerId{.limit = "orders", .key = space.hash(std::to_string(key))};
