@@ -76,6 +76,27 @@ TEST_CASE("after a crash the slots of living nodes are known, and those of the d
   CHECK(cluster.clients.status("a").unknown == 0);
 }
 
+TEST_CASE("slots that a crash blocks ban nobody, and a refusal tells when they end") {
+  bucket::LimitSpec limit = slots("a", 2);
+  limit.per_key = true;
+  limit.ban = {.after = 2, .within = seconds(60), .lasts = seconds(3600)};
+  SlotCluster cluster({limit});
+  const Part polite{.limit = "a", .key = "polite"};
+  for (const Ticket ticket : cluster.fill(polite, cluster.leader())) {
+    cluster.settle(ticket);
+  }
+  cluster.crash_leader();
+  node::Decision refusal;
+  for (int i = 0; i < 4; ++i) {
+    refusal = cluster.decision(cluster.ask(polite));
+    CHECK(refusal.why() == node::Reason::kNoSlot);
+  }
+  CHECK(refusal.retry_after < kHold);
+  cluster.run(refusal.retry_after);
+  CHECK(cluster.fill(polite).size() == 2);
+  CHECK(cluster.decision(cluster.ask(polite)).why() == node::Reason::kBanned);
+}
+
 TEST_CASE("a settlement without a leader frees its slot when there is one again") {
   SlotCluster cluster({slots("a", 2)});
   const Ticket plain = cluster.ask(Part{.limit = "a"});

@@ -98,11 +98,12 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
   }
 }
 
-void BanGate::review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now) {
+void BanGate::review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now,
+                             bool excused) {
   const bool was_banned = request.ban.finding == BanAsk::Finding::kBanned;
   const KeyHash& key = request.ledger.key;
-  if (!was_banned && is_final_refusal(request, reply) && left_of(key, now) == Duration::zero() &&
-      !may_be_due_to_crash(request, reply, now)) {
+  if (!was_banned && !excused && is_final_refusal(request, reply) &&
+      left_of(key, now) == Duration::zero() && !may_be_due_to_crash(request, reply, now)) {
     count(request, now);
   }
   // A screened request took nothing, so it is refused even if its ban has just ended.

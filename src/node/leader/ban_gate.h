@@ -59,9 +59,11 @@ class BanGate {
     }
   }
   // Counts a final refusal, and turns the reply into the refusal of a ban if there is one.
-  void review(const DecisionRequest& request, DecisionReply& reply, Instant now) {
+  // `excused`: the refusal does not count.
+  void review(const DecisionRequest& request, DecisionReply& reply, Instant now,
+              bool excused = false) {
     if (request.ban.finding != BanAsk::Finding::kUnconcerned) [[unlikely]] {
-      review_closely(request, reply, now);
+      review_closely(request, reply, now, excused);
     }
   }
 
@@ -85,7 +87,8 @@ class BanGate {
             !unlogged_.empty() || !context_.store.bans().all().empty());
   }
   void screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now);
-  void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now);
+  void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now,
+                      bool excused);
   [[nodiscard]] bool was_admitted(const KeyHash& strict_id) const;
   [[nodiscard]] bool may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
                                          Instant now) const;

@@ -109,13 +109,15 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
   DecisionReply reply{.ticket = asked.request.ticket, .verdict = verdict};
   reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
-  reply.retry_after = pool != nullptr ? pool->retry_after(now.slow) : base::milliseconds(1);
-  if (const bucket::LimitSpec* spec = owner_.spec_of(ledger, asked.request.key_text);
-      spec != nullptr && !spec->has_only_slots()) {
+  const bucket::LimitSpec* spec = owner_.spec_of(ledger, asked.request.key_text);
+  reply.retry_after = pool != nullptr && spec != nullptr
+                          ? pool->retry_after(spec->reserved(asked.request.priority), now.slow)
+                          : base::milliseconds(1);
+  if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
   }
   ++context_.counters.decided;
-  bans_.review(asked.request, reply, now);
+  bans_.review(asked.request, reply, now, pool != nullptr && pool->is_short_by_unknown());
   send(asked.from, reply, pool);
 }
 

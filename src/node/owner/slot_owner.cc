@@ -324,6 +324,7 @@ void SlotOwner::take_over(const Handover* handover, TimePoint now) {
                                 ? bucket::kHoldMax
                                 : std::max(Duration::zero(), mark.ends - store_.meta().stamp);
       pool.inherit_unknown(mark.holder, mark.most, left, now);
+      pool.await_reports(now);
     }
   }
   follow(now);

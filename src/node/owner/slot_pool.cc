@@ -77,7 +77,7 @@ void SlotPool::count_request(bool admitted, TimePoint now) {
 }
 
 bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant) const {
-  const std::int64_t kept = std::int64_t{allowed()} * reserved / bucket::kOne;
+  const std::int64_t kept = kept_from(reserved);
   // A scout may be of any class, but does not take what is kept of the hard cap.
   const std::int64_t left = wants_scout() ? std::int64_t{hard_cap()} - in_use() : free();
   const std::int64_t usable =
@@ -86,12 +86,31 @@ bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant) const {
          (!has_tenants_ || slots_of(tenant) < kTenantFactor * static_cast<std::uint64_t>(usable));
 }
 
-Duration SlotPool::retry_after(TimePoint now) const {
+TimePoint SlotPool::unknown_below(std::int64_t count) const {
+  TimePoint time{};
+  for (std::int64_t left = unknown_; left >= count && left > 0;) {
+    TimePoint next = base::kNever;
+    for (const auto& [holder, held] : holders_) {
+      next = held.unknown_ends > time ? std::min(next, held.unknown_ends) : next;
+    }
+    time = next;
+    left = 0;
+    for (const auto& [holder, held] : holders_) {
+      left += held.unknown_ends > time ? held.unknown : 0;
+    }
+  }
+  return time;
+}
+
+Duration SlotPool::retry_after(bucket::Permille reserved, TimePoint now) const {
   Duration wait = latency_ > Duration::zero() ? latency_ : kFirstSlotRetry;
   if (!by_end_.empty()) {
     wait = std::min(wait, by_end_.begin()->first - now);
   }
-  return std::max(wait, base::milliseconds(1));
+  // No settlement helps while the unknown slots alone are too many.
+  const TimePoint known = unknown_below(hard_cap() - kept_from(reserved));
+  const TimePoint free_at = now < reports_due_ ? std::min(known, reports_due_) : known;
+  return std::max({wait, free_at - now, base::milliseconds(1)});
 }
 
 // ---- slots ----
@@ -296,6 +315,10 @@ void SlotPool::inherit_unknown(const SlotHolder& holder, std::uint32_t count, Du
     held.unknown_ends = end_after(left, now);
     unknown_ += count;
   }
+}
+
+void SlotPool::await_reports(TimePoint now) {
+  reports_due_ = now + kReviewUnknownEvery;
 }
 
 void SlotPool::clear_unknown(const SlotHolder& holder) {

@@ -71,8 +71,12 @@ class SlotPool {
   [[nodiscard]] bool admits(bucket::Permille reserved, std::uint64_t tenant) const;
   // Tells the controller of a request. One that begins to wait is not admitted at once.
   void count_request(bool admitted, TimePoint now);
-  // When a refused request should come back.
-  [[nodiscard]] Duration retry_after(TimePoint now) const;
+  // When a refused request of this class should come back.
+  [[nodiscard]] Duration retry_after(bucket::Permille reserved, TimePoint now) const;
+  // Whether a request might have had a slot but for the unknown ones.
+  [[nodiscard]] bool is_short_by_unknown() const {
+    return unknown_ > 0 && slots_.size() < allowed();
+  }
 
   // ---- slots ----
 
@@ -108,6 +112,8 @@ class SlotPool {
   void inherit(const SlotHolder& holder, const OpenSlot& open, TimePoint now);
   // Counts slots that the holder may have, for `left` but no longer than `hold`.
   void inherit_unknown(const SlotHolder& holder, std::uint32_t count, Duration left, TimePoint now);
+  // The holders of unknown slots are being asked, and most of them answer at once.
+  void await_reports(TimePoint now);
   void clear_unknown(const SlotHolder& holder);
   [[nodiscard]] bool has_unknown(const SlotHolder& holder) const;
   [[nodiscard]] const std::map<SlotHolder, HolderSlots>& holders() const { return holders_; }
@@ -129,6 +135,11 @@ class SlotPool {
  private:
   // The most slots that may be open or unknown: `in_flight`, or the pin.
   [[nodiscard]] std::uint32_t hard_cap() const;
+  [[nodiscard]] std::int64_t kept_from(bucket::Permille reserved) const {
+    return std::int64_t{allowed()} * reserved / bucket::kOne;
+  }
+  // When fewer than `count` slots are unknown, if no holder reports.
+  [[nodiscard]] TimePoint unknown_below(std::int64_t count) const;
   [[nodiscard]] bool wants_scout() const {
     return controller_ != nullptr && controller_->wants_scout() && !has_unmarked();
   }
@@ -155,6 +166,7 @@ class SlotPool {
   std::map<std::uint64_t, std::uint32_t> by_tenant_;
   std::map<SlotHolder, HolderSlots> holders_;
   std::uint32_t unknown_ = 0;  // of all holders
+  TimePoint reports_due_{};    // a holder that is silent until then is taken to be gone
   SlotQueue queue_;
 
   Duration latency_{0};  // smoothed; zero before the first settlement

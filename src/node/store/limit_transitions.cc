@@ -308,7 +308,9 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
     return "it is blocked: a full bucket changes nothing";
   }
   if (policy->spec.has_only_slots()) {
-    return "it has no bucket to reset: its slots end when they are settled, or after `hold`";
+    return "it has no bucket to reset, and its slots may be in use: they end when they are "
+           "settled, or after `hold`; until then a higher `in_flight` admits more (for one key: "
+           "`brigade override set --in-flight`)";
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
   buckets_.set(bucket, {}, meta_.stamp);
