@@ -64,6 +64,11 @@ Runtime::~Runtime() {
   closed_ = true;
   watcher_.reset();
   client_listeners_.close();
+  // No client hears of another slot, so the next process can answer for this one's (protocol 9.5).
+  if (const auto held = node_ ? node_->held_slots(clock_.now()) : facts_.held_slots;
+      held && storage_) {
+    storage_->submit({.identity = stopped(*held)}, [] {});
+  }
   membership_.reset();
   seed_finder_.reset();
   bootstrap_.reset();

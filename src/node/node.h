@@ -143,6 +143,10 @@ class Node {
   [[nodiscard]] std::vector<BucketReport> buckets(Instant now) { return limits_.buckets(now); }
   // By limit: the slots of the shards that this node leads, and its totals as a leader.
   [[nodiscard]] std::vector<SlotsStatus> slots(Instant now) const;
+  // For NodeConfig::held_slots of the next process. Requires: no client is answered afterwards.
+  [[nodiscard]] std::optional<SlotsReport> held_slots(Instant now) const {
+    return limits_.has_seen_slots() ? slots_.held().all(now.slow) : config_.held_slots;
+  }
   [[nodiscard]] const KeyBorrower& key_borrower() const { return key_borrower_; }
   [[nodiscard]] const PeerTable& peer_table() const { return limits_.peers(); }
   // For checkers: the tokens that this request would take now.

@@ -221,6 +221,42 @@ TEST_CASE("a slot above a pin is caught") {
   CHECK_FALSE(holds_when_pinned(node::Bug::kSlotAbovePin));
 }
 
+// Every node has used the key "idle", and the last one to stop holds one slot of "busy". That
+// node finds no quorum, and no Handover is committed.
+bool holds_when_all_stop(node::Bug bug) {
+  bucket::LimitSpec limit = slots("a", 2);
+  limit.per_key = true;
+  SlotCluster cluster({limit}, {.bug = bug});
+  cluster.may_break = true;
+  const Part idle{.limit = "a", .key = "idle"};
+  const Part busy{.limit = "a", .key = "busy"};
+  const std::size_t last = cluster.leader();
+  CHECK(cluster.admitted(cluster.ask(busy, last)));
+  for (std::size_t machine = 0; machine <= kOutsider; ++machine) {
+    cluster.settle(cluster.ask(idle, machine));
+  }
+  for (std::size_t i = 1; i <= kOutsider + 1; ++i) {
+    cluster.world.stop((last + i) % (kOutsider + 1));
+    cluster.run(i <= kOutsider ? milliseconds(300) : seconds(4));
+  }
+  for (std::size_t machine = 0; machine <= kOutsider; ++machine) {
+    REQUIRE(cluster.world.stopped(machine));
+    cluster.world.restart(machine);
+  }
+  cluster.run(seconds(4));
+  CHECK(cluster.clients.status("a").unknown == 0);
+  CHECK(cluster.fill(idle).size() == 2);
+  CHECK(cluster.admitted(cluster.ask(busy)));
+  cluster.ask(busy);
+  return cluster.world.broken().empty();
+}
+
+TEST_CASE(
+    "a clean stop of all nodes leaves only the open slots taken, and losing those is caught") {
+  CHECK(holds_when_all_stop(node::Bug::kNone));
+  CHECK_FALSE(holds_when_all_stop(node::Bug::kSlotsLostAtStop));
+}
+
 TEST_CASE("the other injected bugs of slots are caught") {
   for (const auto& [name, likely] : {std::pair{"slot-above-limit", 1U},
                                      {"slot-ends-early", 1},

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <sstream>
 #include <utility>
+#include <variant>
 
 #include "base/endian.h"
 #include "node/shard/replica.h"
 #include "wire/bootstrap_codec.h"
+#include "wire/peer_codec.h"
 
 namespace brigade::app {
 namespace {
@@ -21,6 +23,7 @@ constexpr const char* kInitialClusterRecord = "charter";
 constexpr const char* kLeft = "left";
 constexpr const char* kRejoins = "left.rejoins";
 constexpr const char* kAddresses = "members.addresses";  // one a line
+constexpr const char* kHeldSlots = "slots.held";
 
 std::string pack(std::uint64_t value) {
   std::string bytes;
@@ -70,6 +73,14 @@ base::Bytes bytes_of(std::string text) {
   return base::Bytes(std::move(text));
 }
 
+// If they cannot be read, the node starts as after a crash.
+std::optional<node::SlotsReport> decode_held_slots(const base::Bytes& bytes) {
+  const auto frame = wire::decode_frame(bytes.view());
+  const auto* message = frame ? std::get_if<node::PeerMessage>(&*frame) : nullptr;
+  const auto* report = std::get_if<node::SlotsReport>(message);
+  return report != nullptr ? std::optional(*report) : std::nullopt;
+}
+
 }  // namespace
 
 base::Bytes encode(const ClusterSettings& settings) {
@@ -110,6 +121,9 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
       facts.addresses.push_back(line);
     }
   }
+  if (const base::Bytes* held = reading.find(kHeldSlots)) {
+    facts.held_slots = decode_held_slots(*held);
+  }
   if (const base::Bytes* joined = reading.find(kJoined)) {
     if (joined->size() == 2 * sizeof(std::uint64_t)) {
       facts.bootstrap.joined =
@@ -132,7 +146,12 @@ base::Result<NodeFacts> read_facts(const storage::StoredState& contents) {
 
 std::vector<storage::IdentityWrite> started(base::NodeId id, std::uint32_t starts) {
   return {{.name = kNode, .value = bytes_of(pack(id.value()))},
-          {.name = kStarts, .value = bytes_of(pack(starts))}};
+          {.name = kStarts, .value = bytes_of(pack(starts))},
+          {.name = kHeldSlots, .value = {}}};
+}
+
+std::vector<storage::IdentityWrite> stopped(const node::SlotsReport& held_slots) {
+  return {{.name = kHeldSlots, .value = bytes_of(wire::encode(node::PeerMessage(held_slots)))}};
 }
 
 std::vector<storage::IdentityWrite> voted(const gossip::BootstrapRecord& record) {

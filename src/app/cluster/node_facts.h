@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "gossip/bootstrap.h"
+#include "node/types/messages.h"
 #include "storage/commit_batch.h"
 
 namespace brigade::app {
@@ -32,13 +33,15 @@ struct NodeFacts {
   bool left = false;                                      // that cluster, for good
   bool rejoins = false;  // it left because it was stopped: the next start joins as a new node
   std::vector<std::string> addresses;  // where other members were last: a hint, may be outdated
+  std::optional<node::SlotsReport> held_slots;  // of the last process, if it stopped cleanly
 };
 
 // An error names the fact that makes no sense: the directory is damaged or of another version.
 base::Result<NodeFacts> read_facts(const storage::StoredState& contents);
 
-// This process is the `starts`-th of node `id`.
+// This process is the `starts`-th of node `id`. It takes the held slots out of the directory.
 std::vector<storage::IdentityWrite> started(base::NodeId id, std::uint32_t starts);
+std::vector<storage::IdentityWrite> stopped(const node::SlotsReport& held_slots);
 std::vector<storage::IdentityWrite> voted(const gossip::BootstrapRecord& record);
 std::vector<storage::IdentityWrite> became_member(const gossip::InitialCluster& initial_cluster);
 std::vector<storage::IdentityWrite> left_for_good();

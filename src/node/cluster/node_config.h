@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "node/lease/session_client.h"
@@ -33,6 +34,9 @@ struct NodeConfig {
   std::uint64_t key_seed = 0;
   std::size_t keys_max = SIZE_MAX;    // of all limits led here, for the memory that they take
   std::uint64_t seed_generation = 0;  // of key_seed; see KeySeed
+  // Node::held_slots() of the last process, if it stopped cleanly. Requires: no other process has
+  // been given it, or will be (protocol 9.5, S10).
+  std::optional<SlotsReport> held_slots = {};
 };
 
 }  // namespace brigade::node

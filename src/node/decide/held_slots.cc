@@ -3,8 +3,35 @@
 #include <algorithm>
 
 #include "base/coverage.h"
+#include "node/types/key_space.h"
 
 namespace brigade::node {
+
+HeldSlots::HeldSlots(const NodeConfig& config, TimePoint now)
+    : drift_(config.rules.drift),
+      bug_(config.rules.bug),
+      boot_(config.held_slots ? config.held_slots->boot : config.boot.low) {
+  if (!config.held_slots || bug_ == Bug::kSlotsLostAtStop) {
+    return;
+  }
+  // No clock that can be trusted tells how long the node was down, so that time does not count.
+  for (const SlotsReport::One& one : config.held_slots->slots) {
+    const LedgerId& ledger = one.ledger;
+    slots_[one.slot.id] = {
+        .shard = ShardMap::home_of(ShardMap::placement(ledger.limit), ledger.key, config.shards),
+        .listed = one,
+        .since = now - one.slot.age,
+        .ends = now + one.slot.left};
+    ends_.set(one.slot.id, now + one.slot.left);
+  }
+}
+
+SlotsReport::One HeldSlots::Held::as_of(TimePoint now) const {
+  SlotsReport::One one = listed;
+  one.slot.age = now - since;
+  one.slot.left = ends - now;
+  return one;
+}
 
 bool HeldSlots::add(const DecisionRequest& request, const SlotAnswer& grant, TimePoint now) {
   if (grant.term < reported_to_[request.shard] && bug_ != Bug::kOldGrantAccepted) {
@@ -38,14 +65,22 @@ void HeldSlots::expire(TimePoint now) {
 SlotsReport HeldSlots::report(const SlotsQuery& query, TimePoint now) {
   expire(now);
   reported_to_[query.shard] = std::max(reported_to_[query.shard], query.term);
-  SlotsReport report{.shard = query.shard, .term = query.term, .after = query.after};
+  SlotsReport report{.shard = query.shard, .term = query.term, .boot = boot_, .after = query.after};
   for (auto one = slots_.upper_bound(query.after); one != slots_.end() && !report.more; ++one) {
     const Held& held = one->second;
     if (held.shard == query.shard) {
-      OpenSlot& slot = report.slots.emplace_back(held.listed).slot;
-      slot.age = now - held.since;
-      slot.left = held.ends - now;
+      report.slots.push_back(held.as_of(now));
       report.more = report.slots.size() == SlotsReport::kMost;
+    }
+  }
+  return report;
+}
+
+SlotsReport HeldSlots::all(TimePoint now) const {
+  SlotsReport report{.boot = boot_};
+  for (const auto& [id, held] : slots_) {
+    if (held.ends > now) {
+      report.slots.push_back(held.as_of(now));
     }
   }
   return report;

@@ -8,14 +8,18 @@
 #include <map>
 
 #include "base/schedule.h"
-#include "node/types/injected_bugs.h"
+#include "node/cluster/node_config.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
 
 class HeldSlots {
  public:
-  HeldSlots(Drift drift, Bug bug) : drift_(drift), bug_(bug) {}
+  // Continues the holder of `config.held_slots`, if there is one.
+  HeldSlots(const NodeConfig& config, TimePoint now);
+
+  // Names this holder among those of its node.
+  [[nodiscard]] std::uint64_t boot() const { return boot_; }
 
   // Lists the slot that was granted. Returns false if a later leader was told that there is no such
   // slot: then it must not be used.
@@ -23,8 +27,9 @@ class HeldSlots {
   // Returns whether it was listed.
   bool erase(const KeyHash& id);
   void expire(TimePoint now);
-  // The caller adds the boot.
   SlotsReport report(const SlotsQuery& query, TimePoint now);
+  // The slots of all shards.
+  [[nodiscard]] SlotsReport all(TimePoint now) const;
 
  private:
   struct Held {
@@ -32,10 +37,13 @@ class HeldSlots {
     SlotsReport::One listed;
     TimePoint since;
     TimePoint ends;
+
+    [[nodiscard]] SlotsReport::One as_of(TimePoint now) const;
   };
 
   Drift drift_;
   Bug bug_;
+  std::uint64_t boot_;
   std::map<KeyHash, Held> slots_;
   base::Schedule<KeyHash, base::KeyHashed> ends_;
   std::map<ShardId, std::uint64_t> reported_to_;  // the latest term that has asked

@@ -45,10 +45,7 @@ KeyHash name_of_slot(const KeyHash& key, std::uint64_t user, std::string_view na
 
 SlotClient::SlotClient(const NodeContext& node, LocalLimits& limits,
                        ReservationClient& reservations)
-    : node_(node),
-      limits_(limits),
-      reservations_(reservations),
-      held_(node.config.rules.drift, node.config.rules.bug) {}
+    : node_(node), limits_(limits), reservations_(reservations), held_(node.config, node.started) {}
 
 // ---- acquires ----
 
@@ -65,7 +62,7 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
     return;  // its work is over, so it needs no slot
   }
   ask.slot.wanted = true;
-  ask.slot.boot = node_.config.boot.low;
+  ask.slot.boot = held_.boot();
   if (request.peek) {
     return;
   }
@@ -220,9 +217,7 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
 
 void SlotClient::on(NodeId from, const SlotsQuery& query, Instant now) {
   if (query.shard.value() < node_.config.shards) {
-    SlotsReport report = held_.report(query, now.slow);
-    report.boot = node_.config.boot.low;
-    node_.outbox.send(from, std::move(report));
+    node_.outbox.send(from, held_.report(query, now.slow));
   }
 }
 

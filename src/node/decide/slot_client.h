@@ -48,6 +48,7 @@ class SlotClient {
   void on(const SlotsEnded& ended);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
+  [[nodiscard]] const HeldSlots& held() const { return held_; }
   [[nodiscard]] bool idle() const { return settlements_.empty(); }
 
  private:

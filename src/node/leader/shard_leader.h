@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -47,6 +48,9 @@ class ShardLeader {
   // Messages that are not named below are for the sessions.
   template <class Message>
   void on(NodeId from, const Message& message, Instant now) {
+    if constexpr (std::is_same_v<Message, OpenSessionRequest>) {
+      slots_.opens_session(from);
+    }
     if (!rotating()) {
       sessions_.on(from, message, now.slow, context_.work);
     }

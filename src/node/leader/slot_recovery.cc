@@ -41,6 +41,14 @@ void SlotRecovery::run(TimePoint now, std::vector<Send>& sends) {
   }
 }
 
+void SlotRecovery::ask_now(NodeId node) {
+  for (auto& [holder, question] : asked_) {
+    if (holder.node == node) {
+      question.again = next_ = TimePoint{};
+    }
+  }
+}
+
 void SlotRecovery::finish(const SlotHolder& holder, const Question& question) {
   for (const KeyHash& pool : question.pools) {
     owner_.clear_unknown(pool, holder);
@@ -53,7 +61,7 @@ void SlotRecovery::on(NodeId from, const SlotsReport& report,
     return;
   }
   const SlotHolder holder{.node = from, .boot = report.boot};
-  // The node's earlier processes are gone, and nobody knows their slots.
+  // The node's earlier holders have crashed, and nobody knows their slots.
   std::erase_if(asked_, [&](const auto& one) {
     const bool gone = one.first.node == from && one.first != holder;
     if (gone && bug_ == Bug::kRestartFreesSlots) {

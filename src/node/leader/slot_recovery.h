@@ -20,6 +20,8 @@ class SlotRecovery {
   [[nodiscard]] bool under_way() const { return !asked_.empty(); }
   // Repeats the questions that are due.
   void run(TimePoint now, std::vector<Send>& sends);
+  // The node has just started, and can answer before it takes its first request.
+  void ask_now(NodeId node);
   // Takes a part of a holder's answer, without the slots for which `ended` is true.
   void on(NodeId from, const SlotsReport& report, const std::function<bool(const OpenSlot&)>& ended,
           TimePoint now);

@@ -45,6 +45,7 @@ class SlotServer {
   // Ends the slot or the wait of a request that came to nothing.
   void call_off(const SettlementRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now);
+  void opens_session(NodeId node) { recovery_.ask_now(node); }
   // The requests that have no answer yet.
   [[nodiscard]] std::vector<Requester> unanswered() const;
 

@@ -102,6 +102,7 @@ enum class Bug : std::uint8_t {
   kSlotsForgotten,         // S8: after a crash a new leader takes all slots for free
   kRestartFreesSlots,      // S8: the report of a node's new process counts for its last one
   kOldGrantAccepted,       // S9: a holder accepts an earlier leader's grant after its report
+  kSlotsLostAtStop,        // S10: a process continues a holder without its open slots
   // Patterns:
   kMatchedWithoutText,    // G1: a request without the key's text gets its limit's terms
   kSpentWhileRegrouping,  // G2: keys are decided while a change of patterns is on its way

@@ -13,7 +13,8 @@
 
 namespace brigade::node {
 
-// The process that asked for a slot on behalf of its client.
+// The process that asked for a slot on behalf of its client. After a clean stop, the node's next
+// process is the same holder.
 struct SlotHolder {
   NodeId node;
   std::uint64_t boot = 0;

@@ -103,6 +103,7 @@ constexpr std::array kBugs{
     std::pair{"slots-forgotten", node::Bug::kSlotsForgotten},
     std::pair{"restart-frees-slots", node::Bug::kRestartFreesSlots},
     std::pair{"old-grant-accepted", node::Bug::kOldGrantAccepted},
+    std::pair{"slots-lost-at-stop", node::Bug::kSlotsLostAtStop},
     std::pair{"backup-from-log", node::Bug::kBackupFromLog},
     std::pair{"backup-without-default", node::Bug::kBackupWithoutDefault},
     std::pair{"backup-skips-key", node::Bug::kBackupSkipsKey},

@@ -111,6 +111,7 @@ struct Machine {
   std::string name;
   Disk disk;
   Process node;
+  std::optional<node::SlotsReport> held_slots;  // what a clean stop leaves for the next process
   std::uint64_t life = 0;     // counts boots: late events of an earlier life are void
   std::int64_t slow_ppm = 0;  // of true time, within rho
   std::int64_t fast_ppm = 0;

@@ -114,6 +114,7 @@ void World::boot(Machine& machine) {
   config.snapshot_part = 700;  // so that every snapshot takes several
   config.replace_after = config_.replace_after;
   config.check_every = config_.check_every;
+  config.held_slots = std::exchange(machine.held_slots, std::nullopt);
   machine.node.begin(
       std::make_unique<node::Node>(std::move(config), codec_of(machine), Prng(rng_.next()), now));
   boot_replicas(machine, now);
@@ -153,7 +154,7 @@ void World::settle(Machine& machine) {
     return;
   }
   if (machine.stopping && machine.node->drained()) {
-    crash(machine.number);
+    exit_cleanly(machine);
     return;
   }
   wake(machine);

@@ -214,6 +214,7 @@ class World {
 
   [[nodiscard]] const node::Codec& codec_of(const Machine& machine) const;
   void boot(Machine& machine);
+  void exit_cleanly(Machine& machine);
   void found(Machine& machine);
   void boot_replicas(Machine& machine, Instant now);
   void meet(Machine& machine);

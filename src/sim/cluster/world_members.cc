@@ -148,10 +148,15 @@ void World::stop(std::size_t number) {
   machine.stopping = true;
   at(now_ + kStopPatience, [this, &machine, life = machine.life] {
     if (machine.life == life) {
-      crash(machine.number);
+      exit_cleanly(machine);
     }
   });
   settle(machine);
+}
+
+void World::exit_cleanly(Machine& machine) {
+  machine.held_slots = machine.node->held_slots(clock(machine));
+  crash(machine.number);
 }
 
 bool World::stopped(std::size_t number) const {
