@@ -86,6 +86,28 @@ TEST_CASE("what a slot used above its cost is charged, also after its hold") {
   CHECK(cluster.decision(cluster.ask(Part{.limit = "llm"})).remaining.floor() == 49);
 }
 
+TEST_CASE("a slot that its owner has forgotten still has its overdraft") {
+  for (const bool charges : {false, true}) {
+    CAPTURE(charges);
+    bucket::LimitSpec limit = with_rate(slots("llm", 2), 1, 100);
+    limit.charges = charges;
+    SlotCluster cluster({limit});
+    const Ticket slot = cluster.ask(Part{.limit = "llm"});
+    for (const node::AdminRequest& change : std::vector<node::AdminRequest>{
+             node::DeleteLimit{.name = "llm"}, node::PutLimits{.limits = {limit}}}) {
+      cluster.world.at_node(0, [&](node::Node& node, Instant now) {
+        node.admin(change, cluster.world.new_ticket(), now);
+      });
+      cluster.run(seconds(2));
+    }
+    const auto reply = cluster.settle(slot, {.machine = kOutsider, .actual = Tokens::whole(30)});
+    CHECK(reply.verdict == SettleVerdict::kSettled);
+    CHECK(reply.overdraft == Tokens::whole(charges ? 0 : 29));
+    CHECK(cluster.decision(cluster.ask(Part{.limit = "llm"})).remaining.floor() ==
+          (charges ? 69 : 98));
+  }
+}
+
 TEST_CASE("a proxy settles by its own id at any node, and an unknown id does nothing") {
   SlotCluster cluster({slots("a", 2)});
   const auto named = [&](const char* name) {

@@ -1,6 +1,7 @@
 #include "node/decide/held_slots.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/coverage.h"
 #include "node/types/key_space.h"
@@ -51,9 +52,10 @@ bool HeldSlots::add(const DecisionRequest& request, const SlotAnswer& grant, Tim
   return true;
 }
 
-bool HeldSlots::erase(const KeyHash& id) {
+std::optional<SlotsReport::One> HeldSlots::erase(const KeyHash& id) {
   ends_.erase(id);
-  return slots_.erase(id) > 0;
+  auto held = slots_.extract(id);
+  return held ? std::optional(std::move(held.mapped().listed)) : std::nullopt;
 }
 
 void HeldSlots::expire(TimePoint now) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "base/schedule.h"
 #include "node/cluster/node_config.h"
@@ -24,8 +25,8 @@ class HeldSlots {
   // Lists the slot that was granted. Returns false if a later leader was told that there is no such
   // slot: then it must not be used.
   bool add(const DecisionRequest& request, const SlotAnswer& grant, TimePoint now);
-  // Returns whether it was listed.
-  bool erase(const KeyHash& id);
+  // Returns the slot if it was listed.
+  std::optional<SlotsReport::One> erase(const KeyHash& id);
   void expire(TimePoint now);
   SlotsReport report(const SlotsQuery& query, TimePoint now);
   // The slots of all shards.

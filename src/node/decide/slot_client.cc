@@ -194,16 +194,23 @@ void SlotClient::on(NodeId from, const SlotSettleReply& reply, Instant now) {
 
 void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& reply, Instant now) {
   SettleReply told = reply.reply;
-  if (settlement.held && told.verdict == SettleVerdict::kUnknown) {
-    told.verdict = SettleVerdict::kSettled;  // before a new leader had heard of it
+  // A new leader has not heard of the slot yet, or its limit was deleted meanwhile.
+  const bool forgotten = settlement.held && told.verdict == SettleVerdict::kUnknown;
+  const LedgerId& ledger = forgotten ? settlement.held->ledger : reply.ledger;
+  ServedLimit* const served = limits_.find(ledger.limit);
+  if (forgotten) {
+    told.verdict = SettleVerdict::kSettled;
+    if (served != nullptr && !served->config.spec.has_only_slots() &&
+        served->config.spec.per_key != KeySpace::is_whole(ledger.key)) {
+      told.overdraft = std::max(Tokens{}, settlement.request.actual - settlement.held->slot.cost);
+    }
   }
-  ServedLimit* const served = limits_.find(reply.ledger.limit);
   if (served != nullptr) {
     served->admitted -= std::min(served->admitted, told.refunded);
   }
   if (served != nullptr && served->config.spec.charges && told.overdraft > Tokens{}) {
     charge_({.request = {.shard = settlement.request.shard,
-                         .ledger = reply.ledger,
+                         .ledger = ledger,
                          .key_text = reply.key_text},
              .client = {.node = node_.config.id, .ticket = settlement.client},
              .reply = told},

@@ -54,8 +54,8 @@ class SlotClient {
  private:
   struct Settlement {
     SlotSettleRequest request;
-    Ticket client = 0;  // 0: it waits no longer
-    bool held = false;  // by this process, until now
+    Ticket client = 0;                          // 0: it waits no longer
+    std::optional<SlotsReport::One> held = {};  // by this process, until now
     TimePoint begun;
     Duration pause{0};  // until it is asked again
   };
