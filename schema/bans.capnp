@@ -23,6 +23,7 @@ struct CountedRefusals {
   idLow @1 :UInt64;
   left @2 :Int64;
   count @3 :UInt32;
+  limit @4 :UInt64;  # the hash of its name; 0 before cluster version 10
 }
 
 struct BanAsk {

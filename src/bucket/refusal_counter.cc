@@ -4,8 +4,10 @@
 
 namespace brigade::bucket {
 
-bool RefusalCounter::count(const base::KeyHash& key, const BanSpec& ban, base::TimePoint now) {
+bool RefusalCounter::count(const base::KeyHash& key, const BanSpec& ban, base::TimePoint now,
+                           std::uint64_t limit) {
   Key counted = take(key);
+  counted.limit = limit;
   std::erase_if(counted.runs, [&](const Run& run) { return run.ends <= now; });
   const base::TimePoint ends = now + ban.within;
   // A change of `within` can leave more runs than usual.
@@ -30,6 +32,14 @@ bool RefusalCounter::count(const base::KeyHash& key, const BanSpec& ban, base::T
 
 void RefusalCounter::forget(const base::KeyHash& key) {
   take(key);
+}
+
+void RefusalCounter::forget_limit(std::uint64_t limit) {
+  for (auto next = keys_.begin(); next != keys_.end();) {
+    if (const auto one = next++; one->second.limit == limit) {
+      take(base::KeyHash(one->first));
+    }
+  }
 }
 
 RefusalCounter::Key RefusalCounter::take(const base::KeyHash& key) {
@@ -62,7 +72,8 @@ std::vector<CountedRefusals> RefusalCounter::list(std::size_t most, base::TimePo
         return listed;
       }
       if (run.ends > now) {
-        listed.push_back({.key = key, .count = run.count, .left = run.ends - now});
+        listed.push_back(
+            {.key = key, .count = run.count, .left = run.ends - now, .limit = keys_.at(key).limit});
       }
     }
   }
@@ -72,6 +83,7 @@ std::vector<CountedRefusals> RefusalCounter::list(std::size_t most, base::TimePo
 void RefusalCounter::load(const std::vector<CountedRefusals>& listed, base::TimePoint now) {
   for (const CountedRefusals& one : listed) {
     Key counted = take(one.key);
+    counted.limit = one.limit;
     if (counted.runs.size() <= kRuns) {
       counted.runs.push_back({.ends = now + one.left, .count = one.count});
       counted.total += one.count;

@@ -26,7 +26,8 @@ namespace brigade::bucket {
 struct CountedRefusals {
   base::KeyHash key;
   std::uint32_t count = 0;
-  base::Duration left{0};  // until they stop counting
+  base::Duration left{0};   // until they stop counting
+  std::uint64_t limit = 0;  // as given to count(); 0: unknown
   friend bool operator==(const CountedRefusals&, const CountedRefusals&) = default;
 };
 
@@ -38,9 +39,12 @@ class RefusalCounter {
   explicit RefusalCounter(std::size_t most_keys) : most_keys_(most_keys) {}
 
   // Counts one refusal. Returns true if it begins a ban of `ban.lasts`; the key's count is then
-  // zero again. Do not count refusals during a ban. Requires: ban.enabled().
-  bool count(const base::KeyHash& key, const BanSpec& ban, base::TimePoint now);
+  // zero again. Do not count refusals during a ban. `limit` names the key's limit for
+  // forget_limit(). Requires: ban.enabled().
+  bool count(const base::KeyHash& key, const BanSpec& ban, base::TimePoint now,
+             std::uint64_t limit = 0);
   void forget(const base::KeyHash& key);
+  void forget_limit(std::uint64_t limit);
   [[nodiscard]] std::size_t keys() const { return keys_.size(); }
 
   // At most `most` entries, of the keys with the most refusals.
@@ -55,6 +59,7 @@ class RefusalCounter {
   struct Key {
     std::vector<Run> runs;  // in the order in which they began
     std::uint64_t total = 0;
+    std::uint64_t limit = 0;
   };
 
   // Removes the key from all three containers. The result is empty if it was not there.

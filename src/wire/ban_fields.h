@@ -49,10 +49,14 @@ void put(EncodeOptions /*options*/, Builder to, const bucket::CountedRefusals& c
   put_hash(to, counted.key);
   to.setCount(counted.count);
   to.setLeft(counted.left.count());
+  to.setLimit(counted.limit);
 }
 template <class Reader>
 void get(Reader from, bucket::CountedRefusals& counted, Checks& checks) {
-  counted = {.key = get_hash(from), .count = from.getCount(), .left = checks.span(from.getLeft())};
+  counted = {.key = get_hash(from),
+             .count = from.getCount(),
+             .left = checks.span(from.getLeft()),
+             .limit = from.getLimit()};
 }
 
 template <class Builder>

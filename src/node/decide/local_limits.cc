@@ -249,6 +249,7 @@ void LocalLimits::stop_serving_others(ShardId shard, const std::vector<ConfigRec
       continue;
     }
     find(name)->dropped = true;
+    refused_keys_.forget(name);
     forget_if_dropped(name);
     it = configs_.erase(it);
   }

@@ -26,6 +26,7 @@ class RefusedKeys {
   static constexpr base::Duration kPeriod = std::chrono::minutes(10);
 
   void note(std::string_view limit, const KeyHash& key, std::string_view text, base::TimePoint now);
+  void forget(const std::string& limit) { limits_.erase(limit); }
   [[nodiscard]] RefusedReport report(std::string_view limit, base::TimePoint now) const;
 
   // One report of what several nodes say, the most refused first.

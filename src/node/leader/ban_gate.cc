@@ -36,6 +36,7 @@ BanGate::BanGate(const LeaderContext& context, const Handover* handover, Instant
   for (const auto& [name, config] : context.store.limits()) {
     if (config.spec.ban.enabled() && context.rules.bug != Bug::kBanForgotten) {
       mark(name);
+      banning_.insert(name);
     }
   }
   for (const auto& [key, ban] : context.store.bans().all()) {
@@ -148,7 +149,8 @@ void BanGate::count(const DecisionRequest& request, Instant now) {
     return;
   }
   counted_.add(ticket, now.slow);
-  if (counter_.count(request.ledger.key, spec->ban, now.slow)) {
+  if (counter_.count(request.ledger.key, spec->ban, now.slow,
+                     base::HashedName(request.ledger.limit).hash)) {
     begin(request, spec->ban.lasts, now);
   }
 }
@@ -236,6 +238,7 @@ void BanGate::follow(const Configure& change) {
   for (const bucket::LimitSpec& spec : change.limits) {
     if (spec.ban.enabled()) {
       mark(spec.name);
+      banning_.insert(spec.name);
     }
   }
   for (const KeyChange& one : change.keys) {
@@ -250,6 +253,13 @@ void BanGate::follow(const Configure& change) {
       mark(ban.id.limit);
     }
   }
+  std::erase_if(banning_, [&](const std::string& limit) {
+    const bool over = !BanTable::may_ban(limit, context_.store.limit(limit));
+    if (over) {
+      counter_.forget_limit(base::HashedName(limit).hash);
+    }
+    return over;
+  });
   std::erase_if(unlogged_, [&](const auto& one) {
     const std::string& limit = one.second.id.limit;
     return !BanTable::may_ban(limit, context_.store.limit(limit));
@@ -261,6 +271,9 @@ void BanGate::hand_over(Handover& handover, Instant now) const {
     return;
   }
   handover.refusals = counter_.list(kHandedOver, now.slow);
+  for (bucket::CountedRefusals& counted : handover.refusals) {
+    counted.limit = context_.store.meta().version >= kRefusalLimitsVersion ? counted.limit : 0;
+  }
   for (auto ban = unlogged_.begin(); ban != unlogged_.end() && handover.bans.size() < kBansInEntry;
        ++ban) {
     handover.bans.push_back(ban->second);

@@ -16,6 +16,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -102,6 +104,7 @@ class BanGate {
 
   const LeaderContext& context_;
   std::bitset<kLimitBits> limits_;  // by the hash of the name; no bit is cleared within a term
+  std::set<std::string> banning_;   // the declared limits with `ban`
   WallClock clock_;
   std::optional<base::TimePoint> levels_lost_;  // when a leader last began without a Handover
   bucket::RefusalCounter counter_{kCountedKeys};

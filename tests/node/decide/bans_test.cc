@@ -167,6 +167,24 @@ TEST_CASE("bans: they end with `ban` or their limit, and outlast other changes")
   CHECK(gate.why("c") == Reason::kNone);
 }
 
+TEST_CASE("bans: counts of refusals end with `ban` or their limit") {
+  Gate gate({banning("a"), banning("b"), banning("c")}, 2);
+  const auto refuse = [&](const char* limit) { return gate.why(limit, "bot", 50); };
+  for (const char* limit : {"a", "a", "b", "b", "c", "c"}) {
+    refuse(limit);
+  }
+  gate.declare({keyed_limit("a", 2), banning("b", 5)});
+  REQUIRE(std::holds_alternative<Done>(gate.admin(DeleteLimit{.name = "c"})));
+  gate.declare({banning("a"), banning("c")});
+  CHECK(std::get<RefusedReport>(gate.admin(ListRefused{.limit = "c"})).keys.empty());
+  for (const char* limit : {"a", "b", "c"}) {
+    refuse(limit);
+  }
+  gate.run(5);
+  REQUIRE(gate.list().bans.size() == 1);
+  CHECK(gate.list().bans[0].id.limit == "b");
+}
+
 TEST_CASE("bans: the retry time is the bucket's if that is longer") {
   bucket::LimitSpec daily = banning("daily");
   daily.window = bucket::Window::kDay;
