@@ -23,12 +23,14 @@ struct Banning {
   BanClients clients{world};
   TimePoint now = world.now();  // the world's own time stops at its last event
 
-  Banning(std::uint32_t after, Duration term, Faults faults = {})
+  Banning(std::uint32_t after, Duration term, Faults faults = {},
+          bucket::Mode mode = bucket::LimitSpec().mode)
       : world({.machines = 4, .founders = 3, .shards = 1, .bms_term = term, .faults = faults},
               codec) {
     bucket::LimitSpec spec;
     spec.name = "api";
     spec.per_key = true;
+    spec.mode = mode;
     spec.set_rate({.amount = Tokens::whole(1), .period = base::seconds(600)});
     spec.burst = Tokens::whole(1);
     spec.ban = {.after = after, .within = base::seconds(60), .lasts = base::seconds(3600)};
@@ -103,6 +105,27 @@ TEST_CASE("a ban outlasts the crash of its leader, and the time without one coun
     CHECK(decision.retry_after > base::seconds(3589));
     CHECK(decision.retry_after < base::seconds(3591));
   }
+}
+
+TEST_CASE("a strict limit tells of no ban that a planned change of leader loses") {
+  Banning banning(1, Duration{0}, {}, bucket::Mode::kStrict);
+  const std::size_t leader = banning.world.leader(kShard).value_or(0);
+  banning.world.hang_disk((leader + 1) % 3, base::milliseconds(100));
+  banning.world.hang_disk((leader + 2) % 3, base::milliseconds(100));
+  const node::Ticket ticket = banning.clients.ask({.machine = 3, .limit = "api", .key = "bot"});
+  banning.run(base::milliseconds(20));
+  banning.world.at_node(leader, [](node::Node& node, Instant now) {
+    node.replicas().at(kShard)->begin_step_down(false, now);  // behind the uncommitted request
+  });
+  banning.run(base::seconds(2));
+  REQUIRE(banning.world.leader(kShard) != leader);
+  bool logged = false;
+  banning.world.at_node(leader, [&](const node::Node& node, Instant) {
+    logged = !node.replicas().at(kShard)->store().bans().all().empty();
+  });
+  const node::Reason told = banning.clients.decision(ticket).value_or(node::Decision()).why();
+  CHECK(told == (logged ? node::Reason::kBanned : node::Reason::kEmpty));
+  CHECK(banning.ask(3).why() == node::Reason::kBanned);
 }
 
 TEST_CASE("a bucket that a crash has emptied bans nobody until it can be full again") {

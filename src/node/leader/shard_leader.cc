@@ -390,7 +390,8 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
     }
     DecisionReply reply = StrictBatches::reply_to(proposal.takes[i].ticket, one);
     if (proposal.takes[i].watched) {
-      bans_.review(*proposal.takes[i].watched, reply, now);
+      // A ban that began behind the Handover would reach no other leader.
+      bans_.review(*proposal.takes[i].watched, reply, now, rotating());
     }
     send(proposal.takes[i].node, reply);
     ++context_.counters.decided;
