@@ -484,6 +484,30 @@ paths:
         "409": {$ref: "#/components/responses/Conflict"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/unban:
+    post:
+      operationId: unban
+      tags: [overrides]
+      summary: Lift a key's ban, and leave its bucket as it is
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/UnbanRequest"}
+      responses:
+        "200":
+          description: The ban is lifted.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Unbanned"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/transfer:
     post:
       operationId: transfer
@@ -1507,6 +1531,21 @@ components:
         limit: {type: string}
         key: {type: string, nullable: true}
         reset: {type: boolean}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    UnbanRequest:
+      type: object
+      additionalProperties: false
+      required: [limit, key]
+      properties:
+        limit: {type: string}
+        key: {type: string, maxLength: 1024}
+    Unbanned:
+      type: object
+      required: [limit, key, unbanned]
+      properties:
+        limit: {type: string}
+        key: {type: string}
+        unbanned: {type: boolean}
         warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object

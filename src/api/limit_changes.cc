@@ -227,6 +227,9 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
         return {event(erase.limit, erase.node, erase.key, "")};
       },
       [](const node::ResetBucket& reset) -> Events {
+        if (reset.only_ban) {
+          return {{.limit = reset.limit, .key = reset.key, .to = "unban: its ban is lifted"}};
+        }
         const bool only_ban = reset.limit.starts_with(bucket::kImplicitNames);
         return {{.limit = reset.limit,
                  .key = reset.key,

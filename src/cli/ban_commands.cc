@@ -1,10 +1,11 @@
-// bans: the keys that are banned now.
+// bans: the keys that are banned now; unban.
 #include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/printable.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
@@ -71,16 +72,41 @@ Outcome list_bans(const NodeFlags& flags, const WantedBans& wanted) {
           .err = {}};
 }
 
+Outcome ban_lifted(const json& answer) {
+  return done_outcome(
+      "ban of the key " + text_at(answer, "key") + " in " + text_at(answer, "limit") + " is lifted",
+      answer);
+}
+
+void add_unban(CLI::App& app, int& exit_code) {
+  CLI::App* command =
+      app.add_subcommand("unban", "lift a key's ban, and leave its bucket as it is");
+  const auto wanted = std::make_shared<WantedBans>();
+  command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
+  command->add_option("--key", wanted->key, "the banned key")->required();
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, wanted, &exit_code] {
+    if (!base::is_utf8(wanted->limit) || !base::is_utf8(wanted->key)) {
+      exit_code = tell(failed("LIMIT and --key: expected UTF-8"));
+      return;
+    }
+    const json body = {{"limit", wanted->limit}, {"key", wanted->key}};
+    exit_code = run(*flags, {.ask = {.method = "POST", .target = "/v1/unban", .body = body.dump()},
+                             .show = ban_lifted});
+  });
+}
+
 }  // namespace
 
 void add_ban_commands(CLI::App& app, int& exit_code) {
   CLI::App* command =
-      app.add_subcommand("bans", "the keys that are banned now; `reset` lifts a ban");
+      app.add_subcommand("bans", "the keys that are banned now; `unban` lifts a ban");
   const auto wanted = std::make_shared<WantedBans>();
   command->add_option("LIMIT", wanted->limit, "only this limit, or cl.throttle");
   command->add_option("--key", wanted->key, "only this key");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] { exit_code = tell(list_bans(*flags, *wanted)); });
+  add_unban(app, exit_code);
 }
 
 }  // namespace brigade::cli

@@ -108,6 +108,8 @@ TEST_CASE("keys with other limits have events, by the file and by hand") {
   one = override_events(node::ResetBucket{.limit = "api", .key = "acme"}, {});
   REQUIRE(one.size() == 1);
   CHECK(one[0].key == "acme");
+  one = override_events(node::ResetBucket{.limit = "api", .key = "acme", .only_ban = true}, {});
+  CHECK(one.at(0).to == "unban: its ban is lifted");
 }
 
 }  // namespace brigade::api::limit_changes_test

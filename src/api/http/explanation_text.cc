@@ -62,7 +62,7 @@ std::string_view refusal_clause(const node::Explanation& explanation) {
                  ? "the limit is blocked"
                  : "the key is blocked";
     case node::Reason::kBanned:
-      return "the key is banned. `brigade reset` lifts the ban";
+      return "the key is banned. `brigade unban` lifts the ban";
     case node::Reason::kTooCostly:
       return "the burst is less than one token";
     case node::Reason::kNoSlot:

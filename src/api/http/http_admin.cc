@@ -305,21 +305,24 @@ AdminCall delete_override(Pair pair) {
       std::move(cleared));
 }
 
-Call reset(const HttpRequest& request) {
+Call reset(const HttpRequest& request, bool only_ban) {
   const auto object = parse_json_object(request.body);
   if (!object) {
     return bad_request(object.error().message);
   }
-  node::ResetBucket reset;
-  JsonFields fields(*object, "reset");
+  node::ResetBucket reset{.only_ban = only_ban};
+  JsonFields fields(*object, only_ban ? "unban" : "reset");
   fields.name("limit", reset.limit, kNameMax);
   fields.text("key", reset.key, bucket::kKeyMax);
   if (const auto status = fields.done(); !status) {
     return bad_request(status.error().message);
   }
+  if (only_ban && reset.key.empty()) {
+    return bad_request("unban: key is missing");
+  }
   ordered_json told{{"limit", reset.limit}};
   told["key"] = reset.key.empty() ? ordered_json() : ordered_json(reset.key);
-  told["reset"] = true;
+  told[only_ban ? "unbanned" : "reset"] = true;
   return told_call(std::move(reset), std::move(told));
 }
 
@@ -534,7 +537,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
                   : Call(bad_request("expected /v1/overrides/LIMIT/NODE"));
     }
     case Route::kReset:
-      return reset(request);
+    case Route::kUnban:
+      return reset(request, routed.route == Route::kUnban);
     case Route::kTransfer:
       return transfer(request);
     case Route::kDrain:

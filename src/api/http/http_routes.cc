@@ -8,7 +8,7 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 42> kEntries{{
+constexpr std::array<RouteEntry, 43> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
@@ -29,6 +29,7 @@ constexpr std::array<RouteEntry, 42> kEntries{{
     {"PUT", "/v1/overrides/", Route::kPutOverride, Permission::kOperate},
     {"DELETE", "/v1/overrides/", Route::kDeleteOverride, Permission::kOperate},
     {"POST", "/v1/reset", Route::kReset, Permission::kOperate},
+    {"POST", "/v1/unban", Route::kUnban, Permission::kOperate},
     {"POST", "/v1/transfer", Route::kTransfer, Permission::kOperate},
     {"POST", "/v1/drain", Route::kDrain, Permission::kOperate},
     {"POST", "/v1/leave", Route::kLeave, Permission::kOperate},
@@ -86,7 +87,7 @@ std::variant<Routed, HttpResponse> find_route(std::string_view method, std::stri
         "no such route; expected /v1/acquire, /v1/check/LIMIT, /v1/done/LIMIT, /v1/settle, "
         "/v1/report, "
         "/v1/limits, /v1/buckets/LIMIT, /v1/refused/LIMIT, /v1/usage/LIMIT, /v1/overrides, "
-        "/v1/explain/LIMIT, /v1/bans, /v1/reset, /v1/transfer, "
+        "/v1/explain/LIMIT, /v1/bans, /v1/reset, /v1/unban, /v1/transfer, "
         "/v1/drain, /v1/leave, /v1/remove, /v1/recover, /v1/backup, /v1/restore, /v1/status, "
         "/v1/members, /v1/shards, "
         "/v1/events, /v1/history, /v1/keys, /v1/user, /metrics, "

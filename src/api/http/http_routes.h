@@ -32,6 +32,7 @@ enum class Route : std::uint8_t {
   kPutOverride,
   kDeleteOverride,
   kReset,
+  kUnban,
   kTransfer,
   kDrain,
   kLeave,

@@ -1,4 +1,4 @@
-// The commands that list bans, and lift one of CL.THROTTLE (protocol 12.3).
+// The commands that list bans, and lift one (protocol 12).
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -54,14 +54,20 @@ class ListBansCommand final : public SurveyingCommand {
   BansQuery query_;
 };
 
-// The bucket stays as it is: no log entry knows the in-memory buckets of CL.THROTTLE.
-class LiftThrottleBanCommand final : public ProposingCommand {
+// The bucket stays as it is. This is also the reset of CL.THROTTLE, whose buckets no entry knows.
+class UnbanCommand final : public ProposingCommand {
  public:
-  LiftThrottleBanCommand(AdminContext& context, ResetBucket request)
+  UnbanCommand(AdminContext& context, ResetBucket request)
       : ProposingCommand(context), request_(std::move(request)) {}
 
   std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
-    if (request_.key.empty() || request_.limit == bucket::kThrottleName) {
+    const bucket::LimitSpec* spec = context_.declared(request_.limit);
+    const bool all_throttles = request_.limit == bucket::kThrottleName && spec == nullptr;
+    if (!all_throttles && !request_.limit.starts_with(bucket::kImplicitNames)) {
+      if (auto mistake = mistake_in_key(request_.limit, spec)) {
+        return mistake;
+      }
+    } else if (all_throttles || request_.key.empty()) {
       return Refusal::bad_request(
           "of CL.THROTTLE only a ban can be lifted: expected its limit and its key (--key), as "
           "`brigade bans cl.throttle` lists them");
@@ -74,8 +80,9 @@ class LiftThrottleBanCommand final : public ProposingCommand {
 
   std::optional<AdminReply> result(Instant now) override {
     if (entries_.had_no_effect()) {
-      return Refusal::not_found(request_.limit + " has no ban of the key " + request_.key +
-                                ", and a bucket of CL.THROTTLE cannot be reset");
+      return Refusal::not_found(
+          request_.limit + " has no ban of the key " + request_.key +
+          (request_.only_ban ? "" : ", and a bucket of CL.THROTTLE cannot be reset"));
     }
     return entries_.result(now);
   }
@@ -90,8 +97,8 @@ CommandPtr make_command(AdminContext& context, const ListBans& request) {
   return std::make_unique<ListBansCommand>(context, request);
 }
 
-CommandPtr make_throttle_reset(AdminContext& context, const ResetBucket& request) {
-  return std::make_unique<LiftThrottleBanCommand>(context, request);
+CommandPtr make_unban(AdminContext& context, const ResetBucket& request) {
+  return std::make_unique<UnbanCommand>(context, request);
 }
 
 }  // namespace brigade::node

@@ -227,9 +227,9 @@ CommandPtr make_command(AdminContext& context, const DeleteOverride& request) {
 }
 
 CommandPtr make_command(AdminContext& context, const ResetBucket& request) {
-  if (request.limit.starts_with(bucket::kImplicitNames) ||
+  if (request.only_ban || request.limit.starts_with(bucket::kImplicitNames) ||
       (request.limit == bucket::kThrottleName && context.declared(request.limit) == nullptr)) {
-    return make_throttle_reset(context, request);
+    return make_unban(context, request);
   }
   return std::make_unique<ResetBucketCommand>(context, request);
 }

@@ -19,7 +19,7 @@ CommandPtr make_command(AdminContext& context, const ResetBucket& request);
 CommandPtr make_command(AdminContext& context, const Transfer& request);
 // ban_commands.cc
 CommandPtr make_command(AdminContext& context, const ListBans& request);
-CommandPtr make_throttle_reset(AdminContext& context, const ResetBucket& request);
+CommandPtr make_unban(AdminContext& context, const ResetBucket& request);
 // member_commands.cc
 CommandPtr make_command(AdminContext& context, const Drain& request);
 CommandPtr make_command(AdminContext& context, const Leave& request);

@@ -201,6 +201,10 @@ std::optional<ChangeBans> BanGate::next_entry(Instant now) {
   return entry;
 }
 
+bool BanGate::has_unlogged(const std::vector<KeyHash>& keys) const {
+  return std::ranges::any_of(keys, [&](const KeyHash& key) { return unlogged_.contains(key); });
+}
+
 base::TimePoint BanGate::next_deadline() const {
   return !proposed_ && !unlogged_.empty() && may_log() ? next_entry_ : base::kNever;
 }

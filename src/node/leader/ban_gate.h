@@ -76,6 +76,8 @@ class BanGate {
   std::optional<ChangeBans> next_entry(Instant now);
   // Call for every command that the store has applied. `ours`: it came from next_entry().
   void applied(const Command& command, bool ours);
+  // Whether one of the keys has a ban that is not in the store yet.
+  [[nodiscard]] bool has_unlogged(const std::vector<KeyHash>& keys) const;
   void refused() { proposed_ = false; }
   void hand_over(Handover& handover, Instant now) const;
   [[nodiscard]] base::TimePoint next_deadline() const;

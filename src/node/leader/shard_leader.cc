@@ -82,6 +82,9 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
     remove->stamp = stamp;
   } else if (auto* bans = std::get_if<ChangeBans>(&command)) {
     *bans = {.lifted = std::move(bans->lifted)};  // only a leader begins bans
+    if (bans_.has_unlogged(bans->lifted)) {
+      return;  // it is asked again, and then follows the ban's entry
+    }
   } else if (!std::holds_alternative<SetOverride>(command) &&
              !std::holds_alternative<ClearOverride>(command)) {
     COVERED("a command that only a leader may issue is refused");

@@ -159,6 +159,7 @@ struct ListOverrides {
 struct ResetBucket {
   std::string limit;
   std::string key;
+  bool only_ban = false;  // lifts the key's ban, and leaves its bucket as it is
 };
 struct Transfer {
   std::string limit;

@@ -82,6 +82,8 @@ const std::map<std::string, Row> kRoutes{
      {"/v1/overrides/api/n1", R"({"pin":1,"reason":"r"})", {"operate", "operate-few"}}},
     {"DELETE /v1/overrides/", {"/v1/overrides/api/n1", "", {"operate", "operate-few"}}},
     {"POST /v1/reset", {"/v1/reset", R"({"limit":"api"})", {"operate", "operate-few"}}},
+    {"POST /v1/unban",
+     {"/v1/unban", R"({"limit":"api","key":"eu:k"})", {"operate", "operate-few"}}},
     {"POST /v1/transfer",
      {"/v1/transfer",
       R"({"limit":"api","from":"a","to":"b","tokens":1})",

@@ -62,6 +62,10 @@ class Gate : public Alone {
   bool reset(const char* limit) {
     return std::holds_alternative<Done>(admin(ResetBucket{.limit = limit, .key = "bot"}));
   }
+  bool unban(const char* limit) {
+    return std::holds_alternative<Done>(
+        admin(ResetBucket{.limit = limit, .key = "bot", .only_ban = true}));
+  }
   [[nodiscard]] const BanTable& table() {
     return node().replicas().begin()->second->store().bans();
   }
@@ -134,7 +138,26 @@ TEST_CASE("bans: a reset lifts the ban and forgets the count, for every kind of 
   CHECK(gate.why("memory", "bot", 2) == Reason::kEmpty);
 }
 
-TEST_CASE("bans: one that is not logged yet does not come back behind its reset") {
+TEST_CASE("bans: unban lifts the ban and grants nothing, for every kind of limit") {
+  Gate gate(every_kind(), 2);
+  for (const bucket::LimitSpec& spec : every_kind()) {
+    const char* const limit = spec.name.c_str();
+    CAPTURE(spec.name);
+    gate.ban(limit);
+    CHECK(gate.unban(limit));
+    CHECK(gate.why(limit) == (spec.has_only_slots() ? Reason::kNoSlot : Reason::kEmpty));
+    CHECK_FALSE(gate.unban(limit));
+  }
+  CHECK(gate.list().bans.empty());
+  CHECK_FALSE(gate.unban("undeclared"));
+}
+
+TEST_CASE("bans: one that is not logged yet does not come back behind its reset or unban") {
+  bool only_ban = false;
+  SUBCASE("reset") {}
+  SUBCASE("unban") {
+    only_ban = true;
+  }
   bucket::LimitSpec spec = banning("api");
   spec.ban.after = 1;
   Gate gate({spec});
@@ -146,7 +169,7 @@ TEST_CASE("bans: one that is not logged yet does not come back behind its reset"
   gate.run(5);
   REQUIRE(gate.why("api") == Reason::kBanned);
   REQUIRE(gate.table().all().empty());
-  REQUIRE(gate.reset("api"));
+  REQUIRE((only_ban ? gate.unban("api") : gate.reset("api")));
   gate.run(500);
   CHECK(gate.why("api") == Reason::kNone);
   REQUIRE(gate.list().bans.size() == 1);
