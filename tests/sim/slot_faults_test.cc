@@ -76,6 +76,27 @@ TEST_CASE("after a crash the slots of living nodes are known, and those of the d
   CHECK(cluster.clients.status("a").unknown == 0);
 }
 
+TEST_CASE("slots that a crash blocks ban nobody, and a refusal tells when they end") {
+  bucket::LimitSpec limit = slots("a", 2);
+  limit.per_key = true;
+  limit.ban = {.after = 2, .within = seconds(60), .lasts = seconds(3600)};
+  SlotCluster cluster({limit});
+  const Part polite{.limit = "a", .key = "polite"};
+  for (const Ticket ticket : cluster.fill(polite, cluster.leader())) {
+    cluster.settle(ticket);
+  }
+  cluster.crash_leader();
+  node::Decision refusal;
+  for (int i = 0; i < 4; ++i) {
+    refusal = cluster.decision(cluster.ask(polite));
+    CHECK(refusal.why() == node::Reason::kNoSlot);
+  }
+  CHECK(refusal.retry_after < kHold);
+  cluster.run(refusal.retry_after);
+  CHECK(cluster.fill(polite).size() == 2);
+  CHECK(cluster.decision(cluster.ask(polite)).why() == node::Reason::kBanned);
+}
+
 TEST_CASE("a settlement without a leader frees its slot when there is one again") {
   SlotCluster cluster({slots("a", 2)});
   const Ticket plain = cluster.ask(Part{.limit = "a"});
@@ -176,6 +197,64 @@ TEST_CASE("a grant that is accepted after the report to the next leader is caugh
     found = found || !holds_when_a_grant_is_late(node::Bug::kOldGrantAccepted, seed);
   }
   CHECK(found);
+}
+
+// The leader's own node has the pinned number of slots, and crashes.
+bool holds_when_pinned(node::Bug bug) {
+  bucket::LimitSpec limit = slots("a", 10);
+  limit.adapt.min_slots = 1;
+  SlotCluster cluster({limit}, {.bug = bug});
+  cluster.may_break = true;
+  cluster.world.at_node(0, [&](node::Node& node, Instant now) {
+    node.admin(node::PutOverride{{.limit = "a", .rule = {.pin = Tokens::whole(2)}}},
+               cluster.world.new_ticket(), now);
+  });
+  cluster.run(seconds(1));
+  CHECK(cluster.fill({.limit = "a"}, cluster.leader()).size() == 2);
+  cluster.crash_leader();
+  cluster.ask(Part{.limit = "a"});
+  return cluster.world.broken().empty();
+}
+
+TEST_CASE("a slot above a pin is caught") {
+  CHECK(holds_when_pinned(node::Bug::kNone));
+  CHECK_FALSE(holds_when_pinned(node::Bug::kSlotAbovePin));
+}
+
+// Every node has used the key "idle", and the last one to stop holds one slot of "busy". That
+// node finds no quorum, and no Handover is committed.
+bool holds_when_all_stop(node::Bug bug) {
+  bucket::LimitSpec limit = slots("a", 2);
+  limit.per_key = true;
+  SlotCluster cluster({limit}, {.bug = bug});
+  cluster.may_break = true;
+  const Part idle{.limit = "a", .key = "idle"};
+  const Part busy{.limit = "a", .key = "busy"};
+  const std::size_t last = cluster.leader();
+  CHECK(cluster.admitted(cluster.ask(busy, last)));
+  for (std::size_t machine = 0; machine <= kOutsider; ++machine) {
+    cluster.settle(cluster.ask(idle, machine));
+  }
+  for (std::size_t i = 1; i <= kOutsider + 1; ++i) {
+    cluster.world.stop((last + i) % (kOutsider + 1));
+    cluster.run(i <= kOutsider ? milliseconds(300) : seconds(4));
+  }
+  for (std::size_t machine = 0; machine <= kOutsider; ++machine) {
+    REQUIRE(cluster.world.stopped(machine));
+    cluster.world.restart(machine);
+  }
+  cluster.run(seconds(4));
+  CHECK(cluster.clients.status("a").unknown == 0);
+  CHECK(cluster.fill(idle).size() == 2);
+  CHECK(cluster.admitted(cluster.ask(busy)));
+  cluster.ask(busy);
+  return cluster.world.broken().empty();
+}
+
+TEST_CASE(
+    "a clean stop of all nodes leaves only the open slots taken, and losing those is caught") {
+  CHECK(holds_when_all_stop(node::Bug::kNone));
+  CHECK_FALSE(holds_when_all_stop(node::Bug::kSlotsLostAtStop));
 }
 
 TEST_CASE("the other injected bugs of slots are caught") {

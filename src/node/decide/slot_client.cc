@@ -45,10 +45,7 @@ KeyHash name_of_slot(const KeyHash& key, std::uint64_t user, std::string_view na
 
 SlotClient::SlotClient(const NodeContext& node, LocalLimits& limits,
                        ReservationClient& reservations)
-    : node_(node),
-      limits_(limits),
-      reservations_(reservations),
-      held_(node.config.rules.drift, node.config.rules.bug) {}
+    : node_(node), limits_(limits), reservations_(reservations), held_(node.config, node.started) {}
 
 // ---- acquires ----
 
@@ -65,7 +62,7 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
     return;  // its work is over, so it needs no slot
   }
   ask.slot.wanted = true;
-  ask.slot.boot = node_.config.boot.low;
+  ask.slot.boot = held_.boot();
   if (request.peek) {
     return;
   }
@@ -197,16 +194,23 @@ void SlotClient::on(NodeId from, const SlotSettleReply& reply, Instant now) {
 
 void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& reply, Instant now) {
   SettleReply told = reply.reply;
-  if (settlement.held && told.verdict == SettleVerdict::kUnknown) {
-    told.verdict = SettleVerdict::kSettled;  // before a new leader had heard of it
+  // A new leader has not heard of the slot yet, or its limit was deleted meanwhile.
+  const bool forgotten = settlement.held && told.verdict == SettleVerdict::kUnknown;
+  const LedgerId& ledger = forgotten ? settlement.held->ledger : reply.ledger;
+  ServedLimit* const served = limits_.find(ledger.limit);
+  if (forgotten) {
+    told.verdict = SettleVerdict::kSettled;
+    if (served != nullptr && !served->config.spec.has_only_slots() &&
+        served->config.spec.per_key != KeySpace::is_whole(ledger.key)) {
+      told.overdraft = std::max(Tokens{}, settlement.request.actual - settlement.held->slot.cost);
+    }
   }
-  ServedLimit* const served = limits_.find(reply.ledger.limit);
   if (served != nullptr) {
     served->admitted -= std::min(served->admitted, told.refunded);
   }
   if (served != nullptr && served->config.spec.charges && told.overdraft > Tokens{}) {
     charge_({.request = {.shard = settlement.request.shard,
-                         .ledger = reply.ledger,
+                         .ledger = ledger,
                          .key_text = reply.key_text},
              .client = {.node = node_.config.id, .ticket = settlement.client},
              .reply = told},
@@ -220,9 +224,7 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
 
 void SlotClient::on(NodeId from, const SlotsQuery& query, Instant now) {
   if (query.shard.value() < node_.config.shards) {
-    SlotsReport report = held_.report(query, now.slow);
-    report.boot = node_.config.boot.low;
-    node_.outbox.send(from, std::move(report));
+    node_.outbox.send(from, held_.report(query, now.slow));
   }
 }
 

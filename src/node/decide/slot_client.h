@@ -48,13 +48,14 @@ class SlotClient {
   void on(const SlotsEnded& ended);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
+  [[nodiscard]] const HeldSlots& held() const { return held_; }
   [[nodiscard]] bool idle() const { return settlements_.empty(); }
 
  private:
   struct Settlement {
     SlotSettleRequest request;
-    Ticket client = 0;  // 0: it waits no longer
-    bool held = false;  // by this process, until now
+    Ticket client = 0;                          // 0: it waits no longer
+    std::optional<SlotsReport::One> held = {};  // by this process, until now
     TimePoint begun;
     Duration pause{0};  // until it is asked again
   };

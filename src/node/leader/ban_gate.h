@@ -16,6 +16,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -59,9 +61,11 @@ class BanGate {
     }
   }
   // Counts a final refusal, and turns the reply into the refusal of a ban if there is one.
-  void review(const DecisionRequest& request, DecisionReply& reply, Instant now) {
+  // `excused`: the refusal does not count.
+  void review(const DecisionRequest& request, DecisionReply& reply, Instant now,
+              bool excused = false) {
     if (request.ban.finding != BanAsk::Finding::kUnconcerned) [[unlikely]] {
-      review_closely(request, reply, now);
+      review_closely(request, reply, now, excused);
     }
   }
 
@@ -72,6 +76,8 @@ class BanGate {
   std::optional<ChangeBans> next_entry(Instant now);
   // Call for every command that the store has applied. `ours`: it came from next_entry().
   void applied(const Command& command, bool ours);
+  // Whether one of the keys has a ban that is not in the store yet.
+  [[nodiscard]] bool has_unlogged(const std::vector<KeyHash>& keys) const;
   void refused() { proposed_ = false; }
   void hand_over(Handover& handover, Instant now) const;
   [[nodiscard]] base::TimePoint next_deadline() const;
@@ -85,7 +91,8 @@ class BanGate {
             !unlogged_.empty() || !context_.store.bans().all().empty());
   }
   void screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now);
-  void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now);
+  void review_closely(const DecisionRequest& request, DecisionReply& reply, Instant now,
+                      bool excused);
   [[nodiscard]] bool was_admitted(const KeyHash& strict_id) const;
   [[nodiscard]] bool may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
                                          Instant now) const;
@@ -99,6 +106,7 @@ class BanGate {
 
   const LeaderContext& context_;
   std::bitset<kLimitBits> limits_;  // by the hash of the name; no bit is cleared within a term
+  std::set<std::string> banning_;   // the declared limits with `ban`
   WallClock clock_;
   std::optional<base::TimePoint> levels_lost_;  // when a leader last began without a Handover
   bucket::RefusalCounter counter_{kCountedKeys};

@@ -84,6 +84,9 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
     remove->stamp = stamp;
   } else if (auto* bans = std::get_if<ChangeBans>(&command)) {
     *bans = {.lifted = std::move(bans->lifted)};  // only a leader begins bans
+    if (bans_.has_unlogged(bans->lifted)) {
+      return;  // it is asked again, and then follows the ban's entry
+    }
   } else if (!std::holds_alternative<SetOverride>(command) &&
              !std::holds_alternative<ClearOverride>(command)) {
     COVERED("a command that only a leader may issue is refused");
@@ -394,7 +397,8 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
     }
     DecisionReply reply = StrictBatches::reply_to(proposal.takes[i].ticket, one);
     if (proposal.takes[i].watched) {
-      bans_.review(*proposal.takes[i].watched, reply, now);
+      // A ban that began behind the Handover would reach no other leader.
+      bans_.review(*proposal.takes[i].watched, reply, now, rotating());
     }
     send(proposal.takes[i].node, reply);
     ++context_.counters.decided;

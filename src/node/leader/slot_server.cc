@@ -10,6 +10,8 @@ namespace {
 
 // Marks that Raft refused are proposed again after this long.
 constexpr Duration kMarkAgain = base::milliseconds(10);
+// Unknown slots end by shard time, which only entries advance. A crash loses this much of it.
+constexpr Duration kStampUnknownEvery = base::seconds(1);
 
 SlotOwner& taken_over(SlotOwner& owner, const Handover* handover, Instant now) {
   owner.take_over(handover, now.slow);
@@ -45,9 +47,8 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     return true;
   }
   const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger, request.key_text);
-  SlotPool* const pool =
-      owner_.full() ? nullptr : owner_.pool_for(request.ledger, now.slow, request.key_text);
-  if (pool == nullptr) {
+  SlotPool* const pool = owner_.pool_for(request.ledger, now.slow, request.key_text);
+  if (pool == nullptr || !owner_.has_room_for_slot(*pool)) {
     refuse({.from = from, .request = request}, Verdict::kTooManyKeys, now);
     return true;
   }
@@ -108,13 +109,15 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   const SlotPool* pool = found == owner_.pools().end() ? nullptr : &found->second;
   DecisionReply reply{.ticket = asked.request.ticket, .verdict = verdict};
   reply.reason = verdict == Verdict::kRefused ? Reason::kNoSlot : Reason::kNone;
-  reply.retry_after = pool != nullptr ? pool->retry_after(now.slow) : base::milliseconds(1);
-  if (const bucket::LimitSpec* spec = owner_.spec_of(ledger, asked.request.key_text);
-      spec != nullptr && !spec->has_only_slots()) {
+  const bucket::LimitSpec* spec = owner_.spec_of(ledger, asked.request.key_text);
+  reply.retry_after = pool != nullptr && spec != nullptr
+                          ? pool->retry_after(spec->reserved(asked.request.priority), now.slow)
+                          : base::milliseconds(1);
+  if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
   }
   ++context_.counters.decided;
-  bans_.review(asked.request, reply, now);
+  bans_.review(asked.request, reply, now, pool != nullptr && pool->is_short_by_unknown());
   send(asked.from, reply, pool);
 }
 
@@ -279,12 +282,14 @@ std::optional<MarkSlots> SlotServer::next_marks(ShardTime stamp, Instant now) {
   if (std::exchange(was_refused_, false)) {
     next_marks_ = now.slow + kMarkAgain;
   }
-  if (proposed_ || !owner_.has_marks_to_log() || now.slow < next_marks_) {
+  const bool stamps = owner_.awaits_end() && now.slow >= next_stamp_;
+  if (proposed_ || !(stamps || owner_.has_marks_to_log()) || now.slow < next_marks_) {
     return std::nullopt;
   }
   if (MarkSlots command = owner_.next_marks(stamp, now.slow);
-      !command.marks.empty() || !command.learned.empty()) {
+      stamps || !command.marks.empty() || !command.learned.empty()) {
     proposed_ = std::move(command);
+    next_stamp_ = now.slow + kStampUnknownEvery;
   }
   return proposed_;
 }
@@ -320,9 +325,10 @@ TimePoint SlotServer::next_deadline(Instant now) const {
   if (owner_.may_admit() && buckets_.in_authority(now)) {
     return now.slow;
   }
-  const bool marks = !proposed_ && owner_.has_marks_to_log();
+  const TimePoint stamp = owner_.awaits_end() ? next_stamp_ : base::kNever;
+  const TimePoint entry = owner_.has_marks_to_log() ? now.slow : stamp;
   return std::min({owner_.next_deadline(), recovery_.next_deadline(),
-                   marks ? std::max(now.slow, next_marks_) : base::kNever});
+                   proposed_ ? base::kNever : std::max({now.slow, entry, next_marks_})});
 }
 
 }  // namespace brigade::node

@@ -11,7 +11,7 @@ namespace {
 // What a refused request is told while no slot has been settled yet.
 constexpr Duration kFirstSlotRetry = base::milliseconds(500);
 constexpr std::int64_t kLatencySamples = 8;
-// While slots are unknown, reviews keep shard time close to true time.
+// Unknown slots have their end logged this soon, unless their holder reports them.
 constexpr Duration kReviewUnknownEvery = base::seconds(1);
 
 }  // namespace
@@ -54,14 +54,20 @@ std::uint32_t SlotPool::slots_of(std::uint64_t tenant) const {
   return found == by_tenant_.end() ? 0 : found->second;
 }
 
+std::uint32_t SlotPool::hard_cap() const {
+  const bool pinned = controller_ != nullptr && controller_->controller().pinned();
+  return pinned && bug_ != Bug::kSlotAbovePin ? allowed() : ceiling_;
+}
+
 std::uint32_t SlotPool::free() const {
   const auto rest = [](std::uint32_t of, std::uint32_t used) { return of - std::min(of, used); };
-  const std::uint32_t under_ceiling = rest(ceiling_, in_use());
+  const std::uint32_t under_ceiling = rest(hard_cap(), in_use());
   if (controller_ == nullptr) {
     return under_ceiling;
   }
   const auto unmarked = static_cast<std::uint32_t>(slots_.size() - by_end_.size());
-  return std::min(under_ceiling, rest(allowed(), controller_->counted() + unmarked));
+  const std::uint32_t adapted = rest(allowed(), controller_->counted() + unmarked);
+  return std::min(under_ceiling, std::max(adapted, wants_scout() ? 1U : 0U));
 }
 
 void SlotPool::count_request(bool admitted, TimePoint now) {
@@ -71,24 +77,46 @@ void SlotPool::count_request(bool admitted, TimePoint now) {
 }
 
 bool SlotPool::admits(bucket::Permille reserved, std::uint64_t tenant) const {
-  const std::int64_t kept = std::int64_t{allowed()} * reserved / bucket::kOne;
+  const std::int64_t kept = kept_from(reserved);
+  // A scout may be of any class, but does not take what is kept of the hard cap.
+  const std::int64_t left = wants_scout() ? std::int64_t{hard_cap()} - in_use() : free();
   const std::int64_t usable =
-      free() - kept + (bug_ == Bug::kSlotAboveLimit && in_use() == allowed() ? 1 : 0);
+      left - kept + (bug_ == Bug::kSlotAboveLimit && in_use() == allowed() ? 1 : 0);
   return usable > 0 &&
          (!has_tenants_ || slots_of(tenant) < kTenantFactor * static_cast<std::uint64_t>(usable));
 }
 
-Duration SlotPool::retry_after(TimePoint now) const {
+TimePoint SlotPool::unknown_below(std::int64_t count) const {
+  TimePoint time{};
+  for (std::int64_t left = unknown_; left >= count && left > 0;) {
+    TimePoint next = base::kNever;
+    for (const auto& [holder, held] : holders_) {
+      next = held.unknown_ends > time ? std::min(next, held.unknown_ends) : next;
+    }
+    time = next;
+    left = 0;
+    for (const auto& [holder, held] : holders_) {
+      left += held.unknown_ends > time ? held.unknown : 0;
+    }
+  }
+  return time;
+}
+
+Duration SlotPool::retry_after(bucket::Permille reserved, TimePoint now) const {
   Duration wait = latency_ > Duration::zero() ? latency_ : kFirstSlotRetry;
   if (!by_end_.empty()) {
     wait = std::min(wait, by_end_.begin()->first - now);
   }
-  return std::max(wait, base::milliseconds(1));
+  // No settlement helps while the unknown slots alone are too many.
+  const TimePoint known = unknown_below(hard_cap() - kept_from(reserved));
+  const TimePoint free_at = now < reports_due_ ? std::min(known, reports_due_) : known;
+  return std::max({wait, free_at - now, base::milliseconds(1)});
 }
 
 // ---- slots ----
 
 Slot& SlotPool::add(Slot slot) {
+  ++room_.slots;
   ++by_tenant_[slot.tenant];
   return slots_.emplace(slot.id, slot).first->second;
 }
@@ -131,6 +159,7 @@ std::vector<const Slot*> SlotPool::grant(TimePoint now) {
 
 Slot SlotPool::remove(KeyHash id) {
   const Slot slot = slots_.extract(id).mapped();
+  --room_.slots;
   HolderSlots& held = holders_.at(slot.holder);
   if (slot.granted()) {
     by_end_.erase({slot.ends, id});
@@ -225,7 +254,8 @@ void SlotPool::add_marks(MarkSlots& command, TimePoint now) {
 void SlotPool::marked(const SlotMark& mark) {
   HolderSlots& held = holders_[mark.holder];
   held.logged = mark.most;
-  const std::uint32_t usable = mark.ends == ShardTime{0} ? mark.most : 0;
+  held.end_logged = mark.ends != ShardTime{0};
+  const std::uint32_t usable = held.end_logged ? 0 : mark.most;
   held.usable = bug_ == Bug::kLowerMarkIgnored ? std::max(held.usable, usable) : usable;
   if (mark.most == 0 && held.count() == 0 && held.usable == 0) {
     holders_.erase(mark.holder);
@@ -287,6 +317,10 @@ void SlotPool::inherit_unknown(const SlotHolder& holder, std::uint32_t count, Du
   }
 }
 
+void SlotPool::await_reports(TimePoint now) {
+  reports_due_ = now + kReviewUnknownEvery;
+}
+
 void SlotPool::clear_unknown(const SlotHolder& holder) {
   if (const auto found = holders_.find(holder); found != holders_.end()) {
     unknown_ -= std::exchange(found->second.unknown, 0);
@@ -302,7 +336,9 @@ bool SlotPool::has_unknown(const SlotHolder& holder) const {
 // ---- state ----
 
 TimePoint SlotPool::next_deadline() const {
-  TimePoint next = std::min(review_at_, queue_.next_deadline());
+  const bool reviews = std::ranges::any_of(
+      holders_, [&](const auto& one) { return one.second.needs_review(ceiling_); });
+  TimePoint next = std::min(reviews ? review_at_ : base::kNever, queue_.next_deadline());
   if (controller_ != nullptr) {
     next = std::min(next, controller_->next_release());
   }

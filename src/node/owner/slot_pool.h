@@ -4,6 +4,7 @@
 // Threads: single-threaded (owner: SlotOwner). All times are on the slow line.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -35,13 +36,21 @@ struct Slot {
   [[nodiscard]] bool granted() const { return ends != base::kNever; }
 };
 
+// What all pools of one limit take of their shard's room.
+struct SlotRoom {
+  std::size_t pools = 0;
+  std::size_t slots = 0;
+  std::size_t waiting = 0;
+};
+
 class SlotPool {
  public:
   // A tenant may have this many times the free slots.
   static constexpr std::uint64_t kTenantFactor = 8;
 
-  SlotPool(LedgerId ledger, Drift drift, Bug bug)
-      : ledger_(std::move(ledger)), drift_(drift), bug_(bug) {}
+  // `room` must outlive this.
+  SlotPool(LedgerId ledger, SlotRoom& room, Drift drift, Bug bug)
+      : ledger_(std::move(ledger)), room_(room), drift_(drift), bug_(bug) {}
 
   // Takes on the limit's or key's settings. Null: it has no slots any more, and the caller ends
   // those that are open. `controller` is null unless the slots adapt, and is used until the next
@@ -62,8 +71,12 @@ class SlotPool {
   [[nodiscard]] bool admits(bucket::Permille reserved, std::uint64_t tenant) const;
   // Tells the controller of a request. One that begins to wait is not admitted at once.
   void count_request(bool admitted, TimePoint now);
-  // When a refused request should come back.
-  [[nodiscard]] Duration retry_after(TimePoint now) const;
+  // When a refused request of this class should come back.
+  [[nodiscard]] Duration retry_after(bucket::Permille reserved, TimePoint now) const;
+  // Whether a request might have had a slot but for the unknown ones.
+  [[nodiscard]] bool is_short_by_unknown() const {
+    return unknown_ > 0 && slots_.size() < allowed();
+  }
 
   // ---- slots ----
 
@@ -99,6 +112,8 @@ class SlotPool {
   void inherit(const SlotHolder& holder, const OpenSlot& open, TimePoint now);
   // Counts slots that the holder may have, for `left` but no longer than `hold`.
   void inherit_unknown(const SlotHolder& holder, std::uint32_t count, Duration left, TimePoint now);
+  // The holders of unknown slots are being asked, and most of them answer at once.
+  void await_reports(TimePoint now);
   void clear_unknown(const SlotHolder& holder);
   [[nodiscard]] bool has_unknown(const SlotHolder& holder) const;
   [[nodiscard]] const std::map<SlotHolder, HolderSlots>& holders() const { return holders_; }
@@ -106,6 +121,7 @@ class SlotPool {
   // ---- state ----
 
   [[nodiscard]] const LedgerId& ledger() const { return ledger_; }
+  [[nodiscard]] SlotRoom& room() const { return room_; }
   // Only with patterns. After a crash it is empty until the next request.
   [[nodiscard]] const std::string& key_text() const { return key_text_; }
   void set_key_text(std::string_view text) { key_text_ = text; }
@@ -117,6 +133,16 @@ class SlotPool {
   void check_invariants() const;
 
  private:
+  // The most slots that may be open or unknown: `in_flight`, or the pin.
+  [[nodiscard]] std::uint32_t hard_cap() const;
+  [[nodiscard]] std::int64_t kept_from(bucket::Permille reserved) const {
+    return std::int64_t{allowed()} * reserved / bucket::kOne;
+  }
+  // When fewer than `count` slots are unknown, if no holder reports.
+  [[nodiscard]] TimePoint unknown_below(std::int64_t count) const;
+  [[nodiscard]] bool wants_scout() const {
+    return controller_ != nullptr && controller_->wants_scout() && !has_unmarked();
+  }
   [[nodiscard]] std::uint32_t slots_of(std::uint64_t tenant) const;
   [[nodiscard]] TimePoint end_after(Duration left, TimePoint now) const;
   Slot& add(Slot slot);
@@ -126,6 +152,7 @@ class SlotPool {
   void drop_idle_holders();
 
   LedgerId ledger_;
+  SlotRoom& room_;
   std::string key_text_;
   Drift drift_;
   Bug bug_;
@@ -139,6 +166,7 @@ class SlotPool {
   std::map<std::uint64_t, std::uint32_t> by_tenant_;
   std::map<SlotHolder, HolderSlots> holders_;
   std::uint32_t unknown_ = 0;  // of all holders
+  TimePoint reports_due_{};    // a holder that is silent until then is taken to be gone
   SlotQueue queue_;
 
   Duration latency_{0};  // smoothed; zero before the first settlement

@@ -95,6 +95,7 @@ enum class Bug : std::uint8_t {
   kFactorAboveOne,         // P1: a node takes a leader's factor as it comes
   kRefundAtAnotherPrice,   // P2: what a reservation used is priced when it is settled
   kSlotAboveLimit,         // S1: a leader grants one slot more than the limit
+  kSlotAbovePin,           // S1: a pin counts only the slots that the controller counts
   kSlotEndsEarly,          // S3: a slot ends after half of its hold
   kSlotBeforeMark,         // S4: a slot is granted before a mark covers it
   kLowerMarkIgnored,       // S5: a leader goes on granting up to a mark that it has lowered
@@ -103,6 +104,7 @@ enum class Bug : std::uint8_t {
   kSlotsForgotten,         // S8: after a crash a new leader takes all slots for free
   kRestartFreesSlots,      // S8: the report of a node's new process counts for its last one
   kOldGrantAccepted,       // S9: a holder accepts an earlier leader's grant after its report
+  kSlotsLostAtStop,        // S10: a process continues a holder without its open slots
   // Patterns:
   kMatchedWithoutText,    // G1: a request without the key's text gets its limit's terms
   kSpentWhileRegrouping,  // G2: keys are decided while a change of patterns is on its way

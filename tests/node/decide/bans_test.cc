@@ -62,6 +62,10 @@ class Gate : public Alone {
   bool reset(const char* limit) {
     return std::holds_alternative<Done>(admin(ResetBucket{.limit = limit, .key = "bot"}));
   }
+  bool unban(const char* limit) {
+    return std::holds_alternative<Done>(
+        admin(ResetBucket{.limit = limit, .key = "bot", .only_ban = true}));
+  }
   [[nodiscard]] const BanTable& table() {
     return node().replicas().begin()->second->store().bans();
   }
@@ -150,7 +154,26 @@ TEST_CASE("bans: a reset says so if the key has no bucket, and fails if the key 
   CHECK(gate.list().bans.size() == 1);
 }
 
-TEST_CASE("bans: one that is not logged yet does not come back behind its reset") {
+TEST_CASE("bans: unban lifts the ban and grants nothing, for every kind of limit") {
+  Gate gate(every_kind(), 2);
+  for (const bucket::LimitSpec& spec : every_kind()) {
+    const char* const limit = spec.name.c_str();
+    CAPTURE(spec.name);
+    gate.ban(limit);
+    CHECK(gate.unban(limit));
+    CHECK(gate.why(limit) == (spec.has_only_slots() ? Reason::kNoSlot : Reason::kEmpty));
+    CHECK_FALSE(gate.unban(limit));
+  }
+  CHECK(gate.list().bans.empty());
+  CHECK_FALSE(gate.unban("undeclared"));
+}
+
+TEST_CASE("bans: one that is not logged yet does not come back behind its reset or unban") {
+  bool only_ban = false;
+  SUBCASE("reset") {}
+  SUBCASE("unban") {
+    only_ban = true;
+  }
   bucket::LimitSpec spec = banning("api");
   spec.ban.after = 1;
   Gate gate({spec});
@@ -162,7 +185,7 @@ TEST_CASE("bans: one that is not logged yet does not come back behind its reset"
   gate.run(5);
   REQUIRE(gate.why("api") == Reason::kBanned);
   REQUIRE(gate.table().all().empty());
-  REQUIRE(gate.reset("api"));
+  REQUIRE((only_ban ? gate.unban("api") : gate.reset("api")));
   gate.run(500);
   CHECK(gate.why("api") == Reason::kNone);
   REQUIRE(gate.list().bans.size() == 1);
@@ -181,6 +204,24 @@ TEST_CASE("bans: they end with `ban` or their limit, and outlast other changes")
   CHECK(gate.why("a") == Reason::kNone);
   CHECK(gate.why("b") == Reason::kBanned);
   CHECK(gate.why("c") == Reason::kNone);
+}
+
+TEST_CASE("bans: counts of refusals end with `ban` or their limit") {
+  Gate gate({banning("a"), banning("b"), banning("c")}, 2);
+  const auto refuse = [&](const char* limit) { return gate.why(limit, "bot", 50); };
+  for (const char* limit : {"a", "a", "b", "b", "c", "c"}) {
+    refuse(limit);
+  }
+  gate.declare({keyed_limit("a", 2), banning("b", 5)});
+  REQUIRE(std::holds_alternative<Done>(gate.admin(DeleteLimit{.name = "c"})));
+  gate.declare({banning("a"), banning("c")});
+  CHECK(std::get<RefusedReport>(gate.admin(ListRefused{.limit = "c"})).keys.empty());
+  for (const char* limit : {"a", "b", "c"}) {
+    refuse(limit);
+  }
+  gate.run(5);
+  REQUIRE(gate.list().bans.size() == 1);
+  CHECK(gate.list().bans[0].id.limit == "b");
 }
 
 TEST_CASE("bans: the retry time is the bucket's if that is longer") {

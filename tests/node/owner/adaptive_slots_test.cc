@@ -86,6 +86,21 @@ TEST_CASE("overload takes the slots to the floor, and a pause in the traffic for
   CHECK(service.room() == 2);
 }
 
+TEST_CASE("a service that has only ever failed keeps its cut, as an idle key and in the log") {
+  Service keyed(adaptive("orders", true));
+  for (int visit = 0; visit < 12; ++visit) {  // no visit is enough for a round
+    keyed.serve(1, Outcome::kOverload, "sick");
+    keyed.pass(base::seconds(20));
+  }
+  CHECK(keyed.room("sick") == 2);
+
+  Service whole(adaptive("orders"));
+  whole.serve(60, Outcome::kOverload);
+  const auto& logged = whole.node().replicas().at(ShardId(0))->store().learned_limits();
+  REQUIRE(logged.size() == 1);
+  CHECK(logged.at("orders").learned.limit == 2);
+}
+
 TEST_CASE("a watched service that is short of CPU loses slots, and gets them back") {
   bucket::LimitSpec spec = adaptive("orders");
   spec.adapt.watch = "db";
@@ -116,18 +131,46 @@ TEST_CASE("each key has its own controller") {
   CHECK(service.room("sick") == 2);
 }
 
-TEST_CASE("slots of dead holders stop counting after ten latencies, but not against the ceiling") {
+TEST_CASE("a stalled service gets one more request, and no other until it answers") {
+  Service service(adaptive("orders"));
+  service.serve(10, Outcome::kOk);
+  const auto stuck = service.fill();
+  REQUIRE(stuck.size() < 50);
+  service.pass(base::milliseconds(500));
+  CHECK(service.fill().empty());
+  service.pass(base::milliseconds(1500));
+  CHECK(service.fill().size() == 1);
+  for (std::size_t round = 0; round < 5; ++round) {
+    service.pass(base::milliseconds(1500));
+    CHECK(service.fill().empty());
+  }
+  service.end({stuck.back()}, Outcome::kOk);  // a late answer frees only its own slot
+  CHECK(service.fill().size() <= 1);
+}
+
+TEST_CASE("slots of dead clients stop counting when the service answers, but not for the ceiling") {
   Service service(adaptive("orders"));
   service.serve(10, Outcome::kOk);
   std::size_t open = service.fill().size();
   REQUIRE(open < 50);
-  service.pass(base::milliseconds(500));
-  CHECK(service.fill().empty());
   for (int round = 0; round < 10; ++round) {
     service.pass(base::milliseconds(1500));
+    service.serve(1, Outcome::kOk);
     open += service.fill().size();
   }
   CHECK(open == 100);
+}
+
+TEST_CASE("a pin counts every open slot, however old") {
+  Service service(adaptive("orders"));
+  service.serve(10, Outcome::kOk);
+  service.pin(5);
+  REQUIRE(service.fill("", 4).size() == 4);
+  service.pass(base::seconds(2));
+  service.serve(1, Outcome::kOk);
+  CHECK(service.fill().size() == 1);
+  service.pass(base::seconds(2));
+  CHECK(service.fill().empty());
 }
 
 TEST_CASE("a quick overload keeps its slot for one unloaded latency") {
@@ -223,6 +266,7 @@ TEST_CASE("the controllers of idle keys are bounded") {
   const KeySpace space("orders", {});
   adapt::State experienced;
   experienced.limit = 7;
+  experienced.since_outcome = 0;
   experienced.baseline.latency = 0.1;
   const auto ledger = [&](std::size_t key) {
     return LedgerId{.limit = "orders", .key = space.hash(std::to_string(key))};
