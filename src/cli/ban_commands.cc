@@ -85,7 +85,7 @@ void add_unban(CLI::App& app, int& exit_code) {
       app.add_subcommand("unban", "lift a key's ban, and leave its bucket as it is");
   const auto wanted = std::make_shared<WantedBans>();
   command->add_option("LIMIT", wanted->limit, "name of the limit")->required();
-  command->add_option("--key", wanted->key, "the banned key")->required();
+  add_key_flags(*command, wanted->key, "the banned key");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
     if (!base::is_utf8(wanted->limit) || !base::is_utf8(wanted->key)) {
