@@ -170,7 +170,8 @@ func (c *Client) deciderHasCrashed(ctx context.Context, asked *command, suspect 
 	connection := open(suspect.address, c.options, patience)
 	defer connection.close(false)
 	connection.ping(ctx, patience)
-	return connection.wasClosedByNode()
+	// An old route is fetched ahead of the command, and has been learned by now.
+	return connection.wasClosedByNode() && (source == "local" || !c.routes.hasMoved(asked.limit, asked.key, suspect))
 }
 
 // giveBack gets an answer to an acquire that nobody waits for, so nobody else would settle what it holds. It does not block.

@@ -50,15 +50,7 @@ func newRoutes(nodes []*node) *routes {
 func (r *routes) owner(name, key string, now time.Time) (*node, bool) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	limit := r.limits[name]
-	if limit == nil || !limit.hasOwner || len(key) > hashedMax {
-		return nil, false
-	}
-	place := limit.placement
-	if key != "" {
-		place ^= high64(key, limit.seed)
-	}
-	leader := r.leaders[place%uint64(len(r.leaders))]
+	leader := r.leader(name, key)
 	if leader == noLeader {
 		return nil, false
 	}
@@ -71,6 +63,27 @@ func (r *routes) owner(name, key string, now time.Time) (*node, bool) {
 		}
 	}
 	return nil, false
+}
+
+// hasMoved returns whether the latest route names another owner.
+func (r *routes) hasMoved(name, key string, owner *node) bool {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	leader := r.leader(name, key)
+	return leader != noLeader && leader != r.identities[owner].id
+}
+
+// leader requires the mutex.
+func (r *routes) leader(name, key string) string {
+	limit := r.limits[name]
+	if limit == nil || !limit.hasOwner || len(key) > hashedMax {
+		return noLeader
+	}
+	place := limit.placement
+	if key != "" {
+		place ^= high64(key, limit.seed)
+	}
+	return r.leaders[place%uint64(len(r.leaders))]
 }
 
 // decided notes a limit. Routes are fetched only after a decision, so a mistaken name or address fails as it does without.

@@ -15,6 +15,7 @@ class Fault:
 
     late: its answer is held until release(). stalled: so is the request, as at a paused node. lost: the connection is closed in
     place of the answer. uncertain: the answer is replaced by -UNCERTAIN. crash: the relay ends, and the request never arrives.
+    late crash: the relay ends in place of the answer.
     """
 
     def __init__(self, kind: str) -> None:
@@ -31,6 +32,7 @@ class Relays:
     def __init__(self, targets: list[tuple[str, int]]) -> None:
         self.faults: list[Fault] = []
         self.rejects_slot = False  # as a node of an earlier release does
+        self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
         self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
         for server, target in zip(self._servers, targets, strict=True):
@@ -76,8 +78,12 @@ class Relays:
                     fault.answered.set()
                 if kind == "late":
                     fault.released.wait(PATIENCE)
-                if kind == "lost":
+                if kind == "late crash":
+                    _end(server)
+                if kind in ("lost", "late crash"):
                     break
+                if self.leader and b"\r\nROUTE\r\n" in command:
+                    answer = b"\r\n".join([*answer.split(b"\r\n")[:7], b"$%d" % len(self.leader), self.leader, b""])
                 client.sendall(b"-UNCERTAIN may have been charged\r\n" if kind == "uncertain" else answer)
             client.shutdown(socket.SHUT_RDWR)
 

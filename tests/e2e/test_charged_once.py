@@ -4,6 +4,8 @@ import functools
 import itertools
 import shutil
 import socket
+import subprocess
+import time
 
 import language_drivers
 import pytest
@@ -113,6 +115,21 @@ def test_what_nobody_heard_of_is_given_back(client, relays, nodes, kind, limit, 
     until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
 
 
+@pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
+def test_also_if_a_node_program_closes_its_client_at_once_and_ends(relays, nodes):
+    program = f"""const [, path, address, key] = process.argv;
+        const client = new (require(path).Client)([address], {{timeoutMs: {PATIENT_MS}}});
+        client.acquire('once-slots', {{key}}).then(() => client.close());"""
+
+    def freed():
+        """Repeats if a busy machine made the settlement late."""
+        fault, key = relays.arm("lost"), next(KEYS)
+        subprocess.run(["node", "-e", program, ROOT / "clients/node", relays.addresses[0], key], check=True, timeout=PATIENCE)
+        return fault.release() and any(left(nodes[0], "once-slots", key) == BURST for _ in range(20))
+
+    until(freed, "the slot and the tokens are back")
+
+
 @pytest.mark.parametrize(("limit", "reserve"), [("once-slots", False), ("once-quota", True)])
 @CANCELS
 def test_so_is_what_a_cancelled_call_took(client, relays, nodes, limit, reserve):
@@ -160,6 +177,23 @@ def test_another_node_decides_a_spread_limit_and_it_is_charged_once(client, rela
         return any(spread_tokens(nodes) == before - 2 for _ in range(20))
 
     until(charged_once, "two calls take the tokens of two")
+
+
+def route_id(node):
+    with socket.create_connection(node.redis, PATIENCE) as connection, connection.makefile("rb") as reply:
+        connection.sendall(b"CLIENT ROUTE once-slow\r\n")
+        return [reply.readline() for _ in range(3)][2].strip()
+
+
+def test_the_crash_of_a_former_owner_allows_no_second_charge(client, relays, nodes):
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    relays.leader = route_id(nodes[0])
+    until(lambda: all(call(client, "once-slow", next(KEYS))["node"] == relays.addresses[0] for _ in range(5)), "it has the route")
+    relays.leader = route_id(nodes[1])
+    time.sleep(0.3)  # the next call fetches the route again, but goes to the former owner
+    fault, key = relays.arm("late crash"), next(KEYS)
+    assert not call(client, "once-slow", key)["decided"]
+    assert not fault.release() or until(lambda: left(nodes[0], "once-slow", key), "the owner answers") == BURST - COST
 
 
 def test_a_node_of_an_earlier_release_is_asked_without_a_slot_name(client, relays):

@@ -204,7 +204,7 @@ class Client {
       if (request.copies && answer.sent && !answer.closed && answer !== LEFT) {
         if (!request.reserve) request = {...request, words: [...request.words, 'RESERVE'], reserve: true, backsUp: true};
       } else if (request.once && (answer.sent || answer.code === 'UNCERTAIN')) {
-        const suspect = i + 1 < nodes.length && budget.left > 0 && this.#suspect(limit, node, sureOwner, answer);
+        const suspect = i + 1 < nodes.length && budget.left > 0 && this.#suspect(request, node, sureOwner, answer);
         if (!suspect || !(await this.#hasCrashed(suspect, budget))) break;
       }
     }
@@ -245,8 +245,9 @@ class Client {
   }
 
   // The node whose crash would allow a second charge: the one that decides, unless the limit is strict.
-  #suspect(limit, node, owner, answer) {
+  #suspect({limit, key}, node, owner, answer) {
     const source = this.#limits.source(limit);
+    if (owner && this.#routes.hasMoved(limit, key, owner)) owner = undefined; // an old route is fetched ahead of the request
     if (answer instanceof Failure) return source === 'home' ? owner : undefined;
     return answer.closed && (source === 'local' || (source === 'home' && node === owner)) ? node : undefined;
   }
@@ -283,7 +284,10 @@ class Client {
     this.#givingBack++;
     await undefined; // the connection that called has not finished reading
     const nodes = [...this.nodes].sort((a, b) => rank(a) - rank(b));
-    await this.#ask(nodes, {words: ['BRIGADE.SETTLE', ...words], timeoutMs: SETTLING_MS}).catch(() => {}); // it holds nothing
+    const settle = () => this.#ask(nodes, {words: ['BRIGADE.SETTLE', ...words], timeoutMs: SETTLING_MS})
+      .catch(() => true); // it holds nothing
+    const wasOpen = !this.#closed;
+    if (!(await settle()) && wasOpen && this.#closed) await settle(); // close() ends a connection that is still opening
     if (--this.#givingBack === 0 && this.#closed) this.close();
   }
 

@@ -37,13 +37,30 @@ class Routes {
    * @returns {Node | undefined}
    */
   owner(name, key, now) {
-    const limit = this.#limits.get(name);
-    if (!limit?.hasOwner) return undefined;
-    const hash = key.length > 0 ? high64(key, limit.seed) : 0n;
-    if (hash === undefined) return undefined;
-    const leader = this.#leaders[Number((limit.placement ^ hash) % this.#shards)];
+    const leader = this.#leader(name, key);
     if (leader === NO_LEADER) return undefined;
     return this.#byId.get(leader) ?? this.#nodes.find((node) => node.idExpires <= now && node.failedUntil <= now);
+  }
+
+  /**
+   * Returns whether the latest route names another owner.
+   * @param {string} name
+   * @param {string | Buffer} key
+   * @param {Node} owner
+   */
+  hasMoved(name, key, owner) {
+    return ![NO_LEADER, owner.id].includes(this.#leader(name, key));
+  }
+
+  /**
+   * @param {string} name
+   * @param {string | Buffer} key
+   */
+  #leader(name, key) {
+    const limit = this.#limits.get(name);
+    if (!limit?.hasOwner) return NO_LEADER;
+    const hash = key.length > 0 ? high64(key, limit.seed) : 0n;
+    return hash === undefined ? NO_LEADER : this.#leaders[Number((limit.placement ^ hash) % this.#shards)];
   }
 
   /**

@@ -273,7 +273,7 @@ class BaseClient:
                 if not request.reserve:
                     request = request._replace(words=[*request.words, "RESERVE"], reserve=True, backs_up=True)
             elif request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
-                decider = self._suspect(request.limit, node, sure_owner, answer)
+                decider = self._suspect(request, node, sure_owner, answer)
                 if decider is None or left <= 0 or i + 1 == len(nodes):
                     break
                 begun = time.monotonic()
@@ -296,9 +296,11 @@ class BaseClient:
         answering = left if request.copies is None else patience
         return Ask(node, words + ["SLOT", name] if name else words, patience, answering, request.wait > 0, route, batch, charge)
 
-    def _suspect(self, limit, node, owner, answer):
+    def _suspect(self, request, node, owner, answer):
         """The node whose crash would allow a second charge: the one that decides, unless the limit is strict."""
-        source = self._limits.source(limit)
+        source = self._limits.source(request.limit)
+        if owner and self._routes.has_moved(request.limit, request.key, owner):  # an old route is fetched ahead of the request
+            owner = None
         if isinstance(answer, Failure):
             return owner if source == "home" else None
         return node if answer.closed and (source == "local" or source == "home" and node is owner) else None

@@ -39,15 +39,22 @@ class Routes:
 
     def owner(self, name: object, key: bytes, now: float) -> Node | None:
         """Returns the node to ask first, or None for any. For a leader that matches no node, returns one that may be it."""
-        limit = self._limits.get(name)
-        if limit is None or not limit.has_owner or len(key) > LENGTH_MAX:
-            return None
-        leaders = self._leaders
-        leader = leaders[(limit.placement ^ (high64(key, limit.seed) if key else 0)) % len(leaders)]
+        leader = self._leader(name, key)
         found = self._by_id.get(leader)
         if found is None and leader != NO_LEADER:
             return next((node for node in self._nodes if node.id_expires <= now and node.failed_until <= now), None)
         return found
+
+    def has_moved(self, name: object, key: bytes, owner: Node) -> bool:
+        """Returns whether the latest route names another owner."""
+        return self._leader(name, key) not in (NO_LEADER, owner.id)
+
+    def _leader(self, name: object, key: bytes) -> str:
+        limit = self._limits.get(name)
+        if limit is None or not limit.has_owner or len(key) > LENGTH_MAX:
+            return NO_LEADER
+        leaders = self._leaders
+        return leaders[(limit.placement ^ (high64(key, limit.seed) if key else 0)) % len(leaders)]
 
     def decided(self, name: object) -> None:
         """Notes a limit. Routes are fetched only after a decision, so a mistaken name or address fails as it does without."""
