@@ -208,10 +208,17 @@ struct Handover {
   slots @6 :List(Slots.HandedSlots);
   refusals @7 :List(Bans.CountedRefusals);
   bans @8 :List(Bans.BanRecord);
+  charges @9 :List(Charge);
 
   struct Session {
     account @0 :UInt64;
     remaining @1 :Int64;
+  }
+  struct Charge {
+    ticket @0 :UInt64;
+    remaining @1 :Int64;
+    overdraft @2 :Int64;
+    age @3 :Int64;
   }
 }
 

@@ -450,6 +450,21 @@ void get(Reader from, node::HandoverSession& session, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions, Builder to, const node::HandedCharge& charge) {
+  to.setTicket(charge.request.ticket);
+  to.setRemaining(charge.request.remaining.micro());
+  to.setOverdraft(charge.request.overdraft.micro());
+  to.setAge(charge.age.count());
+}
+template <class Reader>
+void get(Reader from, node::HandedCharge& charge, Checks& checks) {
+  charge.request = {.ticket = from.getTicket(),
+                    .remaining = checks.tokens(from.getRemaining()),
+                    .overdraft = checks.tokens(from.getOverdraft())};
+  charge.age = checks.span(from.getAge());
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::Handover& command) {
   to.setStamp(command.stamp.count());
   put_each(options, to.initSessions(size_of(command.sessions)), command.sessions);
@@ -464,6 +479,9 @@ void put(EncodeOptions options, Builder to, const node::Handover& command) {
   if (!command.bans.empty()) {
     put_each(options, to.initBans(size_of(command.bans)), command.bans);
   }
+  if (!command.charges.empty()) {
+    put_each(options, to.initCharges(size_of(command.charges)), command.charges);
+  }
 }
 template <class Reader>
 void get(Reader from, node::Handover& command, Checks& checks) {
@@ -474,6 +492,7 @@ void get(Reader from, node::Handover& command, Checks& checks) {
   get_each(from.getReservations(), command.reservations, checks);
   get_each(from.getCredits(), command.credits, checks);
   get_each(from.getSlots(), command.slots, checks);
+  get_each(from.getCharges(), command.charges, checks);
   get_each(from.getRefusals(), command.refusals, checks);
   get_each(from.getBans(), command.bans, checks);
 }

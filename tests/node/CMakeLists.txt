@@ -48,6 +48,7 @@ brigade_test(node
     owner/owned_buckets_reserve_test.cc
     owner/patterns_test.cc
     owner/prepaid_buckets_test.cc
+    owner/repeated_requests_test.cc
     owner/strict_batches_test.cc
     shard/held_requests_test.cc
     shard/snapshot_test.cc

@@ -486,7 +486,8 @@ void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& deci
   if (pending.refundable()) {
     COVERED("a request that came to nothing may still be charged: it is called off");
     reservations_.call_off(pending.settlement(), false, now);
-  } else if (decision.verdict == Verdict::kNoRights) {
+  } else if (decision.verdict == Verdict::kNoRights ||
+             decision.verdict == Verdict::kTooManyWaiting) {  // clients take both as not charged
     COVERED("nobody knows whether a request was charged");
     decision.verdict = Verdict::kUncertain;
   }

@@ -129,7 +129,9 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
     bans_.screen(held.request, config, now);
     switch (kind_of(config)) {
       case bucket::LimitKind::kStrict:
-        taken = decide_strict(from, request, config->spec, now);
+        taken = owned_.has_charged(request.ticket)  // before the limit became strict
+                    ? decide_owned(from, held, now)
+                    : decide_strict(from, request, config->spec, now);
         break;
       case bucket::LimitKind::kInMemory:
       case bucket::LimitKind::kPrepaid:

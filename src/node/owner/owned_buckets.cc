@@ -53,6 +53,9 @@ void OwnedBuckets::inherit(const Handover& handover, Instant now) {
       reservations_.add(std::move(ours));
     }
   }
+  for (const HandedCharge& one : handover.charges) {
+    charged_.add(one.request, now.slow - one.age);
+  }
 }
 
 // ---- handovers and upkeep ----
@@ -72,6 +75,13 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
     one.since = clock_of(now) - one.since;
   }
   handover.credits = ahead_.give_up(ahead_.limits(), room, now);
+  if (store_.meta().version >= kHandedChargesVersion) {
+    charged_.for_newest(kHandoverCharges, [&](const ChargedRequest& one, base::TimePoint at) {
+      if (now.slow - at <= kChargesHandedFor) {
+        handover.charges.push_back({.request = one, .age = now.slow - at});
+      }
+    });
+  }
 }
 
 void OwnedBuckets::resume(Instant now) {
@@ -227,28 +237,60 @@ void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply&
   }
 }
 
-std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
-  if (const DecisionReply* before = charged_.find(request.ticket)) {
-    COVERED("a request that is repeated is charged once");
+std::optional<ChargedRequest> OwnedBuckets::earlier_charge(const DecisionRequest& request) const {
+  if (const ChargedRequest* before = charged_.find(request.ticket)) {
     return *before;
   }
-  auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
-                                 .key = request.ledger.key,
-                                 .cost = request.cost,
-                                 .priority = request.priority,
-                                 .peek = request.peek,
-                                 .implicit = request.implicit.get(),
-                                 .reserve = request.reserve && !request.peek,
-                                 .id = request.id,
-                                 .charge = request.charge,
-                                 .text = request.key_text},
-                      now);
+  // The limit was strict when the first copy came. A client's id may be another request's.
+  const auto logged = store_.request_ids().find(request.id);
+  if (!logged || is_clients(request.id) || request.reserve) {
+    return std::nullopt;
+  }
+  return ChargedRequest{.ticket = request.ticket, .remaining = logged->remaining, .overdraft = {}};
+}
+
+DecisionReply OwnedBuckets::answer_again(KeyRequest take, const ChargedRequest& before,
+                                         Instant now) {
+  COVERED("a request that is repeated is charged once");
+  const bool in_debt = take.charge && before.remaining < Tokens{};
+  // A peek finds the key's terms, and when its debt ends.
+  take.cost = {};
+  take.peek = true;
+  take.charge = false;
+  const DecisionReply look = decide(take, now).value_or(DecisionReply{});
+  DecisionReply reply{.ticket = before.ticket};
+  reply.verdict = in_debt ? Verdict::kRefused : Verdict::kAdmitted;
+  reply.remaining = before.remaining;
+  reply.retry_after = in_debt ? look.retry_after : base::Duration::zero();
+  reply.exempt = look.exempt;
+  reply.own = look.own;
+  reply.overdraft = before.overdraft;
+  return reply;
+}
+
+std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
+  const KeyRequest take{.limit = base::HashedName(request.ledger.limit),
+                        .key = request.ledger.key,
+                        .cost = request.cost,
+                        .priority = request.priority,
+                        .peek = request.peek,
+                        .implicit = request.implicit.get(),
+                        .reserve = request.reserve && !request.peek,
+                        .id = request.id,
+                        .charge = request.charge,
+                        .text = request.key_text};
+  if (const auto before = earlier_charge(request)) {
+    return answer_again(take, *before, now);
+  }
+  auto reply = decide(take, now);
   if (reply) {
     reply->ticket = request.ticket;
     const bool charged = reply->verdict == Verdict::kAdmitted ||
                          (request.charge && reply->verdict == Verdict::kRefused);
     if (charged && request.cost > Tokens{} && !request.peek && !request.reserve) {
-      charged_.add(*reply, now.slow);
+      charged_.add(
+          {.ticket = request.ticket, .remaining = reply->remaining, .overdraft = reply->overdraft},
+          now.slow);
     }
   }
   return reply;

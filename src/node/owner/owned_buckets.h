@@ -5,8 +5,8 @@
 // keeps what both share: the authority, reservations, answers to repeated requests, and which
 // limits are being changed.
 //
-// Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys and
-// kHandoverReservations in a handover.
+// Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys,
+// kHandoverReservations and kHandoverCharges in a handover.
 #pragma once
 
 #include <cstdint>
@@ -56,6 +56,9 @@ class OwnedBuckets {
   static constexpr std::size_t kReservations = 32'768;
   // Of them in one handover, the newest that may still refund something; the others become spent.
   static constexpr std::size_t kHandoverReservations = 4096;
+  // Charged requests in one handover: the newest, and none that is older than kChargesHandedFor.
+  static constexpr std::size_t kHandoverCharges = 8192;
+  static constexpr base::Duration kChargesHandedFor = base::seconds(10);
 
   OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now);
   OwnedBuckets(const OwnedBuckets&) = delete;
@@ -80,6 +83,8 @@ class OwnedBuckets {
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now);
   // Another node's, which is charged once however often it is repeated.
   std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
+  // Whether decide() will answer this request without charging it, whatever its limit is now.
+  [[nodiscard]] bool has_charged(Ticket ticket) const { return charged_.find(ticket) != nullptr; }
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
   // will be. Requires: in_authority(now).
   SettlementReply settle(const SettlementRequest& request, Instant now);
@@ -179,6 +184,9 @@ class OwnedBuckets {
   };
 
   void inherit(const Handover& handover, Instant now);
+  [[nodiscard]] std::optional<ChargedRequest> earlier_charge(const DecisionRequest& request) const;
+  // The answer to a request that was charged `before`.
+  DecisionReply answer_again(KeyRequest take, const ChargedRequest& before, Instant now);
   [[nodiscard]] Names changed_by(const Configure& entry) const;
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
@@ -208,7 +216,8 @@ class OwnedBuckets {
   Bug bug_;
   Authority authority_;
   Reservations reservations_;
-  RecentAnswers<DecisionReply> charged_{base::seconds(2)};  // without those that reserve
+  // Without those that reserve. A pause or a stalled connection can delay a copy for minutes.
+  RecentAnswers<ChargedRequest> charged_{RequestIds::kWindow};
   // Limits that were spread before and of which nodes still have shares: nothing of them is spent
   // here until these are back.
   Names awaiting_shares_;

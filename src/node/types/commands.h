@@ -223,6 +223,16 @@ struct HandoverSession {
   Account account;
   base::Duration remaining{0};
 };
+// What an owner remembers of a forwarded request that it has charged (protocol 6.1).
+struct ChargedRequest {
+  std::uint64_t ticket = 0;
+  Tokens remaining;
+  Tokens overdraft;
+};
+struct HandedCharge {
+  ChargedRequest request;
+  base::Duration age{0};
+};
 struct Handover {
   // The most keys of `limits` and `credits` together, also in a Configure.
   static constexpr std::size_t kKeysMax = 32'768;
@@ -241,6 +251,7 @@ struct Handover {
   // Counts towards bans, and bans that no entry has yet (protocol 12.2).
   std::vector<bucket::CountedRefusals> refusals = {};
   std::vector<BanRecord> bans = {};
+  std::vector<HandedCharge> charges = {};  // the oldest first; from kHandedChargesVersion on
 };
 struct CancelHandover {};
 
@@ -302,6 +313,10 @@ using Command =
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
+  if (const auto* last = std::get_if<Handover>(&command);
+      last != nullptr && !last->charges.empty()) {
+    return kHandedChargesVersion;
+  }
   if (needs_customers_version(command)) {
     return kCustomersVersion;
   }

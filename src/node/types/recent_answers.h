@@ -62,6 +62,13 @@ class RecentAnswers {
     const auto found = out_of_order_.find(ticket);
     return found == out_of_order_.end() ? nullptr : &found->second;
   }
+  // Calls `visit(reply, at)` for the newest `most` answers, the oldest of them first.
+  template <class Visit>
+  void for_newest(std::size_t most, const Visit& visit) const {
+    for (std::size_t i = order_.size() - std::min(most, order_.size()); i < order_.size(); ++i) {
+      visit(*find(order_[i].ticket), order_[i].at);
+    }
+  }
 
  private:
   struct Answered {

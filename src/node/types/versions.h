@@ -38,5 +38,7 @@ constexpr ClusterVersion kBackupVersion = 8;
 // From this one on limits may have plans, patterns, bans and time zones, and limits with windows
 // store the text and the use of their keys.
 constexpr ClusterVersion kCustomersVersion = 9;
+// From this one on a Handover lists the forwarded requests that were charged lately.
+constexpr ClusterVersion kHandedChargesVersion = 10;
 
 }  // namespace brigade::node

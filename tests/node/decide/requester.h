@@ -25,7 +25,9 @@ class Requester {
     bucket::LimitSpec classes = keyed_limit("classes", 100);
     classes.rate = Rate::per_second(1000);
     classes.priorities = {{.name = "batch", .reserved = 500}};
-    for (const auto& spec : {quick, slow, classes, owned_limit("few", 5),
+    bucket::LimitSpec queue = owned_limit("queue", 5);
+    queue.queue = {.max_wait = base::seconds(1), .max_waiting = 1};
+    for (const auto& spec : {quick, slow, classes, queue, owned_limit("few", 5),
                              strict_limit("strict", 10), strict_limit("other", 10)}) {
       limits.limits.push_back({.spec = spec, .version = Version(9)});
     }

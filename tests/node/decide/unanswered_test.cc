@@ -67,6 +67,22 @@ TEST_CASE("an ask that its leader logged and lost sight of may be charged") {
   CHECK(requester.after({}, 1).verdict == Verdict::kUncertain);
 }
 
+TEST_CASE("a full queue does not send a client elsewhere while a copy may be charged") {
+  Requester requester;
+  AcquireRequest request = of("queue", 1);
+  request.wait = base::seconds(1);
+  REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+  REQUIRE_FALSE(requester.node().acquire(request, 2, requester.now()));
+  requester.run({});
+  DecisionReplies refusals;
+  for (const DecisionRequest& ask : requester.take_asks()) {
+    refusals.all.push_back({.ticket = ask.ticket, .retry_after = base::milliseconds(100)});
+  }
+  requester.run(base::milliseconds(250));  // each is repeated
+  requester.tell(refusals);
+  CHECK(requester.after({}, 2).verdict == Verdict::kUncertain);
+}
+
 // Its leader may know already that it is: there, asks with the same id would be charged once.
 TEST_CASE("each ask has an id of its own, also of limits that are not strict") {
   Requester requester;

@@ -48,7 +48,7 @@ void DecisionTracker::note_reply(node::NodeId to, const node::DecisionReply& rep
   if (std::exchange(asked.answered, true)) {
     admissions_.note_repeated(bucket, asked.cost);
   }
-  if (counts && admissions_.queue(bucket).late()) {
+  if (counts) {
     TimePoint& newest = newest_counted_[{to, bucket}];
     newest = std::max(newest, asked.at);
   }

@@ -18,9 +18,8 @@ class DecisionTracker {
   void sent(node::NodeId from, const node::Send& send);
   // The log has applied a settlement, which may give a strict limit's admission back.
   void applied(const node::StrictSettle& settle);
-  // Whether a strict request that this node made at `asked` may be counted already. If its answer
-  // is lost and the node becomes the leader, it answers the request itself without charging it
-  // again.
+  // Whether a request that this node made at `asked` may be counted already. If its answer is lost
+  // and the node becomes the leader, it answers the request itself without charging it again.
   [[nodiscard]] bool may_be_counted(node::NodeId requester, const Bucket& bucket,
                                     TimePoint asked) const;
 
@@ -50,7 +49,7 @@ class DecisionTracker {
   Admissions& admissions_;
   // Decisions asked of other nodes, by requester and its ticket.
   std::map<std::pair<node::NodeId, node::Ticket>, Asked> asked_;
-  // By requester and strict bucket: when the newest request that is counted was made.
+  // By requester and bucket: when the newest request that is counted was made.
   std::map<std::pair<node::NodeId, Bucket>, TimePoint> newest_counted_;
   std::deque<RefundableAnswer> told_;  // the latest last
 };
