@@ -232,6 +232,16 @@ struct HandoverSession {
   Account account;
   base::Duration remaining{0};
 };
+// What an owner remembers of a forwarded request that it has charged (protocol 6.1).
+struct ChargedRequest {
+  std::uint64_t ticket = 0;
+  Tokens remaining;
+  Tokens overdraft;
+};
+struct HandedCharge {
+  ChargedRequest request;
+  base::Duration age{0};
+};
 struct Handover {
   // The most keys of `limits` and `credits` together, also in a Configure.
   static constexpr std::size_t kKeysMax = 32'768;
@@ -250,6 +260,7 @@ struct Handover {
   // Counts towards bans, and bans that no entry has yet (protocol 12.2).
   std::vector<bucket::CountedRefusals> refusals = {};
   std::vector<BanRecord> bans = {};
+  std::vector<HandedCharge> charges = {};  // the oldest first; from kHandedChargesVersion on
 };
 struct CancelHandover {};
 
@@ -313,6 +324,10 @@ using Command =
 inline ClusterVersion needed_version(const Command& command) {
   if (const auto* batch = std::get_if<StrictBatch>(&command); batch && batch->saves_memory()) {
     return kMemoryVersion;
+  }
+  if (const auto* last = std::get_if<Handover>(&command);
+      last != nullptr && !last->charges.empty()) {
+    return kHandedChargesVersion;
   }
   if (needs_customers_version(command)) {
     return kCustomersVersion;

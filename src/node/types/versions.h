@@ -47,5 +47,7 @@ constexpr ClusterVersion kCustomersVersion = 9;
 constexpr ClusterVersion kKeptRecordsVersion = 10;
 // From this one on a leader that is short of memory can say so in a StrictBatch.
 constexpr ClusterVersion kMemoryVersion = 10;
+// From this one on a Handover lists the forwarded requests that were charged lately.
+constexpr ClusterVersion kHandedChargesVersion = 10;
 
 }  // namespace brigade::node
