@@ -289,23 +289,34 @@ class Story {
     site_.call(node::PutOverride{.override_ = own});
   }
 
-  // Notes the declarations that are the newest of some shard, among the replicas that run.
+  // Notes the declarations that are the newest of some shard, among the replicas that run. That of
+  // the present leader counts too: if its disk is slow, it applies an entry after its followers.
   bool poll() {
-    std::map<std::pair<node::ShardId, std::string_view>, std::pair<node::Version, std::int64_t>>
-        newest;
+    struct Known {
+      std::pair<node::Version, std::int64_t> newest;
+      std::pair<raft::Term, std::int64_t> of_leader;  // 0: none serves in that term
+    };
+    std::map<std::pair<node::ShardId, std::string_view>, Known> all;
     for (std::size_t machine = 0; machine < site_.world().machines(); ++machine) {
       site_.world().at_node(machine, [&](const node::Node& node, Instant) {
         for (const auto& [shard, replica] : node.replicas()) {
           for (const auto& [name, config] : replica->store().limits()) {
-            auto& known = newest[{shard, shape_of(name).name}];
-            known = std::max(known, {config.version, config.spec.max_keys});
+            Known& known = all[{shard, shape_of(name).name}];
+            known.newest = std::max(known.newest, {config.version, config.spec.max_keys});
+            known.of_leader =
+                std::max(known.of_leader,
+                         {replica->core().term(), replica->serves() ? config.spec.max_keys : 0});
           }
         }
       });
     }
-    for (const auto& [where, known] : newest) {
-      history_.at(static_cast<std::size_t>(known.second - Declaration::kFirstNumber)).until =
-          site_.now() + kPollEvery;
+    for (const auto& [where, known] : all) {
+      for (const std::int64_t number : {known.newest.second, known.of_leader.second}) {
+        if (number != 0) {
+          history_.at(static_cast<std::size_t>(number - Declaration::kFirstNumber)).until =
+              site_.now() + kPollEvery;
+        }
+      }
     }
     return true;
   }
