@@ -173,6 +173,29 @@ TEST_CASE("a leader that goes on before its handover is taken back is found out"
   CHECK_FALSE(holds_when_a_handover_was_taken_back(node::Bug::kResumeUncancelled));
 }
 
+// A leader admits forwarded requests and stops. Its replies take seconds, so the forwarding node
+// asks the next leader. Returns what the key has lost beyond what was admitted.
+Tokens overcharged_when_replies_are_late(node::Bug bug) {
+  Quiet quiet(bug, {.per_key = true, .rate = 1});
+  REQUIRE(quiet.run(base::seconds(5)));
+  quiet.world.delay(3, base::seconds(5));
+  quiet.load(3, 1000, base::milliseconds(30));
+  REQUIRE(quiet.run(base::milliseconds(60)));
+  quiet.world.delay(3, Duration::zero());
+  quiet.world.stop(quiet.world.leader(kShard).value());
+  REQUIRE(quiet.run(base::seconds(1)));
+  const Tokens admitted = quiet.world.totals().admitted;
+  REQUIRE(admitted > Tokens::whole(10));
+  quiet.world.look({.limit = "api", .key = quiet.key}, 3);
+  REQUIRE(quiet.run(base::milliseconds(500)));
+  return kBurst - admitted - quiet.world.looked().value();
+}
+
+TEST_CASE("a retry that reaches the next leader is not charged again") {
+  CHECK(overcharged_when_replies_are_late(node::Bug::kNone) <= Tokens::whole(1));
+  CHECK(overcharged_when_replies_are_late(node::Bug::kChargesNotHandedOver) > Tokens::whole(5));
+}
+
 TEST_CASE("a handover that others followed in the log is not believed") {
   CHECK_FALSE(holds_when_a_handover_was_taken_back(node::Bug::kStaleHandover));
 }

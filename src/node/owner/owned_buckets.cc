@@ -75,7 +75,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
     one.since = clock_of(now) - one.since;
   }
   handover.credits = ahead_.give_up(ahead_.limits(), room, now);
-  if (store_.meta().version >= kHandedChargesVersion) {
+  if (store_.meta().version >= kHandedChargesVersion && bug_ != Bug::kChargesNotHandedOver) {
     charged_.for_newest(kHandoverCharges, [&](const ChargedRequest& one, base::TimePoint at) {
       if (now.slow - at <= kChargesHandedFor) {
         handover.charges.push_back({.request = one, .age = now.slow - at});

@@ -49,6 +49,7 @@ enum class Bug : std::uint8_t {
   kRefundUsed,            // a settlement refunds what was used as well
   kHandoverBesideChange,  // a Handover is proposed while a change of limits is on its way
   kHandoverAroundLeases,  // a Handover is proposed while leases of keys are out
+  kChargesNotHandedOver,  // a Handover lists no charged requests
   kSpendBeforeLogged,   // a slow key is spent while what pays for it is only on its way to the log
   kCreditUncut,         // what was logged ahead stays beside a bucket that has filled up again
   kSlowFromFull,        // a limit that becomes slow starts its keys full

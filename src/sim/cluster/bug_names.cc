@@ -46,6 +46,7 @@ constexpr std::array kBugs{
     std::pair{"takeover-full", node::Bug::kTakeoverFull},
     std::pair{"home-from-receipt", node::Bug::kHomeFromReceipt},
     std::pair{"handover-around-leases", node::Bug::kHandoverAroundLeases},
+    std::pair{"charges-not-handed-over", node::Bug::kChargesNotHandedOver},
     std::pair{"handover-beside-change", node::Bug::kHandoverBesideChange},
     std::pair{"refund-twice", node::Bug::kRefundTwice},
     std::pair{"refund-uncapped", node::Bug::kRefundUncapped},
