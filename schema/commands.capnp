@@ -217,8 +217,17 @@ struct Handover {
   struct Charge {
     ticket @0 :UInt64;
     remaining @1 :Int64;
-    overdraft @2 :Int64;
-    age @3 :Int64;
+    age @2 :Int64;
+    details @3 :Details;  # null: all are zero
+  }
+  struct Details {
+    overdraft @0 :Int64;
+    retryAfter @1 :Int64;
+    ownRate @2 :Int64;
+    ownRateParts @3 :UInt64;
+    ownSize @4 :Int64;
+    refused @5 :Bool;
+    exempt @6 :Bool;
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include "node/types/commands.h"
 #include "wire/ban_fields.h"
+#include "wire/charge_fields.h"
 #include "wire/common_fields.h"
 #include "wire/restore_fields.h"
 #include "wire/slot_fields.h"
@@ -447,21 +448,6 @@ template <class Reader>
 void get(Reader from, node::HandoverSession& session, Checks& checks) {
   session.account = node::Account(from.getAccount());
   session.remaining = checks.span(from.getRemaining());
-}
-
-template <class Builder>
-void put(EncodeOptions, Builder to, const node::HandedCharge& charge) {
-  to.setTicket(charge.request.ticket);
-  to.setRemaining(charge.request.remaining.micro());
-  to.setOverdraft(charge.request.overdraft.micro());
-  to.setAge(charge.age.count());
-}
-template <class Reader>
-void get(Reader from, node::HandedCharge& charge, Checks& checks) {
-  charge.request = {.ticket = from.getTicket(),
-                    .remaining = checks.tokens(from.getRemaining()),
-                    .overdraft = checks.tokens(from.getOverdraft())};
-  charge.age = checks.span(from.getAge());
 }
 
 template <class Builder>

@@ -24,6 +24,28 @@ base::Duration nested(base::Duration d, Drift drift) {
   return base::Duration(static_cast<std::int64_t>(n / (1'000'000 + drift.ppm)));
 }
 
+ChargedRequest charge_of(const DecisionReply& reply) {
+  return {.ticket = reply.ticket,
+          .remaining = reply.remaining,
+          .details = {.overdraft = reply.overdraft,
+                      .retry_after = reply.retry_after,
+                      .own = reply.own,
+                      .refused = reply.verdict == Verdict::kRefused,
+                      .exempt = reply.exempt}};
+}
+
+DecisionReply reply_again(const ChargedRequest& charge) {
+  DecisionReply reply{.ticket = charge.ticket};
+  reply.verdict = charge.details.refused ? Verdict::kRefused : Verdict::kAdmitted;
+  reply.remaining = charge.remaining;
+  reply.retry_after = charge.details.retry_after;
+  reply.again = true;
+  reply.exempt = charge.details.exempt;
+  reply.own = charge.details.own;
+  reply.overdraft = charge.details.overdraft;
+  return reply;
+}
+
 }  // namespace
 
 OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now)
@@ -246,51 +268,38 @@ std::optional<ChargedRequest> OwnedBuckets::earlier_charge(const DecisionRequest
   if (!logged || is_clients(request.id) || request.reserve) {
     return std::nullopt;
   }
-  return ChargedRequest{.ticket = request.ticket, .remaining = logged->remaining, .overdraft = {}};
-}
-
-DecisionReply OwnedBuckets::answer_again(KeyRequest take, const ChargedRequest& before,
-                                         Instant now) {
-  COVERED("a request that is repeated is charged once");
-  const bool in_debt = take.charge && before.remaining < Tokens{};
-  // A peek finds the key's terms, and when its debt ends.
-  take.cost = {};
-  take.peek = true;
-  take.charge = false;
-  const DecisionReply look = decide(take, now).value_or(DecisionReply{});
-  DecisionReply reply{.ticket = before.ticket};
-  reply.verdict = in_debt ? Verdict::kRefused : Verdict::kAdmitted;
-  reply.remaining = before.remaining;
-  reply.retry_after = in_debt ? look.retry_after : base::Duration::zero();
-  reply.exempt = look.exempt;
-  reply.own = look.own;
-  reply.overdraft = before.overdraft;
-  return reply;
+  ChargedRequest charge{.ticket = request.ticket, .remaining = logged->remaining, .details = {}};
+  charge.details.refused = logged->remaining < Tokens{};
+  const LedgerId& id = request.ledger;
+  const ConfigRecord* policy = store_.policy_of(id.limit, id.key, request.key_text);
+  if (policy != nullptr && policy != store_.limit(id.limit)) {
+    charge.details.own = {.rate = policy->spec.rate, .size = policy->spec.burst};
+  }
+  return charge;
 }
 
 std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
-  const KeyRequest take{.limit = base::HashedName(request.ledger.limit),
-                        .key = request.ledger.key,
-                        .cost = request.cost,
-                        .priority = request.priority,
-                        .peek = request.peek,
-                        .implicit = request.implicit.get(),
-                        .reserve = request.reserve && !request.peek,
-                        .id = request.id,
-                        .charge = request.charge,
-                        .text = request.key_text};
   if (const auto before = earlier_charge(request)) {
-    return answer_again(take, *before, now);
+    COVERED("a request that is repeated is charged once");
+    return reply_again(*before);
   }
-  auto reply = decide(take, now);
+  auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
+                                 .key = request.ledger.key,
+                                 .cost = request.cost,
+                                 .priority = request.priority,
+                                 .peek = request.peek,
+                                 .implicit = request.implicit.get(),
+                                 .reserve = request.reserve && !request.peek,
+                                 .id = request.id,
+                                 .charge = request.charge,
+                                 .text = request.key_text},
+                      now);
   if (reply) {
     reply->ticket = request.ticket;
     const bool charged = reply->verdict == Verdict::kAdmitted ||
                          (request.charge && reply->verdict == Verdict::kRefused);
     if (charged && request.cost > Tokens{} && !request.peek && !request.reserve) {
-      charged_.add(
-          {.ticket = request.ticket, .remaining = reply->remaining, .overdraft = reply->overdraft},
-          now.slow);
+      charged_.add(charge_of(*reply), now.slow);
     }
   }
   return reply;

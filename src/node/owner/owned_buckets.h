@@ -185,8 +185,6 @@ class OwnedBuckets {
 
   void inherit(const Handover& handover, Instant now);
   [[nodiscard]] std::optional<ChargedRequest> earlier_charge(const DecisionRequest& request) const;
-  // The answer to a request that was charged `before`.
-  DecisionReply answer_again(KeyRequest take, const ChargedRequest& before, Instant now);
   [[nodiscard]] Names changed_by(const Configure& entry) const;
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);

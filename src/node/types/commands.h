@@ -223,11 +223,19 @@ struct HandoverSession {
   Account account;
   base::Duration remaining{0};
 };
-// What an owner remembers of a forwarded request that it has charged (protocol 6.1).
+// What an owner remembers of its DecisionReply to a request that it has charged (protocol 6.1).
 struct ChargedRequest {
+  struct Details {
+    Tokens overdraft = {};
+    base::Duration retry_after{0};
+    bucket::BucketTerms own = {};
+    bool refused = false;  // a cost that was used already is charged all the same
+    bool exempt = false;
+    friend bool operator==(const Details&, const Details&) = default;
+  };
   std::uint64_t ticket = 0;
   Tokens remaining;
-  Tokens overdraft;
+  Details details;
 };
 struct HandedCharge {
   ChargedRequest request;

@@ -213,7 +213,7 @@ struct DecisionReply {
   Reason reason = Reason::kNone;  // with kRefused: kBanned or kNoSlot. Older programs state none
   Tokens remaining;               // below zero: in debt
   base::Duration retry_after{0};
-  bool again = false;   // somebody else's request with this id was charged, this one was not
+  bool again = false;   // another request with this id, or another copy of this one, was charged
   bool exempt = false;  // admitted without taking tokens or a slot
   BucketTerms own;      // of a key with terms of its own; a size of 0: it has its limit's
   Tokens overdraft;     // of a charge: what was not taken

@@ -43,9 +43,12 @@ void DecisionTracker::note_reply(node::NodeId to, const node::DecisionReply& rep
   }
   // A request that has been given up admits nobody.
   const Process& requester = scene_.machine(to).node;
-  const bool counts = asked.charge || (requester && requester->awaits(reply.ticket));
+  const bool awaited = requester && requester->awaits(reply.ticket);
   const Bucket& bucket = asked.bucket;
-  if (std::exchange(asked.answered, true)) {
+  // Its requester may have led in between, and have answered it without a message.
+  const bool again = reply.again && !admissions_.queue(bucket).late();
+  const bool counts = awaited || (asked.charge && !again);
+  if (std::exchange(asked.answered, true) || again) {
     admissions_.note_repeated(bucket, asked.cost);
   }
   if (counts) {
