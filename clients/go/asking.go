@@ -30,7 +30,7 @@ type command struct {
 }
 
 // copies are the admissions of an acquire of a spread limit, which goes on to the next node when one is silent, as a reservation.
-// That is given back if the first copy turns out to be admitted, too.
+// That is given back if the first copy turns out to be admitted too, or its answer is lost.
 type copies struct {
 	admitted    atomic.Int32
 	node        *node
@@ -181,7 +181,7 @@ func (c *Client) giveBack(from *node, asked *command, name string, answer any) {
 	switch admitted := len(items) > 4 && items[0] == 1; {
 	case admitted && items[4] != nil:
 		c.refund(from, items[4].(string))
-	case admitted && asked.copies != nil && items[3] != "shadow":
+	case asked.copies != nil && (lost || admitted && items[3] != "shadow"):
 		c.noteCopy(asked.copies)
 	case lost && name != "":
 		c.settleLater([]string{"SLOT", name, asked.limit, keyWord(asked.key)}, func(n *node) bool { return n != from && !n.isOld() })

@@ -15,7 +15,7 @@ class Fault:
 
     late: its answer is held until release(). stalled: so is the request, as at a paused node. lost: the connection is closed in
     place of the answer. uncertain: the answer is replaced by -UNCERTAIN. crash: the relay ends, and the request never arrives.
-    late crash: the relay ends in place of the answer.
+    late crash: the relay ends in place of the answer. late loss: the connection is closed at release(), in place of the answer.
     """
 
     def __init__(self, kind: str) -> None:
@@ -76,11 +76,11 @@ class Relays:
                 if fault:
                     fault.answer = answer
                     fault.answered.set()
-                if kind == "late":
+                if kind in ("late", "late loss"):
                     fault.released.wait(PATIENCE)
                 if kind == "late crash":
                     _end(server)
-                if kind in ("lost", "late crash"):
+                if kind in ("lost", "late crash", "late loss"):
                     break
                 if self.leader and b"\r\nROUTE\r\n" in command:
                     answer = b"\r\n".join([*answer.split(b"\r\n")[:7], b"$%d" % len(self.leader), self.leader, b""])

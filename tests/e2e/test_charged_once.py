@@ -160,7 +160,7 @@ def spread_tokens(nodes):
     return None not in levels and round(sum(levels) / COST)
 
 
-@pytest.mark.parametrize("kind", ["late", "stalled", "crash"])
+@pytest.mark.parametrize("kind", ["late", "late loss", "stalled", "crash"])
 def test_another_node_decides_a_spread_limit_and_it_is_charged_once(client, relays, nodes, kind):
     def charged_once():
         """Repeats if a busy machine made a call undecided, or shares were moving while their sum was read."""

@@ -264,7 +264,7 @@ class Client {
     const admitted = Array.isArray(answer) && answer[0] === 1;
     if (admitted && answer[4]) {
       this.#refund(node, answer[4]);
-    } else if (admitted && request.copies && answer[3] !== 'shadow') {
+    } else if (request.copies && (answer instanceof Silence || (admitted && answer[3] !== 'shadow'))) {
       this.#noteCopy(request, node, null);
     } else if (answer instanceof Silence && name) {
       const now = performance.now();

@@ -310,7 +310,7 @@ class BaseClient:
         admitted = isinstance(answer, list) and len(answer) > 4 and answer[0] == 1
         if admitted and answer[4]:
             yield from self._refund(node, answer[4])
-        elif admitted and request.copies is not None and answer[3] != "shadow":
+        elif request.copies is not None and (isinstance(answer, Silence) or admitted and answer[3] != "shadow"):
             yield from self._note_copy(request, node, None)
         elif isinstance(answer, Silence) and name:
             nodes = sorted(self._nodes, key=lambda one: (one.old_until > time.monotonic(), one is node))
