@@ -35,7 +35,7 @@ struct Result {
 };
 
 Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
-                          node::Bug bug = node::Bug::kNone) {
+                          node::Bug bug = node::Bug::kNone, bool deleted_between = false) {
   const wire::StoreCodec codec;
   std::map<std::string, Tokens> admitted;
   BackupSite site({.machines = 3, .founders = 3, .shards = 1, .bug = bug}, codec, TimePoint{},
@@ -56,6 +56,9 @@ Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSp
   site.world().crash_leader(node::ShardId(0));
   site.run(base::seconds(3));
   const TimePoint began = site.now();
+  if (deleted_between) {
+    REQUIRE(std::holds_alternative<node::Done>(site.call(node::DeleteLimit{.name = "api"})));
+  }
   declare(after);
   const Duration took = site.now() - began;
   site.run(base::seconds(3));
@@ -86,6 +89,13 @@ TEST_CASE("after a crash, keys go from a fast table to a slow one only when it h
     CHECK(change_after_crash(before, slow).served);
     CHECK_FALSE(change_after_crash(before, slow, node::Bug::kDefaultLevelSpread).served);
   }
+}
+
+TEST_CASE("after a crash, a fast limit that is deleted and declared slow empties no bucket") {
+  const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
+  const bucket::LimitSpec slow = filling_in(kDay, 1000);
+  CHECK(change_after_crash(fast, slow, node::Bug::kNone, true).served);
+  CHECK_FALSE(change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, true).served);
 }
 
 }  // namespace brigade::sim::crash_and_change_test

@@ -507,7 +507,8 @@ void ShardLeader::flush_changes(Instant now) {
     changes_.pop_front();
     auto mistake = context_.store.mistake_in(change);
     if (!mistake) {
-      mistake = why_premature(change, context_.store, owned_.in_memory(), context_.rules.bug, now);
+      mistake = why_premature(change, {context_.store, owned_.in_memory(), stamp(now), now},
+                              context_.rules.bug);
     }
     if (mistake) {
       answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)},

@@ -10,24 +10,45 @@ namespace {
 
 // A loss that refills within this time is not worth a delay.
 constexpr base::Duration kShortLoss = base::seconds(60);
+// An in-memory table is full after this time, even from the deepest debt.
+constexpr base::Duration kRefilledWithin = base::seconds(20);
 
-bool passes_on_long_loss(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
-                         const TokenStore& store, const InMemoryBuckets& memory, Instant now) {
-  const auto lack_of = [&](const std::string& name) {
-    const auto table = memory.tables().find(name);
-    const bucket::Spent fresh =
-        table == memory.tables().end() ? bucket::Spent{} : table->second.keys.fresh(now.slow);
+// What keys without a record lack in a table that will soon have refilled it.
+Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables& tables) {
+  if (const auto held = tables.memory.tables().find(table); held != tables.memory.tables().end()) {
+    const bucket::Spent fresh = held->second.keys.fresh(tables.now.slow);
     return fresh.spent + fresh.owed;
+  }
+  // The table of a deleted or blocked limit drains in the log, at its last rate.
+  const auto* ended = tables.store.buckets().find(table, {.high = per_key ? 1U : 0U, .low = 0});
+  if (ended == nullptr || ended->keys.terms().size > Tokens{}) {
+    return {};
+  }
+  const bucket::Spent fresh = ended->keys.fresh(base::TimePoint(tables.stamp));
+  const Tokens lack = fresh.spent + fresh.owed;
+  return ended->keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : Tokens{};
+}
+
+// `before` is null for a limit that is not declared.
+bool passes_on_long_loss(const bucket::LimitSpec* before, const bucket::LimitSpec& after,
+                         const LeadersTables& tables) {
+  const TokenStore& store = tables.store;
+  const auto lack_of = [&](const std::string& table) {
+    return passing_lack(table, after.per_key, tables);
   };
-  Tokens largest = lack_of(before.name);
-  for (const ConfigRecord& group : store.key_groups().of(before.name)) {
+  Tokens largest = lack_of(after.name);
+  for (const std::string& table : store.buckets().tables_of(after.name)) {
+    largest = std::max(largest, lack_of(table));
+  }
+  for (const ConfigRecord& group : store.key_groups().of(after.name)) {
     largest = std::max(largest, lack_of(group.spec.name));
   }
-  if (largest == Tokens{} || !GroupTransitions::changes_buckets(&before, &after)) {
+  if (largest == Tokens{} || !GroupTransitions::changes_buckets(before, &after)) {
     return false;
   }
-  const bool regroups = regroups_keys(before.match, after.match) ||
-                        store.key_limits().loses_or_regains_plan(after.name, after.plans);
+  const bool regroups =
+      regroups_keys(before != nullptr ? before->match : bucket::Patterns(), after.match) ||
+      store.key_limits().loses_or_regains_plan(after.name, after.plans);
   const auto loses_long = [&](const bucket::LimitSpec& policy) {
     const ConfigRecord* const former = store.limit(policy.name);
     const bool inherits =
@@ -43,18 +64,19 @@ bool passes_on_long_loss(const bucket::LimitSpec& before, const bucket::LimitSpe
 
 }  // namespace
 
-std::optional<std::string> why_premature(const Configure& change, const TokenStore& store,
-                                         const InMemoryBuckets& memory, Bug bug, Instant now) {
+std::optional<std::string> why_premature(const Configure& change, const LeadersTables& tables,
+                                         Bug bug) {
+  const TokenStore& store = tables.store;
   if (bug == Bug::kDefaultLevelSpread || bug == Bug::kDefaultLevelLeft) {
     return std::nullopt;
   }
   for (std::size_t i = 0; i < change.limits.size(); ++i) {
     const bucket::LimitSpec& after = change.limits[i];
     const ConfigRecord* const known = store.limit(after.name);
-    if (known == nullptr || (i < change.versions.size() && change.versions[i] <= known->version)) {
+    if (known != nullptr && i < change.versions.size() && change.versions[i] <= known->version) {
       continue;
     }
-    if (passes_on_long_loss(known->spec, after, store, memory, now)) {
+    if (passes_on_long_loss(known != nullptr ? &known->spec : nullptr, after, tables)) {
       COVERED("a change waits until in-memory buckets have refilled");
       return after.name + " has just got a new leader in shard " +
              std::to_string(store.shard().value()) +

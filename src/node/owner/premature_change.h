@@ -11,10 +11,16 @@
 
 namespace brigade::node {
 
+// The buckets of a shard, as its leader has them now.
+struct LeadersTables {
+  const TokenStore& store;
+  const InMemoryBuckets& memory;
+  ShardTime stamp;
+  Instant now;
+};
+
 // Why the change must wait until the in-memory tables have refilled. Nothing: it need not.
 [[nodiscard]] std::optional<std::string> why_premature(const Configure& change,
-                                                       const TokenStore& store,
-                                                       const InMemoryBuckets& memory, Bug bug,
-                                                       Instant now);
+                                                       const LeadersTables& tables, Bug bug);
 
 }  // namespace brigade::node
