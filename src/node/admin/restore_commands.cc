@@ -181,9 +181,7 @@ class LoadCommand final : public RestoreCommand {
 
   std::optional<AdminReply> committed(Instant now) override {
     if (uncopied_.empty()) {
-      for (const std::string& why : entries_.omissions()) {
-        skipped_.push_back("the terms of some keys, because " + why);
-      }
+      skipped_.insert(skipped_.end(), entries_.omissions().begin(), entries_.omissions().end());
       return Restored{.number = request().number, .skipped = std::move(skipped_)};
     }
     for (std::uint32_t number = 0; number < context_.shards(); ++number) {

@@ -233,4 +233,19 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
   return Applied::kDone;
 }
 
+std::string skipped_by(const Restore& step, const std::string& of_keys,
+                       const LoggedBuckets& buckets) {
+  std::string skipped = of_keys.empty() ? "" : "the terms of some keys, because " + of_keys;
+  const auto lacks_table = [&](const SavedBuckets& saved) {
+    return saved.implicit && buckets.find(saved.limit, {.high = 1, .low = 0}) == nullptr;
+  };
+  if (buckets.implicit_limits() >= LoggedBuckets::kMaxImplicit &&
+      std::ranges::any_of(step.buckets, lacks_table)) {
+    skipped += std::string(skipped.empty() ? "" : ", and ") +
+               "some limits of CL.THROTTLE, because a shard has room for " +
+               std::to_string(LoggedBuckets::kMaxImplicit);
+  }
+  return skipped;
+}
+
 }  // namespace brigade::node

@@ -36,5 +36,8 @@ struct RestoredParts {
 // Applies the step at this log index, after the limits and keys of its Configure.
 // Requires: conflict_with_restore() finds nothing.
 Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredParts& shard);
+// What the applied step has left out, for the operator. `of_keys`: why it refused terms of keys.
+[[nodiscard]] std::string skipped_by(const Restore& step, const std::string& of_keys,
+                                     const LoggedBuckets& buckets);
 
 }  // namespace brigade::node

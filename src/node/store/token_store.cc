@@ -147,6 +147,9 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
         index, *command.restore, {meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_});
     outcome.applied = transitions.lacked_room() ? Applied::kRefused : applied;
     outcome.version = meta_.config_version;
+    if (!transitions.lacked_room()) {
+      outcome.reason = skipped_by(*command.restore, outcome.reason, buckets_);
+    }
   }
   std::vector<std::string_view> declared;
   declared.reserve(command.limits.size());

@@ -217,4 +217,23 @@ TEST_CASE("kept records: a shard with too many keys takes the same file again, b
   CHECK(KeyPlan(spec, known, 0, 1).check_count());
 }
 
+TEST_CASE("kept records: a restore says when a shard has no room for a limit of CL.THROTTLE") {
+  Copy copy(daily(false, false));
+  copy.apply(Configure{.dropped = {"api"}, .restore = Restore{.number = 1}});
+  const auto load = [&](std::size_t from, std::size_t count) {
+    Restore step{.step = Restore::Step::kLoad, .number = 1};
+    for (std::size_t i = from; i < from + count; ++i) {
+      step.buckets.push_back({.limit = std::string(bucket::kImplicitNames) + std::to_string(i),
+                              .per_key = true,
+                              .implicit = true,
+                              .ahead = true,
+                              .terms = {.rate = Rate::per_second(1), .size = Tokens::whole(100)},
+                              .buckets = {.fresh = {.spent = Tokens::whole(50)}, .keys = {}}});
+    }
+    return copy.apply(Configure{.restore = step}).reason;
+  };
+  CHECK(load(0, LoggedBuckets::kMaxImplicit).empty());
+  CHECK(load(LoggedBuckets::kMaxImplicit, 1).starts_with("some limits of CL.THROTTLE"));
+}
+
 }  // namespace brigade::node::kept_records_test
