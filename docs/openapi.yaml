@@ -1882,7 +1882,6 @@ components:
       properties:
         limit: {type: string}
         key: {type: string, nullable: true}
-        warnings: {$ref: "#/components/schemas/Warnings"}
         as_of_ms: {type: integer, format: int64}
         kind: {type: string, nullable: true, description: "`spread`, `in-memory`, `slow`, `strict` or `slots`."}
         shadow: {type: boolean}
