@@ -97,7 +97,7 @@ def test_a_request_that_may_have_arrived_is_not_sent_again(client, relays, nodes
     assert until(lambda: left(nodes[0], limit, key), "the owner answers") == BURST - COST
 
 
-def test_nor_is_a_charge(client, relays, nodes):
+def test_a_charge_that_may_have_arrived_is_not_sent_again(client, relays, nodes):
     key, _ = strike(client, relays, "uncertain", "once-charged", charge=True)
     assert until(lambda: left(nodes[0], "once-charged", key), "the owner answers") == BURST - COST
 
@@ -116,7 +116,7 @@ def test_what_nobody_heard_of_is_given_back(client, relays, nodes, kind, limit, 
 
 
 @pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
-def test_also_if_a_node_program_closes_its_client_at_once_and_ends(relays, nodes):
+def test_a_lost_slot_is_given_back_if_a_node_program_closes_its_client_at_once(relays, nodes):
     program = f"""const [, path, address, key] = process.argv;
         const client = new (require(path).Client)([address], {{timeoutMs: {PATIENT_MS}}});
         client.acquire('once-slots', {{key}}).then(() => client.close());"""
@@ -132,7 +132,7 @@ def test_also_if_a_node_program_closes_its_client_at_once_and_ends(relays, nodes
 
 @pytest.mark.parametrize(("limit", "reserve"), [("once-slots", False), ("once-quota", True)])
 @CANCELS
-def test_so_is_what_a_cancelled_call_took(client, relays, nodes, limit, reserve):
+def test_what_a_cancelled_call_took_is_given_back(client, relays, nodes, limit, reserve):
 
     def cancelled():
         fault, key = relays.arm("late"), next(KEYS)
