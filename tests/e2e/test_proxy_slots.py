@@ -269,7 +269,7 @@ def test_rate_gets_the_outcomes_of_admitted_requests_only(site: Site) -> None:
     until(has_latency, "latencies are reported")
     heard = [limit for limit in ("partner", "closed") for node in site.nodes
              if f'brigade_adapt_outcome_age_seconds{{limit="{site.limit(limit)}"}}' in node.get("/metrics")]
-    assert "closed" not in heard
+    assert set(heard) == {"partner"}
 
 
 def test_nginx_sends_no_second_request_when_no_node_answers(nginx: Site) -> None:
