@@ -63,7 +63,10 @@ class Copy:
     def run(self, *words, fails=""):
         """Returns the lines that it printed, and its exit code."""
         process = self.start(*words, fails=fails)
-        return process.communicate(timeout=5 * PATIENCE)[0].splitlines(), process.returncode
+        try:
+            return process.communicate(timeout=5 * PATIENCE)[0].splitlines(), process.returncode
+        finally:
+            process.terminate()
 
     def calls(self):
         return (self.folder / "calls").read_text().splitlines()
