@@ -19,8 +19,12 @@ bool keeps_levels(const bucket::LimitSpec& from, const bucket::LimitSpec& to) {
 }
 
 void bury(OldShard& shard, const bucket::LimitSpec& spec) {
-  const base::Duration refill =
+  base::Duration refill =
       std::max(spec.rate.time_for(spec.burst), shard.starts_empty_for(spec.name));
+  // That release stored a time that does not fit as "never".
+  if (refill == base::Duration::max() - base::Duration(1)) {
+    refill = base::Duration::max();
+  }
   shard.tombstones[spec.name] = {.deleted = shard.now, .refill = refill};
 }
 
