@@ -240,7 +240,7 @@ std::string happened_text(const json& event) {
   return limit + (key.empty() ? "" : " key " + shown_key(key)) +
          (member.empty() ? "" : " on " + member) + ": " +
          (to.empty()     ? "gone, was " + from
-          : from.empty() ? (to.starts_with("reset") ? to : "new, " + to)
+          : from.empty() ? (to.starts_with("reset") || to.starts_with("unban") ? to : "new, " + to)
                          : from + " -> " + to);
 }
 

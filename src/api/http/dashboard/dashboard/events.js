@@ -13,7 +13,7 @@ function eventText({shards, who, limit, key, member, from, to}) {
   if (shards?.length) return `${shards.length > 1 ? 'shards' : 'shard'} ${shards.join(', ')}: led by ${to}, was ${from}`;
   if (who === undefined) return to ? `${member} is ${to}${from ? `, was ${from}` : ''}` : `${member} is gone`;
   if (!limit) return `${to} changed`;
-  const change = !to ? `gone, was ${from}` : from ? `${from} → ${to}` : to.startsWith('reset') ? to : `new, ${to}`;
+  const change = !to ? `gone, was ${from}` : from ? `${from} → ${to}` : /^(reset|unban)/.test(to) ? to : `new, ${to}`;
   return `${joined([limit, key && `key ${key}`, member && `on ${member}`], ' ')}: ${change}`;
 }
 
