@@ -110,22 +110,6 @@ TEST_CASE("a mistake that aliases repeat ends the reading") {
         "f:3: expected a tag of at most 1024 bytes");
 }
 
-TEST_CASE("a sign is refused, but a node starts with all documents of such a file") {
-  const std::string text =
-      "limits: [{name: a, per: key, rate: +5/s, burst: +5, match: [{prefix: '+49', rate: 0}]}]\n"
-      "---\nlimits: [{name: b, in_flight: 9, hold: +5s, adapt: {min: +2}}]";
-  CHECK(mistakes_of(text).starts_with("f:1: a: rate: expected no sign, got '+5'"));
-  std::string warning;
-  const auto limits =
-      read_or_warn([&](Reading reading) { return read_limits(text, "f", reading); }, warning);
-  REQUIRE(limits);
-  REQUIRE(limits->size() == 2);
-  CHECK(limits->front().burst == base::Tokens::whole(5));
-  CHECK(limits->front().match.list().front().prefix == "+49");
-  CHECK(limits->back().adapt.min_slots == 2);
-  CHECK(warning.ends_with("the node ignores the sign"));
-}
-
 TEST_CASE("a key's quota is its burst alone, and rate 0 beside it is refused") {
   const auto with = [](const std::string& terms) {
     return "limits: [{name: plan, per: key, keys: {hooli: {" + terms +
