@@ -120,7 +120,7 @@ TEST_CASE("a store that is a mount point is refused before anything changes") {
   const auto before = files_in(directory.path());
   if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
       mount(store.c_str(), store.c_str(), nullptr, MS_BIND, nullptr) != 0) {
-    MESSAGE("skipped: this user cannot mount");
+    MESSAGE("SKIPPED: a store that is a mount point: this user cannot mount");
     return;
   }
   const auto result = convert(directory.path());
