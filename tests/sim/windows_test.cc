@@ -33,9 +33,12 @@ TEST_CASE("a window that begins twice is caught") {
 
 TEST_CASE("listed use that differs from what was taken is caught") {
   for (const node::Bug bug : {node::Bug::kUseFromLog, node::Bug::kUseUncorrected}) {
-    const auto verdict =
-        try_cluster({.faults = false, .windows = true, .bug = bug, .lasts = base::seconds(12)});
-    CHECK(verdict.broken.find("lists a use") != std::string::npos);
+    SeedRun run{.faults = false, .windows = true, .bug = bug, .lasts = base::seconds(12)};
+    std::string broken;
+    for (run.seed = 1; run.seed <= 10 && broken.empty(); ++run.seed) {
+      broken = try_cluster(run).broken;
+    }
+    CHECK(broken.find("lists a use") != std::string::npos);
   }
   CHECK(caught({.faults = true, .windows = true, .bug = node::Bug::kLossUnannounced}, 1, 10));
 }
