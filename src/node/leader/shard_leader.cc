@@ -505,11 +505,9 @@ void ShardLeader::flush_changes(Instant now) {
     }
     auto [origin, change] = std::move(changes_.front());
     changes_.pop_front();
+    const LeadersTables tables{context_.store, owned_.in_memory(), stamp(now), now};
     auto mistake = context_.store.mistake_in(change);
-    if (!mistake) {
-      mistake = why_premature(change, {context_.store, owned_.in_memory(), stamp(now), now},
-                              context_.rules.bug);
-    }
+    mistake = mistake ? mistake : why_premature(change, tables, context_.rules.bug);
     if (mistake) {
       answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)},
              now);
