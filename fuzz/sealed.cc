@@ -1,6 +1,7 @@
 // What nodes read to protect each other: the keys file, and datagrams that anybody may send.
 #include <algorithm>
 
+#include "base/text_encoding.h"
 #include "fuzz/bytes.h"
 #include "secure/key_ring.h"
 #include "secure/sealed_datagram.h"
@@ -18,7 +19,8 @@ const secure::KeyRing& ring() {
 }
 
 // A file that is understood is understood after each command as well.
-void keys_file(std::string_view file) {
+void keys_file(std::string_view bytes) {
+  const std::string file = base::decode_text(std::string(bytes));  // as read_secret_file does
   const auto keys = secure::parse_keys(file, "keys");
   if (!keys) {
     return;
