@@ -34,8 +34,14 @@ struct Result {
   Duration took{0};
 };
 
+enum class History : std::uint8_t {
+  kPlain,
+  kDeleted,  // between the crash and the change
+  kLowered,  // before the crash, from a far larger burst that one key had spent
+};
+
 Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
-                          node::Bug bug = node::Bug::kNone, bool deleted_between = false) {
+                          node::Bug bug = node::Bug::kNone, History history = History::kPlain) {
   const wire::StoreCodec codec;
   std::map<std::string, Tokens> admitted;
   BackupSite site({.machines = 3, .founders = 3, .shards = 1, .bug = bug}, codec, TimePoint{},
@@ -50,13 +56,18 @@ Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSp
     REQUIRE(done);
   };
   site.run(base::seconds(3));
+  if (history == History::kLowered) {
+    declare(filling_in(kDay, 100'000));
+    site.ask({.limit = "api", .key = "heavy"}, Tokens::whole(100'000));
+    site.run(base::seconds(1));
+  }
   declare(before);
   site.ask({.limit = "api", .key = "known"}, Tokens::whole(10));
   site.run(base::seconds(1));
   site.world().crash_leader(node::ShardId(0));
   site.run(base::seconds(3));
   const TimePoint began = site.now();
-  if (deleted_between) {
+  if (history == History::kDeleted) {
     REQUIRE(std::holds_alternative<node::Done>(site.call(node::DeleteLimit{.name = "api"})));
   }
   declare(after);
@@ -94,8 +105,17 @@ TEST_CASE("after a crash, keys go from a fast table to a slow one only when it h
 TEST_CASE("after a crash, a fast limit that is deleted and declared slow empties no bucket") {
   const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
   const bucket::LimitSpec slow = filling_in(kDay, 1000);
-  CHECK(change_after_crash(fast, slow, node::Bug::kNone, true).served);
-  CHECK_FALSE(change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, true).served);
+  CHECK(change_after_crash(fast, slow, node::Bug::kNone, History::kDeleted).served);
+  CHECK_FALSE(
+      change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, History::kDeleted).served);
+}
+
+TEST_CASE("after a crash, a change does not wait for the tokens that a lowering left owed") {
+  const Result result =
+      change_after_crash(filling_in(base::seconds(8), 1000), filling_in(kDay, 1000),
+                         node::Bug::kNone, History::kLowered);
+  CHECK(result.served);
+  CHECK(result.took < base::seconds(12));
 }
 
 }  // namespace brigade::sim::crash_and_change_test

@@ -16,8 +16,8 @@ constexpr base::Duration kRefilledWithin = base::seconds(20);
 // What keys without a record lack in a table that will soon have refilled it.
 Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables& tables) {
   if (const auto held = tables.memory.tables().find(table); held != tables.memory.tables().end()) {
-    const bucket::Spent fresh = held->second.keys.fresh(tables.now.slow);
-    return fresh.spent + fresh.owed;
+    // Not what they owe after a lowering (protocol 4.4), which may take days to refill.
+    return held->second.keys.fresh(tables.now.slow).spent;
   }
   // The table of a deleted or blocked limit drains in the log, at its last rate.
   const auto* ended = tables.store.buckets().find(table, {.high = per_key ? 1U : 0U, .low = 0});
