@@ -103,11 +103,12 @@ void LossChecker::compare(const Watched& one, const Decider& decider, const buck
     may_lose += each.scaled(static_cast<std::int64_t>(crashes), 1) + spec.rate.over(unstamped);
   } else {
     // The turn that hands over may first admit held requests whose clients have given up, and
-    // nobody counts those. A request that the bucket could pay for was not refused.
+    // nobody counts those. A leader that holds requests is not seen to decide, so they may be later
+    // than `last`. A request that the bucket could pay for was not refused.
     for (const auto& [ticket, request] : requests_[one.bucket]) {
-      const bool held = request.answered == base::kNever && request.at <= last.at &&
-                        request.at + kRequestLasts >= last.at &&
-                        last.left - spec.rate.over(last.at - request.at) >= request.cost;
+      const Duration before = std::max(Duration::zero(), last.at - request.at);
+      const bool held = request.answered == base::kNever && before <= kRequestLasts &&
+                        last.left - spec.rate.over(before) >= request.cost;
       may_lose += held ? request.cost : Tokens{};
     }
   }
