@@ -14,7 +14,7 @@ KIB, MIB = 1 << 10, 1 << 20
 PATIENCE = 120.0
 LIMITS = [{"name": "api", "per": "key", "rate": "1000/s", "burst": 1000},
           {"name": "partner", "rate": "1000/s", "burst": 1000, "adapt": {"min": "1/s"}}]
-RULES = "domain: d\ndescriptors: [{key: k, rate_limit: {unit: second, requests_per_unit: 1000}}]\n"
+RULES = "domain: d\ndescriptors: [{key: k, rate_limit: {unit: second, requests_per_unit: 1000000}}]\n"
 RATE_LIMIT = b"/envoy.service.ratelimit.v3.RateLimitService/ShouldRateLimit"
 QUOTAS = b"/envoy.service.rate_limit_quota.v3.RateLimitQuotaService/StreamRateLimitQuotas"
 
