@@ -426,6 +426,10 @@ class Story {
           spans.push_back({state.terms_of(shape, choice), state.from, state.until});
         }
       }
+      for (PatternChecker::Span& span : spans) {
+        const bool blocked = span.terms.burst == 0 && !span.terms.exempt;
+        span.repeats_with = shape.strict && blocked ? shape.terms[kAbsent].burst : 0;
+      }
       const std::string wrong = checker.broken(spans, shape.is_quota() ? midnight_ : base::kNever);
       if (!wrong.empty()) {
         return bucket.limit + ", key " + bucket.key + ": " + wrong;

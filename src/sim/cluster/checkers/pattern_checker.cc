@@ -51,10 +51,16 @@ void PatternChecker::admitted(base::TimePoint asked, base::TimePoint answered, b
 
 std::string PatternChecker::wrong_terms(const std::vector<Span>& spans) const {
   for (const Admission& one : all_) {
+    const auto overlaps = [&](const Span& span) {
+      return span.from <= one.answered && span.until >= one.asked;
+    };
+    const bool untold =
+        one.burst == base::Tokens{} || std::ranges::any_of(spans, [&](const Span& span) {
+          return overlaps(span) && one.burst == base::Tokens::whole(span.repeats_with);
+        });
     const auto explains = [&](const Span& span) {
-      const bool same_burst =
-          one.burst == base::Tokens{} || one.burst == base::Tokens::whole(span.terms.burst);
-      return span.from <= one.answered && span.until >= one.asked &&
+      const bool same_burst = untold || one.burst == base::Tokens::whole(span.terms.burst);
+      return overlaps(span) &&
              (one.exempt ? span.terms.exempt : span.terms.burst > 0 && same_burst);
     };
     if (std::ranges::none_of(spans, explains)) {

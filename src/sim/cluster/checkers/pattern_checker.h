@@ -24,6 +24,8 @@ class PatternChecker {
     Terms terms;
     base::TimePoint from;
     base::TimePoint until;
+    // Of a strict limit that blocks the key: the burst that it tells when it repeats an admission.
+    std::int64_t repeats_with = 0;
   };
 
   void admitted(base::TimePoint asked, base::TimePoint answered, base::Tokens cost,
