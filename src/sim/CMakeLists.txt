@@ -61,6 +61,34 @@ brigade_room(sim_cluster
     cluster/zone_loads.cc
     policies/policies.cc
   DEPS brigade_node brigade_wire)
+# What users may see, by the manual alone.
+brigade_room(sim_model
+  SOURCES
+    model/balance.cc
+    model/bans.cc
+    model/branches.cc
+    model/key.cc
+    model/range.cc
+    model/request.cc
+    model/terms.cc)
+# The cluster with all features, judged by that model.
+brigade_room(sim_mix
+  SOURCES
+    mix/changes.cc
+    mix/clients.cc
+    mix/command.cc
+    mix/console.cc
+    mix/declaration.cc
+    mix/draw.cc
+    mix/draw_limits.cc
+    mix/inquiries.cc
+    mix/mishaps.cc
+    mix/play.cc
+    mix/shrink.cc
+    mix/stage.cc
+    mix/story.cc
+    mix/upkeep.cc
+  DEPS brigade_sim_cluster brigade_sim_model brigade_zones)
 # Services behind adaptive limits.
 brigade_room(sim_adaptive
   SOURCES
@@ -74,7 +102,7 @@ brigade_room(sim_adaptive
   DEPS brigade_sim_cluster)
 add_executable(brigade-sim main.cc adaptive/command.cc traffic_command.cc cluster/loads_command.cc policies/policies_command.cc
   cluster/prediction_command.cc raft/command.cc)
-target_link_libraries(brigade-sim PRIVATE brigade_recording brigade_sim_adaptive brigade_sim_cluster brigade_sim_gossip brigade_sim_raft CLI11::CLI11 brigade_warnings)
+target_link_libraries(brigade-sim PRIVATE brigade_recording brigade_sim_adaptive brigade_sim_cluster brigade_sim_gossip brigade_sim_mix brigade_sim_raft CLI11::CLI11 brigade_warnings)
 # Command lines: optimising CLI11 takes longer than anything that they do.
 target_compile_options(brigade-sim PRIVATE -O0)
 brigade_together(brigade-sim)

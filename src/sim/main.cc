@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
+#include <numeric>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <CLI/CLI.hpp>
 
@@ -14,6 +16,7 @@
 #include "sim/cluster/few_tokens.h"
 #include "sim/cluster/loads_command.h"
 #include "sim/cluster/prediction_command.h"
+#include "sim/mix/command.h"
 #include "sim/policies/policies_command.h"
 #include "sim/raft/command.h"
 #include "sim/traffic_command.h"
@@ -23,27 +26,66 @@ namespace {
 using brigade::sim::SeedRun;
 
 struct ClusterOptions {
-  std::uint64_t first = 1;
-  std::uint64_t seeds = 10;
-  bool calm = false;
-  bool members = false;
-  bool reserve = false;
-  bool slow = false;
-  bool changes = false;
-  bool keys = false;
-  bool classes = false;
-  bool stops = false;
-  bool windows = false;
-  bool quotas = false;
-  bool prices = false;
-  bool charges = false;
-  bool allowance = false;
-  bool slots = false;
-  bool backup = false;
-  bool bans = false;
-  bool patterns = false;
+  SeedRun seed_run;
+  brigade::sim::mix::Options mix = {.seeds = 10};
+  bool mixed = false;
+  std::vector<std::string> features;
   std::string bug;
-  std::int64_t seconds = 30;
+};
+
+// A flag of `cluster`. Alone it runs a world of its own, whose checkers look inside the nodes.
+// Together with others it is a preset of the mixed world.
+struct Workload {
+  const char* flag;
+  bool SeedRun::* chosen;
+  std::vector<std::string> features;  // none: the mixed world lacks this workload
+  const char* help;
+  bool own_cluster = false;  // its members cannot change
+};
+const std::vector<Workload> kWorkloads{
+    {"--reserve",
+     &SeedRun::reserve,
+     {"reserve", "several"},
+     "clients reserve and settle, and ask for several limits at once"},
+    {"--slow",
+     &SeedRun::slow,
+     {"changes", "crashes"},
+     "keys that are logged ahead, of a limit that changes"},
+    {"--changes",
+     &SeedRun::changes,
+     {"changes", "deletes"},
+     "bursts go up and down, limits are deleted and declared anew"},
+    {"--keys",
+     &SeedRun::keys,
+     {"keys", "plans", "overrides", "blocks", "resets"},
+     "keys get terms of their own and lose them, buckets are reset"},
+    {"--classes", &SeedRun::classes, {"priorities"}, "requests of three priority classes"},
+    {"--windows",
+     &SeedRun::windows,
+     {"windows", "zones", "clocks"},
+     "quotas of calendar windows, under clocks that jump"},
+    {"--charges",
+     &SeedRun::charges,
+     {"charges"},
+     "costs that are known afterwards are taken below zero"},
+    {"--quotas", &SeedRun::quotas, {}, "proxies admit by themselves what they are assigned"},
+    {"--prices",
+     &SeedRun::prices,
+     {"adapt", "one_bucket"},
+     "rates adapt, with factors set at random"},
+    {"--allowance",
+     &SeedRun::allowance,
+     {"hot", "crowds", "crashes"},
+     "many slow keys that spend from allowances, while leaders crash",
+     true},
+    {"--slots", &SeedRun::slots, {"slots"}, "overloaded limits with in_flight", true},
+    {"--backup", &SeedRun::backup, {"backups"}, "a backup is restored into a second cluster", true},
+    {"--bans", &SeedRun::bans, {"bans"}, "keys of every kind of limit are banned", true},
+    {"--patterns",
+     &SeedRun::patterns,
+     {"patterns", "plans", "changes"},
+     "patterns and their plans change",
+     true},
 };
 
 // What only some worlds have.
@@ -74,52 +116,51 @@ void print_parts(const brigade::sim::Totals& totals) {
 }
 
 std::string flags_of(const ClusterOptions& options) {
-  std::string flags;
-  for (const auto& [set, flag] : {std::pair{options.calm, " --calm"},
-                                  {options.members, " --members"},
-                                  {options.reserve, " --reserve"},
-                                  {options.slow, " --slow"},
-                                  {options.changes, " --changes"},
-                                  {options.keys, " --keys"},
-                                  {options.classes, " --classes"},
-                                  {options.charges, " --charges"},
-                                  {options.allowance, " --allowance"},
-                                  {options.slots, " --slots"},
-                                  {options.backup, " --backup"},
-                                  {options.bans, " --bans"},
-                                  {options.patterns, " --patterns"},
-                                  {options.windows, " --windows"},
-                                  {options.quotas, " --quotas"},
-                                  {options.prices, " --prices"},
-                                  {options.stops, " --stops"}}) {
-    flags += set ? flag : "";
+  std::string flags = options.mix.draw.calm ? " --calm" : "";
+  for (const Workload& workload : kWorkloads) {
+    flags += options.seed_run.*workload.chosen ? std::string(" ") + workload.flag : "";
+  }
+  flags += options.seed_run.members ? " --members" : "";
+  flags += options.seed_run.stops ? " --stops" : "";
+  for (const std::string& feature : options.features) {
+    flags += " --with " + feature;
+  }
+  for (const std::string& failure : options.mix.find) {
+    flags += " --find " + failure;
   }
   return flags + (options.bug.empty() ? "" : " --bug " + options.bug);
 }
 
-SeedRun seed_run_of(const ClusterOptions& options) {
-  return {.faults = !options.calm,
-          .members = options.members,
-          .reserve = options.reserve,
-          .slow = options.slow,
-          .changes = options.changes,
-          .keys = options.keys,
-          .classes = options.classes,
-          .windows = options.windows,
-          .charges = options.charges,
-          .quotas = options.quotas,
-          .prices = options.prices,
-          .stops = options.stops,
-          .allowance = options.allowance,
-          .slots = options.slots,
-          .backup = options.backup,
-          .bans = options.bans,
-          .patterns = options.patterns,
-          .lasts = brigade::base::seconds(options.seconds)};
+bool runs_mixed(const ClusterOptions& options) {
+  const auto weight = [&](int sum, const Workload& workload) {
+    const bool clashes = workload.own_cluster && options.seed_run.members;
+    return sum + (options.seed_run.*workload.chosen ? (clashes ? 2 : 1) : 0);
+  };
+  return options.mixed || std::accumulate(kWorkloads.begin(), kWorkloads.end(), 0, weight) > 1;
 }
 
-int run_cluster(const ClusterOptions& options) {
-  SeedRun seed_run = seed_run_of(options);
+int run_mixed(const ClusterOptions& options) {
+  brigade::sim::mix::Options mix = options.mix;
+  mix.bug = options.seed_run.bug;
+  mix.flags = flags_of(options);
+  brigade::sim::mix::Features& wanted = mix.draw.wanted;
+  wanted.insert(options.features.begin(), options.features.end());
+  for (const Workload& workload : kWorkloads) {
+    if (options.seed_run.*workload.chosen) {
+      wanted.insert(workload.features.begin(), workload.features.end());
+    }
+  }
+  if (options.seed_run.members) {
+    wanted.insert("members");
+  }
+  if (options.seed_run.stops) {
+    wanted.insert("stops");
+  }
+  return run(mix);
+}
+
+int run_cluster(ClusterOptions options) {
+  SeedRun& seed_run = options.seed_run;
   if (!options.bug.empty()) {
     const auto bug = brigade::sim::bug_named(options.bug);
     if (!bug) {
@@ -129,7 +170,13 @@ int run_cluster(const ClusterOptions& options) {
     }
     seed_run.bug = *bug;
   }
-  for (std::uint64_t seed = options.first; seed < options.first + options.seeds; ++seed) {
+  if (runs_mixed(options)) {
+    return run_mixed(options);
+  }
+  seed_run.faults = !options.mix.draw.calm;
+  seed_run.lasts = brigade::base::seconds(options.mix.draw.seconds);
+  const std::uint64_t first = options.mix.first;
+  for (std::uint64_t seed = first; seed < first + options.mix.seeds; ++seed) {
     seed_run.seed = seed;
     const auto verdict = brigade::sim::try_cluster(seed_run);
     const auto& totals = verdict.totals;
@@ -160,11 +207,11 @@ int run_cluster(const ClusterOptions& options) {
     if (!verdict.held || !verdict.stalled.empty()) {
       std::printf("%s\nagain: brigade-sim cluster --first %llu --seeds 1 --seconds %lld%s\n",
                   (verdict.held ? verdict.stalled : verdict.broken).c_str(),
-                  static_cast<unsigned long long>(seed), static_cast<long long>(options.seconds),
-                  flags_of(options).c_str());
+                  static_cast<unsigned long long>(seed),
+                  static_cast<long long>(options.mix.draw.seconds), flags_of(options).c_str());
       return verdict.held ? 11 : 10;
     }
-    if (seed == options.first && brigade::sim::try_cluster(seed_run).totals.hash != totals.hash) {
+    if (seed == first && brigade::sim::try_cluster(seed_run).totals.hash != totals.hash) {
       std::printf("seed %llu ran differently the second time\n",
                   static_cast<unsigned long long>(seed));
       return 12;
@@ -234,50 +281,36 @@ int run_few(const FewOptions& options) {
 }
 
 void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
-  command.add_option("--first", cluster.first, "first seed");
-  command.add_option("--seeds", cluster.seeds, "how many seeds");
-  command.add_option("--seconds", cluster.seconds, "simulated seconds of load per seed");
-  command.add_flag("--calm", cluster.calm, "no faults");
-  command.add_flag("--members", cluster.members, "members join, are removed and leave");
-  command.add_flag("--reserve", cluster.reserve,
-                   "clients reserve and settle, and ask for several limits at once");
-  command.add_flag("--slow", cluster.slow, "keys that are logged ahead, of a limit that changes");
-  command.add_flag("--changes", cluster.changes,
-                   "bursts go up and down, limits are deleted and declared anew");
-  command.add_flag("--keys", cluster.keys,
-                   "keys get terms of their own and lose them, buckets are reset");
-  command.add_flag("--classes", cluster.classes, "requests of three priority classes");
-  command.add_flag("--windows", cluster.windows,
-                   "quotas of calendar windows, under clocks that jump");
-  command.add_flag("--charges", cluster.charges,
-                   "costs that are known afterwards are taken below zero");
-  command.add_flag("--quotas", cluster.quotas,
-                   "proxies admit by themselves what they are assigned");
-  command.add_flag("--prices", cluster.prices, "rates adapt, with factors set at random");
-  command.add_flag("--allowance", cluster.allowance,
-                   "many slow keys that spend from allowances, while leaders crash");
-  command.add_flag("--slots", cluster.slots, "overloaded limits with in_flight");
-  command.add_flag("--backup", cluster.backup, "a backup is restored into a second cluster");
-  command.add_flag("--bans", cluster.bans, "keys of every kind of limit are banned");
-  command.add_flag("--patterns", cluster.patterns, "patterns and their plans change");
-  command.add_flag("--stops", cluster.stops, "processes are told to stop and started again");
-  // --slow changes the kind of a limit that --reserve reserves, which ReservationTracker cannot
-  // follow.
-  command.get_option("--slow")->excludes("--reserve");
-  for (const char* workload : {"--members", "--reserve", "--slow", "--changes", "--keys",
-                               "--classes", "--windows", "--charges", "--quotas", "--prices"}) {
-    command.get_option("--allowance")->excludes(workload);
-    command.get_option("--slots")->excludes(workload);
-    command.get_option("--backup")->excludes(workload);
-    command.get_option("--bans")->excludes(workload);
-    command.get_option("--patterns")->excludes(workload);
+  brigade::sim::mix::Options& mix = cluster.mix;
+  command.add_option("--first", mix.first, "first seed");
+  command.add_option("--seeds", mix.seeds, "how many seeds");
+  command.add_option("--seconds", mix.draw.seconds, "simulated seconds of load per seed");
+  command.add_flag("--calm", mix.draw.calm, "no faults");
+  CLI::Option* const mixed = command.add_flag(
+      "--mix", cluster.mixed, "each seed draws its features, and a model judges every answer");
+  command.add_option("--with", cluster.features, "features that every seed has")
+      ->delimiter(',')
+      ->needs(mixed);
+  command.add_option("--find", mix.find, "known failures that are not excused")
+      ->delimiter(',')
+      ->needs(mixed);
+  command.add_option("--story", mix.story, "play the story in this file")->needs(mixed);
+  command.add_flag("--shrink", mix.shrink, "print a short story for a seed that fails")
+      ->needs(mixed);
+  command.add_flag("--trace", mix.trace, "print every step and answer")->needs(mixed);
+  command.add_flag("--keep-going", mix.keep_going, "go on after a seed that fails")->needs(mixed);
+  command.add_flag("--members", cluster.seed_run.members, "members join, are removed and leave");
+  command.add_flag("--stops", cluster.seed_run.stops,
+                   "processes are told to stop and started again");
+  for (const Workload& workload : kWorkloads) {
+    command.add_flag(workload.flag, cluster.seed_run.*workload.chosen, workload.help);
   }
-  command.get_option("--slots")->excludes("--allowance");
-  command.get_option("--backup")->excludes("--allowance")->excludes("--slots");
-  command.get_option("--bans")->excludes("--allowance")->excludes("--slots")->excludes("--backup");
-  for (const char* world : {"--allowance", "--slots", "--backup", "--bans"}) {
-    command.get_option("--patterns")->excludes(world);
+  for (const Workload& workload : kWorkloads) {
+    if (!workload.features.empty()) {
+      command.get_option("--quotas")->excludes(workload.flag);
+    }
   }
+  mixed->excludes("--quotas");
   command.add_flag("--keep")->description("has no effect; accepted for older scripts");
   command.add_option("--bug,--plant", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
 }

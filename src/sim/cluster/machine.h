@@ -105,11 +105,15 @@ class Process {
   std::uint64_t revision_ = 1;
 };
 
+// The outcome of a spare machine, which no other knows of yet.
+constexpr const char* kNotJoined = "not joined";
+
 struct Machine {
   std::size_t number = 0;
   node::NodeId id;
   std::string name;
   Disk disk;
+  node::ClusterVersion version = node::kNewestVersion;  // that its next process knows
   Process node;
   std::optional<node::SlotsReport> held_slots;  // what a clean stop leaves for the next process
   std::uint64_t life = 0;     // counts boots: late events of an earlier life are void

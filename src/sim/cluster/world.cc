@@ -32,6 +32,8 @@ World::World(const WorldConfig& config, const node::Codec& codec)
     machine->number = i;
     machine->id = NodeId(i + 1);
     machine->name = "n" + std::to_string(i + 1);
+    machine->version = config_.version;
+    machine->outcome = i + config_.spares < config_.machines ? "" : kNotJoined;
     if (config_.faults.drift) {
       // Two clocks of one machine, both honest: the slow line is the slower, the fast the faster.
       const auto a = static_cast<std::int64_t>(rng_.below(1999)) - 999;
@@ -45,7 +47,7 @@ World::World(const WorldConfig& config, const node::Codec& codec)
   checkers_ =
       std::make_unique<Checkers>(Scene(now_, machines_, proxies_, config_.shards, codec_, totals_));
   for (auto& machine : machines_) {
-    boot(*machine);
+    restart(machine->number);
   }
   at(now_ + config_.gossip_every, [this] { gossip(); });
   inject_faults();
@@ -110,6 +112,8 @@ void World::boot(Machine& machine) {
                                     .predicts = config_.predicts,
                                     .bug = config_.bug}};
   config.key_seed = config_.key_seed;
+  config.version = machine.version;
+  config.memory_max = config_.memory_max;
   config.snapshot_every = 200;
   config.snapshot_part = 700;  // so that every snapshot takes several
   config.replace_after = config_.replace_after;
@@ -328,7 +332,7 @@ void World::gossip() {
     }
     const node::NodeDigest digest = machine->node->digest(clock(*machine));
     for (const auto& other : machines_) {
-      if (other != machine) {
+      if (other != machine && other->outcome != kNotJoined) {
         deliver(machine->id, other->id, Kind::kNode,
                 [id = machine->id, digest](Machine& to, Instant when) {
                   to.node->heard(id, digest, when);

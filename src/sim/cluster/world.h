@@ -61,6 +61,9 @@ struct WorldConfig {
   Faults faults;
   node::Bug bug = node::Bug::kNone;
   std::vector<const node::Codec*> codecs = {};  // of the machines in turn; none: the world's
+  std::size_t spares = 0;                       // the last machines; they run once they join()
+  node::ClusterVersion version = node::kNewestVersion;  // that programs know until they upgrade()
+  std::size_t memory_max = 0;
 };
 
 class Checkers;
@@ -145,7 +148,10 @@ class World {
   void run_wall_clocks(Duration day, std::int64_t wall_ms);
   // All wall clocks show this now, also those of machines that are down, and go on in true time.
   void set_wall_clocks(std::int64_t wall_ms);
+  // The same with a time for each machine.
+  void set_wall_clocks(const std::vector<std::int64_t>& wall_ms);
   // Who leads this shard now, if anybody.
+  [[nodiscard]] const node::Replica* leading(node::ShardId shard) const;
   [[nodiscard]] std::optional<std::size_t> leader(node::ShardId shard) const;
   // To whom its leader is giving this shard's leadership just now.
   [[nodiscard]] std::optional<std::size_t> transfer_target(node::ShardId shard) const;
@@ -167,6 +173,7 @@ class World {
     listener_ = std::move(listener);
   }
   [[nodiscard]] std::size_t machines() const { return machines_.size(); }
+  [[nodiscard]] const Machine& machine(std::size_t number) const { return *machines_[number]; }
   [[nodiscard]] Checkers& checkers() { return *checkers_; }
 
   // Faults by hand.
@@ -175,6 +182,11 @@ class World {
   // Crashes the shard's leader, if it has one, and restarts it within two seconds.
   void crash_leader(node::ShardId shard);
   void isolate(std::size_t machine, bool cut);
+  // For so long it hears nothing from one machine, or is cut off from all.
+  void cut(std::size_t machine, std::optional<std::size_t> from, Duration lasts);
+  void pause(std::size_t machine, Duration lasts);
+  // From now on the network and the disks are as these faults say.
+  void set_weather(const Faults& faults) { config_.faults = faults; }
   // For so long nothing that its process writes becomes durable.
   void hang_disk(std::size_t machine, Duration lasts);
   // From now on the network, the disks and the processes are well; what fell comes back.
@@ -186,6 +198,12 @@ class World {
 
   // Membership by hand (world_members.cc). It ends for good; the others miss it a little later.
   void destroy(std::size_t machine);
+  // The spare machines start.
+  void join();
+  // Its next process runs the newest program.
+  void upgrade(std::size_t machine);
+  // The cluster version of the shard that is behind; 0 while one has no leader.
+  [[nodiscard]] node::ClusterVersion version() const;
   // An operator has the cluster forget it, at some living machine, until the cluster has.
   void remove(std::size_t machine);
   // An operator has this machine bring a shard back whose other voters are lost for good.
@@ -219,7 +237,6 @@ class World {
   void boot_replicas(Machine& machine, Instant now);
   void meet(Machine& machine);
   void end(Machine& machine, const char* outcome);
-  [[nodiscard]] const node::Replica* leading(node::ShardId shard) const;
   void ask(std::size_t machine, const node::AdminRequest& request);
   void insist_on_removal(const std::string& name, int tries);
   void insist_on(const node::AdminRequest& request, int tries);

@@ -64,26 +64,35 @@ void World::inject_faults() {
     at(now_ + some(kDownMax), [this, stopped] { restart(stopped); });
   });
   every(config_.faults.partition_every, [this, pick] {
-    Machine& machine = *machines_[pick()];
+    const std::size_t machine = pick();
     const std::size_t other = pick();
     const bool one_way = rng_.below(2) == 0;
-    if (one_way) {
-      machine.deaf_to.insert(other);
-    } else {
-      machine.cut = true;
-    }
-    at(now_ + some(kCutMax), [&machine, other, one_way] {
-      if (one_way) {
-        machine.deaf_to.erase(other);
-      } else {
-        machine.cut = false;
-      }
-    });
+    cut(machine, one_way ? std::optional(other) : std::nullopt, some(kCutMax));
   });
   every(config_.faults.pause_every, [this, pick] {
-    Machine& machine = *machines_[pick()];
-    machine.paused_until = std::max(machine.paused_until, now_ + some(kPauseMax));
+    const std::size_t machine = pick();
+    pause(machine, some(kPauseMax));
   });
+}
+
+void World::cut(std::size_t number, std::optional<std::size_t> from, Duration lasts) {
+  Machine& machine = *machines_[number];
+  if (from) {
+    machine.deaf_to.insert(*from);
+  } else {
+    machine.cut = true;
+  }
+  at(now_ + lasts, [&machine, from] {
+    if (from) {
+      machine.deaf_to.erase(*from);
+    } else {
+      machine.cut = false;
+    }
+  });
+}
+
+void World::pause(std::size_t number, Duration lasts) {
+  machines_[number]->paused_until = std::max(machines_[number]->paused_until, now_ + lasts);
 }
 
 void World::crash_leader(node::ShardId shard) {

@@ -17,14 +17,14 @@ constexpr Duration kInsistEvery = base::seconds(2);
 constexpr int kInsistTries = 30;
 constexpr std::size_t kVoters = 3;
 
-node::MemberInfo view_of(NodeId id, const std::string& name, const std::string& outcome) {
-  return {.id = id,
-          .name = name,
-          .state = outcome.empty() ? "alive" : outcome,
+node::MemberInfo view_of(const Machine& machine) {
+  return {.id = machine.id,
+          .name = machine.name,
+          .state = machine.outcome.empty() ? "alive" : machine.outcome,
           .addresses = {},
           .home = {},
-          .live = outcome.empty(),
-          .version = node::kNewestVersion};
+          .live = machine.outcome.empty(),
+          .version = machine.node ? machine.node->config().version : machine.version};
 }
 
 }  // namespace
@@ -42,7 +42,7 @@ void World::found(Machine& machine) {
       group.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(1)};
       group.snapshot.last = {.term = raft::Term(1), .index = raft::Index(1)};
       group.snapshot.conf = conf;
-      const node::StateRecord meta = node::MetaRecord{.version = node::kNewestVersion};
+      const node::StateRecord meta = node::MetaRecord{.version = config_.version};
       group.records[node::record_key(meta)] = codec_.encode(meta);
     }
   }
@@ -75,9 +75,11 @@ void World::boot_replicas(Machine& machine, Instant now) {
 void World::meet(Machine& machine) {
   const Instant now = clock(machine);
   for (const auto& other : machines_) {
-    machine.node->seen(view_of(other->id, other->name, other->outcome), now);
+    if (other->outcome != kNotJoined) {
+      machine.node->seen(view_of(*other), now);
+    }
     if (other->node && other.get() != &machine) {
-      other->node->seen(view_of(machine.id, machine.name, machine.outcome), clock(*other));
+      other->node->seen(view_of(machine), clock(*other));
     }
   }
 }
@@ -88,7 +90,7 @@ void World::end(Machine& machine, const char* outcome) {
   at(now_ + kMissedAfter, [this, &machine] {
     for (const auto& other : machines_) {
       if (other->node) {
-        other->node->seen(view_of(machine.id, machine.name, machine.outcome), clock(*other));
+        other->node->seen(view_of(machine), clock(*other));
       }
     }
   });
@@ -107,6 +109,28 @@ void World::delay(std::size_t number, Duration more) {
 
 void World::destroy(std::size_t number) {
   end(*machines_[number], "dead");
+}
+
+void World::join() {
+  for (const auto& machine : machines_) {
+    if (machine->outcome == kNotJoined) {
+      machine->outcome.clear();
+      boot(*machine);
+    }
+  }
+}
+
+void World::upgrade(std::size_t number) {
+  machines_[number]->version = node::kNewestVersion;
+}
+
+node::ClusterVersion World::version() const {
+  node::ClusterVersion oldest = node::kNewestVersion;
+  for (std::uint32_t shard = 0; shard < config_.shards; ++shard) {
+    const node::Replica* leader = leading(ShardId(shard));
+    oldest = leader == nullptr ? 0 : std::min(oldest, leader->store().meta().version);
+  }
+  return oldest;
 }
 
 bool World::ended(std::size_t number) const {

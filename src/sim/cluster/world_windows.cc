@@ -33,6 +33,12 @@ void World::set_wall_clocks(std::int64_t wall_ms) {
   }
 }
 
+void World::set_wall_clocks(const std::vector<std::int64_t>& wall_ms) {
+  for (const auto& machine : machines_) {
+    show_wall_clock(*machine, wall_ms[machine->number]);
+  }
+}
+
 void World::show_wall_clock(Machine& machine, std::int64_t wall_ms) {
   machine.wall_clock = {.read_ms = wall_ms, .read_at = clock(machine).slow};
   if (machine.node) {

@@ -20,6 +20,19 @@ void for_each_applied(const node::Replica& replica, raft::Index since, const nod
   }
 }
 
+bool follows_handover(const node::Replica& replica, raft::Term of, const node::Codec& codec) {
+  const raft::Log& log = replica.core().log();
+  const raft::Index before(replica.core().first_of_term().value() - 1);
+  if (before < log.first()) {
+    return false;
+  }
+  const raft::Entry& entry = log.at(before);
+  node::Command command;
+  return entry.id.term == of && entry.kind == raft::EntryKind::kCommand && !entry.data.empty() &&
+         codec.decode(entry.data.view(), command) &&
+         std::holds_alternative<node::Handover>(command);
+}
+
 ClusterView::ClusterView(Scene& scene, const KnownLimits& limits, OnApplied on_applied)
     : scene_(scene),
       limits_(limits),

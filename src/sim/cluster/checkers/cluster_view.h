@@ -59,6 +59,9 @@ constexpr Duration kAppliedWithin = base::seconds(20);
 void for_each_applied(const node::Replica& replica, raft::Index since, const node::Codec& codec,
                       const std::function<void(const node::Command&)>& see);
 
+// Whether the entry before this leader's first is a Handover of that term.
+bool follows_handover(const node::Replica& replica, raft::Term of, const node::Codec& codec);
+
 class ClusterView {
  public:
   // How machines treat a limit. While the limit changes: the largest that any machine goes by.

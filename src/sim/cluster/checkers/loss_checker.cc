@@ -57,20 +57,6 @@ const bucket::LimitSpec* LossChecker::prepaid_spec(const Watched& one,
   return waits ? nullptr : spec;
 }
 
-// Whether the entry before this leader's first is a Handover of that term.
-bool LossChecker::follows_handover(const node::Replica& replica, raft::Term of) const {
-  const raft::Log& log = replica.core().log();
-  const raft::Index before(replica.core().first_of_term().value() - 1);
-  if (before < log.first()) {
-    return false;
-  }
-  const raft::Entry& entry = log.at(before);
-  node::Command command;
-  return entry.id.term == of && entry.kind == raft::EntryKind::kCommand && !entry.data.empty() &&
-         scene_.codec().decode(entry.data.view(), command) &&
-         std::holds_alternative<node::Handover>(command);
-}
-
 // `until`: the crashed leader saw no later request.
 Tokens LossChecker::cost_of_crash(const Bucket& bucket, const bucket::LimitSpec& spec,
                                   const LastLeaderView& last, TimePoint until) {
@@ -92,7 +78,7 @@ void LossChecker::compare(const Watched& one, const Decider& decider, const buck
                           const LastLeaderView& last, const LastLeaderView& next) {
   const Tokens lost = last.left - next.left - (next.taken - last.taken);
   scene_.totals().worst_loss = std::max(scene_.totals().worst_loss, lost);
-  const bool planned = follows_handover(*decider.replica, last.term);
+  const bool planned = follows_handover(*decider.replica, last.term, scene_.codec());
   Tokens may_lose = scene_.rounding();
   if (!planned) {
     // Leaders in between may have crashed before they were seen to decide.

@@ -51,7 +51,6 @@ class LossChecker {
   // Null: the bucket is not prepaid at this leader, or the leader does not decide it yet.
   [[nodiscard]] const bucket::LimitSpec* prepaid_spec(const Watched& one,
                                                       const Decider& decider) const;
-  [[nodiscard]] bool follows_handover(const node::Replica& replica, raft::Term of) const;
   [[nodiscard]] Tokens cost_of_crash(const Bucket& bucket, const bucket::LimitSpec& spec,
                                      const LastLeaderView& last, TimePoint until);
   void compare(const Watched& one, const Decider& decider, const bucket::LimitSpec& spec,

@@ -1,0 +1,195 @@
+#include "sim/mix/changes.h"
+
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "sim/mix/declaration.h"
+
+namespace brigade::sim::mix {
+namespace {
+
+using model::Effect;
+using model::Settings;
+
+// A shard that missed a change copies it within a second or two.
+constexpr double kCopiedWithin = 2.5;
+
+std::string member(const Stage& stage, std::int64_t number) {
+  return "n" + std::to_string(static_cast<std::size_t>(number) % stage.config.founders + 1);
+}
+
+}  // namespace
+
+bool Changes::perform(const Step& step, const std::function<void()>& done) {
+  const std::string limit = step.fields.text("limit");
+  std::optional<Change> change;
+  if (step.verb == "apply") {
+    change = apply(step.fields);
+  } else if (step.verb == "delete") {
+    change = remove(limit);
+  } else if (step.verb == "share" || step.verb == "transfer") {
+    change = change_shares(step);
+  } else if (step.verb == "override" || step.verb == "clear" || step.verb == "reset" ||
+             step.verb == "unban") {
+    change = change_key(step);
+  } else {
+    return false;
+  }
+  if (step.verb == "apply" && limit == kThrottle) {
+    declare_throttle(step.fields);
+  }
+  if (change && limit != kThrottle && !limit.empty()) {
+    stage_.follow(limit);
+    send(step, *change, done);
+  } else {
+    done();
+  }
+  return true;
+}
+
+std::optional<Changes::Change> Changes::apply(const Fields& step) {
+  auto limit = std::make_shared<Fields>(step);
+  limit->all.erase("node");
+  const auto spec = spec_of(*limit);
+  if (!spec) {
+    return std::nullopt;
+  }
+  const auto known = stage_.limits.find(spec->name);
+  const Fields before = known == stage_.limits.end() ? Fields() : known->second;
+  const bool other_keys = before.has("per") != limit->has("per");
+  stage_.estimates = stage_.estimates || (known != stage_.limits.end() && limit->has("window") &&
+                                          !model::same_calendar(before, *limit));
+  return Change{.request = node::PutLimits{.limits = {*spec}},
+                .command = {.edit = [limit](Settings& settings) { settings.declare(limit); },
+                            .may_end_ban = other_keys || before.below("ban") != limit->below("ban"),
+                            .may_end_slots = other_keys || !limit->has("in_flight") ||
+                                             before.text("hold") != limit->text("hold")},
+                .on_done = [this, limit, name = spec->name] { stage_.limits[name] = *limit; }};
+}
+
+Changes::Change Changes::remove(const std::string& limit) {
+  return {.request = node::DeleteLimit{.name = limit},
+          .command = {.edit = [](Settings& settings) { settings.declare(nullptr); },
+                      .lifts_ban = true,
+                      .may_end_slots = true}};
+}
+
+// Its first declaration holds for the whole story, since other numbers are another limit.
+void Changes::declare_throttle(const Fields& step) {
+  const model::Amounts amounts(step.text("terms"));
+  if (amounts.tokens == 0 || amounts.burst == 0 || !step.has("per") ||
+      !stage_.limits.emplace(kThrottle, step).second) {
+    return;
+  }
+  stage_.follow(std::string(kThrottle));
+  const auto limit = std::make_shared<const Fields>(step);
+  stage_.each_key(std::string(kThrottle), [&](const Bucket&, model::Key& key) {
+    key.begin({.edit = [limit](Settings& settings) { settings.declare(limit); }});
+    key.end(Effect::kDone);
+  });
+}
+
+std::optional<Changes::Change> Changes::change_key(const Step& step) {
+  const std::string limit = step.fields.text("limit");
+  const auto declared = stage_.limits.find(limit);
+  if (declared == stage_.limits.end()) {
+    return std::nullopt;
+  }
+  const std::string key = declared->second.has("per") ? step.fields.text("key") : "";
+  if (step.verb == "reset" || step.verb == "unban") {
+    return Change{
+        .request = node::ResetBucket{.limit = limit, .key = key, .only_ban = step.verb == "unban"},
+        .command = {.resets = step.verb == "reset", .lifts_ban = true},
+        .key = key};
+  }
+  if (key.empty()) {
+    return std::nullopt;
+  }
+  if (step.verb == "clear") {
+    return Change{.request = node::DeleteOverride{.limit = limit, .key = key},
+                  .command = {.edit = [](Settings& settings) { settings.layers = {}; }},
+                  .key = key};
+  }
+  model::Override wanted{.terms = step.fields.text("terms")};
+  const bucket::LimitSpec spec = *spec_of(declared->second);
+  const model::Amounts amounts(wanted.terms);
+  if (wanted.terms.empty() || (amounts.burst > 0 && (amounts.tokens == 0) != spec.has_windows())) {
+    return std::nullopt;
+  }
+  node::OverrideRule rule{.terms = key_terms_of(wanted.terms, spec.window)};
+  if (step.fields.has("for")) {
+    rule.expires_ms = console_.wall_ms() + step.fields.number("for");
+    wanted.until = static_cast<double>(rule.expires_ms) / 1000;
+  }
+  const auto edit = [wanted, this](Settings& settings) {
+    settings.put(wanted, stage_.conditions.excuses);
+  };
+  return Change{.request = node::PutOverride{{.limit = limit, .rule = rule, .key = key}},
+                .command = {.edit = edit},
+                .key = key};
+}
+
+Changes::Change Changes::change_shares(const Step& step) {
+  const Fields& fields = step.fields;
+  const Tokens amount = Tokens::whole(fields.number("amount", 1));
+  Change change{.request = node::Transfer{.limit = fields.text("limit"),
+                                          .from = member(stage_, fields.number("of")),
+                                          .to = member(stage_, fields.number("of") + 1),
+                                          .amount = amount},
+                .command = {.edit = [](Settings& settings) { settings.shares_by_hand = true; }},
+                .key = ""};
+  if (step.verb == "share") {
+    change.request = node::PutOverride{{.limit = fields.text("limit"),
+                                        .node = member(stage_, fields.number("of")),
+                                        .rule = {.pin = amount}}};
+  }
+  stage_.shares_by_hand = true;
+  return change;
+}
+
+void Changes::send(const Step& step, const Change& change, const std::function<void()>& done) {
+  const auto each_key = [this, limit = step.fields.text("limit"),
+                         only = change.key](const std::function<void(model::Key&)>& visit) {
+    stage_.each_key(limit, [&](const Bucket& bucket, model::Key& key) {
+      if (only.value_or(bucket.key) == bucket.key) {
+        visit(key);
+      }
+    });
+  };
+  const auto end = [=](Effect effect) {
+    each_key([&](model::Key& key) { key.end(effect); });
+    if (effect == Effect::kDone && change.on_done) {
+      change.on_done();
+    }
+    done();
+  };
+  each_key([&](model::Key& key) { key.begin(change.command); });
+  const double sent = stage_.conditions.now;
+  console_.call(
+      step.fields.number("node"), change.request, [=, this](const node::AdminReply& reply) {
+        const auto* refusal = std::get_if<node::Refusal>(&reply);
+        const auto* succeeded = std::get_if<node::Done>(&reply);
+        const bool lags = succeeded != nullptr && !succeeded->laggards.empty();
+        stage_.tell(step.verb + (refusal != nullptr ? " is refused: " + refusal->message
+                                 : lags             ? " is done, but not everywhere"
+                                                    : " is done"));
+        const bool unavailable =
+            refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable;
+        if (unavailable && stage_.conditions.calm_from < sent) {
+          stage_.fail("nothing is wrong with the cluster",
+                      step.verb + " says: " + refusal->message);
+        }
+        if (refusal != nullptr && !unavailable) {
+          // A transfer that finds no tokens has spread its limit all the same.
+          end(step.verb == "transfer" ? Effect::kUnknown : Effect::kNone);
+        } else if (refusal == nullptr && !lags) {
+          end(succeeded != nullptr && succeeded->only_ban ? Effect::kUnknown : Effect::kDone);
+        } else {
+          const Effect effect = lags ? Effect::kDone : Effect::kUnknown;
+          console_.when_calm([=, this] { stage_.after(kCopiedWithin, [=] { end(effect); }); });
+        }
+      });
+}
+
+}  // namespace brigade::sim::mix

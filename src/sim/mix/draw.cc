@@ -1,0 +1,308 @@
+#include "sim/mix/draw.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "sim/mix/dice.h"
+#include "sim/mix/stage.h"
+#include "sim/model/terms.h"
+
+namespace brigade::sim::mix {
+namespace {
+
+struct Feature {
+  std::string_view name;
+  std::uint64_t percent;  // of the seeds
+  bool fault = false;
+};
+constexpr std::array<Feature, 44> kFeatures{{
+    // limits
+    {"one_bucket", 25},
+    {"windows", 45},
+    {"zones", 30},
+    {"strict", 30},
+    {"charges", 30},
+    {"slots", 25},
+    {"adapt", 12},
+    {"shadow", 12},
+    {"plans", 45},
+    {"keys", 40},
+    {"patterns", 40},
+    {"blocks", 40},
+    {"bans", 25},
+    {"max_keys", 15},
+    {"priorities", 20},
+    {"tuning", 12},
+    {"throttle", 15},
+    // requests
+    {"waits", 25},
+    {"reserve", 45},
+    {"ids", 40},
+    {"several", 25},
+    {"impatience", 20},
+    {"hot", 25},
+    {"crowds", 15},
+    // operators
+    {"changes", 65},
+    {"overrides", 50},
+    {"resets", 30},
+    {"deletes", 25},
+    {"shares", 12},
+    {"backups", 20},
+    {"members", 12},
+    {"upgrades", 12},
+    {"memory_cap", 8},
+    {"rotation", 55},
+    // faults
+    {"crashes", 45, true},
+    {"stops", 20, true},
+    {"stop_all", 12, true},
+    {"cuts", 20, true},
+    {"pauses", 15, true},
+    {"disks", 12, true},
+    {"weather", 25, true},
+    {"clocks", 12, true},
+    {"recover", 10, true},
+    {"quorum_loss", 8, true},
+}};
+
+class Author {
+ public:
+  Author(std::uint64_t seed, const DrawOptions& options)
+      : dice_{.rng = base::Prng(seed), .allowed = options.wanted},
+        ends_ms_(options.seconds * 1000) {
+    for (const Feature& feature : kFeatures) {
+      if (dice_.chance(feature.percent)) {
+        dice_.allowed.emplace(feature.name);
+      }
+      if (feature.fault && options.calm) {
+        dice_.allowed.erase(std::string(feature.name));
+      }
+    }
+    write_cluster(seed);
+  }
+
+  Drawn write() {
+    for (std::int64_t count = dice_.between(dice_.allowed.contains("several") ? 2 : 1, 2);
+         count > 0; --count) {
+      limits_.push_back(draw_limit(dice_, count == 1 ? "a" : "b"));
+      add("apply").fields = limits_.back();
+    }
+    if (dice_.uses("throttle")) {
+      write_throttle();
+    }
+    for (now_ms_ = 500; now_ms_ < ends_ms_; now_ms_ += dice_.pick({0, 2, 20, 150, 400, 900})) {
+      // Steps tend to stay with one key, so that they meet.
+      if (key_.empty() || dice_.chance(25)) {
+        limit_ = static_cast<std::size_t>(dice_.between(0, std::ssize(limits_) - 1));
+        key_ = kKeys.at(static_cast<std::size_t>(dice_.between(1, kKeys.size() - 2)));
+      }
+      const std::int64_t kind = dice_.between(0, 99);
+      kind < 55   ? write_ask()
+      : kind < 64 ? write_inquiry()
+      : kind < 90 ? write_change()
+      : kind < 94 ? write_upkeep()
+                  : write_fault();
+    }
+    if (old_) {
+      add("upgrade");
+    }
+    return {.story = std::move(story_), .features = std::move(dice_.used)};
+  }
+
+ private:
+  Step& add(const char* verb) { return story_.emplace_back(Step{.at_ms = now_ms_, .verb = verb}); }
+  // A step about the present limit, at some node.
+  Fields& add_for_limit(const char* verb, bool with_key) {
+    Fields& fields = add(verb).fields;
+    fields.set("limit", limits_[limit_].text("limit"));
+    fields.set("node", dice_.between(0, 4));
+    if (with_key) {
+      fields.set("key", key_);
+    }
+    return fields;
+  }
+  void maybe(Fields& fields, const char* name, bool set, std::initializer_list<int> values = {}) {
+    if (set) {
+      fields.set(name, values.size() == 0 ? "" : std::to_string(dice_.pick(values)));
+    }
+  }
+
+  void write_cluster(std::uint64_t seed) {
+    Fields& cluster = add("cluster").fields;
+    cluster.set("seed", static_cast<std::int64_t>(seed));
+    cluster.set("nodes", dice_.pick({3, 3, 4, 5}));
+    cluster.set("shards", dice_.pick({1, 2, 3}));
+    maybe(cluster, "rotate", dice_.uses("rotation"), {2500, 6000});
+    maybe(cluster, "spare", dice_.allowed.contains("members"));
+    maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
+    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9});
+    old_ = cluster.has("version");
+  }
+
+  void write_throttle() {
+    Fields& limit = limits_.emplace_back();
+    limit.set("limit", std::string(kThrottle));
+    limit.set("per", "key");
+    limit.set("terms", draw_rate(dice_));
+    maybe(limit, "ban", !old_ && dice_.uses("bans", 70), {2, 4});
+    add("apply").fields = limit;
+  }
+
+  void write_ask() {
+    const Fields& limit = limits_[limit_];
+    if (dice_.uses("crowds", 4)) {
+      add_for_limit("crowd", false).set("keys", dice_.pick({60, 60, 600, 4000}));
+      return;
+    }
+    Fields& ask = add_for_limit("ask", true);
+    const std::int64_t burst =
+        std::max<std::int64_t>(30, model::Amounts(limit.text("terms")).burst);
+    const std::int64_t cost = dice_.pick({std::int64_t{1}, std::int64_t{3}, burst / 10, burst / 10,
+                                          burst / 3, burst * 3 / 4, burst * dice_.between(0, 3)});
+    ask.set("cost", cost);
+    if (cost <= burst / 10 && dice_.uses("hot", 40)) {
+      maybe(ask, "times", true, {30, 100});
+      maybe(ask, "every", true, {2, 15});
+    } else if (dice_.chance(30)) {
+      maybe(ask, "times", true, {2, 4, 8});
+      maybe(ask, "every", true, {0, 30, 300});
+    }
+    maybe(ask, "around", ask.has("times") && dice_.chance(50));
+    maybe(ask, "peek", dice_.chance(8));
+    maybe(ask, "obey", dice_.chance(25));
+    maybe(ask, "low", limit.has("priorities.low") && dice_.chance(40));
+    maybe(ask, "charge", limit.has("charge") && dice_.chance(25));
+    maybe(ask, "wait", limit.has("max_wait") && dice_.chance(40), {300, 2500});
+    maybe(ask, "patience", dice_.uses("impatience", 30), {0, 100});
+    if (limit.has("strict") && dice_.uses("ids", 60)) {
+      ask.set("id", dice_.pick({"once", "twice"}));
+    }
+    if (limits_.size() > 1 && dice_.uses("several", 35)) {
+      ask.set("with", limits_[(limit_ + 1) % limits_.size()].text("limit"));
+    }
+    if (dice_.uses("reserve", 45)) {
+      ask.set("used", dice_.pick({std::int64_t{0}, cost / 2, cost, 2 * cost}));
+    }
+    maybe(ask, "after", (ask.has("used") || limit.has("in_flight")) && dice_.chance(90),
+          {0, 40, 600, 3000});
+    maybe(ask, "settle_at", ask.has("after") && dice_.chance(30), {0, 1, 2});
+    maybe(ask, "overload", limit.has("adapt") && dice_.chance(20));
+  }
+
+  void write_inquiry() {
+    const char* const verb = dice_.pick({"explain", "explain", "usage", "usage", "lists"});
+    add_for_limit(verb, verb == std::string_view("explain"));
+  }
+
+  void write_change() {
+    Fields& limit = limits_[limit_];
+    if (limit.text("limit") == kThrottle) {
+      return;
+    }
+    if (limit.has("window") && dice_.chance(20)) {
+      maybe(add_for_limit("midnight", false), "in", true, {0, 30, 600});
+    } else if (limit.has("per") && dice_.uses("overrides", 45)) {
+      Fields& fields = add_for_limit(dice_.chance(70) ? "override" : "clear", true);
+      if (story_.back().verb == "override") {
+        fields.set("terms", draw_key_terms(dice_, limit));
+        maybe(fields, "for", dice_.chance(30), {600, 2500});
+      }
+    } else if (dice_.uses("resets", 20)) {
+      add_for_limit(limit.has("ban") && dice_.chance(50) ? "unban" : "reset", true);
+    } else if (dice_.uses("deletes", 10)) {
+      add_for_limit("delete", false);
+      now_ms_ += dice_.pick({0, 300, 1500});
+      write_ask();
+      add("apply").fields = limit;
+    } else if (!limit.has("per") && dice_.uses("shares", 30)) {
+      Fields& fields = add_for_limit(dice_.pick({"share", "transfer"}), false);
+      maybe(fields, "of", true, {0, 1, 2});
+      maybe(fields, "amount", true, {5, 20});
+    } else if (dice_.uses("changes", 70)) {
+      limit = draw_change(dice_, limit);
+      add("apply").fields = limit;
+      story_.back().fields.set("node", dice_.between(0, 4));
+    }
+  }
+
+  void write_upkeep() {
+    if (old_) {
+      add("upgrade");
+      old_ = false;
+    } else if (dice_.uses("backups", 60)) {
+      add(std::exchange(backed_up_, !backed_up_) ? "restore" : "backup");
+    } else if (dice_.uses("members", 60)) {
+      Fields& fields = add(dice_.pick({"join", "leave", "replace", "drain"})).fields;
+      fields.set("node", dice_.between(0, 4));
+    } else if (!recovered_ && dice_.uses("recover", 60)) {
+      maybe(add("recover").fields, "withhold", dice_.chance(50), {10, 100});
+      recovered_ = true;
+    }
+  }
+
+  void write_fault() {
+    std::vector<std::pair<const char*, const char*>> kinds{
+        {"crashes", "crash"},   {"stops", "stop"},   {"stop_all", "stop_all"},
+        {"cuts", "cut"},        {"pauses", "pause"}, {"disks", "hang_disk"},
+        {"weather", "weather"}, {"clocks", "skew"},  {"quorum_loss", "crash"}};
+    std::erase_if(kinds, [&](const auto& kind) { return !dice_.allowed.contains(kind.first); });
+    if (kinds.empty() || dice_.chance(35)) {
+      return;
+    }
+    const auto [feature, verb] = dice_.any(kinds);
+    dice_.used.emplace(feature);
+    Fields& fault = add(verb).fields;
+    maybe(fault, dice_.chance(60) ? "leader" : "node", true, {0, 1, 2, 3, 4});
+    maybe(fault, "for", true, {100, 700, 1500, 5000});
+    const auto is = [name = std::string_view(feature)](std::string_view other) {
+      return name == other;
+    };
+    maybe(fault, "from", is("cuts") && dice_.chance(40), {0, 1, 2});
+    maybe(fault, "by", is("clocks"), {-3000, -500, 500, 3000});
+    if (is("weather")) {
+      maybe(fault, "lose", dice_.chance(70), {20, 100});
+      maybe(fault, "double", dice_.chance(50), {20, 200});
+      maybe(fault, "delay", dice_.chance(60), {400, 4000});
+      maybe(fault, "late", fault.has("delay"), {20, 150});
+      maybe(fault, "raft", fault.has("delay") && dice_.chance(30));
+      maybe(fault, "disk", dice_.chance(40), {60});
+    }
+    if (is("quorum_loss")) {
+      Step second = story_.back();
+      second.fields.all.erase("leader");
+      second.fields.set("node", dice_.between(0, 4));
+      story_.push_back(second);
+    }
+  }
+
+  Dice dice_;
+  std::int64_t ends_ms_;
+  std::int64_t now_ms_ = 0;
+  Story story_;
+  std::vector<Fields> limits_;
+  std::size_t limit_ = 0;  // of those, the one that steps are about just now
+  std::string key_;
+  bool old_ = false;  // the cluster is not upgraded yet
+  bool backed_up_ = false;
+  bool recovered_ = false;
+};
+
+}  // namespace
+
+std::span<const std::string_view> feature_names() {
+  static const auto kNames = [] {
+    std::array<std::string_view, kFeatures.size()> names;
+    std::ranges::transform(kFeatures, names.begin(), &Feature::name);
+    return names;
+  }();
+  return kNames;
+}
+
+Drawn draw(std::uint64_t seed, const DrawOptions& options) {
+  return Author(seed, options).write();
+}
+
+}  // namespace brigade::sim::mix

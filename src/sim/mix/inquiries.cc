@@ -1,0 +1,148 @@
+#include "sim/mix/inquiries.h"
+
+#include <chrono>
+#include <variant>
+
+#include "node/types/key_space.h"
+
+namespace brigade::sim::mix {
+namespace {
+
+std::optional<double> as_double(const std::optional<Tokens>& tokens) {
+  return tokens ? std::optional(tokens->as_double()) : std::nullopt;
+}
+
+// What a peek at one token would have been told.
+model::Told told_by(const node::Explanation& explained) {
+  model::Told told{.outcome = std::string(node::to_text(explained.refusing))};
+  if (told.outcome.empty()) {
+    told.outcome = explained.terms && explained.terms->policy.exempt ? "exempt" : "admitted";
+  }
+  if (explained.level && explained.level->remaining) {
+    told.remaining = as_double(explained.level->remaining);
+    told.burst = explained.terms->policy.burst.as_double();
+  }
+  told.shadow = explained.terms && explained.terms->policy.shadow && told.outcome != "admitted";
+  told.ban_left = std::chrono::duration<double>(explained.ban_left.value_or(Duration{0})).count();
+  return told;
+}
+
+}  // namespace
+
+void Inquiries::explain(const Fields& step) {
+  const auto limit = stage_.limits.find(step.text("limit"));
+  if (limit == stage_.limits.end() || limit->first == kThrottle || stage_.restoring) {
+    return;
+  }
+  const Bucket bucket{.limit = limit->first,
+                      .key = limit->second.has("per") ? step.text("key") : ""};
+  if (!stage_.keys.contains(bucket) || limit->second.has("per") == bucket.key.empty()) {
+    return;
+  }
+  const model::RequestId request = next_request_++;
+  stage_.keys.at(bucket).ask(request, {.peek = true});
+  console_.call(
+      step.number("node"),
+      node::Explain{.limit = bucket.limit, .key = bucket.key, .wall_ms = console_.wall_ms()},
+      [this, bucket, request](const node::AdminReply& reply) {
+        model::Key& key = stage_.keys.at(bucket);
+        const auto* explained = std::get_if<node::Explanation>(&reply);
+        // It puts together what several nodes know, and those hear of a change one by one.
+        const model::Outlook& outlook = key.outlook(request);
+        if (explained == nullptr || stage_.restoring || outlook.may_be(model::Outlook::kChange)) {
+          key.give_up(request);
+          return;
+        }
+        const model::Told told = told_by(*explained);
+        const std::string subject = "explain " + bucket.limit + "/" + bucket.key + " said " +
+                                    told.outcome + ", " +
+                                    model::to_text(told.remaining.value_or(0));
+        stage_.tell(subject);
+        stage_.fail(subject, key.answer(request, told));
+      });
+}
+
+void Inquiries::usage(const Fields& step) {
+  const auto limit = stage_.limits.find(step.text("limit"));
+  if (limit == stage_.limits.end() || limit->first == kThrottle) {
+    return;
+  }
+  const auto listing = std::make_shared<Listing>(Listing{.limit = limit->first,
+                                                         .request = next_request_++,
+                                                         .machine = step.number("node"),
+                                                         .judged = !stage_.restoring});
+  stage_.each_key(listing->limit, [&](const Bucket&, model::Key& key) {
+    key.ask(listing->request, {.cost = 0, .peek = true});
+  });
+  read_page(listing, "");
+}
+
+void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::string& cursor) {
+  const node::ListUsage request{
+      .limit = listing->limit, .cursor = cursor, .wall_ms = console_.wall_ms()};
+  console_.call(listing->machine, request, [this, listing](const node::AdminReply& reply) {
+    const auto* page = std::get_if<node::UsageView>(&reply);
+    if (page == nullptr || page->source != node::UsageView::Source::kWindows || stage_.restoring) {
+      listing->judged = false;
+      judge(*listing);
+      return;
+    }
+    listing->exact = listing->exact && page->exact;
+    for (const node::KeyUsage& row : page->keys) {
+      listing->rows[row.hash.value_or(node::KeySpace(listing->limit).hash(""))] = row;
+    }
+    if (page->next.empty()) {
+      judge(*listing);
+    } else {
+      read_page(listing, page->next);
+    }
+  });
+}
+
+void Inquiries::judge(const Listing& listing) {
+  const node::KeySpace space(listing.limit);
+  stage_.each_key(listing.limit, [&](const Bucket& bucket, model::Key& key) {
+    const auto found = listing.rows.find(space.hash(bucket.key));
+    if (!listing.judged || (found == listing.rows.end() && !listing.exact)) {
+      key.give_up(listing.request);
+      return;
+    }
+    const node::KeyUsage row = found == listing.rows.end() ? node::KeyUsage{} : found->second;
+    // A note without an error bound says that the figures are estimates, or lack a part.
+    const auto error = [&](Tokens stated) {
+      return listing.exact || (stated > Tokens{} && !stage_.estimates) ? stated.as_double()
+                                                                       : model::kEndless;
+    };
+    const std::string subject = std::string(listing.exact ? "exact " : "") + "usage listed " +
+                                bucket.limit + "/" + bucket.key;
+    if (found != listing.rows.end()) {
+      stage_.tell(subject + " with " + model::to_text(row.used.as_double()));
+    }
+    stage_.fail(subject, key.listed(listing.request, {.used = row.used.as_double(),
+                                                      .error = error(row.error),
+                                                      .previous = as_double(row.previous),
+                                                      .previous_error = error(row.previous_error),
+                                                      .quota = as_double(row.quota),
+                                                      .remaining = as_double(row.remaining)}));
+  });
+}
+
+void Inquiries::lists(const Fields& step) {
+  const std::string limit = step.text("limit");
+  const node::BansQuery bans{.most = node::BansQuery::kMost, .wall_ms = console_.wall_ms()};
+  const double asked = stage_.conditions.now;
+  for (const node::AdminRequest& request : {node::AdminRequest(node::GetStatus{.keys = true}),
+                                            node::AdminRequest(node::ListOverrides{}),
+                                            node::AdminRequest(node::ListRefused{.limit = limit}),
+                                            node::AdminRequest(node::ListBans{.query = bans})}) {
+    console_.call(step.number("node"), request, [this, asked](const node::AdminReply& reply) {
+      const auto* refusal = std::get_if<node::Refusal>(&reply);
+      if (refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable &&
+          stage_.conditions.calm_from < asked) {
+        stage_.fail("nothing is wrong with the cluster", refusal->message);
+      }
+    });
+  }
+}
+
+}  // namespace brigade::sim::mix

@@ -1,0 +1,163 @@
+#include "sim/mix/mishaps.h"
+
+#include <algorithm>
+
+#include "sim/cluster/checkers/cluster_view.h"
+#include "sim/cluster/machine.h"
+
+namespace brigade::sim::mix {
+namespace {
+
+constexpr double kStopTakes = 3;
+constexpr double kHandoverTakes = 0.1;
+
+}  // namespace
+
+std::size_t Mishaps::victim(const Fields& step) const {
+  const node::ShardId shard(static_cast<std::uint32_t>(step.number("leader")) %
+                            stage_.config.shards);
+  const auto leader = step.has("leader") ? stage_.world.leader(shard) : std::nullopt;
+  return leader.value_or(static_cast<std::size_t>(step.number("node")) % stage_.config.founders);
+}
+
+bool Mishaps::perform(const Step& step) {
+  World& world = stage_.world;
+  const std::size_t machine = victim(step.fields);
+  const double lasts = step.fields.seconds("for", 1000);
+  const Duration time = base::milliseconds(step.fields.number("for", 1000));
+  if (step.verb == "crash") {
+    stage_.lose_process(lasts);
+    world.crash(machine);
+    stage_.after(lasts, [&world, machine] { world.restart(machine); });
+  } else if (step.verb == "stop") {
+    stop(machine, lasts);
+  } else if (step.verb == "stop_all") {
+    for (std::size_t each = 0; each < world.machines(); ++each) {
+      stop(each, lasts);
+    }
+  } else if (step.verb == "cut") {
+    const std::optional<std::size_t> from =
+        step.fields.has("from")
+            ? std::optional(static_cast<std::size_t>(step.fields.number("from")) % world.machines())
+            : std::nullopt;
+    stage_.lose_process(lasts);
+    world.cut(machine, from, time);
+  } else if (step.verb == "pause") {
+    stage_.lose_process(lasts);
+    world.pause(machine, time);
+  } else if (step.verb == "hang_disk") {
+    stage_.lose_process(lasts);
+    world.hang_disk(machine, time);
+  } else if (step.verb == "weather") {
+    begin_weather(step.fields);
+  } else if (step.verb == "skew") {
+    stage_.trouble(lasts);
+    skew(machine, step.fields.seconds("by"));
+    stage_.after(lasts, [this, machine] { skew(machine, 0); });
+  } else if (step.verb == "midnight") {
+    jump_to_midnight(step.fields);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void Mishaps::stop(std::size_t machine, double lasts) {
+  World& world = stage_.world;
+  stage_.trouble(lasts);
+  world.stop(machine);
+  // Its process ends at once if it can hand over, and otherwise when its patience does.
+  stage_.after(lasts, [this, &world, machine] {
+    if (world.stopped(machine)) {
+      world.restart(machine);
+    } else if (world.machine(machine).stopping) {
+      stage_.trouble(kStopTakes);
+      stage_.after(kStopTakes, [&world, machine] { world.restart(machine); });
+    }
+  });
+}
+
+// Messages are lost, doubled and late, and disks are slow.
+void Mishaps::begin_weather(const Fields& step) {
+  const auto permille = [&](const char* name) {
+    return static_cast<std::uint32_t>(step.number(name));
+  };
+  stage_.lose_process(step.seconds("for", 1000) + step.seconds("delay"));
+  ++weathers_;
+  stage_.world.set_weather(
+      {.loss_permille = permille("lose"),
+       .double_permille = permille("double"),
+       .slow_permille = step.has("delay") ? permille("late") : 0,
+       .slow_max = base::milliseconds(step.number("delay")),
+       .slow_raft = step.has("raft"),
+       .disk_max = base::milliseconds(std::max<std::int64_t>(3, step.number("disk")))});
+  stage_.after(step.seconds("for", 1000), [this] {
+    if (--weathers_ == 0) {
+      stage_.world.set_weather({});
+    }
+  });
+}
+
+// All wall clocks jump to shortly before the end of a limit's window.
+void Mishaps::jump_to_midnight(const Fields& step) {
+  const auto limit = stage_.limits.find(step.text("limit"));
+  if (limit == stage_.limits.end() || !limit->second.has("window") || stage_.copying) {
+    return;
+  }
+  const double wall = stage_.wall_at_start + stage_.conditions.now;
+  stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+  const double jump =
+      std::max(0.0, model::window_end(limit->second, wall) - step.seconds("in", 200) - wall);
+  stage_.wall_at_start += jump;
+  for (auto& [bucket, saved] : stage_.saved_keys) {
+    saved.age(jump);
+  }
+  show_wall_clocks();
+}
+
+void Mishaps::skew(std::size_t machine, double error) {
+  stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+  stage_.clock_errors[machine] = error;
+  show_wall_clocks();
+}
+
+void Mishaps::show_wall_clocks() {
+  stage_.read_clocks();
+  std::vector<std::int64_t> shown;
+  for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
+    shown.push_back(static_cast<std::int64_t>(stage_.wall_of(machine) * 1000));
+  }
+  stage_.world.set_wall_clocks(shown);
+}
+
+// A change of leader may cost tokens only if a fault came before it, and no Handover did.
+void Mishaps::watch_leaders() {
+  const model::Conditions& conditions = stage_.conditions;
+  for (std::uint32_t number = 0; number < stage_.config.shards; ++number) {
+    const node::ShardId shard(number);
+    const node::Replica* const leader = stage_.world.leading(shard);
+    led_at_[shard] = leader != nullptr ? conditions.now : led_at_[shard];
+    if (conditions.now > led_at_[shard] + kHandoverTakes && conditions.troubled()) {
+      conditions.now < stage_.holders_lost_until ? stage_.lose_process(0) : stage_.trouble(0);
+    }
+    if (leader == nullptr || leader->core().term() <= terms_[shard]) {
+      continue;
+    }
+    const raft::Term last = std::exchange(terms_[shard], leader->core().term());
+    const bool lost = conditions.troubled() &&
+                      (conditions.old_version || !follows_handover(*leader, last, stage_.codec));
+    stage_.tell("n" + std::to_string(leader->leader().value()) + " leads shard " +
+                std::to_string(number) + (lost ? " after a loss" : ""));
+    for (auto* keys : {&stage_.keys, &stage_.saved_keys}) {
+      for (auto& [bucket, key] : *keys) {
+        if (stage_.shard_of(bucket) != shard || (keys != &stage_.keys && !stage_.restoring)) {
+          continue;
+        }
+        lost ? key.lose_owner(conditions.now < stage_.holders_lost_until, stage_.withheld)
+             : key.hand_over();
+      }
+    }
+  }
+}
+
+}  // namespace brigade::sim::mix

@@ -1,0 +1,161 @@
+#include "sim/mix/play.h"
+
+#include <deque>
+#include <utility>
+
+#include "sim/mix/changes.h"
+#include "sim/mix/clients.h"
+#include "sim/mix/inquiries.h"
+#include "sim/mix/mishaps.h"
+#include "sim/mix/upkeep.h"
+
+namespace brigade::sim::mix {
+namespace {
+
+constexpr double kTick = 0.05;
+constexpr int kTicksPerClockReading = 20;
+constexpr double kLongest = 300;  // seconds that a story may run beyond its last step
+// An entry has up to 1,024 spends, each with a bucket and a text, and sweeps as many keys.
+constexpr std::size_t kRecordsPerEntry = 3200;
+
+class Play {
+ public:
+  Play(const Story& story, const RunOptions& options)
+      : story_(story), stage_(story.front().fields, options) {}
+
+  Outcome run() {
+    stage_.world.listen([this](const node::Actions& actions) { hear(actions); });
+    tick();
+    for (const Step& step : story_) {
+      stage_.after(static_cast<double>(step.at_ms) / 1000 - stage_.conditions.now,
+                   [this, &step] { perform(step); });
+    }
+    const double last = static_cast<double>(story_.back().at_ms) / 1000;
+    run_until_idle(last);
+    audit();
+    run_until_idle(stage_.conditions.now);
+    stage_.outcome.wrong = stage_.world.broken();
+    stage_.outcome.totals = stage_.world.totals();
+    return stage_.outcome;
+  }
+
+ private:
+  void run_until_idle(double from) {
+    const auto busy = [&] {
+      return stage_.conditions.now <= from || stage_.conditions.troubled() || operating_ ||
+             !clients_.idle() || !console_.idle();
+    };
+    while (busy() && stage_.world.run(stage_.world.now() + base::milliseconds(100))) {
+      stage_.fail("all faults have ended",
+                  stage_.conditions.now > from + kLongest ? "the cluster does not recover" : "");
+    }
+  }
+
+  void tick() {
+    if (ticks_++ % kTicksPerClockReading == 0) {
+      mishaps_.show_wall_clocks();
+    }
+    mishaps_.watch_leaders();
+    clients_.look_after_calls();
+    console_.look_after_calls();
+    stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+    upkeep_.follow_backup();
+    stage_.after(kTick, [this] { tick(); });
+  }
+
+  void hear(const node::Actions& actions) {
+    stage_.read_clocks();
+    mishaps_.watch_leaders();
+    check_work(actions);
+    clients_.hear(actions);
+    console_.hear(actions);
+  }
+
+  // No entry may rewrite a whole table.
+  void check_work(const node::Actions& actions) {
+    for (const node::GroupWrite& write : actions.writes) {
+      std::uint64_t& last = applied_[{write.shard, write.replica}];
+      if (write.applied > last && write.state.empty() &&
+          write.records.size() > kRecordsPerEntry * (write.applied - last)) {
+        stage_.fail("an entry was applied",
+                    "it wrote " + std::to_string(write.records.size()) + " records");
+      }
+      last = std::max(last, write.applied);
+    }
+  }
+
+  void perform(const Step& step) {
+    stage_.tell("> " + to_text(step));
+    if (step.verb == "ask") {
+      clients_.ask(step.fields);
+    } else if (step.verb == "crowd") {
+      clients_.crowd(step.fields);
+    } else if (step.verb == "explain") {
+      inquiries_.explain(step.fields);
+    } else if (step.verb == "usage") {
+      inquiries_.usage(step.fields);
+    } else if (step.verb == "lists") {
+      inquiries_.lists(step.fields);
+    } else if (step.verb != "cluster" && !mishaps_.perform(step)) {
+      waiting_.push_back(&step);
+      operate();
+    }
+  }
+
+  // There is one operator, who begins a step only when the last one has ended.
+  void operate() {
+    if (operating_ || waiting_.empty()) {
+      return;
+    }
+    const Step& step = *waiting_.front();
+    waiting_.pop_front();
+    operating_ = true;
+    stage_.tell("the operator begins " + step.verb);
+    const auto done = [this] {
+      stage_.after(0, [this] {
+        operating_ = false;
+        operate();
+      });
+    };
+    if (!changes_.perform(step, done) && !upkeep_.perform(step, done)) {
+      stage_.fail("the story says " + step.verb, "there is no such verb");
+    }
+  }
+
+  void audit() {
+    stage_.tell("> the audit");
+    for (const auto& [name, limit] : stage_.limits) {
+      Fields step;
+      step.set("limit", name);
+      inquiries_.usage(step);
+      step.set("peek", "");
+      for (const std::string_view key : kKeys) {
+        step.set("key", std::string(key));
+        if (key.empty() != limit.has("per")) {
+          clients_.ask(step);
+        }
+      }
+    }
+  }
+
+  const Story& story_;
+  Stage stage_;
+  Console console_{stage_};
+  Clients clients_{stage_};
+  Inquiries inquiries_{stage_, console_};
+  Changes changes_{stage_, console_};
+  Upkeep upkeep_{stage_, console_};
+  Mishaps mishaps_{stage_};
+  std::deque<const Step*> waiting_;  // for the operator
+  bool operating_ = false;
+  int ticks_ = 0;
+  std::map<std::pair<node::ShardId, raft::ReplicaId>, std::uint64_t> applied_;
+};
+
+}  // namespace
+
+Outcome play(const Story& story, const RunOptions& options) {
+  return Play(story, options).run();
+}
+
+}  // namespace brigade::sim::mix

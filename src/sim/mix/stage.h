@@ -1,0 +1,97 @@
+// What the clients, the operator and the faults of one story share: the cluster, the model of each
+// key, and the first thing that went wrong.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "sim/cluster/checkers/known_limits.h"
+#include "sim/cluster/world.h"
+#include "sim/mix/story.h"
+#include "sim/model/key.h"
+#include "wire/store_codec.h"
+
+namespace brigade::sim::mix {
+
+// The keys that the model follows in every limit. The empty one is the bucket of a limit without
+// `per`, and only the audit at the end asks for the last.
+constexpr std::array<std::string_view, 8> kKeys{"",      "ann",      "bob",     "t-cat",
+                                                "t-dan", "10.0.0.1", "5:t-eve", "unseen"};
+// Stories call CL.THROTTLE as if it were a limit of this name.
+constexpr std::string_view kThrottle = "throttle";
+
+struct RunOptions {
+  node::Bug bug = node::Bug::kNone;
+  model::Excuses excuses = {};
+  // Gets a line for each step, answer and change of leader.
+  std::function<void(const std::string&)> trace = {};
+};
+
+struct Outcome {
+  std::string wrong;  // empty: everything held
+  Totals totals;
+  std::set<std::size_t> commands;  // the alternatives of node::AdminRequest that were sent
+  std::uint64_t judged = 0;        // answers that told a level
+  std::uint64_t exact = 0;         // those for which the model allowed less than a token of doubt
+};
+
+class Stage {
+ public:
+  // `cluster`: the fields of the story's first step.
+  Stage(const Fields& cluster, RunOptions run_options);
+
+  // Adds the keys of a limit to the model, unless it has them.
+  void follow(const std::string& limit);
+  // Calls `visit` for the keys of this limit, or of all.
+  void each_key(const std::string& limit,
+                const std::function<void(const Bucket&, model::Key&)>& visit);
+  [[nodiscard]] node::ShardId shard_of(const Bucket& bucket) const;
+  [[nodiscard]] node::ThrottleRequest throttle_request() const;
+
+  // Brings the model's clocks to the present.
+  void read_clocks();
+  [[nodiscard]] double wall_of(std::size_t machine) const;
+  void after(double seconds, std::function<void()> act);
+  // The first machine from `wanted` on whose process runs and takes requests.
+  [[nodiscard]] std::optional<std::size_t> running(std::int64_t wanted);
+  // Counts the starts of a machine's process; 0 while it is down.
+  [[nodiscard]] std::uint64_t life_of(std::size_t machine) const;
+  // A fault lasts for so long from now.
+  void trouble(double seconds);
+  // The same for a fault by which a process may be lost, with the slots that it holds.
+  void lose_process(double seconds);
+
+  void tell(const std::string& line) const;
+  // Does nothing if `wrong` is empty.
+  void fail(const std::string& subject, const std::string& wrong);
+
+  const wire::StoreCodec codec{};
+  RunOptions options;
+  WorldConfig config;
+  World world;
+  model::Conditions conditions;
+  std::map<Bucket, model::Key> keys;
+  std::map<Bucket, model::Key> saved_keys;            // as the latest backup has them
+  std::map<std::string, Fields, std::less<>> limits;  // as the operator last declared them
+  bool restoring = false;                             // no answer is judged meanwhile
+  bool shares_by_hand = false;  // some limit has had a node override or a transfer
+  bool estimates = false;       // some use may be estimated or missing, beyond its stated error
+  double wall_at_start;         // Unix time
+  std::map<std::size_t, double> clock_errors;
+  double holders_lost_until = 0;  // a process that holds slots may be dead or out of reach
+  bool copying = false;           // a backup or a restore is under way
+  double withheld = 0;            // the part of each burst that a recovery takes
+  Outcome outcome;
+
+ private:
+  TimePoint start_;
+};
+
+}  // namespace brigade::sim::mix

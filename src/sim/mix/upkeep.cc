@@ -1,0 +1,260 @@
+#include "sim/mix/upkeep.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "sim/cluster/machine.h"
+
+namespace brigade::sim::mix {
+namespace {
+
+using RestoreStep = node::RestoreBackup::Step;
+
+constexpr int kLooksMax = 900;
+constexpr double kLookEvery = 0.1;
+constexpr std::size_t kVoters = 3;
+// A follower of a calm cluster lacks at most the spends of so long.
+constexpr double kFollowerLag = 0.1;
+
+void ignore(const node::AdminReply& /*reply*/) {}
+
+}  // namespace
+
+std::vector<std::size_t> Upkeep::members() const {
+  std::vector<std::size_t> all;
+  for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
+    if (!stage_.world.ended(machine)) {
+      all.push_back(machine);
+    }
+  }
+  return all;
+}
+
+bool Upkeep::perform(const Step& step, const Done& done) {
+  World& world = stage_.world;
+  const std::vector<std::size_t> all = members();
+  const std::size_t machine =
+      all[static_cast<std::size_t>(step.fields.number("node")) % all.size()];
+  const bool is_old = stage_.conditions.old_version;
+  if (step.verb == "backup") {
+    is_old ? done() : back_up(done);
+  } else if (step.verb == "restore") {
+    pages_.empty() ? done() : restore(done);
+  } else if (step.verb == "recover") {
+    console_.when_calm([=, this] { all.size() < kVoters ? done() : recover(step.fields, done); });
+  } else if (step.verb == "upgrade") {
+    is_old ? upgrade(0, done) : done();
+  } else if (step.verb == "join") {
+    stage_.trouble(0);
+    world.join();
+    done();
+  } else if (step.verb == "drain") {
+    stage_.trouble(step.fields.seconds("for", 1000));
+    console_.call_at(machine, node::Drain{}, ignore);
+    stage_.after(step.fields.seconds("for", 1000), [=, this] {
+      console_.call_at(machine, node::Drain{.undo = true}, ignore);
+      await(
+          "a drain is undone",
+          [=, this] {
+            return stage_.running(static_cast<std::int64_t>(machine)) == machine ||
+                   stage_.world.ended(machine);
+          },
+          done);
+    });
+  } else if (step.verb != "leave" && step.verb != "replace") {
+    return false;
+  } else if (all.size() <= kVoters) {
+    done();
+  } else if (step.verb == "leave") {
+    stage_.outcome.commands.insert(node::AdminRequest(node::Leave{}).index());
+    world.leave(machine);
+    await("a node leaves", [&world, machine] { return world.ended(machine); }, done);
+  } else {
+    console_.when_calm([=, this, &world] {
+      stage_.outcome.commands.insert(node::AdminRequest(node::Remove{}).index());
+      stage_.lose_process(0);
+      world.destroy(machine);
+      world.remove(machine);
+      await("a dead node is removed", [&world, machine] { return world.forgotten(machine); }, done);
+    });
+  }
+  return true;
+}
+
+void Upkeep::await(const char* what, const std::function<bool()>& holds, const Done& done,
+                   int looks) {
+  stage_.trouble(0);
+  if (holds()) {
+    done();
+  } else if (looks < kLooksMax) {
+    stage_.after(kLookEvery, [=, this] { await(what, holds, done, looks + 1); });
+  } else {
+    stage_.fail(what, "that never ends");
+  }
+}
+
+// ---- backup and restore ----
+
+void Upkeep::back_up(const Done& done) {
+  pages_.clear();
+  saved_limits_ = stage_.limits;
+  stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+  stage_.saved_keys = stage_.keys;
+  for (auto& [bucket, saved] : stage_.saved_keys) {
+    // An in-memory key that the backup does not list has only the refill since it began.
+    if (bucket.limit == kThrottle) {
+      saved.lose_owner(false, 0);
+    }
+  }
+  stage_.copying = true;
+  follow_backup();
+  read_page("", done);
+}
+
+void Upkeep::follow_backup() {
+  for (auto& [bucket, saved] : stage_.saved_keys) {
+    stage_.copying && !stage_.restoring ? stage_.keys.at(bucket).save_to(saved) : saved.update();
+  }
+}
+
+void Upkeep::read_page(const std::string& cursor, const Done& done) {
+  console_.insist(
+      [=, this] { return node::ReadBackup{.cursor = cursor, .wall_ms = console_.wall_ms()}; },
+      [=, this](const node::AdminReply& reply) {
+        follow_backup();
+        pages_.push_back(std::get<node::EncodedPage>(reply).bytes);
+        const std::string next = stage_.codec.decode_page(pages_.back())->next;
+        stage_.copying = !next.empty();
+        stage_.copying ? read_page(next, done) : done();
+      });
+}
+
+void Upkeep::restore(const Done& done) {
+  stage_.restoring = stage_.copying = true;
+  stage_.trouble(0);
+  restore_step(0, RestoreStep::kBegin, 0, [=, this] {
+    stage_.trouble(0);
+    // Nodes hear of the restored limits one by one.
+    console_.when_calm([=, this] {
+      follow_backup();
+      stage_.each_key("", [&](const Bucket& bucket, model::Key& key) {
+        key.restore(
+            stage_.saved_keys.try_emplace(bucket, stage_.conditions, bucket.key).first->second);
+      });
+      for (const auto& [name, limit] : saved_limits_) {
+        stage_.limits[name] = limit;
+      }
+      stage_.restoring = stage_.copying = false;
+      done();
+    });
+  });
+}
+
+// As `brigade restore --replace` does it.
+void Upkeep::restore_step(std::uint64_t number, RestoreStep step, std::size_t page,
+                          const Done& done) {
+  const auto request = [=, this] {
+    stage_.trouble(0);
+    return node::RestoreBackup{.step = step,
+                               .number = number,
+                               .replace = true,
+                               .page = pages_[page],
+                               .wall_ms = console_.wall_ms()};
+  };
+  console_.insist(request, [=, this](const node::AdminReply& reply) {
+    const auto& progress = std::get<node::Restored>(reply);
+    if (step == RestoreStep::kFinish) {
+      done();
+    } else if (step == RestoreStep::kLoad) {
+      const bool more = page + 1 < pages_.size();
+      restore_step(number, more ? step : RestoreStep::kFinish, more ? page + 1 : 0, done);
+    } else {
+      const RestoreStep next = progress.pending.empty() ? RestoreStep::kLoad : RestoreStep::kClear;
+      const std::uint64_t begun = step == RestoreStep::kBegin ? progress.number : number;
+      stage_.after(kLookEvery, [=, this] { restore_step(begun, next, 0, done); });
+    }
+  });
+}
+
+// ---- recovery and upgrades ----
+
+// Two voters of a shard are lost for good, and with them every shard in which both vote.
+void Upkeep::recover(const Fields& step, const Done& done) {
+  World& world = stage_.world;
+  const std::vector<std::size_t> lost = world.voters(node::ShardId(0));
+  if (lost.size() != kVoters) {
+    done();
+    return;
+  }
+  const double lag_from = stage_.conditions.now - kFollowerLag;
+  stage_.lose_process(0);
+  stage_.estimates = true;
+  world.destroy(lost[0]);
+  world.destroy(lost[1]);
+  stage_.each_key("", [&](const Bucket&, model::Key& key) { key.may_be_recovered(lag_from); });
+  stage_.withheld = static_cast<double>(step.number("withhold")) / 100;
+  recover_shard(0, step, 0, [=, this, &world] {
+    stage_.withheld = 0;
+    stage_.outcome.commands.insert(node::AdminRequest(node::Remove{}).index());
+    world.remove(lost[0]);
+    world.remove(lost[1]);
+    await(
+        "lost nodes are removed",
+        [=, &world] { return world.forgotten(lost[0]) && world.forgotten(lost[1]); }, done);
+  });
+}
+
+// Only the node with the best copy accepts, and only once the lost voters count as dead.
+void Upkeep::recover_shard(std::uint32_t shard, const Fields& step, int tries, const Done& done) {
+  constexpr double kNoticedAfter = 6;
+  stage_.lose_process(tries == 0 ? kNoticedAfter : 0);
+  if (shard == stage_.config.shards) {
+    done();
+  } else if (tries > kLooksMax / 10) {
+    stage_.fail("a shard is recovered", "that never ends");
+  } else if (tries == 0) {
+    stage_.after(shard == 0 ? kNoticedAfter : 0,
+                 [=, this] { recover_shard(shard, step, 1, done); });
+  } else if (stage_.world.leader(node::ShardId(shard))) {
+    recover_shard(shard + 1, step, 0, done);
+  } else {
+    const node::RecoverShard request{.shard = node::ShardId(shard),
+                                     .confirmed = true,
+                                     .withhold = static_cast<int>(step.number("withhold")),
+                                     .wall_ms = console_.wall_ms()};
+    stage_.lose_process(kNoticedAfter);
+    console_.call(tries, request, [=, this](const node::AdminReply&) {
+      stage_.after(0.5, [=, this] { recover_shard(shard, step, tries + 1, done); });
+    });
+  }
+}
+
+// One node at a time, as docs/upgrading.md says.
+void Upkeep::upgrade(std::size_t machine, const Done& done) {
+  World& world = stage_.world;
+  if (machine == world.machines()) {
+    await(
+        "the cluster version rises", [&world] { return world.version() == node::kNewestVersion; },
+        [=, this] {
+          stage_.conditions.old_version = false;
+          stage_.estimates = true;
+          done();
+        });
+    return;
+  }
+  world.upgrade(machine);
+  if (world.ended(machine)) {
+    upgrade(machine + 1, done);
+    return;
+  }
+  const std::uint64_t life = stage_.life_of(machine);
+  const auto runs_anew = [=, this, &world] {
+    stage_.life_of(machine) == life ? world.stop(machine) : world.restart(machine);
+    world.restart(machine);
+    const Machine& one = world.machine(machine);
+    return one.node && one.life != life && one.node->ready(one.clock(world.now()));
+  };
+  await("a node is upgraded", runs_anew, [=, this] { upgrade(machine + 1, done); });
+}
+
+}  // namespace brigade::sim::mix

@@ -1,0 +1,298 @@
+#include "sim/model/balance.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace brigade::sim::model {
+namespace {
+
+using Kind = Terms::Kind;
+
+// Buckets refill as if their clock were fast, and that clock may be slow.
+constexpr double kSlowestClock = 0.9975;
+// Shard time stands still while leadership moves, and a crash loses the last second of it.
+constexpr double kHandoverStall = 0.1;
+constexpr double kUnloggedRefill = 1.1;
+// A dead node's share returns after its session.
+constexpr double kSharesSettle = 4;
+// "What a crash costs" in docs/concepts.md.
+constexpr double kCrashPart = 0.05;
+constexpr double kInMemoryRefills = 20;
+constexpr double kCarriedRefill = 60;
+
+double crash_cost(const Terms& terms) {
+  return std::max(1.0, kCrashPart * terms.burst);
+}
+
+}  // namespace
+
+Balance::Balance(const Conditions& conditions, std::string key)
+    : conditions_(&conditions), key_(std::move(key)) {}
+
+Range Balance::left() const {
+  return {terms_.burst - std::min(spent_.most, terms_.depth()), terms_.burst - lacks_};
+}
+
+bool Balance::joins(const Balance& other) const {
+  return settings_ == other.settings_ && era_ == other.era_ && window_ends_ == other.window_ends_ &&
+         bucket_.burst == other.bucket_.burst && bucket_.kind == other.bucket_.kind &&
+         bucket_.quota == other.bucket_.quota;
+}
+
+void Balance::widen(const Balance& other) {
+  spent_.widen(other.spent_);
+  lacks_ = std::min(lacks_, other.lacks_);
+  hidden_ = std::max(hidden_, other.hidden_);
+  rate_.widen(other.rate_);
+  lags_ = lags_ || other.lags_;
+  idle_ = idle_ || other.idle_;
+  tables_.rate.widen(other.tables_.rate);
+  tables_.largest = std::max(tables_.largest, other.tables_.largest);
+  tables_.in_memory = tables_.in_memory || other.tables_.in_memory;
+  debt_.widen(other.debt_);
+  used_.widen(other.used_);
+  previous_.widen(other.previous_);
+  losses_ = std::max(losses_, other.losses_);
+  lost_at_ = std::max(lost_at_, other.lost_at_);
+  shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
+}
+
+bool Balance::misses_windows() const {
+  return bucket_.quota && idle_ && conditions_->excuses.has(Known::kBlockedQuota);
+}
+
+void Balance::pass(double seconds, double in_flight) {
+  if (bucket_.burst == 0) {
+    return;
+  }
+  // An excused quota drains at its average rate, which is at most that of a daily one.
+  const double most = seconds * (misses_windows() ? tables_.largest / 86'400 : rate_.most);
+  double least = conditions_->troubled() ? 0 : seconds * rate_.least * kSlowestClock;
+  if (bucket_.kind == Kind::kSpread) {
+    // A full share wastes its refill, so only the time to fill every share is certain.
+    if (conditions_->troubled()) {
+      may_lose(kEndless);
+    }
+    const double full_at = shares_moved_at_ + kSharesSettle + 2 * bucket_.burst / bucket_.rate;
+    least = conditions_->now > full_at ? least : 0;
+  }
+  spent_.add(-most, -least);
+  lacks_ = std::max(0.0, lacks_ - most);
+  hidden_ = std::min(hidden_, spent_.most + in_flight);
+}
+
+void Balance::begin_window() {
+  const double missed = misses_windows() ? spent_.most : 0;
+  spent_ = std::exchange(debt_, {});
+  lacks_ = spent_.least;
+  hidden_ = 0;
+  may_lose(missed);
+  previous_ = std::exchange(used_, {});
+  ++era_.window;
+  losses_ = 0;
+  window_ends_ = settings_.limit && settings_.limit->has("window")
+                     ? window_end(*settings_.limit, window_ends_)
+                     : kEndless;
+}
+
+// A change of calendar refills nothing. Use from before a limit had a window is an estimate.
+void Balance::follow_calendar(const Settings& before, double wall) {
+  const Fields* const next = settings_.limit.get();
+  const bool had = before.limit && before.limit->has("window");
+  if (next == nullptr || (had && before.limit->has("per") != next->has("per"))) {
+    used_ = previous_ = {};
+  } else if (!had) {
+    used_ = {0, before.limit || spent_.most > 0 ? kEndless : 0};
+    previous_ = {};
+  }
+  if (next != nullptr && !(had && same_calendar(*before.limit, *next))) {
+    window_ends_ = next->has("window") ? window_end(*next, wall) : kEndless;
+  }
+}
+
+void Balance::change(const Settings& next, double wall, double in_flight) {
+  const Settings before = std::exchange(settings_, next);
+  const Terms from = std::exchange(terms_, terms_of(settings_, key_, conditions_->excuses));
+  follow_calendar(before, wall);
+  idle_ = !terms_.has_bucket() && (idle_ || terms_.state == Terms::State::kAbsent ||
+                                   (terms_.state == Terms::State::kBlocked && !terms_.grouped));
+  // What a fault took from the key may or may not come along.
+  lacks_ = std::min(lacks_, spent_.least);
+  if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
+    may_forget(kEndless);
+  }
+  if (from.quota && conditions_->excuses.has(Known::kUseAfterChange) && in_flight > 0) {
+    used_.most += in_flight + crash_cost(from);
+    may_lose(in_flight + crash_cost(from));
+  }
+  const bool regrouped = before.limit != next.limit && (from.grouped || terms_.grouped);
+  lags_ = (lags_ || regrouped || !from.has_bucket() || !terms_.has_bucket()) && bucket_.burst > 0;
+  if (next.limit) {
+    for (const Terms& table : tables_of(*next.limit)) {
+      tables_.rate.widen(Range::of(table.rate));
+      tables_.largest = std::max({tables_.largest, table.burst, terms_.burst});
+      tables_.in_memory = tables_.in_memory || table.kind == Kind::kInMemory;
+    }
+  }
+  rate_ = lags_ ? rate_ : Range::none();
+  rate_.widen(lags_ ? tables_.rate : Range::none());
+  if (terms_.has_bucket()) {
+    rate_.widen(Range::of(terms_.rate));
+    convert(from, in_flight);
+    bucket_ = terms_;
+  }
+  if (losses_ > 0 && terms_.has_bucket()) {
+    // A key without a record takes along what a crash took from any table of its limit.
+    may_lose(crash_cost(terms_));
+    const bool emptied = conditions_->now < lost_at_ + kInMemoryRefills && tables_.in_memory;
+    may_lose(emptied ? std::min(terms_.depth(), kCarriedRefill * terms_.rate) : 0);
+  }
+}
+
+// "The new burst, less what was spent."
+void Balance::convert(const Terms& from, double in_flight) {
+  const double burst = terms_.burst;
+  if (bucket_.quota && !terms_.quota) {
+    may_forget(kEndless);
+    debt_ = {};
+  }
+  if (losses_ > 0 && burst < bucket_.burst) {
+    may_forget(losses_ * crash_cost(bucket_));
+  }
+  if (bucket_.kind == Kind::kSpread || terms_.kind == Kind::kSpread) {
+    // A lowering keeps the tokens that fit, and a raise may add none.
+    may_forget(std::max(0.0, bucket_.burst - burst));
+    spent_.least = lacks_;
+    may_lose(bucket_.burst > 0 ? std::max(burst, bucket_.burst) : 0);
+    shares_moved_at_ = bucket_.burst > 0 ? conditions_->now : shares_moved_at_;
+  }
+  hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
+  const double raised = std::max(0.0, burst - (from.has_bucket() ? from.burst : 0));
+  if (terms_.quota && bucket_.quota) {
+    const bool refunded_above = conditions_->excuses.has(Known::kRefundAboveQuota);
+    lacks_ = refunded_above ? std::min(spent_.least, lacks_ + raised) : spent_.least;
+    // A raise may cancel a debt at once, and no debt is deeper than the terms allow.
+    debt_.least =
+        std::min({debt_.least, std::max(0.0, spent_.least - burst), terms_.depth() - burst});
+    if (terms_.charges && conditions_->excuses.has(Known::kDowngradeDebt)) {
+      debt_.most = std::max(debt_.most, spent_.most - burst);
+    }
+    return;
+  }
+  lacks_ = std::min({spent_.least, lacks_ + raised, burst});
+  if (terms_.quota) {
+    spent_.least = lacks_;
+    debt_.most = terms_.charges ? std::max(0.0, spent_.most - burst) : 0;
+  }
+}
+
+void Balance::reset() {
+  spent_ = debt_ = {};
+  lacks_ = hidden_ = 0;
+  ++era_.resets;
+}
+
+void Balance::spend(Range taken, Era asked, double refilled, double since_lowering) {
+  const double least = asked == era_ ? std::max(0.0, taken.least - refilled) : 0;
+  spent_.add(least, taken.most);
+  const double deepest = bucket_.quota ? kEndless : bucket_.depth() - since_lowering;
+  lacks_ = std::clamp(deepest, lacks_, lacks_ + least);
+  if (bucket_.priced && taken.most > 0) {
+    may_lose(kEndless);
+  }
+  if (taken.most > 0) {
+    shares_moved_at_ = conditions_->now;
+  }
+  if (taken.least > 0 && terms_.has_bucket()) {
+    lags_ = false;
+    rate_ = Range::of(terms_.rate);
+  }
+  // After a raise, the next spend cancels a debt that fits into the quota.
+  debt_.least = std::min(debt_.least, std::max(0.0, spent_.least - bucket_.burst));
+}
+
+void Balance::count(Range use, Era asked) {
+  const bool same = asked.window == era_.window;
+  used_.add(same ? use.least : 0, use.most);
+  previous_.add(0, same ? 0 : use.most);
+}
+
+void Balance::overdraw(Range debt, Era asked) {
+  if (bucket_.quota) {
+    debt_.add(asked == era_ ? debt.least : 0, debt.most);
+    debt_.least = std::min(debt_.least, std::max(0.0, spent_.least - bucket_.burst));
+  }
+  if (bucket_.quota && asked.window != era_.window) {
+    may_lose(debt.most);
+  }
+}
+
+void Balance::may_return(double amount) {
+  const bool counts = bucket_.quota && !conditions_->excuses.has(Known::kRefundAboveQuota);
+  if (!counts && spent_.most + amount > bucket_.burst && hidden_ > 0) {
+    lacks_ = std::min(lacks_, std::max(0.0, bucket_.burst - amount));
+  }
+}
+
+void Balance::may_refund(double amount, Era first, Era last) {
+  if (era_ <= last) {
+    may_forget(amount);
+    may_return(amount);
+  }
+  used_.add(era_.window <= last.window ? -amount : 0, 0);
+  previous_.add(first.window < era_.window ? -amount : 0, 0);
+}
+
+void Balance::refunded(double amount, double unused, Era first, Era last) {
+  if (first == era_ && !bucket_.priced && bucket_.kind != Kind::kSpread) {
+    spent_.add(0, -amount);
+    debt_.most = std::min(debt_.most, std::max(0.0, spent_.most - bucket_.burst));
+  }
+  const bool as_taken = conditions_->excuses.has(Known::kUseAsTaken);
+  if (first.window == era_.window) {
+    used_.add(0, as_taken ? -amount : -unused);
+  } else if (first.window == last.window && last.window + 1 == era_.window && !as_taken) {
+    previous_.add(0, -unused);
+  }
+}
+
+void Balance::observe(double level, double age) {
+  const double lack = terms_.burst - level;
+  lacks_ = std::max(lacks_, lack - age * rate_.most);
+  if (!lags_) {
+    spent_.most = std::min(spent_.most, lack + hidden_);
+  }
+}
+
+void Balance::lose_owner(double unsure, double withheld) {
+  may_lose(withheld * bucket_.depth());
+  if (bucket_.kind != Kind::kStrict || lags_) {
+    ++losses_;
+    lost_at_ = conditions_->now;
+    used_.most += unsure;
+    may_lose(unsure);
+    const bool in_memory = bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory);
+    may_lose(in_memory || conditions_->old_version ? kEndless : crash_cost(bucket_));
+  }
+  may_lose(bucket_.burst > 0 ? kUnloggedRefill * rate_.most : 0);
+}
+
+void Balance::hand_over() {
+  may_lose(spent_.most > 0 && bucket_.burst > 0 ? kHandoverStall * rate_.most : 0);
+}
+
+void Balance::may_lose(double tokens) {
+  spent_.most =
+      tokens == kEndless ? std::max(spent_.most, bucket_.depth() + hidden_) : spent_.most + tokens;
+  if (tokens == kEndless) {
+    shares_moved_at_ = conditions_->now;
+  }
+}
+
+void Balance::may_forget(double tokens) {
+  spent_.add(-tokens, 0);
+  debt_.add(-tokens, 0);
+  lacks_ = std::max(0.0, lacks_ - tokens);
+}
+
+}  // namespace brigade::sim::model

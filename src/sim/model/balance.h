@@ -1,0 +1,117 @@
+// What one key may have spent and used, if its settings and its calendar window are as given.
+// While those are in doubt, a key has one Balance for each possibility.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "sim/model/terms.h"
+
+namespace brigade::sim::model {
+
+// What all keys share. Times are in seconds.
+struct Conditions {
+  Excuses excuses;
+  double now = 0;
+  Range wall;            // what the nodes' wall clocks show
+  double calm_from = 0;  // until then, a fault or its effects may last
+  bool memory_cap = false;
+  bool old_version = false;  // the cluster still applies entries as a release did
+
+  [[nodiscard]] bool troubled() const { return now < calm_from; }
+};
+
+// Counts what makes earlier spending void.
+struct Era {
+  int window = 0;
+  int resets = 0;
+  friend auto operator<=>(const Era&, const Era&) = default;
+};
+
+class Balance {
+ public:
+  // `conditions` must outlive this.
+  Balance(const Conditions& conditions, std::string key);
+
+  [[nodiscard]] const Settings& settings() const { return settings_; }
+  [[nodiscard]] const Terms& terms() const { return terms_; }
+  [[nodiscard]] Era era() const { return era_; }
+  // Wall clock. Endless without a calendar.
+  [[nodiscard]] double window_ends() const { return window_ends_; }
+  // Below zero in debt. Requires: the terms have a bucket.
+  [[nodiscard]] Range left() const;
+  [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
+  [[nodiscard]] const Range& used() const { return used_; }
+  [[nodiscard]] const Range& previous() const { return previous_; }
+
+  // Whether both stand for the same possibility, so that widen() may join them.
+  [[nodiscard]] bool joins(const Balance& other) const;
+  void widen(const Balance& other);
+
+  // ---- time and operators ----
+  void pass(double seconds, double in_flight);
+  void begin_window();
+  // `in_flight`: the cost of the key's requests that are under way.
+  void change(const Settings& next, double wall, double in_flight);
+  void reset();
+
+  // ---- clients ----
+  // A request from era `asked` has taken between `least` and `most`. Of the least, refill may
+  // have made up `refilled` already. If the burst was lowered meanwhile, the bucket has gained
+  // `since_lowering` however much the request took before.
+  void spend(Range taken, Era asked, double refilled = 0, double since_lowering = 0);
+  void count(Range use, Era asked);
+  // The part of a charge that was beyond what was left.
+  void overdraw(Range debt, Era asked);
+  // A request that is not counted yet may have given this back.
+  void may_return(double amount);
+  // A refund may have been made, of a reservation from between these eras.
+  void may_refund(double amount, Era first, Era last);
+  void refunded(double amount, double unused, Era first, Era last);
+  // An answer told this level at most `age` ago, and nothing else was under way.
+  void observe(double level, double age);
+
+  // ---- faults ----
+  // The key's owner was lost. `unsure`: requests and refunds that it may not have logged.
+  void lose_owner(double unsure, double withheld);
+  void hand_over();
+  // So much more may be missing. Endless: the bucket may be as empty as it can be.
+  void may_lose(double tokens);
+  // So much of what was spent may be forgotten.
+  void may_forget(double tokens);
+
+ private:
+  [[nodiscard]] bool misses_windows() const;
+  void follow_calendar(const Settings& before, double wall);
+  void convert(const Terms& from, double in_flight);
+
+  const Conditions* conditions_;
+  std::string key_;
+  Settings settings_;
+  Terms terms_;
+  Terms bucket_;       // the latest terms that had a bucket
+  bool idle_ = false;  // since then it was deleted, or blocked by name or with its limit
+  Era era_;
+  double window_ends_ = kEndless;
+
+  Range spent_;        // with what a lowering of the burst hides
+  double lacks_ = 0;   // the least that the level is below the burst
+  double hidden_ = 0;  // the most of `spent_` that does not show in the level
+  Range rate_ = Range::none();
+  // Its record may still be in the table of other terms, and refill at their rate (protocol 4.11).
+  bool lags_ = false;
+  struct {
+    Range rate = Range::none();
+    double largest = 0;
+    bool in_memory = false;
+  } tables_;    // all that its limit has had
+  Range debt_;  // what counts against the next window
+  Range used_;
+  Range previous_;
+
+  int losses_ = 0;
+  double lost_at_ = -kEndless;
+  double shares_moved_at_ = -kEndless;
+};
+
+}  // namespace brigade::sim::model

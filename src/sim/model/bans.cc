@@ -1,0 +1,56 @@
+#include "sim/model/bans.h"
+
+#include <algorithm>
+
+namespace brigade::sim::model {
+namespace {
+
+constexpr double kDrift = 1.01;
+constexpr double kHandovers = 0.2;  // counts do not age while leadership moves
+
+}  // namespace
+
+void Bans::may_count(const BanRule& rule) {
+  const double now = conditions_->now;
+  possible_.push_back(now);
+  if (may_hold(rule, now, 0)) {
+    possible_until_ = std::max(possible_until_, now + rule.lasts * kDrift + kCached);
+  }
+}
+
+std::string Bans::counted(const BanRule& rule, double asked) {
+  sure_.push_back(asked);
+  std::erase_if(sure_, [&](double at) { return conditions_->now - at > rule.within / kDrift; });
+  return static_cast<double>(sure_.size()) < rule.after
+             ? ""
+             : "refusal " + std::to_string(sure_.size()) + " began no ban";
+}
+
+void Bans::told(double until) {
+  const double now = conditions_->now;
+  if (conditions_->wall.most >= sure_until_) {
+    told_at_ = now;
+    committed_ = false;
+  }
+  committed_ = committed_ || (now > told_at_ + kCached && !conditions_->troubled());
+  sure_until_ = std::max(sure_until_, until);
+  sure_.clear();
+}
+
+void Bans::may_end() {
+  sure_.clear();
+  sure_until_ = 0;
+}
+
+void Bans::lose_owner() {
+  sure_.clear();
+  sure_until_ = committed_ ? sure_until_ : 0;
+}
+
+bool Bans::may_hold(const BanRule& rule, double asked, double more) const {
+  const auto count = std::ranges::count_if(
+      possible_, [&](double at) { return asked - at < rule.within * kDrift + kHandovers; });
+  return asked < possible_until_ || static_cast<double>(count) + more >= rule.after;
+}
+
+}  // namespace brigade::sim::model

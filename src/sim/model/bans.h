@@ -1,0 +1,52 @@
+// Whether one key may be banned, and whether it must be (docs/limits.md, "Bans").
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sim/model/request.h"
+
+namespace brigade::sim::model {
+
+struct BanRule {
+  double after = kEndless;
+  double within = 0;
+  double lasts = 0;
+};
+
+class Bans {
+ public:
+  // `conditions` must outlive this.
+  explicit Bans(const Conditions& conditions) : conditions_(&conditions) {}
+
+  // A refusal may have counted. `rule` is the one that bans most readily.
+  void may_count(const BanRule& rule);
+  // A refusal that was asked for at `asked` has counted, and began no ban. Says if it had to.
+  [[nodiscard]] std::string counted(const BanRule& rule, double asked);
+  // The key was told of a ban that lasts at least until this wall time.
+  void told(double until);
+  // Counts and ban may be gone.
+  void may_end();
+  // A leader was lost, with the counts, and with a ban that began in its last moments.
+  void lose_owner();
+  void lifted() { possible_until_ = std::min(possible_until_, conditions_->now + kCached); }
+
+  // `more`: refusals that may be under way.
+  [[nodiscard]] bool may_hold(const BanRule& rule, double asked, double more) const;
+  [[nodiscard]] bool surely_holds(double asked) const {
+    return asked > told_at_ && conditions_->wall.most < sure_until_;
+  }
+
+ private:
+  static constexpr double kCached = 0.15;  // other nodes remember a busy key's ban
+
+  const Conditions* conditions_;
+  std::vector<double> possible_;  // when each refusal was answered
+  std::vector<double> sure_;      // when each was asked for
+  double possible_until_ = -kEndless;
+  double sure_until_ = 0;  // wall clock
+  double told_at_ = 0;
+  bool committed_ = false;
+};
+
+}  // namespace brigade::sim::model

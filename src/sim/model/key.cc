@@ -1,0 +1,492 @@
+#include "sim/model/key.h"
+
+#include <algorithm>
+
+namespace brigade::sim::model {
+namespace {
+
+using Kind = Terms::Kind;
+
+// In a calm cluster, a request acts at most so long after its client has heard the last of it.
+constexpr double kLingers = 1;
+// A node leases the tokens of a key that it forwards about 20 times in a second, and caches its
+// refusals. Both end soon after the load.
+constexpr std::size_t kHotRequests = 12;
+constexpr double kHotWindow = 1.5;
+constexpr double kChangeSpreads = 0.3;
+// A lost owner may not have logged the refunds of so long ago, nor lowered its marks of slots.
+constexpr double kUnlogged = 20;
+// After a crash, the refusals of in-memory buckets do not count until those can be full again.
+constexpr double kRefills = 21;
+constexpr double kSlotsEndLate = 0.5;
+// The excess of a settlement is a request of its own.
+constexpr RequestId kExcess = RequestId{1} << 62U;
+
+BanRule ban_rule_of(const Fields& limit) {
+  return limit.has("ban") ? BanRule{.after = static_cast<double>(limit.number("ban")),
+                                    .within = limit.seconds("ban.within", 60'000),
+                                    .lasts = limit.seconds("ban.for", 2000)}
+                          : BanRule{};
+}
+
+}  // namespace
+
+Key::Key(const Conditions& conditions, const std::string& name)
+    : conditions_(&conditions), branches_(conditions, name), bans_(conditions) {}
+
+double Key::in_flight() const {
+  double sum = 0;
+  for (const auto& [id, open] : open_) {
+    sum += open.ask.peek ? 0 : open.ask.cost;
+  }
+  return sum;
+}
+
+bool Key::is_hot() const {
+  return conditions_->now < hot_until_;
+}
+
+bool Key::is_quiet() const {
+  const bool settling = std::ranges::any_of(
+      reservations_, [](const auto& one) { return one.second.actual.has_value(); });
+  return open_.empty() && !settling && !is_hot() && branches_.is_certain() &&
+         !conditions_->troubled();
+}
+
+Key::Moved Key::moved_since(double time) const {
+  Moved sum;
+  for (const Moved& one : moved_) {
+    sum.spent += one.at >= time ? one.spent : 0;
+    sum.refunded += one.at >= time ? one.refunded : 0;
+  }
+  return sum;
+}
+
+void Key::disturb() {
+  ++disturbances_;
+  for (auto& [id, open] : open_) {
+    open.alone = false;
+  }
+}
+
+void Key::update() {
+  const double now = conditions_->now;
+  branches_.update(in_flight());
+  if (!branches_.is_certain()) {
+    changed_at_ = now;
+    has_place_ = false;
+    disturb();
+  }
+  if (conditions_->troubled()) {
+    disturb();
+  }
+  for (auto it = open_.begin(); it != open_.end();) {
+    const auto& [id, open] = *it;
+    if (!open.ended || now < std::max(*open.ended, conditions_->calm_from) + kLingers) {
+      ++it;
+      continue;
+    }
+    if (!open.returned || open.outlook.may_be(Outlook::kTrouble) ||
+        open.outlook.may_be(Outlook::kChange)) {
+      may_have_taken(id, open);
+    }
+    it = open_.erase(it);
+  }
+  double reserved = 0;
+  for (const auto& [id, reservation] : reservations_) {
+    reserved += reservation.cost;
+  }
+  double returnable = 0;
+  for (const auto& [id, open] : open_) {
+    returnable += open.ask.returnable && !open.ask.peek ? open.ask.cost : 0;
+  }
+  for (const auto& [id, one] : reservations_) {
+    returnable += one.actual ? std::max(0.0, one.cost - *one.actual) : 0;
+  }
+  branches_.each([&](Balance& balance) {
+    const Terms& terms = balance.terms();
+    if (returnable > 0 && now < changed_at_ + kLingers) {
+      balance.may_return(returnable);
+    }
+    if (is_hot() && terms.kind == Kind::kInMemory && terms.has_bucket()) {
+      balance.may_lose(kEndless);
+    }
+    if (const auto& limit = balance.settings().limit) {
+      const BanRule rule = ban_rule_of(*limit);
+      ban_rule_ = {std::min(ban_rule_.after, rule.after), std::max(ban_rule_.within, rule.within),
+                   std::max(ban_rule_.lasts, rule.lasts)};
+      hold_.widen(terms.slots > 0 ? Range::of(limit->seconds("hold", 30'000)) : Range::none());
+    }
+    for (auto& [id, one] : reservations_) {
+      one.due =
+          one.due && terms.has_bucket() && branches_.is_certain() && balance.era() == one.first;
+      const double lack = one.due ? terms.burst - balance.left().most : 0;
+      one.room = one.actual ? one.room : std::min(one.room, lack - (reserved - one.cost));
+    }
+  });
+  for (auto& [id, open] : open_) {
+    look(open);
+  }
+}
+
+void Key::look(Open& open) {
+  const double now = conditions_->now;
+  Outlook& outlook = open.outlook;
+  const auto note = [&](unsigned what, bool holds) {
+    outlook.may = static_cast<std::uint16_t>(outlook.may | (holds ? what : 0));
+  };
+  const double others = in_flight() - (open.ask.peek ? 0 : open.ask.cost);
+  branches_.each([&](const Balance& balance) {
+    outlook.add(balance, open.ask, others);
+    const Terms& terms = balance.terms();
+    const auto& limit = balance.settings().limit;
+    const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&
+                        balance.left().most < terms.burst - kRounding;
+    note(Outlook::kLackRoom,
+         limit && (limit->has("max_keys") || conditions_->memory_cap) && !placed);
+    note(Outlook::kHideLevel, is_hot() && terms.kind == Kind::kInMemory);
+  });
+  note(Outlook::kTrouble, conditions_->troubled());
+  note(Outlook::kChange, now < changed_at_ + kChangeSpreads);
+  note(Outlook::kLackTokens | Outlook::kHideLevel, is_hot());
+  outlook.most_in_flight = std::max(
+      outlook.most_in_flight, slots_.in_flight(now).most + static_cast<double>(open_.size()) - 1);
+}
+
+// ---- clients ----
+
+void Key::ask(RequestId id, const Ask& ask) {
+  const double now = conditions_->now;
+  update();
+  const bool alone = is_quiet();
+  if (!ask.peek) {
+    disturb();
+    slot_asked_at_ = now;
+    asked_.push_back(now);
+    std::erase_if(asked_, [&](double at) { return at < now - kHotWindow; });
+    hot_until_ = asked_.size() >= kHotRequests ? now + kHotWindow : hot_until_;
+  }
+  open_[id] = {.ask = ask, .asked = now, .asked_wall = conditions_->wall.least, .alone = alone};
+  update();
+}
+
+void Key::give_up(RequestId id) {
+  update();
+  open_.at(id).ended = conditions_->now;
+  if (open_.at(id).ask.peek) {
+    open_.erase(id);
+  }
+}
+
+void Key::may_have_taken(RequestId id, const Open& open) {
+  const Range cost{0, open.ask.cost};
+  branches_.each([&](Balance& balance) {
+    balance.spend(cost, open.outlook.first);
+    balance.count(cost, open.outlook.first);
+    balance.overdraw({0, open.ask.charge ? cost.most : 0}, open.outlook.first);
+  });
+  if (open.outlook.slots.most > 0 && open.outlook.may_be(Outlook::kTrouble)) {
+    slots_.take(id, {0, conditions_->now + hold_.most});
+  }
+  bans_.may_count(ban_rule_);
+}
+
+std::string Key::answer(RequestId id, const Told& told) {
+  update();
+  const Open open = open_.at(id);
+  std::string wrong = judge(open.ask, open.outlook, told);
+  wrong = wrong.empty() ? judge_ban(open, told) : wrong;
+  if (told.outcome == "unavailable" || told.outcome == "returned") {
+    open_.at(id).returned = told.outcome == "returned";
+    give_up(id);
+    return wrong;
+  }
+  open_.erase(id);
+  if (!open.ask.peek) {
+    const std::string excess = take(id, open, told);
+    wrong = wrong.empty() ? excess : wrong;
+  }
+  const bool tells_level =
+      told.outcome == "empty" || (told.outcome == "admitted" && !open.ask.peek);
+  if (tells_level && told.remaining > kRounding && open.alone && !open.ask.repeats &&
+      open.outlook.is_surely_limited() && open.outlook.burst.least > 0 &&
+      !open.outlook.may_be(Outlook::kHideLevel) && open.outlook.first == open.outlook.last) {
+    branches_.each(
+        [&](Balance& balance) { balance.observe(*told.remaining, conditions_->now - open.asked); });
+  }
+  update();
+  return wrong;
+}
+
+std::string Key::take(RequestId id, const Open& open, const Told& told) {
+  const Outlook& outlook = open.outlook;
+  const double cost = open.ask.cost;
+  const bool admitted = told.outcome == "admitted";
+  if (open.ask.charge) {
+    charge(open, told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0);
+    return {};
+  }
+  if (open.ask.repeats) {
+    return admitted || outlook.may_be(Outlook::kChange) ? "" : "its id was admitted before";
+  }
+  if (!admitted) {
+    return {};
+  }
+  const double waited = conditions_->now - open.asked;
+  const double refilled = outlook.may_be(Outlook::kBeFull) ? waited * outlook.fastest_rate : 0;
+  const double sure = outlook.burst.least > 0 ? cost : 0;
+  double lacks = kEndless;
+  branches_.each([&](Balance& balance) {
+    const Terms& terms = balance.terms();
+    const bool counts = terms.has_bucket() && balance.era() == outlook.first;
+    lacks = std::min(lacks, counts ? terms.burst - balance.left().most + sure - refilled : 0);
+    balance.spend({sure, outlook.burst.most > 0 ? cost : 0}, outlook.first, refilled,
+                  outlook.burst.least < outlook.burst.most ? waited * outlook.fastest_rate : 0);
+    balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
+  });
+  moved_.push_back({.at = conditions_->now, .spent = cost});
+  has_place_ = cost > 0 && !outlook.may_be(Outlook::kChange);
+  if (open.ask.reserves || outlook.slots.most > 0) {
+    reservations_[id] = {.cost = cost,
+                         .first = outlook.first,
+                         .last = outlook.last,
+                         .due = open.alone && !outlook.may_be(Outlook::kChange) &&
+                                !outlook.may_be(Outlook::kHideLevel)};
+  }
+  if (sure > 0 && lacks > outlook.burst.most + outlook.charged + kRounding) {
+    return "with it, " + to_text(lacks) + " are spent of a burst of " + to_text(outlook.burst);
+  }
+  return outlook.slots.most > 0 ? take_slot(id, open) : "";
+}
+
+std::string Key::take_slot(RequestId id, const Open& open) {
+  const double now = conditions_->now;
+  const Command* const command = branches_.command();
+  const bool sure = open.outlook.slots.least > 0 &&
+                    !(command != nullptr && command->may_end_slots) &&
+                    (command != nullptr || changed_at_ < open.asked);
+  slots_.take(id, {sure ? open.asked + hold_.least : 0,
+                   std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate});
+  const double taken = slots_.in_flight(now).least;
+  return sure && now < open.asked + hold_.least && taken > open.outlook.slots.most
+             ? "with it, " + to_text(taken) + " of " + to_text(open.outlook.slots) +
+                   " slots are open"
+             : "";
+}
+
+void Key::charge(const Open& open, double taken) {
+  const Outlook& outlook = open.outlook;
+  const double cost = open.ask.cost;
+  const double refilled = (conditions_->now - open.asked) * outlook.fastest_rate;
+  const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken : 0;
+  const bool in_full = !conditions_->excuses.has(Known::kUseAsTaken) &&
+                       outlook.is_surely_limited() && !outlook.may_be(Outlook::kChange);
+  branches_.each([&](Balance& balance) {
+    balance.spend({sure, taken}, outlook.first, refilled, refilled);
+    balance.count({in_full ? cost : sure, cost}, outlook.first);
+    balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
+                      std::max(0.0, taken - std::max(0.0, outlook.left.least))},
+                     outlook.first);
+  });
+  moved_.push_back({.at = conditions_->now, .spent = taken});
+  for (auto& [id, other] : open_) {
+    other.outlook.charged += taken;
+  }
+}
+
+std::string Key::judge_ban(const Open& open, const Told& told) {
+  const Outlook& outlook = open.outlook;
+  const Ask& ask = open.ask;
+  if (ask.charge) {
+    return {};
+  }
+  if (told.outcome == "admitted") {
+    return bans_.surely_holds(open.asked) && !ask.repeats ? "the key is banned" : "";
+  }
+  const bool unsettled = outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble);
+  if (told.outcome == "banned") {
+    if (!bans_.may_hold(ban_rule_, open.asked, static_cast<double>(open_.size()))) {
+      return "the key was not refused often enough";
+    }
+    if (!outlook.may_be(Outlook::kChange) && lost_at_ < open.asked && !conditions_->troubled()) {
+      bans_.told(open.asked_wall + told.ban_left - kRounding);
+    } else {
+      bans_.may_end();
+    }
+  }
+  const bool lacking = told.outcome == "empty" || told.outcome == "no_slot";
+  if (ask.peek || !(lacking || told.outcome == "too_costly" || told.outcome == "banned")) {
+    return {};
+  }
+  bans_.may_count(ban_rule_);
+  std::string wrong;
+  if (lacking && !unsettled && !told.shadow &&
+      conditions_->now > lost_at_ + kRefills + std::max(0.0, hold_.most)) {
+    branches_.each([&](const Balance& balance) {
+      wrong = bans_.counted(ban_rule_of(*balance.settings().limit), open.asked);
+    });
+  }
+  return wrong;
+}
+
+void Key::settle(RequestId id, double cost) {
+  update();
+  const auto found = reservations_.find(id);
+  if (found == reservations_.end()) {
+    return;
+  }
+  Reservation& one = found->second;
+  slots_.may_end(id);
+  if (cost > one.cost) {
+    ask(id | kExcess, {.cost = cost - one.cost, .charge = true});
+  }
+  one.actual = cost;
+  disturb();
+  branches_.each([&](Balance& balance) {
+    if (cost < one.cost) {
+      balance.may_refund(one.cost - cost, one.first, one.last);
+    }
+  });
+  update();
+}
+
+std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
+  update();
+  const auto found = reservations_.extract(id);
+  if (!found) {
+    return {};
+  }
+  const Reservation& one = found.mapped();
+  const double unused = std::max(0.0, one.cost - *one.actual);
+  if (!reply) {
+    // It may still arrive, so no answer tells the level for sure.
+    open_[id] = {.ask = {.cost = 0}, .asked = conditions_->now, .ended = conditions_->now};
+    if (open_.contains(id | kExcess)) {
+      give_up(id | kExcess);
+    }
+    return {};
+  }
+  slots_.end(id);
+  if (const auto excess = open_.extract(id | kExcess)) {
+    const bool has_bucket = excess.mapped().outlook.burst.most > 0;
+    charge(excess.mapped(), has_bucket ? excess.mapped().ask.cost - reply->overdraft : 0);
+  }
+  branches_.each(
+      [&](Balance& balance) { balance.refunded(reply->refunded, unused, one.first, one.last); });
+  moved_.push_back({.at = conditions_->now, .refunded = reply->refunded});
+  update();
+  const Range due{one.due && !conditions_->troubled() ? std::clamp(one.room - 1, 0.0, unused) : 0,
+                  unused};
+  return due.contains(reply->refunded)
+             ? ""
+             : to_text(reply->refunded) + " were refunded, expected " + to_text(due);
+}
+
+std::string Key::listed(RequestId id, const UsageRow& row) {
+  update();
+  const Open open = open_.extract(id).mapped();
+  const Outlook& outlook = open.outlook;
+  if (!outlook.used.contains(row.used, row.error)) {
+    return "its use is " + to_text(row.used) + ", expected " + to_text(outlook.used);
+  }
+  if (row.previous && !outlook.previous.contains(*row.previous, row.previous_error)) {
+    return "its previous use is " + to_text(*row.previous) + ", expected " +
+           to_text(outlook.previous);
+  }
+  return judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
+}
+
+// ---- operators ----
+
+void Key::begin(const Command& command) {
+  update();
+  branches_.begin(command);
+  if (command.may_end_slots) {
+    slots_.may_all_end();
+  }
+  if (command.lifts_ban || command.may_end_ban) {
+    bans_.may_end();
+  }
+  update();
+}
+
+void Key::end(Effect effect) {
+  update();
+  if (branches_.command()->lifts_ban && effect == Effect::kDone && open_.empty()) {
+    bans_.lifted();
+  }
+  branches_.end(effect);
+}
+
+void Key::save_to(Key& saved) {
+  saved.update();
+  Key present = *this;
+  for (const auto& [id, open] : open_) {
+    present.may_have_taken(id, open);
+  }
+  saved.branches_.widen(present.branches_);
+  saved.bans_ = present.bans_;
+  saved.bans_.may_end();
+  saved.open_.clear();
+}
+
+void Key::age(double seconds) {
+  branches_.each([&](Balance& balance) { balance.may_forget(seconds * balance.fastest_rate()); });
+}
+
+void Key::restore(const Key& saved) {
+  branches_ = saved.branches_;
+  bans_ = saved.bans_;
+  slots_.may_all_end();
+  changed_at_ = conditions_->now;
+  has_place_ = false;
+  for (auto& [id, one] : reservations_) {
+    one.due = false;
+  }
+  disturb();
+  update();
+}
+
+// ---- faults ----
+
+void Key::hand_over() {
+  update();
+  disturb();
+  branches_.each([](Balance& balance) { balance.hand_over(); });
+  update();
+}
+
+void Key::lose_owner(bool with_slots, double withheld) {
+  const double now = conditions_->now;
+  update();
+  const double unsure = in_flight() + moved_since(now - kUnlogged).refunded;
+  branches_.each([&](Balance& balance) {
+    balance.lose_owner(unsure, withheld);
+    for (auto& [id, one] : reservations_) {
+      one.due = one.due && balance.terms().kind == Kind::kStrict;
+    }
+  });
+  if (with_slots && (now < slot_asked_at_ + kUnlogged || slots_.in_flight(now).most > 0)) {
+    slots_.block(std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate);
+  }
+  bans_.lose_owner();
+  lost_at_ = now;
+  has_place_ = false;
+  update();
+}
+
+void Key::may_be_recovered(double lag_from) {
+  update();
+  const Moved moved = moved_since(lag_from);
+  branches_.each([&](Balance& balance) {
+    balance.may_forget(moved.spent);
+    balance.may_lose(moved.refunded);
+  });
+  slots_.may_all_end();
+  bans_.may_end();
+  for (auto& [id, one] : reservations_) {
+    one.due = false;
+  }
+}
+
+}  // namespace brigade::sim::model

@@ -1,0 +1,130 @@
+// All that users can see of one key, or of the one bucket of a limit. It hears of requests,
+// commands and faults, and says which answers are wrong.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "sim/model/bans.h"
+#include "sim/model/branches.h"
+#include "sim/model/request.h"
+#include "sim/model/slots.h"
+
+namespace brigade::sim::model {
+
+struct Settlement {
+  double refunded = 0;
+  double overdraft = 0;
+};
+
+struct UsageRow {
+  double used = 0;
+  double error = 0;
+  std::optional<double> previous = {};
+  double previous_error = 0;
+  std::optional<double> quota = {};
+  std::optional<double> remaining = {};
+};
+
+// Each function that returns a text says what is wrong, or nothing.
+class Key {
+ public:
+  // `conditions` must outlive this.
+  Key(const Conditions& conditions, const std::string& name);
+
+  // Moves on to the present. Call it at least before and after the conditions change.
+  void update();
+
+  // ---- clients ----
+  void ask(RequestId id, const Ask& ask);
+  [[nodiscard]] std::string answer(RequestId id, const Told& told);
+  // The client stops waiting. The request may have taken its tokens, or may yet.
+  void give_up(RequestId id);
+  // The reservation or slot of an admitted request is settled with this cost.
+  void settle(RequestId id, double cost);
+  // Nullopt: the settlement was not confirmed.
+  [[nodiscard]] std::string settled(RequestId id, const std::optional<Settlement>& reply);
+  // The answer to a listing of use, which was asked for as a peek.
+  [[nodiscard]] std::string listed(RequestId id, const UsageRow& row);
+  // Rises with everything that may take tokens from the key, and with every fault.
+  [[nodiscard]] std::uint64_t disturbances() const { return disturbances_; }
+  // Nothing is under way, and nothing is in doubt.
+  [[nodiscard]] bool is_quiet() const;
+  [[nodiscard]] const Outlook& outlook(RequestId id) const { return open_.at(id).outlook; }
+
+  // ---- operators ----
+  void begin(const Command& command);
+  void end(Effect effect);
+  // A backup that is under way may hold the key as it is now. `saved` began as a copy of this.
+  void save_to(Key& saved);
+  // Of a saved key: the wall clock has jumped, and a restore refills by it.
+  void age(double seconds);
+  // The cluster is loaded from that backup. Open requests may count before or after.
+  void restore(const Key& saved);
+
+  // ---- faults ----
+  void hand_over();
+  // `with_slots`: a process that held slots may be lost too, and not just stopped.
+  // `withheld`: the part of the burst that a recovery takes.
+  void lose_owner(bool with_slots, double withheld);
+  // The shard may go on from one copy, which lacks what happened since `lag_from`.
+  void may_be_recovered(double lag_from);
+
+ private:
+  struct Open {
+    Ask ask;
+    double asked = 0;
+    double asked_wall = 0;
+    Outlook outlook;
+    bool alone = true;                 // nothing else was under way meanwhile
+    std::optional<double> ended = {};  // its client knows no more of it, but it may still act
+    bool returned = false;             // its tokens are given back, unless a fault prevents that
+  };
+  struct Reservation {
+    double cost = 0;
+    Era first;
+    Era last;
+    bool due = false;        // nothing has happened that may cost it its refund
+    double room = kEndless;  // the least that the bucket has lacked beside other reservations
+    std::optional<double> actual = {};
+  };
+  struct Moved {
+    double at = 0;
+    double spent = 0;
+    double refunded = 0;
+  };
+
+  [[nodiscard]] double in_flight() const;
+  [[nodiscard]] bool is_hot() const;
+  [[nodiscard]] Moved moved_since(double time) const;
+  void look(Open& open);
+  void disturb();
+  void may_have_taken(RequestId id, const Open& open);
+  [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
+  [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
+  [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
+  void charge(const Open& open, double taken);
+
+  const Conditions* conditions_;
+  Branches branches_;
+  Slots slots_;
+  Bans bans_;
+  BanRule ban_rule_;            // the one that bans most readily, of all that the key has had
+  Range hold_ = Range::none();  // likewise, of all
+  std::map<RequestId, Open> open_;
+  std::map<RequestId, Reservation> reservations_;
+  std::deque<Moved> moved_;   // in the last seconds
+  std::deque<double> asked_;  // likewise
+  std::uint64_t disturbances_ = 0;
+  double hot_until_ = 0;
+  double changed_at_ = -kEndless;
+  double lost_at_ = -kEndless;
+  double slot_asked_at_ = -kEndless;
+  bool has_place_ = false;  // among `max_keys`, for as long as it has spent something
+};
+
+}  // namespace brigade::sim::model

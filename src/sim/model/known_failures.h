@@ -1,0 +1,55 @@
+// The faults of the product that the model lets pass. Each is excused in one place, and only for
+// the keys and figures that it can touch. tests/sim/mix_test.cc has a story for each, which must
+// fail without the excuse: so an entry cannot outlive its fault.
+#pragma once
+
+#include <array>
+#include <bitset>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+namespace brigade::sim::model {
+
+enum class Known : std::uint8_t {
+  // A quota that is deleted, or blocked other than by a plan or pattern, refills at its average
+  // rate and misses the windows that begin meanwhile.
+  kBlockedQuota,
+  // With `overdraft: charge`, use above a lowered quota becomes a debt for the next window.
+  kDowngradeDebt,
+  // An override replaces the key's earlier one, and fills its gaps from the limit.
+  kOverrideReplaces,
+  // Use counts what the bucket took or gave back, and not what was settled or charged.
+  kUseAsTaken,
+  // Use is too high for a key whose terms change while its requests wait for the log.
+  kUseAfterChange,
+  // A new window rewrites all keys of a quota if one of them has used more than a lowered quota.
+  kWindowRewritesKeys,
+  // A refund to a key that has used more than its lowered quota can be spent.
+  kRefundAboveQuota,
+};
+constexpr std::array<std::string_view, 7> kKnownNames{
+    "blocked-quota",    "downgrade-debt",       "override-replaces", "use-as-taken",
+    "use-after-change", "window-rewrites-keys", "refund-above-quota"};
+
+class Excuses {
+ public:
+  [[nodiscard]] bool has(Known failure) const {
+    return !withdrawn_[static_cast<std::size_t>(failure)];
+  }
+  // Returns false if no known failure has this name.
+  bool withdraw(std::string_view name) {
+    for (std::size_t i = 0; i < kKnownNames.size(); ++i) {
+      if (kKnownNames[i] == name) {
+        withdrawn_.set(i);
+        return true;
+      }
+    }
+    return false;
+  }
+
+ private:
+  std::bitset<kKnownNames.size()> withdrawn_;
+};
+
+}  // namespace brigade::sim::model

@@ -1,0 +1,149 @@
+#include "sim/model/request.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace brigade::sim::model {
+namespace {
+
+// A node can collect this much of a spread limit from its peers (protocol 6.6).
+constexpr double kCollectable = 0.5;
+
+// Where there may be debt, even a cost of 0 needs something left.
+double needed(const Ask& ask, const Outlook& outlook) {
+  return std::max(ask.cost, outlook.may_be(Outlook::kCharge) ? 2 * kRounding : 0);
+}
+
+std::string judge_admission(const Ask& ask, const Outlook& outlook) {
+  if (!outlook.may_be(Outlook::kLimited) && !ask.repeats) {
+    return "the key is blocked or exempt, or its limit is deleted";
+  }
+  const double kept = outlook.may_be(Outlook::kHideLevel) ? 0 : outlook.kept.least;
+  const bool fits = std::max(0.0, outlook.left.most - kept) + kRounding >= ask.cost;
+  return fits || outlook.burst.least == 0 || ask.repeats
+             ? ""
+             : "at most " + to_text(outlook.left.most) + " were left";
+}
+
+std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::string& reason) {
+  const auto unless = [](bool possible, const std::string& why) { return possible ? "" : why; };
+  const bool has_bucket = outlook.may_be(Outlook::kLimited) && outlook.burst.most > 0;
+  // The node that was asked words the owner's refusal by its own copy of the limit.
+  if (outlook.may_be(Outlook::kChange) && reason != "no_slot" && reason != "too_many_keys" &&
+      (!outlook.is_surely_limited() || (has_bucket && ask.cost > outlook.burst.least))) {
+    return {};
+  }
+  if (reason == "empty") {
+    const bool lacks = outlook.left.least - outlook.kept.most < needed(ask, outlook) + kRounding;
+    return unless(has_bucket && (lacks || outlook.may_be(Outlook::kLackTokens)),
+                  "at least " + to_text(outlook.left.least) + " were left");
+  }
+  if (reason == "too_costly") {
+    return unless(has_bucket && ask.cost > outlook.burst.least - outlook.kept.most - kRounding,
+                  "the burst is " + to_text(outlook.burst));
+  }
+  if (reason == "no_slot") {
+    return unless(outlook.may_be(Outlook::kTrouble) ||
+                      (outlook.slots.most > 0 && (outlook.may_be(Outlook::kLackSlots) ||
+                                                  outlook.most_in_flight >= outlook.slots.least)),
+                  "at most " + to_text(outlook.most_in_flight) + " of " + to_text(outlook.slots) +
+                      " slots were taken");
+  }
+  if (reason == "blocked") {
+    return unless(outlook.may_be(Outlook::kBlocked), "the key is not blocked");
+  }
+  if (reason == "too_many_keys") {
+    return unless(outlook.may_be(Outlook::kLackRoom), "the key has its place, or there is room");
+  }
+  if (reason == "queue_full") {
+    return unless(outlook.may_be(Outlook::kQueue), "no queue can be full");
+  }
+  const bool unsettled = outlook.may_be(Outlook::kTrouble) || outlook.may_be(Outlook::kChange);
+  if (reason == "unknown_limit" || reason == "rejected") {
+    return unless(unsettled || outlook.may_be(Outlook::kAbsent), "the limit is declared");
+  }
+  return unless(reason != "unavailable" || unsettled, "nothing is wrong with the cluster");
+}
+
+}  // namespace
+
+void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
+  const Terms& terms = balance.terms();
+  const auto note = [&](May what, bool holds) { may |= holds ? what : 0; };
+  note(static_cast<May>(1U << static_cast<unsigned>(terms.state)), true);
+  first = std::min(first, balance.era());
+  last = std::max(last, balance.era());
+  used.widen({balance.used().least, balance.used().most + in_flight});
+  previous.widen({balance.previous().least, balance.previous().most + in_flight});
+  if (!balance.settings().limit) {
+    return;
+  }
+  const Fields& limit = *balance.settings().limit;
+  note(limit.has("shadow") ? kShadow : kEnforced, true);
+  note(terms.charges ? kCharge : kForgive, true);
+  if (terms.state != Terms::State::kLimited) {
+    return;
+  }
+  const double part = ask.low_priority ? limit.seconds("priorities.low") : 0;
+  burst.widen(Range::of(terms.burst));
+  kept.widen(Range::of(part * terms.burst));
+  slots.widen({terms.slots - std::floor(part * terms.slots), terms.slots});
+  note(kLackSlots, limit.has("adapt") || limit.has("fairness"));
+  note(kQueue, limit.has("max_waiting"));
+  if (!terms.has_bucket()) {
+    return;
+  }
+  const Range level = balance.left();
+  left.widen({level.least - in_flight, level.most});
+  fastest_rate = std::max(fastest_rate, balance.fastest_rate());
+  note(kBeFull, level.most >= terms.burst - kRounding);
+  note(kLackTokens, terms.priced);
+  note(kHideLevel, terms.priced || terms.kind == Terms::Kind::kSpread);
+  if (terms.kind == Terms::Kind::kSpread) {
+    const bool tuned = balance.settings().shares_by_hand || limit.has("lend");
+    note(kLackTokens, tuned || limit.has("shadow") || ask.peek || in_flight > 0 ||
+                          ask.low_priority || ask.cost > kCollectable * level.least);
+  }
+}
+
+std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told) {
+  if (told.burst && outlook.is_surely_limited() && outlook.burst.least > 0 &&
+      !outlook.may_be(Outlook::kHideLevel) && !outlook.may_be(Outlook::kChange) &&
+      !outlook.burst.contains(*told.burst)) {
+    return "the burst is " + to_text(*told.burst) + ", expected " + to_text(outlook.burst);
+  }
+  if (!told.remaining || !outlook.is_surely_limited() || outlook.burst.least == 0 ||
+      outlook.may_be(Outlook::kHideLevel) || ask.repeats) {
+    return {};
+  }
+  Range expected = outlook.left;
+  if (told.overdraft) {
+    expected.add(*told.overdraft - ask.cost, *told.overdraft - ask.cost);
+  } else {
+    const double taken = told.outcome == "admitted" ? ask.cost : 0;
+    expected.add(-taken, ask.peek ? 0 : -taken);
+  }
+  return expected.contains(std::max(0.0, *told.remaining))
+             ? ""
+             : to_text(*told.remaining) + " remain, expected " + to_text(expected);
+}
+
+std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
+  const bool admitted = told.outcome == "admitted";
+  const bool refused = told.outcome == "empty" || told.outcome == "blocked";
+  if (told.shadow && !outlook.may_be(Outlook::kShadow)) {
+    return "the limit is not in shadow mode";
+  }
+  if (refused && !told.shadow && !ask.charge && !outlook.may_be(Outlook::kEnforced)) {
+    return "the limit is in shadow mode";
+  }
+  if (told.outcome == "exempt") {
+    return outlook.may_be(Outlook::kExempt) ? "" : "the key is not exempt";
+  }
+  const std::string wrong =
+      admitted ? judge_admission(ask, outlook) : judge_refusal(ask, outlook, told.outcome);
+  const bool tells_level = admitted || told.outcome == "empty" || told.outcome == "too_many_keys";
+  return wrong.empty() && tells_level ? judge_level(ask, outlook, told) : wrong;
+}
+
+}  // namespace brigade::sim::model

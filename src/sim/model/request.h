@@ -1,0 +1,81 @@
+// What a client asks and is told, and what was possible in between.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "sim/model/balance.h"
+
+namespace brigade::sim::model {
+
+using RequestId = std::uint64_t;
+
+struct Ask {
+  double cost = 1;
+  bool low_priority = false;
+  bool peek = false;
+  bool charge = false;
+  bool reserves = false;
+  bool returnable = false;  // it gives its tokens back if it comes to nothing
+  bool repeats = false;     // it has the id of a request that was admitted
+};
+
+struct Told {
+  // "admitted", "exempt", a reason for a refusal as clients see it, "unknown_limit", "rejected" for
+  // a request that does not fit its limit, or "returned" if another limit of the request refused.
+  std::string outcome = "unavailable";
+  bool shadow = false;  // it was let through in spite of its outcome
+  std::optional<double> remaining = {};
+  std::optional<double> burst = {};
+  double ban_left = 0;
+  std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
+};
+
+// Everything that may have held at some moment between a request and its answer.
+struct Outlook {
+  enum May : std::uint16_t {
+    kAbsent = 1U << 0U,
+    kBlocked = 1U << 1U,
+    kExempt = 1U << 2U,
+    kLimited = 1U << 3U,
+    kShadow = 1U << 4U,
+    kEnforced = 1U << 5U,
+    kBeFull = 1U << 6U,      // so that refill was wasted
+    kHideLevel = 1U << 7U,   // an answer does not tell the whole bucket's level
+    kLackTokens = 1U << 8U,  // although the bucket has them, at the node that was asked
+    kLackSlots = 1U << 9U,   // although some are free
+    kLackRoom = 1U << 10U,
+    kQueue = 1U << 11U,
+    kCharge = 1U << 12U,
+    kForgive = 1U << 13U,  // an excess is reported and not charged
+    kChange = 1U << 14U,   // a command was under way
+    kTrouble = 1U << 15U,
+  };
+  std::uint16_t may = 0;
+  Range left = Range::none();   // without the request's own cost
+  Range burst = Range::none();  // 0: there is no bucket
+  Range kept = Range::none();   // the part that the request's class must leave
+  Range slots = Range::none();
+  Range used = Range::none();
+  Range previous = Range::none();
+  double fastest_rate = 0;
+  double most_in_flight = 0;  // without the request's own slot
+  double charged = 0;         // by other requests, which may have gone below zero
+  Era first{.window = INT32_MAX};
+  Era last;
+
+  // `in_flight`: the cost of the key's other requests that are under way.
+  void add(const Balance& balance, const Ask& ask, double in_flight);
+  [[nodiscard]] bool may_be(May what) const { return (may & what) != 0; }
+  [[nodiscard]] bool is_surely_limited() const {
+    return (may & (kAbsent | kBlocked | kExempt | kLimited)) == kLimited;
+  }
+};
+
+// Says why the burst or the level that an answer tells is wrong. Empty if they may be right.
+std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told);
+// Says why this answer is wrong, as far as terms and tokens go. Empty if it may be right.
+std::string judge(const Ask& ask, const Outlook& outlook, const Told& told);
+
+}  // namespace brigade::sim::model

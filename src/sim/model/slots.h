@@ -1,0 +1,42 @@
+// How many slots of one key may be taken (docs/limits.md, "Requests in flight").
+#pragma once
+
+#include <algorithm>
+#include <map>
+
+#include "sim/model/request.h"
+
+namespace brigade::sim::model {
+
+class Slots {
+ public:
+  // The slot is surely open until `until.least`, and surely ended after `until.most`.
+  void take(RequestId id, Range until) { open_[id] = until; }
+  void may_end(RequestId id) {
+    if (const auto found = open_.find(id); found != open_.end()) {
+      found->second.least = 0;
+    }
+  }
+  void end(RequestId id) { open_.erase(id); }
+  void may_all_end() {
+    for (auto& [id, until] : open_) {
+      until.least = 0;
+    }
+  }
+  // Any number may count as taken until then.
+  void block(double until) { blocked_until_ = std::max(blocked_until_, until); }
+
+  [[nodiscard]] Range in_flight(double now) const {
+    Range count{0, now < blocked_until_ ? kEndless : 0};
+    for (const auto& [id, until] : open_) {
+      count.add(now < until.least ? 1 : 0, now < until.most ? 1 : 0);
+    }
+    return count;
+  }
+
+ private:
+  std::map<RequestId, Range> open_;
+  double blocked_until_ = 0;
+};
+
+}  // namespace brigade::sim::model

@@ -1,0 +1,214 @@
+#include "sim/model/terms.h"
+
+#include <algorithm>
+#include <cctype>
+#include <chrono>
+#include <cmath>
+#include <utility>
+
+namespace brigade::sim::model {
+namespace {
+
+constexpr double kDay = 86'400;
+constexpr double kInMemoryFill = 10;
+constexpr double kSpreadFill = 120;
+constexpr double kSpreadBurst = 100;
+
+// The narrowest range wins, and then the longest prefix. A story has only ranges of 8 bits.
+std::string pattern_for(const Fields& limit, std::string key) {
+  if (limit.has("match_part")) {
+    const std::size_t colon = key.find(':');
+    key = colon == std::string::npos ? "" : key.substr(colon + 1);
+  }
+  for (const auto& [range, terms] : limit.below("range.").all) {
+    if (key.starts_with(range.substr(0, range.find('.') + 1))) {
+      return terms;
+    }
+  }
+  std::string found;
+  for (const auto& [prefix, terms] : limit.below("prefix.").all) {  // longer ones sort later
+    found = key.starts_with(prefix) ? terms : found;
+  }
+  return found;
+}
+
+// Changes only the fields that `text` names. Rate and burst are one field.
+void lay(Terms& terms, const Fields& limit, const std::string& text) {
+  const std::string plan = Amounts(text).plan;
+  const Amounts amounts(plan.empty() ? text : limit.text("plans." + plan));
+  if (amounts.blocked || amounts.exempt) {
+    terms.state = amounts.blocked ? Terms::State::kBlocked : Terms::State::kExempt;
+  } else if (amounts.burst > 0) {
+    terms.state = Terms::State::kLimited;
+    terms.burst = static_cast<double>(amounts.burst);
+    terms.rate = terms.quota
+                     ? 0
+                     : static_cast<double>(amounts.tokens) / static_cast<double>(amounts.period_s);
+  }
+  if (amounts.slots > 0 && terms.slots > 0) {
+    terms.slots = static_cast<double>(amounts.slots);
+  }
+}
+
+Terms own_terms_of(const Fields& limit) {
+  Terms terms{.state = Terms::State::kLimited,
+              .slots = static_cast<double>(limit.number("in_flight")),
+              .quota = limit.has("window"),
+              .charges = limit.has("charge"),
+              .priced = limit.has("adapt") && !limit.has("in_flight")};
+  lay(terms, limit, limit.text("terms"));
+  return terms;
+}
+
+// The table "Kinds of limit" of docs/concepts.md.
+Terms::Kind kind_for(const Terms& terms, const Fields& limit, bool shares_by_hand) {
+  if (limit.has("strict")) {
+    return Terms::Kind::kStrict;
+  }
+  if (terms.burst == 0) {
+    return Terms::Kind::kSlotsOnly;
+  }
+  const bool may_spread = !limit.has("per") && !terms.quota && !terms.charges && terms.slots == 0;
+  const bool large = terms.burst >= kSpreadBurst && terms.burst <= kSpreadFill * terms.rate;
+  if (may_spread && limit.text("spread") != "no" &&
+      (large || limit.has("spread") || shares_by_hand)) {
+    return Terms::Kind::kSpread;
+  }
+  return terms.burst <= kInMemoryFill * terms.rate ? Terms::Kind::kInMemory : Terms::Kind::kSlow;
+}
+
+bool begins_window(const Fields& limit, std::chrono::sys_days day) {
+  const std::chrono::year_month_day date(day);
+  const std::string window = limit.text("window");
+  const auto first = static_cast<unsigned>(limit.number("starts_on", 1));
+  if (window == "week") {
+    return std::chrono::weekday(day).iso_encoding() == first;
+  }
+  if (window == "month") {
+    const std::chrono::day last = (date.year() / date.month() / std::chrono::last).day();
+    return date.day() == std::min(std::chrono::day(first), last);
+  }
+  return window == "day" ||
+         (date.month() == std::chrono::January && date.day() == std::chrono::day(1));
+}
+
+}  // namespace
+
+Amounts::Amounts(std::string_view text) : blocked(text == "blocked"), exempt(text == "exempt") {
+  if (text.empty() || std::isalpha(static_cast<unsigned char>(text.front())) != 0) {
+    plan = blocked || exempt ? "" : text;
+    return;
+  }
+  const auto next = [&] {
+    const std::string part(text.substr(0, text.find(',')));
+    text.remove_prefix(std::min(text.size(), part.size() + 1));
+    return part;
+  };
+  const std::string rate = next();
+  tokens = std::strtoll(rate.c_str(), nullptr, 10);
+  period_s = rate.ends_with("/d") ? 86'400 : rate.ends_with("/m") ? 60 : 1;
+  burst = std::strtoll(next().c_str(), nullptr, 10);
+  slots = std::strtoll(next().c_str(), nullptr, 10);
+}
+
+void Settings::declare(std::shared_ptr<const Fields> next) {
+  if (!next || !limit || next->has("per") != limit->has("per")) {
+    layers = {};
+    shares_by_hand = false;
+  }
+  limit = std::move(next);
+}
+
+void Settings::put(const Override& wanted, const Excuses& excuses) {
+  const Amounts amounts(wanted.terms);
+  Layer layer = amounts.blocked ? kBlock : amounts.plan.empty() ? kLasting : kPlan;
+  const bool repeats = layers[layer] && layers[layer]->terms == wanted.terms;
+  if (wanted.until != kEndless && layer != kBlock && !repeats) {
+    layer = kTimed;
+  }
+  const Layer from = excuses.has(Known::kOverrideReplaces) ? kPlan : layer;
+  std::fill(layers.begin() + from, layers.end(), std::nullopt);
+  layers[layer] = wanted;
+}
+
+void Settings::expire(double wall) {
+  for (std::optional<Override>& layer : layers) {
+    if (layer && layer->until <= wall) {
+      layer.reset();
+    }
+  }
+}
+
+double Settings::next_expiry() const {
+  double next = kEndless;
+  for (const std::optional<Override>& layer : layers) {
+    next = layer ? std::min(next, layer->until) : next;
+  }
+  return next;
+}
+
+Terms terms_of(const Settings& settings, const std::string& key, const Excuses& excuses) {
+  if (!settings.limit || settings.limit->has("per") == key.empty()) {
+    return {};
+  }
+  const Fields& limit = *settings.limit;
+  const auto layer = [&](Settings::Layer which) {
+    return settings.layers[which] ? settings.layers[which]->terms : "";
+  };
+  const bool timed_plan = !Amounts(layer(Settings::kTimed)).plan.empty();
+  const std::string above = layer(Settings::kLasting) + layer(Settings::kTimed);
+  std::string base = layer(timed_plan ? Settings::kTimed : Settings::kPlan);
+  if (base.empty() && (above.empty() || !excuses.has(Known::kOverrideReplaces))) {
+    base = limit.text("keys." + key);
+  }
+  const bool by_name = !(base + above + layer(Settings::kBlock)).empty();
+  if (!by_name || (base.empty() && !excuses.has(Known::kOverrideReplaces))) {
+    base = pattern_for(limit, key);
+  }
+  Terms terms = own_terms_of(limit);
+  lay(terms, limit, base);
+  if (!timed_plan) {
+    lay(terms, limit, layer(Settings::kLasting));
+    lay(terms, limit, layer(Settings::kTimed));
+  }
+  lay(terms, limit, layer(Settings::kBlock));
+  const bool by_plan = !Amounts(base).plan.empty() && layer(Settings::kBlock).empty() &&
+                       (timed_plan || above.empty());
+  terms.own_terms = by_name && !by_plan;
+  terms.grouped = !terms.own_terms && !base.empty();
+  terms.kind = kind_for(terms, limit, settings.shares_by_hand);
+  return terms;
+}
+
+std::vector<Terms> tables_of(const Fields& limit) {
+  std::vector<Terms> tables{own_terms_of(limit)};
+  for (const char* field : {"plans.", "prefix.", "range."}) {
+    for (const auto& [name, text] : limit.below(field).all) {
+      lay(tables.emplace_back(own_terms_of(limit)), limit, text);
+    }
+  }
+  std::erase_if(tables, [](const Terms& terms) { return !terms.has_bucket(); });
+  for (Terms& terms : tables) {
+    terms.kind = kind_for(terms, limit, false);
+  }
+  return tables;
+}
+
+double window_end(const Fields& limit, double wall) {
+  // The sign in these names is the opposite of the offset's.
+  const std::string zone = limit.text("time_zone");
+  const double behind =
+      zone.empty() ? 0 : 3600 * std::strtod(zone.substr(zone.find('T') + 1).c_str(), nullptr);
+  auto day = static_cast<int>(std::floor((wall - behind) / kDay)) + 1;
+  while (!begins_window(limit, std::chrono::sys_days(std::chrono::days(day)))) {
+    ++day;
+  }
+  return day * kDay + behind;
+}
+
+bool same_calendar(const Fields& a, const Fields& b) {
+  return a.text("window") == b.text("window") && a.text("time_zone") == b.text("time_zone") &&
+         a.number("starts_on", 1) == b.number("starts_on", 1);
+}
+
+}  // namespace brigade::sim::model
