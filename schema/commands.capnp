@@ -212,6 +212,7 @@ struct Handover {
   refusals @7 :List(Bans.CountedRefusals);
   bans @8 :List(Bans.BanRecord);
   charges @9 :List(Charge);
+  forgotten @10 :List(Forgotten);
 
   struct Session {
     account @0 :UInt64;
@@ -222,6 +223,13 @@ struct Handover {
     remaining @1 :Int64;
     age @2 :Int64;
     details @3 :Details;  # null: all are zero
+    sender @4 :UInt64;
+    attempt @5 :UInt64;
+  }
+  struct Forgotten {
+    sender @0 :UInt64;
+    attempt @1 :UInt64;
+    age @2 :Int64;
   }
   struct Details {
     overdraft @0 :Int64;

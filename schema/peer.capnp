@@ -296,6 +296,8 @@ struct DecisionReply {
   reason @13 :Reason;
   bannedFor @14 :Int64;
   exempt @15 :Bool;
+  declined @16 :Bool;
+  strict @17 :Bool;
 }
 
 struct DecisionRequests {
@@ -306,6 +308,7 @@ struct DecisionRequests {
     name @0 :Text;
     implicit @1 :Common.LimitSpec;  # null: a declared one
     seedGeneration @2 :UInt64;
+    sender @3 :UInt64;  # of the attempts
   }
   struct One {
     ticket @0 :UInt64;
@@ -325,6 +328,8 @@ struct DecisionRequests {
     formerId @14 :Common.Bits128;  # null: zero
     keyText @15 :Data;  # null: the owner needs only the hash
     ban @16 :Bans.BanAsk;  # null: all its fields are zero
+    attempt @17 :UInt64;
+    strict @18 :Bool;
   }
 }
 

@@ -56,6 +56,7 @@ brigade_room(node
     leader/rotation.cc
     leader/shard_backup.cc
     leader/shard_bans.cc
+    leader/shard_returns.cc
     leader/shard_status.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
@@ -74,6 +75,7 @@ brigade_room(node
     owner/key_moves.cc
     owner/memory_room.cc
     owner/move_windows.cc
+    owner/charged_requests.cc
     owner/owned_buckets_changes.cc
     owner/premature_change.cc
     owner/room_waits.cc

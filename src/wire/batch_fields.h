@@ -20,7 +20,7 @@ inline std::size_t find_limit(const std::vector<const node::DecisionRequest*>& l
   constexpr std::ptrdiff_t kLooked = 8;
   const auto same = [&](const node::DecisionRequest* one) {
     return one->ledger.limit == ask.ledger.limit && one->implicit == ask.implicit &&
-           one->seed_generation == ask.seed_generation;
+           one->seed_generation == ask.seed_generation && one->attempt.sender == ask.attempt.sender;
   };
   const auto from = limits.end() - std::min(kLooked, std::ssize(limits));
   return static_cast<std::size_t>(std::find_if(from, limits.end(), same) - limits.begin());
@@ -48,6 +48,8 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     one.setPeek(ask.peek);
     one.setReserve(ask.reserve);
     one.setCharge(ask.charge);
+    one.setAttempt(ask.attempt.number);
+    one.setStrict(ask.strict);
     if (!ask.priority.empty()) {
       one.setPriority(text(ask.priority));
     }
@@ -67,6 +69,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     limit.setName(text(limits[i]->ledger.limit));
     put_implicit(options, limit, limits[i]->implicit);
     limit.setSeedGeneration(limits[i]->seed_generation);
+    limit.setSender(limits[i]->attempt.sender);
   }
 }
 
@@ -76,6 +79,7 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     std::string name;
     std::shared_ptr<const bucket::LimitSpec> implicit;
     std::uint64_t seed_generation = 0;
+    std::uint64_t sender = 0;
   };
   std::vector<Limit> limits;
   for (const auto limit : from.getLimits()) {
@@ -86,7 +90,8 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     }
     limits.push_back({.name = to_text(limit.getName()),
                       .implicit = get_implicit(limit, checks),
-                      .seed_generation = limit.getSeedGeneration()});
+                      .seed_generation = limit.getSeedGeneration(),
+                      .sender = limit.getSender()});
   }
   checks.expect(from.getAsks().size() <= node::DecisionRequests::kMost, "a batch is too long");
   for (const auto one : from.getAsks()) {
@@ -107,6 +112,8 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.seed_generation = limit.seed_generation;
     ask.reserve = one.getReserve();
     ask.charge = one.getCharge();
+    ask.attempt = {.sender = limit.sender, .number = one.getAttempt()};
+    ask.strict = one.getStrict();
     ask.former_id = get_former_id(one);
     ask.key_text = to_blob(one.getKeyText());
     checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");

@@ -11,6 +11,8 @@ void put(EncodeOptions, Builder to, const node::HandedCharge& charge) {
   to.setTicket(charge.request.ticket);
   to.setRemaining(charge.request.remaining.micro());
   to.setAge(charge.age.count());
+  to.setSender(charge.request.attempt.sender);
+  to.setAttempt(charge.request.attempt.number);
   const node::ChargedRequest::Details& details = charge.request.details;
   if (details == node::ChargedRequest::Details{}) {
     return;
@@ -26,6 +28,7 @@ void get(Reader from, node::HandedCharge& charge, Checks& checks) {
   charge.request.ticket = from.getTicket();
   charge.request.remaining = checks.tokens(from.getRemaining());
   charge.age = checks.span(from.getAge());
+  charge.request.attempt = {.sender = from.getSender(), .number = from.getAttempt()};
   if (!from.hasDetails()) {
     return;
   }
@@ -35,6 +38,18 @@ void get(Reader from, node::HandedCharge& charge, Checks& checks) {
   details.retry_after = checks.wait(more.getRetryAfter());
   details.refused = more.getRefused();
   details.exempt = more.getExempt();
+}
+
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::ForgottenCharges& forgotten) {
+  to.setSender(forgotten.highest.sender);
+  to.setAttempt(forgotten.highest.number);
+  to.setAge(forgotten.age.count());
+}
+template <class Reader>
+void get(Reader from, node::ForgottenCharges& forgotten, Checks& checks) {
+  forgotten.highest = {.sender = from.getSender(), .number = from.getAttempt()};
+  forgotten.age = checks.span(from.getAge());
 }
 
 }  // namespace brigade::wire

@@ -468,6 +468,9 @@ void put(EncodeOptions options, Builder to, const node::Handover& command) {
   if (!command.charges.empty()) {
     put_each(options, to.initCharges(size_of(command.charges)), command.charges);
   }
+  if (!command.forgotten.empty()) {
+    put_each(options, to.initForgotten(size_of(command.forgotten)), command.forgotten);
+  }
 }
 template <class Reader>
 void get(Reader from, node::Handover& command, Checks& checks) {
@@ -479,6 +482,7 @@ void get(Reader from, node::Handover& command, Checks& checks) {
   get_each(from.getCredits(), command.credits, checks);
   get_each(from.getSlots(), command.slots, checks);
   get_each(from.getCharges(), command.charges, checks);
+  get_each(from.getForgotten(), command.forgotten, checks);
   get_each(from.getRefusals(), command.refusals, checks);
   get_each(from.getBans(), command.bans, checks);
 }

@@ -59,6 +59,8 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setBannedFor(message.banned_for.count());
   to.setAgain(message.again);
   to.setExempt(message.exempt);
+  to.setDeclined(message.declined);
+  to.setStrict(message.strict);
   put_own(to, message);
   if (message.slots.allowed > 0) {
     put(options, to.initSlots(), message.slots);
@@ -74,6 +76,8 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.banned_for = checks.span(from.getBannedFor());
   message.again = from.getAgain();
   message.exempt = from.getExempt();
+  message.declined = from.getDeclined();
+  message.strict = from.getStrict();
   get_own(from, message, checks);
   if (from.hasSlots()) {
     get(from.getSlots(), message.slots, checks);

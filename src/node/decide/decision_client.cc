@@ -373,7 +373,7 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
 
 void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
-  ++pending.unanswered;
+  pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_});
   pending.request.slot.waited = now.slow - pending.begun;
   pending.request.slot.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
   pending.request.ban.wait = pending.request.slot.wait;
@@ -421,6 +421,9 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
     ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
     return;
   }
+  if (reply.declined && pending.tries_again(reply)) {
+    return ask_at(pending, now.slow + kLookAgain);
+  }
   Decision decision;
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
@@ -446,6 +449,9 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   }
   if (in_time) {
     decision.verdict = Verdict::kTooManyWaiting;
+  }
+  if (reply.declined) {
+    decision.verdict = Verdict::kUncertain;  // also if it is called off: that may refund nothing
   }
   decision.decided_by = from == node_.config.id ? NodeId() : from;
   if (!decision.admitted()) {

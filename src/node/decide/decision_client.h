@@ -134,6 +134,7 @@ class DecisionClient {
   std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's; without parts
   // Pending decisions that wait for tokens still to be minted, by limit.
   std::map<std::string, std::uint32_t> waiting_;
+  std::uint64_t copies_ = 0;  // sent to leaders
   bool draining_ = false;
   WallClock wall_clock_;
 };

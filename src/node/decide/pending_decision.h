@@ -32,6 +32,23 @@ struct PendingDecision {
   ReservationId slot = {};                              // the id of the slot that it asks for
   bool presumed_full = false;                           // it is refused if no leader answers
 
+  // A copy is about to be sent. It begins the attempt `next` if no earlier one can be charged.
+  void note_copy(const Attempt& next) {
+    // Copies in a queue for slots get no reply, so their attempt would grow too old to be decided.
+    const bool queues = request.slot.wanted && wait_until > begun;
+    if (unanswered == 0 && !queues) {
+      request.attempt = next;
+      request.strict = terms.source == Source::kStrict;
+    }
+    ++unanswered;
+  }
+  // After a leader has declined a copy: whether a new attempt is safe. If so, it is prepared.
+  bool tries_again(const DecisionReply& declined) {
+    if (unanswered == 0 && !clients_id) {  // only the log charges a client's id once
+      terms.source = declined.strict ? Source::kStrict : Source::kHome;
+    }
+    return unanswered == 0;
+  }
   // What settles it, or calls it off.
   [[nodiscard]] SettlementRequest settlement() const {
     return {.shard = request.shard,

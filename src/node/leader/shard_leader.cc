@@ -126,9 +126,7 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   if (!rotating()) {
     const ConfigRecord* config =
         context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
-    if (lacks_text(config, request.key_text) && context_.rules.bug != Bug::kMatchedWithoutText) {
-      COVERED("a node is asked for the text of a key");
-      send(from, not_here<DecisionReply>(request.ticket, false));
+    if (sends_back(from, request, config)) {
       return;
     }
     bans_.screen(held.request, config, now);

@@ -147,6 +147,8 @@ class ShardLeader {
   // Whether the log and this leader's memory add up to what each key has used.
   [[nodiscard]] bool knows_use(Instant now);
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
+  // Returns whether it has answered that this copy cannot be decided.
+  bool sends_back(NodeId from, const DecisionRequest& request, const ConfigRecord* policy);
   // These return false if the request must wait in held_.
   bool decide_owned(NodeId from, HeldRequest& held, Instant now);
   bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,

@@ -24,14 +24,15 @@ base::Duration nested(base::Duration d, Drift drift) {
   return base::Duration(static_cast<std::int64_t>(n / (1'000'000 + drift.ppm)));
 }
 
-ChargedRequest charge_of(const DecisionReply& reply) {
+ChargedRequest charge_of(const DecisionReply& reply, const Attempt& attempt) {
   return {.ticket = reply.ticket,
           .remaining = reply.remaining,
           .details = {.overdraft = reply.overdraft,
                       .retry_after = reply.retry_after,
                       .own = reply.own,
                       .refused = reply.verdict == Verdict::kRefused,
-                      .exempt = reply.exempt}};
+                      .exempt = reply.exempt},
+          .attempt = attempt};
 }
 
 DecisionReply reply_again(const ChargedRequest& charge) {
@@ -76,9 +77,7 @@ void OwnedBuckets::inherit(const Handover& handover, Instant now) {
       reservations_.add(std::move(ours));
     }
   }
-  for (const HandedCharge& one : handover.charges) {
-    charged_.add(one.request, now.slow - one.age);
-  }
+  charged_.inherit(handover, now.slow);
 }
 
 // ---- handovers and upkeep ----
@@ -99,11 +98,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
   }
   handover.credits = ahead_.give_up(ahead_.limits(), room, now);
   if (store_.meta().version >= kHandedChargesVersion && bug_ != Bug::kChargesNotHandedOver) {
-    charged_.for_newest(kHandoverCharges, [&](const ChargedRequest& one, base::TimePoint at) {
-      if (now.slow - at <= kChargesHandedFor) {
-        handover.charges.push_back({.request = one, .age = now.slow - at});
-      }
-    });
+    charged_.hand_over(handover, now.slow);
   }
 }
 
@@ -275,27 +270,19 @@ void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply&
   }
 }
 
-std::optional<ChargedRequest> OwnedBuckets::earlier_charge(const DecisionRequest& request) const {
-  if (const ChargedRequest* before = charged_.find(request.ticket)) {
-    return *before;
+bool OwnedBuckets::is_in_doubt(const DecisionRequest& request, bool strict) const {
+  if (request.peek || request.attempt.number == 0 ||
+      store_.meta().version < kHandedChargesVersion) {
+    return false;
   }
-  // The limit was strict when the first copy came. A client's id may be another request's.
-  const auto logged = store_.request_ids().find(request.id);
-  if (!logged || is_clients(request.id) || request.reserve) {
-    return std::nullopt;
-  }
-  ChargedRequest charge{.ticket = request.ticket, .remaining = logged->remaining, .details = {}};
-  charge.details.refused = logged->remaining < Tokens{};
-  const LedgerId& id = request.ledger;
-  const ConfigRecord* policy = store_.policy_of(id.limit, id.key, request.key_text);
-  if (policy != nullptr && policy != store_.limit(id.limit)) {
-    charge.details.own = {.rate = policy->spec.rate, .size = policy->spec.burst};
-  }
-  return charge;
+  // The log and the owner do not know each other's charges.
+  const bool unknown =
+      request.strict != strict || (!strict && charged_.may_have_forgotten(request.attempt));
+  return unknown && !has_charged(request.ticket);
 }
 
 std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
-  if (const auto before = earlier_charge(request)) {
+  if (const ChargedRequest* before = charged_.find(request.ticket)) {
     COVERED("a request that is repeated is charged once");
     return reply_again(*before);
   }
@@ -314,8 +301,10 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
     reply->ticket = request.ticket;
     const bool charged = reply->verdict == Verdict::kAdmitted ||
                          (request.charge && reply->verdict == Verdict::kRefused);
-    if (charged && request.cost > Tokens{} && !request.peek && !request.reserve) {
-      charged_.add(charge_of(*reply), now.slow);
+    // A reservation ends with its limit's kind, and may not fit into a Handover.
+    const bool kept = !request.reserve || store_.meta().version >= kHandedChargesVersion;
+    if (charged && request.cost > Tokens{} && !request.peek && kept) {
+      charged_.add(charge_of(*reply, request.attempt), now.slow);
     }
   }
   return reply;

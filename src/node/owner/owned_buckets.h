@@ -5,8 +5,8 @@
 // keeps what both share: the authority, reservations, answers to repeated requests, and which
 // limits are being changed.
 //
-// Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys,
-// kHandoverReservations and kHandoverCharges in a handover.
+// Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys and
+// kHandoverReservations in a handover.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +21,13 @@
 
 #include "base/time.h"
 #include "node/owner/authority.h"
+#include "node/owner/charged_requests.h"
 #include "node/owner/grouped_limits.h"
 #include "node/owner/in_memory_buckets.h"
 #include "node/owner/prepaid_buckets.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
-#include "node/types/recent_answers.h"
 #include "node/types/reservations.h"
 
 namespace brigade::node {
@@ -57,9 +57,6 @@ class OwnedBuckets {
   static constexpr std::size_t kReservations = 32'768;
   // Of them in one handover, the newest that may still refund something; the others become spent.
   static constexpr std::size_t kHandoverReservations = 4096;
-  // Charged requests in one handover: the newest, and none that is older than kChargesHandedFor.
-  static constexpr std::size_t kHandoverCharges = 8192;
-  static constexpr base::Duration kChargesHandedFor = base::seconds(10);
 
   OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now);
   OwnedBuckets(const OwnedBuckets&) = delete;
@@ -86,6 +83,9 @@ class OwnedBuckets {
   std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
   // Whether decide() will answer this request without charging it, whatever its limit is now.
   [[nodiscard]] bool has_charged(Ticket ticket) const { return charged_.find(ticket) != nullptr; }
+  // Whether a copy of this request may be charged although decide() would charge it again.
+  // `strict`: its limit is strict now.
+  [[nodiscard]] bool is_in_doubt(const DecisionRequest& request, bool strict) const;
   // Ends a reservation, once; one that is not known here is spent, or was not made yet and never
   // will be. Requires: in_authority(now).
   SettlementReply settle(const SettlementRequest& request, Instant now);
@@ -184,7 +184,6 @@ class OwnedBuckets {
   };
 
   void inherit(const Handover& handover, Instant now);
-  [[nodiscard]] std::optional<ChargedRequest> earlier_charge(const DecisionRequest& request) const;
   [[nodiscard]] Names changed_by(const Configure& entry) const;
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
@@ -215,8 +214,7 @@ class OwnedBuckets {
   std::shared_ptr<MemoryRoom> memory_;
   Authority authority_;
   Reservations reservations_;
-  // Without those that reserve. A pause or a stalled connection can delay a copy for minutes.
-  RecentAnswers<ChargedRequest> charged_{RequestIds::kWindow};
+  ChargedRequests charged_;
   // Limits that were spread before and of which nodes still have shares: nothing of them is spent
   // here until these are back.
   Names awaiting_shares_;

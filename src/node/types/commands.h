@@ -232,6 +232,11 @@ struct HandoverSession {
   Account account;
   base::Duration remaining{0};
 };
+// The copies of a forwarded request of which only one may be charged (protocol 6.1).
+struct Attempt {
+  std::uint64_t sender = 0;  // the asking process
+  std::uint64_t number = 0;  // ascends in that process; 0: the leader does not check it
+};
 // What an owner remembers of its DecisionReply to a request that it has charged (protocol 6.1).
 struct ChargedRequest {
   struct Details {
@@ -245,6 +250,11 @@ struct ChargedRequest {
   std::uint64_t ticket = 0;
   Tokens remaining;
   Details details;
+  Attempt attempt = {};
+};
+struct ForgottenCharges {
+  Attempt highest;  // of one sender
+  base::Duration age{0};
 };
 struct HandedCharge {
   ChargedRequest request;
@@ -268,7 +278,8 @@ struct Handover {
   // Counts towards bans, and bans that no entry has yet (protocol 12.2).
   std::vector<bucket::CountedRefusals> refusals = {};
   std::vector<BanRecord> bans = {};
-  std::vector<HandedCharge> charges = {};  // the oldest first; from kHandedChargesVersion on
+  std::vector<HandedCharge> charges = {};        // the oldest first; from kHandedChargesVersion on
+  std::vector<ForgottenCharges> forgotten = {};  // likewise; covers those that are not listed
 };
 struct CancelHandover {};
 
@@ -334,7 +345,7 @@ inline ClusterVersion needed_version(const Command& command) {
     return kMemoryVersion;
   }
   if (const auto* last = std::get_if<Handover>(&command);
-      last != nullptr && !last->charges.empty()) {
+      last != nullptr && (!last->charges.empty() || !last->forgotten.empty())) {
     return kHandedChargesVersion;
   }
   if (needs_customers_version(command)) {

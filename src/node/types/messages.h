@@ -190,6 +190,8 @@ struct DecisionRequest {
   // needs_key_text(). Otherwise empty.
   std::string key_text = {};
   BanAsk ban = {};
+  Attempt attempt = {};
+  bool strict = false;  // only the log may decide this attempt; otherwise only an owner
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -219,6 +221,9 @@ struct DecisionReply {
   Tokens overdraft;     // of a charge: what was not taken
   SlotAnswer slots = {};
   base::Duration banned_for{0};  // with kBanned: the rest of the ban; at most `retry_after`
+  // This copy took nothing, and the leader cannot tell whether another one of its attempt did.
+  bool declined = false;
+  bool strict = false;  // with `declined`: the limit is strict
 };
 // What one turn asks of one node, or answers to it.
 template <class One>

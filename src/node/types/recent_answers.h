@@ -28,15 +28,17 @@ class RecentAnswers {
   // `kept`: longer than nodes repeat an unanswered request, every 200 ms.
   explicit RecentAnswers(base::Duration kept) : kept_(kept) {}
 
-  // Forgets what is too old, and makes room for one more.
-  void expire(base::TimePoint now) {
+  // Forgets what is too old, and makes room for one more. Calls `forgets(reply)` for each.
+  template <class Forgets>
+  void expire(base::TimePoint now, const Forgets& forgets) {
     while (!order_.empty() && (order_.front().at + kept_ < now || order_.size() >= kMost)) {
+      forgets(*find(order_.front().ticket));
       forget(order_.front().ticket);
       order_.pop_front();
     }
   }
   void add(const Reply& reply, base::TimePoint now) {
-    expire(now);
+    expire(now, [](const Reply&) {});
     if (find(reply.ticket) != nullptr) {
       return;
     }
@@ -52,6 +54,9 @@ class RecentAnswers {
   [[nodiscard]] const Reply* find(Ticket ticket) const {
     const auto queue = in_order_.find(sender_of(ticket));
     if (queue != in_order_.end() && ticket <= queue->second.back().ticket) {
+      if (queue->second.front().ticket == ticket) {
+        return &queue->second.front();  // spares expire() the search
+      }
       const auto found =
           std::partition_point(queue->second.begin(), queue->second.end(),
                                [&](const Reply& one) { return one.ticket < ticket; });
@@ -62,11 +67,12 @@ class RecentAnswers {
     const auto found = out_of_order_.find(ticket);
     return found == out_of_order_.end() ? nullptr : &found->second;
   }
-  // Calls `visit(reply, at)` for the newest `most` answers, the oldest of them first.
+  [[nodiscard]] std::size_t size() const { return order_.size(); }
+  // Calls `visit(reply, at)` for each answer, the oldest first.
   template <class Visit>
-  void for_newest(std::size_t most, const Visit& visit) const {
-    for (std::size_t i = order_.size() - std::min(most, order_.size()); i < order_.size(); ++i) {
-      visit(*find(order_[i].ticket), order_[i].at);
+  void for_each(const Visit& visit) const {
+    for (const Answered& one : order_) {
+      visit(*find(one.ticket), one.at);
     }
   }
 

@@ -47,7 +47,8 @@ constexpr ClusterVersion kCustomersVersion = 9;
 constexpr ClusterVersion kKeptRecordsVersion = 10;
 // From this one on a leader that is short of memory can say so in a StrictBatch.
 constexpr ClusterVersion kMemoryVersion = 10;
-// From this one on a Handover lists the forwarded requests that were charged lately.
+// From this one on a Handover lists the forwarded requests that were charged lately, and a
+// leader declines a request that may have been charged without its knowledge.
 constexpr ClusterVersion kHandedChargesVersion = 10;
 
 }  // namespace brigade::node

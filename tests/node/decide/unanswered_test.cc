@@ -83,6 +83,55 @@ TEST_CASE("a full queue does not send a client elsewhere while a copy may be cha
   CHECK(requester.after({}, 2).verdict == Verdict::kUncertain);
 }
 
+DecisionRequest next_ask(Requester& requester, Duration within) {
+  requester.run(within);
+  const auto asks = requester.take_asks();
+  REQUIRE(asks.size() == 1);
+  return asks.front();
+}
+
+DecisionReply declined(const DecisionRequest& ask, bool strict) {
+  return {.ticket = ask.ticket, .verdict = Verdict::kNoRights, .declined = true, .strict = strict};
+}
+
+TEST_CASE("a declined request is uncertain while another copy of it may be charged") {
+  for (const AcquireRequest& request : {of("few", 1), reserving(of("few", 1)), of("strict", 1)}) {
+    Requester requester;
+    REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+    const DecisionRequest first = next_ask(requester, {});
+    const DecisionRequest second = next_ask(requester, base::milliseconds(250));
+    CHECK(first.attempt.number != 0);
+    CHECK(second.attempt.number == first.attempt.number);
+    requester.tell(declined(second, false));
+    CHECK(requester.after({}, 1).verdict == Verdict::kUncertain);
+  }
+}
+
+TEST_CASE("the only copy is declined: a new attempt follows, for the kind that the leader names") {
+  for (const AcquireRequest& request : {of("few", 1), of("strict", 1), with_id(of("strict", 1))}) {
+    Requester requester;
+    REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+    const DecisionRequest first = next_ask(requester, {});
+    CHECK(first.strict == (request.limit == "strict"));
+    requester.tell(declined(first, !first.strict));
+    const DecisionRequest second = next_ask(requester, base::milliseconds(50));
+    CHECK(second.attempt.number > first.attempt.number);
+    CHECK(second.strict == (!first.strict || !request.id.empty()));
+    requester.tell(DecisionReply{.ticket = second.ticket, .verdict = Verdict::kAdmitted});
+    CHECK(requester.after({}, 1).admitted());
+  }
+}
+
+TEST_CASE("a request that waits for tokens begins a new attempt after each refusal") {
+  Requester requester;
+  AcquireRequest request = of("queue", 1);
+  request.wait = base::seconds(1);
+  REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+  const DecisionRequest first = next_ask(requester, {});
+  requester.tell(DecisionReply{.ticket = first.ticket, .retry_after = base::milliseconds(100)});
+  CHECK(next_ask(requester, base::milliseconds(150)).attempt.number > first.attempt.number);
+}
+
 // Its leader may know already that it is: there, asks with the same id would be charged once.
 TEST_CASE("each ask has an id of its own, also of limits that are not strict") {
   Requester requester;

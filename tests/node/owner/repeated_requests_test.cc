@@ -22,6 +22,7 @@ DecisionRequest request_for(Ticket ticket, std::int64_t cost) {
   request.ledger = {.limit = kLimit, .key = KeySpace(kLimit).hash("x")};
   request.cost = Tokens::whole(cost);
   request.id = nodes_id({.high = ticket, .low = 2});
+  request.attempt = {.sender = 77, .number = ticket};
   return request;
 }
 
@@ -49,6 +50,9 @@ class Succession {
     CHECK(needed_version(read) <= store_.meta().version);
     owner_.emplace(store_, OwnerTerm{.begins = 9, .handover = &handover, .drift = {}}, now());
     return handover;
+  }
+  [[nodiscard]] bool doubts(const DecisionRequest& request, bool strict = false) const {
+    return owner_->is_in_doubt(request, strict);
   }
   [[nodiscard]] Tokens level() const { return owner_->level(request_for(0, 0).ledger, now()); }
 
@@ -94,12 +98,12 @@ TEST_CASE("a Handover lists the newest charges, and none for older programs") {
   bucket::LimitSpec spec = keyed_limit(kLimit, 10'000);
   spec.rate = Rate::per_second(10'000);
   Succession shard(spec);
-  for (Ticket ticket = 1; ticket <= OwnedBuckets::kHandoverCharges + 1; ++ticket) {
+  for (Ticket ticket = 1; ticket <= ChargedRequests::kHandedMax + 1; ++ticket) {
     shard.ask(request_for(ticket, 1));
   }
-  shard.pass(OwnedBuckets::kChargesHandedFor);
+  shard.pass(ChargedRequests::kHandedFor);
   const Handover full = shard.hand_over();
-  REQUIRE(full.charges.size() == OwnedBuckets::kHandoverCharges);
+  REQUIRE(full.charges.size() == ChargedRequests::kHandedMax);
   CHECK(full.charges.front().request.ticket == 2);
   shard.pass(base::seconds(1));
   CHECK(shard.hand_over().charges.empty());
@@ -109,6 +113,56 @@ TEST_CASE("a Handover lists the newest charges, and none for older programs") {
   CHECK(released.hand_over().charges.empty());
 }
 
+// Charges the tickets from 10 to `last`, for a millionth of a token each.
+void charge_up_to(Succession& shard, Ticket last) {
+  for (Ticket ticket = 10; ticket <= last; ++ticket) {
+    DecisionRequest request = request_for(ticket, 0);
+    request.cost = Tokens::micro(1);
+    REQUIRE(shard.ask(request).verdict == Verdict::kAdmitted);
+  }
+}
+
+TEST_CASE("a request whose charge may be forgotten is in doubt, and no other") {
+  Succession shard(keyed_limit(kLimit, 10));
+  DecisionRequest first = request_for(5, 1);
+  SUBCASE("a plain request") {}
+  SUBCASE("a reservation") {
+    first.reserve = true;
+  }
+  for (const int cause : {0, 1, 2}) {
+    CAPTURE(cause);
+    first.ticket = first.id.high = first.attempt.sender = (Ticket{1} << 40U) + Ticket(cause);
+    REQUIRE(shard.ask(first).verdict == Verdict::kAdmitted);
+    CHECK_FALSE(shard.doubts(first));
+    if (cause == 0) {
+      charge_up_to(shard, 10 + ChargedRequests::kHandedMax);
+      shard.hand_over();
+    } else if (cause == 1) {
+      shard.pass(ChargedRequests::kHandedFor + base::seconds(1));
+      shard.hand_over();
+    } else {
+      charge_up_to(shard, 10 + RecentAnswers<ChargedRequest>::kMost);
+    }
+    CHECK(shard.doubts(first));
+    shard.hand_over();
+    CHECK(shard.doubts(first));
+
+    DecisionRequest other = first;
+    ++other.attempt.number;
+    CHECK_FALSE(shard.doubts(other));
+    other.attempt = {.sender = 78, .number = 1};
+    CHECK_FALSE(shard.doubts(other));
+  }
+}
+
+TEST_CASE("below cluster version 10 no request is in doubt") {
+  Succession shard(keyed_limit(kLimit, 10), kCustomersVersion);
+  charge_up_to(shard, 20 + RecentAnswers<ChargedRequest>::kMost);
+  CHECK_FALSE(shard.doubts(request_for(10, 1)));
+  CHECK_FALSE(shard.doubts(request_for(10, 1), true));
+  CHECK(shard.hand_over().forgotten.empty());
+}
+
 // Keys of 1000 tokens, which refill by one a second.
 bucket::LimitSpec slow_key(bool strict) {
   bucket::LimitSpec spec = strict ? strict_limit(kLimit, 1000) : owned_limit(kLimit, 1000);
@@ -116,44 +170,80 @@ bucket::LimitSpec slow_key(bool strict) {
   return spec;
 }
 
-// Forwards a request for 400 tokens, always under the same ticket.
-void expect_admitted(Alone& leader) {
+DecisionReply forward(Alone& leader, const DecisionRequest& request) {
   leader.take_sent();
-  leader.node().received(kForwarder, DecisionRequests{.all = {request_for(1, 400)}}, leader.now());
+  leader.node().received(kForwarder, DecisionRequests{.all = {request}}, leader.now());
   leader.run(50);
-  std::vector<Verdict> verdicts;
+  std::vector<DecisionReply> all;
   for (const Send& send : leader.take_sent()) {
     if (const auto* replies = std::get_if<DecisionReplies>(&send.message)) {
-      verdicts.push_back(replies->all.at(0).verdict);
+      all.insert(all.end(), replies->all.begin(), replies->all.end());
     }
   }
-  CHECK(verdicts == std::vector<Verdict>{Verdict::kAdmitted});
+  REQUIRE(all.size() == 1);
+  return all.front();
+}
+
+std::int64_t tokens_left(Alone& leader) {
+  AcquireRequest look = of_key(kLimit, "x", 1);
+  look.peek = true;
+  return leader.acquire(look).remaining.floor();
 }
 
 TEST_CASE("a copy is not charged after a long delay or a change of the limit's kind") {
-  bool strict_before = false;
-  bool strict_after = false;
+  DecisionRequest request = request_for(1, 400);
+  bucket::LimitSpec before = slow_key(false);
+  bool strict_after = true;
   Duration delay{0};
   SUBCASE("a stalled connection delivers it a minute later") {
     delay = std::chrono::minutes(1);
+    strict_after = false;
   }
-  SUBCASE("the limit has become strict") {
-    strict_after = true;
+  SUBCASE("the limit has become strict") {}
+  SUBCASE("the limit of a reservation has become strict") {
+    request.reserve = true;
   }
-  SUBCASE("the limit is not strict any more") {
-    strict_before = true;
+  SUBCASE("the limit of a slot has become strict") {
+    before.in_flight = 5;
+    request.reserve = request.slot.wanted = true;
   }
   Alone leader;
-  leader.declare({slow_key(strict_before)});
-  expect_admitted(leader);
+  leader.declare({before});
+  REQUIRE(forward(leader, request).verdict == Verdict::kAdmitted);
   leader.declare({slow_key(strict_after)});
   leader.pass(delay);
-  expect_admitted(leader);
-  AcquireRequest look = of_key(kLimit, "x", 1);
-  look.peek = true;
-  const std::int64_t left = leader.acquire(look).remaining.floor();
-  CHECK(left > 500);
-  CHECK(left < 700);
+  CHECK(forward(leader, request).verdict == Verdict::kAdmitted);
+  CHECK(tokens_left(leader) > 500);
+  CHECK(tokens_left(leader) < 700);
+}
+
+TEST_CASE("an owner declines what the log may have charged while the limit was strict") {
+  DecisionRequest request = request_for(1, 400);
+  request.strict = true;
+  SUBCASE("a plain request") {}
+  SUBCASE("a reservation") {
+    request.reserve = true;
+  }
+  SUBCASE("a client's id") {
+    request.id = clients_id(request.id);
+  }
+  Alone leader;
+  leader.declare({slow_key(true)});
+  REQUIRE(forward(leader, request).verdict == Verdict::kAdmitted);
+  leader.declare({slow_key(false)});
+  const DecisionReply again = forward(leader, request);
+  CHECK(again.declined);
+  CHECK_FALSE(again.strict);
+  CHECK(tokens_left(leader) > 500);
+}
+
+TEST_CASE("the log declines what was asked of an owner, which would not know of its charge") {
+  Alone leader;
+  leader.declare({slow_key(true)});
+  const DecisionReply reply = forward(leader, request_for(1, 400));
+  CHECK(reply.declined);
+  CHECK(reply.strict);
+  CHECK(tokens_left(leader) == 1000);
 }
 
 }  // namespace brigade::node::repeated_requests_test
