@@ -7,7 +7,6 @@ import (
 	"sort"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -20,31 +19,10 @@ type command struct {
 	words         []string
 	timeout, wait time.Duration // wait is added, for tokens that are still to come
 	limit, key    string        // of a decision
-	owner         *node         // nil: unknown
 	once          bool          // each copy that arrives has its effect
 	cost          string        // of an acquire
 	reserve       bool
 	named         bool // it may take a slot, which gets a name in case the answer is lost
-	copies        *copies
-	backsUp       bool // it is the reservation among the copies
-}
-
-// copies are the admissions of an acquire of a spread limit, which goes on to the next node when one is silent, as a reservation.
-// That is given back if the first copy turns out to be admitted too, or its answer is lost.
-type copies struct {
-	admitted    atomic.Int32
-	node        *node
-	reservation string
-}
-
-// asBackup returns the command for the next node. A reservation needs no change: its late copy is given back.
-func (asked *command) asBackup() *command {
-	backup := *asked
-	if !asked.reserve {
-		backup.words = append(asked.words[:len(asked.words):len(asked.words)], "RESERVE")
-		backup.reserve, backup.backsUp = true, true
-	}
-	return &backup
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -57,14 +35,10 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			name = newName()
 		}
 		told := c.try(ctx, node, asked, name, &ends, i+1 < len(nodes))
-		suspect, mayBeCharged := asked.owner, false
+		mayBeCharged := false
 		switch answer := told.(type) {
 		case []any:
 			node.setFailed(time.Time{})
-			if asked.backsUp && answer[4] != nil && answer[3] != "home" { // home: the limit has changed, and may have slots
-				asked.copies.node, asked.copies.reservation, answer[4] = node, answer[4].(string), nil
-				c.noteCopy(asked.copies)
-			}
 			return node, answer, nil
 		case int: // of BRIGADE.REPORT
 			return node, nil, nil
@@ -90,15 +64,14 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			}
 			node.setFailed(time.Now().Add(leftAlone))
 			silent, is := told.(silence)
-			if suspect, mayBeCharged = node, !is || silent.sent; !silent.closed {
-				suspect = nil
-			}
+			mayBeCharged = !is || silent.sent
 		}
 		c.failovers.Add(1)
-		if asked.copies != nil && told == (silence{sent: true}) {
-			asked = asked.asBackup()
-		} else if asked.once && mayBeCharged && (i+1 == len(nodes) || !c.deciderHasCrashed(ctx, asked, suspect, ends)) {
-			break
+		if asked.once && mayBeCharged {
+			mayGoOn := told == silence{sent: true, closed: true} && i+1 < len(nodes)
+			if !mayGoOn || !c.shareHasCrashed(ctx, asked.limit, node, nodes[i+1], time.Until(ends)/3) {
+				break
+			}
 		}
 	}
 	return nil, nil, ctx.Err()
@@ -124,8 +97,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, name string, 
 	}
 	var late *lateAnswer
 	if asked.once && asked.cost != "" {
-		holds := asked.named || asked.reserve || asked.copies != nil
-		late = &lateAnswer{holds, func(answer any) { c.giveBack(n, asked, name, answer) }}
+		late = &lateAnswer{asked.named || asked.reserve, func(answer any) { c.giveBack(n, asked, name, answer) }}
 	}
 	var answer any = unsent{}
 	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
@@ -149,8 +121,8 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, name string, 
 		}
 		c.fetchRoute(connection, n, asked.limit, patience)
 		answering := waiting + patience
-		if left := time.Until(*ends); asked.once && (asked.copies == nil || left < answering) {
-			answering = left
+		if asked.once {
+			answering = time.Until(*ends)
 		}
 		answer = connection.await(ctx, connection.send(words, late), answering)
 	}
@@ -160,42 +132,31 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, name string, 
 	return answer
 }
 
-// deciderHasCrashed is whether the suspect decides this command, and refuses connections. Only then may the command be charged a
-// second time, and never by a strict limit.
-func (c *Client) deciderHasCrashed(ctx context.Context, asked *command, suspect *node, ends time.Time) bool {
-	source, patience := c.limits.of(asked.limit).source, time.Until(ends)/2
-	if suspect == nil || patience <= 0 || source != "local" && (source != "home" || suspect != asked.owner) {
+// shareHasCrashed is whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing.
+func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *node, patience time.Duration) bool {
+	if patience <= 0 || c.limits.of(limit).source != "local" {
 		return false
 	}
-	connection := open(suspect.address, c.options, patience)
-	defer connection.close(false)
-	connection.ping(ctx, patience)
-	// An old route is fetched ahead of the command, and has been learned by now.
-	return connection.wasClosedByNode() && (source == "local" || !c.routes.hasMoved(asked.limit, asked.key, suspect))
+	probe := open(n.address, c.options, patience)
+	defer probe.close(false)
+	if probe.ping(ctx, patience); !probe.wasClosedByNode() {
+		return false
+	}
+	connection := other.connection(c.options, patience, false)
+	peeked, _ := connection.await(ctx, connection.send([]string{"BRIGADE.PEEK", limit, "COST", "0"}, nil), patience).([]any)
+	return len(peeked) > 3 && peeked[3] == "local"
 }
 
 // giveBack gets an answer to an acquire that nobody waits for, so nobody else would settle what it holds. It does not block.
 func (c *Client) giveBack(from *node, asked *command, name string, answer any) {
 	items, _ := answer.([]any)
 	_, lost := answer.(silence)
-	switch admitted := len(items) > 4 && items[0] == 1; {
-	case admitted && items[4] != nil:
-		c.refund(from, items[4].(string))
-	case asked.copies != nil && (lost || admitted && items[3] != "shadow"):
-		c.noteCopy(asked.copies)
+	switch {
+	case len(items) > 4 && items[4] != nil:
+		c.settleLater([]string{items[4].(string), "0", "OUTCOME", string(Ignore)}, func(n *node) bool { return n == from })
 	case lost && name != "":
 		c.settleLater([]string{"SLOT", name, asked.limit, keyWord(asked.key)}, func(n *node) bool { return n != from && !n.isOld() })
 	}
-}
-
-func (c *Client) noteCopy(both *copies) {
-	if both.admitted.Add(1) == 2 {
-		c.refund(both.node, both.reservation)
-	}
-}
-
-func (c *Client) refund(giver *node, reservation string) {
-	c.settleLater([]string{reservation, "0", "OUTCOME", string(Ignore)}, func(n *node) bool { return n == giver })
 }
 
 func (c *Client) settleLater(words []string, comesFirst func(*node) bool) {

@@ -164,8 +164,6 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
 	if facts := c.limits.of(limit); facts.source != "local" {
 		asked.named = asked.once && !request.Charge && !facts.withoutSlots
-	} else if asked.once && asked.wait == 0 {
-		asked.copies = &copies{}
 	}
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
@@ -262,10 +260,7 @@ func (c *Client) timeout() time.Duration {
 func (c *Client) decide(ctx context.Context, asked *command, read func([]any) Decision, showsSlot bool) (Decision, error) {
 	var first *node
 	if c.routes != nil {
-		var sure bool
-		if first, sure = c.routes.owner(asked.limit, asked.key, time.Now()); sure {
-			asked.owner = first
-		}
+		first = c.routes.owner(asked.limit, asked.key, time.Now())
 	}
 	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
 	if err != nil {

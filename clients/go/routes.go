@@ -45,32 +45,23 @@ func newRoutes(nodes []*node) *routes {
 	return r
 }
 
-// owner returns the node to ask first, or nil for any. For a leader that matches no node, it returns one that may be it, and
-// false.
-func (r *routes) owner(name, key string, now time.Time) (*node, bool) {
+// owner returns the node to ask first, or nil for any. For a leader that matches no node, it returns one that may be it.
+func (r *routes) owner(name, key string, now time.Time) *node {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	leader := r.leader(name, key)
 	if leader == noLeader {
-		return nil, false
+		return nil
 	}
 	if found := r.byID[leader]; found != nil {
-		return found, true
+		return found
 	}
 	for _, n := range r.nodes {
 		if !r.identities[n].expires.After(now) && !n.failed().After(now) {
-			return n, false
+			return n
 		}
 	}
-	return nil, false
-}
-
-// hasMoved returns whether the latest route names another owner.
-func (r *routes) hasMoved(name, key string, owner *node) bool {
-	r.mutex.Lock()
-	defer r.mutex.Unlock()
-	leader := r.leader(name, key)
-	return leader != noLeader && leader != r.identities[owner].id
+	return nil
 }
 
 // leader requires the mutex.

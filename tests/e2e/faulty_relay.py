@@ -31,6 +31,7 @@ class Fault:
 class Relays:
     def __init__(self, targets: list[tuple[str, int]]) -> None:
         self.faults: list[Fault] = []
+        self.decisions: list[bytes] = []  # of the nodes, about the acquires and throttles since arm()
         self.rejects_slot = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
@@ -39,7 +40,7 @@ class Relays:
             threading.Thread(target=self._accept, args=(server, target), daemon=True).start()
 
     def arm(self, kind: str) -> Fault:
-        self.faults[:] = [Fault(kind)]
+        self.faults[:], self.decisions = [Fault(kind)], []
         return self.faults[0]
 
     def close(self) -> None:
@@ -57,8 +58,9 @@ class Relays:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             answers = node.makefile("rb")
             for command in _values(client.makefile("rb")):
-                fault = None
+                fault, decisions = None, []
                 if any(word in command for word in CHARGING):
+                    decisions = self.decisions
                     with contextlib.suppress(IndexError):
                         fault = self.faults.pop()
                         fault.struck.set()
@@ -73,6 +75,8 @@ class Relays:
                     continue
                 node.sendall(command)
                 answer = next(_values(answers), b"")
+                if answer.startswith(b"*"):
+                    decisions.append(answer)
                 if fault:
                     fault.answer = answer
                     fault.answered.set()

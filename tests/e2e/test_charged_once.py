@@ -5,7 +5,6 @@ import itertools
 import shutil
 import socket
 import subprocess
-import time
 
 import language_drivers
 import pytest
@@ -154,29 +153,52 @@ def test_a_cancelled_call_leaves_the_queue(client, nodes):
     until(lambda: left(nodes[0], "once-waits", key) == 1, "the slot is free")
 
 
-def spread_tokens(nodes):
-    """In hundreds, since shares are rounded down."""
-    levels = [left(node, "once-spread") for node in nodes]
-    return None not in levels and round(sum(levels) / COST)
+def knows_the_spread_limit(client, relays, limit, timeout_ms):
+    """Opens a client whose last decision came from a node's share."""
+    def opened():
+        client.do("open", nodes=relays.addresses, timeout_ms=timeout_ms)
+        return call(client, limit, "")["source"] == "local"
+
+    until(opened, "a node decides from its share")
 
 
-@pytest.mark.parametrize("kind", ["late", "late loss", "stalled", "crash"])
-def test_another_node_decides_a_spread_limit_and_it_is_charged_once(client, relays, nodes, kind):
-    def charged_once():
-        """Repeats if a busy machine made a call undecided, or shares were moving while their sum was read."""
-        client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS if kind == "crash" else 4 * IMPATIENT_MS)
-        before, first = spread_tokens(nodes), call(client, "once-spread", "")
+@pytest.mark.parametrize("kind", ["late", "late loss", "stalled", "lost"])
+def test_a_spread_limit_is_not_asked_again_while_its_node_lives(client, relays, kind):
+    def struck():
+        """Repeats only if a busy machine kept the request from its node. Every try must pass the assertions."""
+        knows_the_spread_limit(client, relays, "once-spread", PATIENT_MS if kind == "lost" else 2 * IMPATIENT_MS)
         fault = relays.arm(kind)
-        second = call(client, "once-spread", "")
-        fault.released.set()
-        if not (before and first["decided"] and second["decided"] and fault.struck.is_set()):
-            return False
-        assert (second["node"] != first["node"], second["admitted"], second["reservation"]) == (True, True, None)
-        assert kind == "crash" or fault.answered.wait(PATIENCE)
-        client.do("close")
-        return any(spread_tokens(nodes) == before - 2 for _ in range(20))
+        answer = call(client, "once-spread", "")
+        decided = fault.release()
+        assert not answer["decided"]
+        assert len(relays.decisions) <= 1
+        return decided
 
-    until(charged_once, "two calls take the tokens of two")
+    until(struck, "the request is decided")
+
+
+def test_another_node_decides_a_spread_limit_when_its_node_crashes(client, relays):
+    knows_the_spread_limit(client, relays, "once-spread", PATIENT_MS)
+    fault = relays.arm("crash")
+    answer = call(client, "once-spread", "")
+    assert fault.struck.is_set()
+    assert (answer["decided"], answer["admitted"], answer["reservation"], len(relays.decisions)) == (True, True, None, 1)
+
+
+def test_a_crash_allows_no_second_charge_of_a_limit_that_has_got_an_owner(client, relays, nodes):
+    limit = f"once-{next(KEYS)}"
+
+    def declare(spread, source):
+        nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {limit}, rate: 1/d, burst: 3000000, spread: {spread}}}]")
+        for node in nodes:
+            until(lambda node=node: ask(node, {"limit": limit})[2].get("source") == source and left(node, limit), "it is served")
+
+    declare("true", "local")
+    knows_the_spread_limit(client, relays, limit, PATIENT_MS)
+    declare("false", "home")
+    relays.arm("late crash")
+    assert not call(client, limit, "")["decided"]
+    assert len(relays.decisions) <= 1
 
 
 def route_id(node):
@@ -185,12 +207,10 @@ def route_id(node):
         return [reply.readline() for _ in range(3)][2].strip()
 
 
-def test_the_crash_of_a_former_owner_allows_no_second_charge(client, relays, nodes):
+def test_the_crash_of_a_supposed_owner_allows_no_second_charge(client, relays, nodes):
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     relays.leader = route_id(nodes[0])
     until(lambda: all(call(client, "once-slow", next(KEYS))["node"] == relays.addresses[0] for _ in range(5)), "it has the route")
-    relays.leader = route_id(nodes[1])
-    time.sleep(0.3)  # the next call fetches the route again, but goes to the former owner
     fault, key = relays.arm("late crash"), next(KEYS)
     assert not call(client, "once-slow", key)["decided"]
     assert not fault.release() or until(lambda: left(nodes[0], "once-slow", key), "the owner answers") == BURST - COST

@@ -63,8 +63,7 @@ class Client {
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
     const once = keyWord(id ?? '').length === 0; // a strict limit charges an id once, however often it comes
     const named = once && !charge && this.#limits.mayHaveSlots(limit);
-    const copies = once && !waitMs && this.#limits.source(limit) === 'local' ? [] : undefined;
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, reserve, named, copies};
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, reserve, named};
     return this.#decide(request, acquired, !reserve && !charge);
   }
 
@@ -157,8 +156,7 @@ class Client {
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
   // `once`: each copy that arrives has its effect. An acquire has `cost`, `reserve`, and `named`: it may take a slot, which gets
-  // a name in case the answer is lost. An acquire of a spread limit goes on to the next node when one is silent, as a reservation
-  // (`backsUp`). `copies` collects the admissions of the first copy and of that reservation, which is given back once there are both.
+  // a name in case the answer is lost.
   async #decide(request, read, showsSlot = false) {
     const now = performance.now();
     const owner = this.#routes?.owner(request.limit, request.key, now);
@@ -176,7 +174,6 @@ class Client {
   async #ask(nodes, request, owner = undefined) {
     const {limit} = request;
     const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
-    const sureOwner = owner?.idExpires > performance.now() ? owner : undefined; // otherwise Routes has guessed
     for (const [i, node] of nodes.entries()) {
       if (budget.left <= 0) break;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
@@ -188,10 +185,6 @@ class Client {
         if (answer.moves && nodes.length === 1) nodes.push(node);
       } else if (!(answer instanceof Failure)) {
         node.failedUntil = 0;
-        if (request.backsUp && answer[4] && answer[3] !== 'home') { // 'home': the limit has changed, and may have slots
-          this.#noteCopy(request, node, answer[4]);
-          answer[4] = null;
-        }
         return {node, answer};
       } else if (name && answer.text.startsWith("ERR unknown option 'SLOT'")) {
         node.oldUntil = performance.now() + OLD_NODE_MS;
@@ -201,11 +194,9 @@ class Client {
         throw new RequestError(answer);
       }
       this.counts.failovers++;
-      if (request.copies && answer.sent && !answer.closed && answer !== LEFT) {
-        if (!request.reserve) request = {...request, words: [...request.words, 'RESERVE'], reserve: true, backsUp: true};
-      } else if (request.once && (answer.sent || answer.code === 'UNCERTAIN')) {
-        const suspect = i + 1 < nodes.length && budget.left > 0 && this.#suspect(request, node, sureOwner, answer);
-        if (!suspect || !(await this.#hasCrashed(suspect, budget))) break;
+      if (request.once && (answer.sent || answer.code === 'UNCERTAIN')) {
+        const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length;
+        if (!mayGoOn || !(await this.#shareHasCrashed(limit, node, nodes[i + 1], budget))) break;
       }
     }
     return undefined;
@@ -218,12 +209,12 @@ class Client {
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
     const words = waitMs ? [...request.words, 'WAIT', Math.floor(waiting)] : request.words;
     const bytes = encode(name ? [...words, 'SLOT', name] : words); // may throw: then no connection waits for an answer
-    const reserves = request.named || request.reserve;
+    const holds = request.named || request.reserve;
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
     let begun = performance.now();
     if (once && connection.isDoubtful(hasNext || node.failedUntil > 0, begun)) {
-      const pinged = connection.ping(patience, reserves ? '' : bytes);
+      const pinged = connection.ping(patience, holds ? '' : bytes);
       const {clock} = connection;
       const pong = await pinged;
       budget.left -= Math.min(connection.clock - clock, patience);
@@ -236,48 +227,32 @@ class Client {
       connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience)
         .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
     }
-    const ms = !once ? waiting + patience : request.copies ? Math.min(patience, budget.left) : budget.left;
-    const holds = reserves || request.copies !== undefined;
+    const ms = once ? budget.left : waiting + patience;
     const late = once && request.cost !== undefined && {holds, giveBack: (answer) => this.#giveBack(node, request, name, answer)};
     const answer = await connection.ask(bytes, ms, late || undefined);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;
   }
 
-  // The node whose crash would allow a second charge: the one that decides, unless the limit is strict.
-  #suspect({limit, key}, node, owner, answer) {
-    const source = this.#limits.source(limit);
-    if (owner && this.#routes.hasMoved(limit, key, owner)) owner = undefined; // an old route is fetched ahead of the request
-    if (answer instanceof Failure) return source === 'home' ? owner : undefined;
-    return answer.closed && (source === 'local' || (source === 'home' && node === owner)) ? node : undefined;
-  }
-
-  async #hasCrashed(node, budget) {
-    const [begun, ms] = [performance.now(), budget.left / 2];
+  // Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing.
+  async #shareHasCrashed(limit, node, other, budget) {
+    if (!this.#limits.isSpread(limit)) return false;
+    const [begun, ms] = [performance.now(), budget.left / 3];
     const pong = await node.connection(this.connecting, ms, false, undefined, true).ping(ms);
-    budget.left -= Math.min(performance.now() - begun, ms);
-    return pong instanceof Silence && pong.closed;
+    if (!(pong instanceof Silence && pong.closed)) return false;
+    const peeked = await other.connection(this.connecting, ms, false).ask(encode(['BRIGADE.PEEK', limit, 'COST', 0]), ms);
+    budget.left -= Math.min(performance.now() - begun, 2 * ms);
+    return Array.isArray(peeked) && peeked[3] === 'local';
   }
 
   // Nobody waits for this answer to an acquire, so nobody else would settle what it holds.
   #giveBack(node, request, name, answer) {
-    const admitted = Array.isArray(answer) && answer[0] === 1;
-    if (admitted && answer[4]) {
-      this.#refund(node, answer[4]);
-    } else if (request.copies && (answer instanceof Silence || (admitted && answer[3] !== 'shadow'))) {
-      this.#noteCopy(request, node, null);
+    if (Array.isArray(answer) && answer[4]) {
+      this.#settleLater([answer[4], 0, 'OUTCOME', 'ignore'], (one) => Number(one !== node));
     } else if (answer instanceof Silence && name) {
       const now = performance.now();
       this.#settleLater(['SLOT', name, request.limit, request.key], (one) => 2 * (one.oldUntil > now) + (one === node));
     }
-  }
-
-  #noteCopy({copies}, node, reservation) {
-    if (copies.push([node, reservation]) === 2) this.#refund(...copies.find((copy) => copy[1]));
-  }
-
-  #refund(node, reservation) {
-    this.#settleLater([reservation, 0, 'OUTCOME', 'ignore'], (one) => Number(one !== node));
   }
 
   async #settleLater(words, rank) {

@@ -22,18 +22,14 @@ class Limits {
     if (showsSlot && admitted) limit.withoutSlots = !reservation;
   }
 
-  /**
-   * 'local' for a spread limit, 'home' or 'strict' for one with an owner; undefined: unknown.
-   * @param {string} name
-   */
-  source(name) {
-    return this.#known.get(name)?.source;
+  /** @param {string} name */
+  isSpread(name) {
+    return this.#known.get(name)?.source === 'local';
   }
 
   /** @param {string} name */
   mayHaveSlots(name) {
-    const limit = this.#known.get(name);
-    return !limit?.withoutSlots && limit?.source !== 'local';
+    return !this.#known.get(name)?.withoutSlots && !this.isSpread(name);
   }
 }
 

@@ -43,16 +43,6 @@ class Routes {
   }
 
   /**
-   * Returns whether the latest route names another owner.
-   * @param {string} name
-   * @param {string | Buffer} key
-   * @param {Node} owner
-   */
-  hasMoved(name, key, owner) {
-    return ![NO_LEADER, owner.id].includes(this.#leader(name, key));
-  }
-
-  /**
    * @param {string} name
    * @param {string | Buffer} key
    */

@@ -91,10 +91,6 @@ class Request(typing.NamedTuple):
     cost: object = None  # of an acquire
     reserve: bool = False
     named: bool = False  # it may take a slot, which gets a name in case the answer is lost
-    # An acquire of a spread limit goes on to the next node when one is silent, as a reservation. This collects the admissions
-    # of the first copy and of that reservation. Once there are both, the reservation is given back.
-    copies: list | None = None
-    backs_up: bool = False  # it is such a reservation
 
 
 class BaseClient:
@@ -131,8 +127,7 @@ class BaseClient:
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
         once = not _optional_key(id)  # a strict limit charges an id once, however often it comes
         named = once and not charge and self._limits.may_have_slots(limit)
-        copies = [] if once and not wait_ms and self._limits.source(limit) == "local" else None
-        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, reserve, named, copies)
+        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, reserve, named)
         return self._run(self._decide(request, _acquired, shows_slot=not (reserve or charge)))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
@@ -240,7 +235,6 @@ class BaseClient:
         what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to."""
         left = request.wait + request.timeout
         nodes = list(nodes)
-        sure_owner = owner if owner and owner.id_expires > time.monotonic() else None  # else Routes has guessed
         for i, node in enumerate(nodes):
             if left <= 0:
                 break
@@ -251,9 +245,6 @@ class BaseClient:
             answer = yield ask
             if not isinstance(answer, (Silence, Failure)):
                 node.failed_until = 0.0
-                if request.backs_up and answer[4] and answer[3] != "home":  # "home": the limit has changed, and may have slots
-                    self._in_background(self._note_copy(request, node, answer[4]))
-                    answer[4] = None
                 return node, answer
             silent = isinstance(answer, Silence)
             # More is the time of a program that was busy.
@@ -269,18 +260,12 @@ class BaseClient:
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)
             self._count("failovers")
-            if request.copies is not None and answer == Silence(sent=True, closed=False):
-                if not request.reserve:
-                    request = request._replace(words=[*request.words, "RESERVE"], reserve=True, backs_up=True)
-            elif request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
-                decider = self._suspect(request, node, sure_owner, answer)
-                if decider is None or left <= 0 or i + 1 == len(nodes):
-                    break
+            if request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()
-                pong = yield Ask(decider, ["PING"], left / 2, left / 2, fresh=True)
-                if not (isinstance(pong, Silence) and pong.closed):
+                may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes)
+                if not (may_go_on and (yield from self._share_has_crashed(request.limit, node, nodes[i + 1], left / 3))):
                     break
-                left -= min(time.monotonic() - begun, left / 2)
+                left -= min(time.monotonic() - begun, 2 * left / 3)
         return None, None
 
     def _try(self, node, request, left, has_next, batch, now):
@@ -292,40 +277,31 @@ class BaseClient:
             return Ask(node, words, patience, waiting + patience, request.wait > 0, route, batch)
         name = os.urandom(12).hex() if request.named and node.old_until <= now else None
         late = None if request.cost is None else functools.partial(self._give_back, node, request, name)
-        charge = Charge(has_next or node.failed_until > 0, late, request.named or request.reserve or request.copies is not None)
-        answering = left if request.copies is None else patience
-        return Ask(node, words + ["SLOT", name] if name else words, patience, answering, request.wait > 0, route, batch, charge)
+        charge = Charge(has_next or node.failed_until > 0, late, request.named or request.reserve)
+        return Ask(node, words + ["SLOT", name] if name else words, patience, left, request.wait > 0, route, batch, charge)
 
-    def _suspect(self, request, node, owner, answer):
-        """The node whose crash would allow a second charge: the one that decides, unless the limit is strict."""
-        source = self._limits.source(request.limit)
-        if owner and self._routes.has_moved(request.limit, request.key, owner):  # an old route is fetched ahead of the request
-            owner = None
-        if isinstance(answer, Failure):
-            return owner if source == "home" else None
-        return node if answer.closed and (source == "local" or source == "home" and node is owner) else None
+    def _share_has_crashed(self, limit, node, other, seconds):
+        """Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing."""
+        if not self._limits.is_spread(limit):
+            return False
+        pong = yield Ask(node, ["PING"], seconds, seconds, fresh=True)
+        if not (isinstance(pong, Silence) and pong.closed):
+            return False
+        peeked = yield Ask(other, ["BRIGADE.PEEK", limit, "COST", 0], seconds, seconds)
+        return isinstance(peeked, list) and peeked[3] == "local"
 
     def _give_back(self, node, request, name, answer):
         """Nobody waits for this answer to an acquire, so nobody else would settle what it holds."""
-        admitted = isinstance(answer, list) and len(answer) > 4 and answer[0] == 1
-        if admitted and answer[4]:
-            yield from self._refund(node, answer[4])
-        elif request.copies is not None and (isinstance(answer, Silence) or admitted and answer[3] != "shadow"):
-            yield from self._note_copy(request, node, None)
+        if isinstance(answer, list) and len(answer) > 4 and answer[4]:
+            nodes = sorted(self._nodes, key=lambda one: one is not node)
+            words = [answer[4], 0, "OUTCOME", "ignore"]
         elif isinstance(answer, Silence) and name:
             nodes = sorted(self._nodes, key=lambda one: (one.old_until > time.monotonic(), one is node))
-            with contextlib.suppress(RequestError):  # it took no slot
-                yield from self._ask(nodes, Request(["BRIGADE.SETTLE", "SLOT", name, request.limit, request.key], SETTLING))
-
-    def _note_copy(self, request, node, reservation):
-        request.copies.append((node, reservation))
-        if len(request.copies) == 2:
-            yield from self._refund(*next(copy for copy in request.copies if copy[1]))
-
-    def _refund(self, node, reservation):
-        nodes = sorted(self._nodes, key=lambda one: one is not node)
-        with contextlib.suppress(RequestError):  # it has ended
-            yield from self._ask(nodes, Request(["BRIGADE.SETTLE", reservation, 0, "OUTCOME", "ignore"], SETTLING))
+            words = ["SLOT", name, request.limit, request.key]
+        else:
+            return
+        with contextlib.suppress(RequestError):  # it holds nothing
+            yield from self._ask(nodes, Request(["BRIGADE.SETTLE", *words], SETTLING))
 
     def _in_order(self, now, owner):
         """The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they

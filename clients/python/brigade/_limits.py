@@ -19,9 +19,8 @@ class Limits:
             self._without_slots.clear()
         self._without_slots[limit] = not has_slot
 
-    def source(self, limit: object) -> str | None:
-        """"local" for a spread limit, "home" or "strict" for one with an owner; None: unknown."""
-        return self._sources.get(limit)
+    def is_spread(self, limit: object) -> bool:
+        return self._sources.get(limit) == "local"
 
     def may_have_slots(self, limit: object) -> bool:
-        return not self._without_slots.get(limit) and self._sources.get(limit) != "local"
+        return not self._without_slots.get(limit) and not self.is_spread(limit)

@@ -45,10 +45,6 @@ class Routes:
             return next((node for node in self._nodes if node.id_expires <= now and node.failed_until <= now), None)
         return found
 
-    def has_moved(self, name: object, key: bytes, owner: Node) -> bool:
-        """Returns whether the latest route names another owner."""
-        return self._leader(name, key) not in (NO_LEADER, owner.id)
-
     def _leader(self, name: object, key: bytes) -> str:
         limit = self._limits.get(name)
         if limit is None or not limit.has_owner or len(key) > LENGTH_MAX:

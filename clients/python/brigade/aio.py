@@ -63,8 +63,6 @@ class AsyncClient(BaseClient):
         task.add_done_callback(tasks.discard)
         return task
 
-    _in_background = _start
-
     def _report_later(self, limit):
         asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(limit))
 

@@ -119,16 +119,10 @@ class Client(BaseClient):
     def _listen_later(self, connection, ask):
         if not ask.stays_open:
             connection.stop_sending()
-        self._start_thread(lambda: self._listen(connection, ask), awaited=ask.charge.holds)
-
-    def _in_background(self, steps):
-        self._start_thread(lambda: self._run(steps), awaited=True)
-
-    def _start_thread(self, work, awaited):
-        thread = threading.Thread(target=work, daemon=True)
+        thread = threading.Thread(target=self._listen, args=(connection, ask), daemon=True)
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
             thread.start()
-        if awaited:
+        if ask.charge.holds:
             self._threads.add(thread)
             self._threads.difference_update([one for one in self._threads.copy() if not one.is_alive()])
 
