@@ -123,6 +123,12 @@ class ExplainCommand final : public SurveyingCommand {
   }
 
  private:
+  // A shard that has just answered the peek has a leader, though it may be handing over.
+  [[nodiscard]] bool needs_leader(ShardId shard) const override {
+    return bucket_ && bucket_->why() != Reason::kUnavailable &&
+           shard == KeySpace(request_.limit).home(bucket_key(), context_.shards());
+  }
+
   [[nodiscard]] bool has_one_bucket() const { return !spec_->per_key || !request_.key.empty(); }
   [[nodiscard]] bool is_spread() const { return bucket::has_shares(bucket::kind_of(*spec_)); }
   [[nodiscard]] KeyHash bucket_key() const {
