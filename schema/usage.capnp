@@ -98,6 +98,7 @@ struct UsageRequest {
   idLow @4 :UInt64;
   most @5 :UInt32;
   atLeast @6 :Int64;
+  calendar @7 :UInt64;  # 0: any
 }
 
 struct UsageReply {

@@ -177,6 +177,7 @@ void put(EncodeOptions /*options*/, Builder to, const node::UsageRequest& reques
   put_hash(to, request.from);
   to.setMost(request.most);
   to.setAtLeast(request.at_least.micro());
+  to.setCalendar(request.calendar);
 }
 template <class Reader>
 void get(Reader from, node::UsageRequest& request, Checks& checks) {
@@ -185,7 +186,8 @@ void get(Reader from, node::UsageRequest& request, Checks& checks) {
              .limit = to_text(from.getLimit()),
              .from = get_hash(from),
              .most = from.getMost(),
-             .at_least = checks.held(from.getAtLeast())};
+             .at_least = checks.held(from.getAtLeast()),
+             .calendar = from.getCalendar()};
 }
 
 template <class Builder>

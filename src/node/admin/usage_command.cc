@@ -135,6 +135,7 @@ class WindowUsageCommand final : public AdminCommand {
       }
     }
     calendar_ = spec->calendar();
+    calendar_id_ = calendar_id(*spec);
     view_ = {.limit = request_.limit, .per_key = spec->per_key};
     view_.window = calendar_.at(request_.wall_ms);
     if (!request_.cursor.empty()) {
@@ -173,6 +174,10 @@ class WindowUsageCommand final : public AdminCommand {
         return finished();
       }
     }
+    if (const auto* spec = context_.declared(request_.limit);
+        spec == nullptr || calendar_id(*spec) != calendar_id_) {
+      return Refusal::conflict("the limit's calendar has changed meanwhile: list again");
+    }
     if (timer_.expired(now)) {
       return Refusal::unavailable("shard " + std::to_string(waiting_.begin()->first.value()) +
                                   " has no leader that answers; look at `brigade shards`");
@@ -199,7 +204,8 @@ class WindowUsageCommand final : public AdminCommand {
                        .from = from,
                        .most = static_cast<std::uint32_t>(
                            std::max(kKeysPerShardMin, kKeysPerRound / context_.shards())),
-                       .at_least = full ? view_.keys.front().used : Tokens{}};
+                       .at_least = full ? view_.keys.front().used : Tokens{},
+                       .calendar = calendar_id_};
     timer_.start(kRoundTimeout, now);
   }
 
@@ -361,6 +367,7 @@ class WindowUsageCommand final : public AdminCommand {
 
   ListUsage request_;
   bucket::Calendar calendar_;
+  std::uint64_t calendar_id_ = 0;
   std::optional<UsageCursor> cursor_;
   std::map<ShardId, UsageRequest> waiting_;
   std::vector<UsageReply> replies_;

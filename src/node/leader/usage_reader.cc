@@ -107,6 +107,11 @@ UsageRow UsageReader::row_of(const KeyHash& key) const {
     row.remaining =
         logged_level(policy->spec, key) - (usage_.is_past(table->window) ? Tokens{} : unlogged);
   }
+  // Without its text, the key may belong to another table than the one that has its record.
+  if (table != nullptr && table->mixed_until != 0 &&
+      lacks_text(store_.policy_of(head.limit, key, row.use.text), row.use.text)) {
+    row.has_quota = false;
+  }
   row.use.used = tally.used;
   row.use.before = tally.before;
   return row;
@@ -139,10 +144,13 @@ bool ShardLeader::knows_use(Instant now) {
 }
 
 void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
-  if (!knows_use(now)) {
+  const TokenStore& store = context_.store;
+  const ConfigRecord* const config = store.limit(request.limit);
+  const bool same_calendar = request.calendar == 0 || store.meta().restore.unfinished() ||
+                             (config != nullptr && calendar_id(config->spec) == request.calendar);
+  if (!knows_use(now) || !same_calendar) {
     return;
   }
-  const TokenStore& store = context_.store;
   UsageReply reply{.shard = store.shard(),
                    .ticket = request.ticket,
                    .counts = store.meta().version >= kCustomersVersion,

@@ -106,9 +106,17 @@ struct UsageRequest {
   std::uint64_t ticket = 0;
   std::string limit;
   KeyHash from = {};
-  std::uint32_t most = 0;  // keys to look at
-  Tokens at_least = {};    // leaves out the keys that have used less in the present window
+  std::uint32_t most = 0;      // keys to look at
+  Tokens at_least = {};        // leaves out the keys that have used less in the present window
+  std::uint64_t calendar = 0;  // a leader whose limit has another calendar_id() does not answer
 };
+// Differs between limits whose use is counted in other windows or for other keys. Never 0.
+inline std::uint64_t calendar_id(const bucket::LimitSpec& spec) {
+  const std::uint64_t rest = (std::uint64_t{spec.window_start.day} << 16U) |
+                             (static_cast<std::uint64_t>(spec.window) << 8U) |
+                             (spec.per_key ? 1U : 0U);
+  return base::hash_key(spec.window_start.zone, rest).low | 1U;
+}
 struct UsageRow {
   KeyUse use;
   bool exempt = false;
