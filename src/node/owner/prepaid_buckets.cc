@@ -189,6 +189,9 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.retry_after =
         take.cost + floor > size ? Duration::max() : wait_for(take.cost + floor - total);
     after = total;
+    if (total - view->level > largest_loss(size)) {  // it was logged for requests like this one
+      wanted_.emplace(LedgerId{std::string(take.limit), take.key}, implicit_terms(take.implicit));
+    }
   } else if (!key.listed && view->credit == nullptr && !(view->room && claim_memory(take, key))) {
     reply.verdict = Verdict::kTooManyKeys;
     reply.retry_after = room_waits(now).of(spec, take.limit.text, take.key);
