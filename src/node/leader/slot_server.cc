@@ -115,6 +115,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
                           : base::milliseconds(1);
   if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
+    reply.own = {.rate = spec->rate, .size = spec->burst};
   }
   ++context_.counters.decided;
   bans_.review(asked.request, reply, now, pool != nullptr && pool->is_short_by_unknown());
@@ -123,6 +124,11 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
 
 void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now) {
   DecisionReply reply{.ticket = ticket, .verdict = Verdict::kAdmitted, .remaining = slot.remaining};
+  const bucket::LimitSpec* spec =
+      slot.remaining == Tokens{} ? owner_.spec_of(pool.ledger(), pool.key_text()) : nullptr;
+  if (spec != nullptr && !spec->has_only_slots()) {  // a Handover does not say what was left
+    reply.remaining = buckets_.level(pool.ledger(), now, pool.key_text());
+  }
   reply.slots.hold = std::max(Duration::zero(), slot.ends - now.slow);
   send(slot.holder.node, reply, &pool);
 }
