@@ -58,11 +58,12 @@ void InMemoryBuckets::inherit(const Handover& handover, Instant now) {
     const bucket::LimitSpec unlisted;
     const bucket::LimitSpec& spec = declared ? config->spec : unlisted;
     tables_.edit().emplace(
-        one.limit, Table{.keys = bucket::KeyBuckets(
-                             declared ? derated_terms(spec, drift_) : one.terms, one.buckets,
-                             static_cast<std::size_t>(spec.max_keys), now.slow),
-                         .implicit = !declared,
-                         .spec = spec});
+        one.limit,
+        Table{.keys = bucket::KeyBuckets(
+                  declared ? derated_terms(spec, drift_) : one.terms, one.buckets,
+                  declared ? SIZE_MAX : static_cast<std::size_t>(spec.max_keys), now.slow),
+              .implicit = !declared,
+              .spec = spec});
   }
 }
 
@@ -376,7 +377,10 @@ void InMemoryBuckets::follow_key(const LedgerId& bucket, Instant now) {
   const LoggedBuckets::Limit* known = store_.buckets().find(bucket.limit, bucket.key);
   if (table != tables_.end() && known != nullptr) {
     const base::TimePoint shards_now(clock_.stamp(now));
-    table->second.keys.set(bucket.key, known->keys.spent(bucket.key, shards_now), now.slow);
+    bucket::KeyBuckets& keys = table->second.keys;
+    keys.allow(SIZE_MAX);  // the log has given the key a place
+    keys.set(bucket.key, known->keys.spent(bucket.key, shards_now), now.slow);
+    keys.allow(static_cast<std::size_t>(table->second.spec.max_keys));
   }
 }
 
