@@ -100,6 +100,7 @@ brigade_room(node
     store/key_limits.cc
     store/limit_transitions.cc
     store/logged_buckets_by_hand.cc
+    store/logged_buckets_windows.cc
     store/node_table.cc
     store/override_table.cc
     store/session_table.cc

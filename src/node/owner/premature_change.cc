@@ -4,12 +4,11 @@
 #include <cstddef>
 
 #include "base/coverage.h"
+#include "node/store/group_transitions.h"
 
 namespace brigade::node {
 namespace {
 
-// A loss that refills within this time is not worth a delay.
-constexpr base::Duration kShortLoss = base::seconds(60);
 // An in-memory table is full after this time, even from the deepest debt.
 constexpr base::Duration kRefilledWithin = base::seconds(20);
 
@@ -54,7 +53,8 @@ bool passes_on_long_loss(const bucket::LimitSpec* before, const bucket::LimitSpe
     const bool inherits =
         regroups || GroupTransitions::gains_keys(former != nullptr ? &former->spec : nullptr);
     const Tokens lack = std::min(inherits ? largest : lack_of(policy.name), policy.burst);
-    return spends_tokens(policy) && policy.steady_rate().time_for(lack) > kShortLoss;
+    return spends_tokens(policy) &&
+           policy.steady_rate().time_for(lack) > GroupTransitions::kShortLoss;
   };
   KeyGroups groups;
   groups.put({.spec = after, .version = {}});

@@ -216,13 +216,29 @@ void GroupTransitions::begin_window(const Parts& shard, std::string_view limit,
   }
 }
 
+void GroupTransitions::drop_drained(const Parts& shard, std::string_view limit,
+                                    std::int64_t window) {
+  for (const std::string& name : shard.buckets.tables_of(limit)) {
+    const LoggedBuckets::Limit& table = *keyed_table(shard.buckets, name);
+    if (table.keys.terms().size == Tokens{} && table.window != window &&
+        shard.catalog.limit(name) == nullptr) {
+      shard.buckets.drop(name, true);
+    }
+  }
+}
+
 void GroupTransitions::finish_restore(const Parts& shard) {
   for (const std::string& limit : shard.buckets.limits_with_groups()) {
     const ConfigRecord* const declared = shard.catalog.declared(limit);
     const bool strict = is_strict(declared != nullptr ? &declared->spec : nullptr);
     const Tokens in_memory = default_levels(shard, limit, strict).in_memory;
     for (const std::string& table : shard.buckets.tables_of(limit)) {
-      carry(shard, table, {.in_memory = in_memory, .logged = {}});
+      // A restore cannot wait for that level to refill, as a change does (G7).
+      const Tokens most =
+          shard.version < kKeptRecordsVersion
+              ? in_memory
+              : keyed_table(shard.buckets, table)->keys.terms().rate.over(kShortLoss);
+      carry(shard, table, {.in_memory = std::min(in_memory, most), .logged = {}});
     }
     mark_mixed(shard, limit);
   }

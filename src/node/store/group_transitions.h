@@ -19,13 +19,16 @@ namespace brigade::node {
 
 class GroupTransitions {
  public:
+  // A default level is carried to a table that refills it within this time (G7).
+  static constexpr base::Duration kShortLoss = base::seconds(60);
+
   struct Parts {
     const LimitCatalog& catalog;
     LoggedBuckets& buckets;
     StrictLimits& strict;
     ShardTime now;
     Bug bug;
-    ClusterVersion version = kOldestVersion;  // only a change of a limit needs it
+    ClusterVersion version = kOldestVersion;  // only a change or a restore needs it
   };
   // Changes one table from one policy to another. Either may be null.
   using ChangeTable = std::function<void(const bucket::LimitSpec*, const bucket::LimitSpec*)>;
@@ -49,6 +52,9 @@ class GroupTransitions {
   }
   // Call when a table of the limit has logged this window. Tables of removed groups end with it.
   static void begin_window(const Parts& shard, std::string_view limit, std::int64_t window);
+  // Call when this window has refilled the limit's own table. What still drains in the tables of
+  // removed groups was spent before it.
+  static void drop_drained(const Parts& shard, std::string_view limit, std::int64_t window);
   // Call when a restore has loaded all tables. Patterns may have changed during the backup.
   static void finish_restore(const Parts& shard);
 

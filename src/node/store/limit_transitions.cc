@@ -203,7 +203,8 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
   if (after != nullptr && mints_nothing(*after) && !winds_down) {
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
   } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
-    if (meta_.version < kCustomersVersion || !is_unchanged_slow_table(buckets_, *after)) {
+    if (meta_.version < kCustomersVersion || bug_ == Bug::kSameTermsDeclared ||
+        !is_unchanged_slow_table(buckets_, *after)) {
       buckets_.declare(name, terms_of(*after), meta_.stamp);
     }
     if (before == nullptr || before->window != after->window ||

@@ -143,7 +143,8 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
   }
   touch(*found, [&](bucket::KeyBuckets& keys) {
     const auto old = std::exchange(keys, {keys.terms(), listing, SIZE_MAX, at(now)});
-    const bool keeps = found->second.mixed_until != 0 && listing.fresh != bucket::Spent{};
+    const bool keeps = found->second.mixed_until != 0 && listing.fresh != bucket::Spent{} &&
+                       bug_ != Bug::kMixedRecordUnlisted;
     old.for_each([&](const KeyHash& key) {
       write(*found, key);
       if (keeps && !keys.contains(key)) {
@@ -248,7 +249,8 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
     const auto& [name, per_key] = limit->first;
     bucket::KeyBuckets& keys = limit->second.keys;
     // A key that has left a mixed table is held back by its record, not by the default level (G3).
-    const bool keeps = limit->second.mixed_until != 0 && keys.fresh(at(now)) != bucket::Spent{};
+    const bool keeps = limit->second.mixed_until != 0 && keys.fresh(at(now)) != bucket::Spent{} &&
+                       bug_ != Bug::kMixedRecordSwept;
     KeyHash from = name == next.limit && !keeps ? next.key : KeyHash{};
     for (const KeyHash& key :
          keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now), forgets_)) {
@@ -350,27 +352,6 @@ std::optional<LoggedBuckets::AheadView> LoggedBuckets::ahead(std::string_view li
                    .credit = credit,
                    .room = credit != nullptr || has_room(*known, catalog.max_keys(limit)),
                    .owes = known->keys.owes(key, at(now))};
-}
-
-bool LoggedBuckets::begin_window(const AheadSpend& spend, const LimitCatalog& catalog,
-                                 const MetaRecord& meta) {
-  const std::string& name = spend.ledger.limit;
-  const ConfigRecord* config = catalog.limit(name);
-  if (config != nullptr && bug_ == Bug::kWindowAgain) {
-    begin_window(name, config->spec.per_key, 0, meta.stamp);
-    begin_window(name, config->spec.per_key, 1, meta.stamp);
-  }
-  // The first window of a calendar only says which one it is, so it cancels nothing either.
-  const auto table = limits_.find(View(name, config != nullptr && config->spec.per_key));
-  const bool first =
-      meta.version >= kCustomersVersion && table != limits_.end() && table->second.window == 0;
-  if (config == nullptr || !begin_window(name, config->spec.per_key, spend.window, meta.stamp)) {
-    return false;
-  }
-  if (meta.version >= kFreshWindowVersion && !first) {
-    forget_owed(name, meta.stamp);
-  }
-  return true;
 }
 
 bool LoggedBuckets::spend_ahead(const AheadSpend& spend, const LimitCatalog& catalog,

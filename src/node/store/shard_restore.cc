@@ -225,7 +225,7 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
     return Applied::kDone;
   }
   GroupTransitions::finish_restore(
-      {shard.catalog, shard.buckets, shard.strict, meta.stamp, shard.bug});
+      {shard.catalog, shard.buckets, shard.strict, meta.stamp, shard.bug, meta.version});
   meta.restore.phase = RestorePhase::kFinished;
   shard.buckets.usage().adopt_all(shard.buckets);
   meta.seed = {.generation = step.number, .value = step.seed};

@@ -226,6 +226,29 @@ void TokenStore::sweep_buckets(std::size_t spends) {
   writes_.touch(meta_);
 }
 
+bool TokenStore::begin_window(const AheadSpend& spend,
+                              const std::vector<WindowCorrections>& corrections) {
+  const std::string& name = spend.ledger.limit;
+  const GroupTransitions::Parts parts{catalog_, buckets_, strict_, meta_.stamp, bug_};
+  const LoggedBuckets::Limit* const table = buckets_.find(name, {.high = 1, .low = 0});
+  const bool refills = table != nullptr && table->window != 0;
+  if (!buckets_.spend_ahead(spend, catalog_, meta_)) {
+    return false;
+  }
+  if (meta_.version >= kWindowEdgesVersion) {
+    for (const WindowCorrections& ended : corrections) {
+      if (ended.table == name) {
+        buckets_.count_kept_credit(ended, meta_.stamp);
+      }
+    }
+    if (refills && catalog_.declared(name) != nullptr) {
+      GroupTransitions::drop_drained(parts, name, spend.window);
+    }
+  }
+  GroupTransitions::begin_window(parts, KeyLimits::limit_of(name), spend.window);
+  return true;
+}
+
 Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   advance(command.stamp);
   std::size_t spends = command.spends.size();
@@ -249,13 +272,10 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   outcome.changes.reserve(command.spends.size());
   for (const AheadSpend& spend : command.spends) {
     // A chunk from before a restore must not become credit on a restored key.
-    const bool stale = meta_.restore.unfinished() && spend.window == 0;
-    const bool done = !stale && buckets_.spend_ahead(spend, catalog_, meta_);
+    const bool stale = meta_.restore.unfinished();
+    const bool done = spend.window != 0 ? begin_window(spend, command.corrections)
+                                        : !stale && buckets_.spend_ahead(spend, catalog_, meta_);
     outcome.changes.push_back(done ? Applied::kDone : Applied::kRefused);
-    if (done && spend.window != 0) {
-      GroupTransitions::begin_window({catalog_, buckets_, strict_, meta_.stamp, bug_},
-                                     KeyLimits::limit_of(spend.ledger.limit), spend.window);
-    }
   }
   for (const KeyMove& move : command.moves) {
     if (const ConfigRecord* to = catalog_.limit(move.to)) {

@@ -155,6 +155,7 @@ class TokenStore {
   Outcome apply_one(std::uint64_t index, const RemoveNode& command);
   Outcome apply_one(std::uint64_t index, const SpendAhead& command);
   Outcome apply_one(std::uint64_t index, const RaiseVersion& command);
+  bool begin_window(const AheadSpend& spend, const std::vector<WindowCorrections>& corrections);
   Outcome apply_one(std::uint64_t index, const MarkSlots& command);
   Outcome apply_one(std::uint64_t index, const ChangeBans& command);
   // The replica sees to these: they change nothing.

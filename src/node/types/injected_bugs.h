@@ -55,6 +55,7 @@ enum class Bug : std::uint8_t {
   kSlowFromFull,        // a limit that becomes slow starts its keys full
   kSpentWhileChanging,  // keys are spent while a change of their limit is on its way to the log
   kSlowForgotten,       // a new leader starts slow keys empty, like others
+  kSameTermsDeclared,   // a change that keeps a slow limit's terms declares its table again
   kCreditsKept,         // what a handover gives back is spent all the same
   kOwedForgotten,       // a limit that is lowered and raised again has all that it had room for
   kPartsStillOut,  // a limit that became one of few tokens is spent while nodes have parts of it
@@ -114,6 +115,8 @@ enum class Bug : std::uint8_t {
   kDefaultLevelLeft,      // G5: a key without a record leaves its old default level behind
   kDefaultLevelSpread,    // G7: a change just after a crash empties the tables that refill slowly
   kRemovedQuotaDrains,    // G6: the quota of a removed group drains before its window ends
+  kMixedRecordSwept,      // the sweep drops a record that has yet to move to another table
+  kMixedRecordUnlisted,   // so does an owner that leaves it out of a listing
   // Backup and restore:
   kBackupFromLog,          // B1: a backup leaves out unlogged spends
   kBackupWithoutDefault,   // B1: and what a crash took from the keys that it does not list

@@ -45,6 +45,9 @@ constexpr ClusterVersion kCustomersVersion = 9;
 // From this one on a record that is fuller than its table's default level is kept, a default level
 // goes only where keys can go, and a restore keeps the terms of any number of keys.
 constexpr ClusterVersion kKeptRecordsVersion = 10;
+// From this one on every window that has passed pays debts, and neither credit nor the records of a
+// removed group cross the start of a window uncounted.
+constexpr ClusterVersion kWindowEdgesVersion = 10;
 // From this one on a leader that is short of memory can say so in a StrictBatch.
 constexpr ClusterVersion kMemoryVersion = 10;
 // From this one on a Handover lists the forwarded requests that were charged lately, and a
