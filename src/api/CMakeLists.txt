@@ -35,6 +35,7 @@ brigade_room(api
     config/yaml_escapes.cc
     config/yaml_fields.cc
     config/yaml_tree.cc
+    http/hash_veil.cc
     http/http_access.cc
     http/http_acquire.cc
     http/http_admin.cc

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/http/hash_veil.h"
 #include "api/http/http_access.h"
 #include "api/http/http_admin.h"
 #include "api/http/http_key_review.h"
@@ -103,6 +104,19 @@ void list_own_bans(const Exchange& exchange, const node::BansQuery& query, node:
                          });
 }
 
+void veil_hashes(AdminCall& call, const DecisionService& decisions) {
+  if (!std::holds_alternative<node::ListBans>(call.request) &&
+      !std::holds_alternative<node::ListUsage>(call.request)) {
+    return;
+  }
+  // A node without a route has not joined a cluster, and lists nothing.
+  const HashVeil veil(decisions.route({}).value_or(KeyRoute()).seed);
+  veil.lift(call.request);
+  call.render = [veil, render = std::move(call.render)](const node::AdminReply& reply) {
+    return render(veil.cover(reply));
+  };
+}
+
 void carry_out(const Exchange& exchange, ParsedCall call) {
   if (auto* response = std::get_if<HttpResponse>(&call)) {
     exchange.answer(std::move(*response));
@@ -119,6 +133,9 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
   if (auto error = review_keys(admin, exchange.open_levels, exchange.decisions)) {
     exchange.answer(std::move(*error));
     return;
+  }
+  if (!sees_all(exchange.user)) {
+    veil_hashes(admin, exchange.decisions);
   }
   if (const auto* bans = std::get_if<node::ListBans>(&admin.request);
       bans != nullptr && !sees_all(exchange.user)) {

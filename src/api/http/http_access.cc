@@ -47,6 +47,9 @@ struct Authorizer {
   // The busiest limits, and their number, are of those that the user may see. seen_by() filters
   // the rest.
   Answer operator()(node::GetStatus& status) const {
+    if (!user.keys.empty() && status.most != SIZE_MAX) {
+      status.buckets = false;  // which limits are the busiest depends on other keys
+    }
     if (!user.limits.empty() && (status.most != SIZE_MAX || status.matches)) {
       status.matches = [patterns = user.limits,
                         asked = std::move(status.matches)](const std::string& name) {
@@ -139,16 +142,36 @@ bucket::Patterns patterns_seen_by(const User& user, const bucket::Patterns& matc
   return {std::move(seen), {match.groups().begin(), match.groups().end()}};
 }
 
+// Lists what stays, so that a new figure is hidden until somebody decides otherwise.
+node::LimitView without_traffic(node::LimitView limit) {
+  node::LimitView bare{.spec = std::move(limit.spec),
+                       .shard = limit.shard,
+                       .pool = {.effective_rate = limit.pool.effective_rate,
+                                .effective_burst = limit.pool.effective_burst}};
+  bare.slots.pinned = limit.slots.pinned;
+  return bare;
+}
+
 // Removes from a reply what the user may not see. A new kind of reply does not compile until it is
 // listed here.
 struct ReplyFilter {
   const User& user;
 
   void operator()(node::StatusView& status) const {
+    status.cluster_id = {};  // the seed of the key hash follows from it
+    // The load of members and the length of logs follow the traffic of all limits and keys.
+    for (node::MemberView& member : status.members) {
+      member.load = {};
+    }
+    for (node::ShardView& shard : status.shards) {
+      shard.commit = shard.applied = std::nullopt;
+    }
     std::erase_if(status.limits,
                   [&](const node::LimitView& limit) { return !sees_limit(limit.spec.name); });
     if (!sees_limit(std::string(access::kThrottleLimit))) {
       status.throttle.reset();
+    } else if (status.throttle && !user.keys.empty()) {
+      status.throttle->nodes.clear();
     }
     for (node::LimitView& limit : status.limits) {
       filter(limit);
@@ -184,10 +207,8 @@ struct ReplyFilter {
     if (explanation.pin) {
       filter_shared(*explanation.pin);
     }
-    for (node::ExplainedShare& share : explanation.shares) {
-      if (share.by_hand) {
-        filter_shared(*share.by_hand);
-      }
+    if (!user.keys.empty()) {
+      explanation.shares.clear();
     }
   }
   // `next` may be the hash of another's key: the exchange replaces it.
@@ -198,11 +219,19 @@ struct ReplyFilter {
   }
   void operator()(node::RefusedReport& report) const {
     std::erase_if(report.keys, [&](const node::RefusedKey& one) { return !sees_key(one.key); });
+    if (!user.keys.empty()) {
+      // A key takes over the count of the one whose place it gets.
+      for (node::RefusedKey& one : report.keys) {
+        one.refused -= std::min(one.refused, std::exchange(one.over, 0));
+      }
+    }
   }
+  // It is the length of a shard's log.
+  void operator()(node::Done& done) const { done.version = 0; }
   // Its command has filtered it, by ListUsage::matches.
   void operator()(node::UsageView& /*usage*/) const {}
   // These are only about what Authorizer has let the request name.
-  void operator()(base::OneOf<node::Refusal, node::Done, node::Transferred, node::EncodedPage,
+  void operator()(base::OneOf<node::Refusal, node::Transferred, node::EncodedPage,
                               node::Restored> auto& /*reply*/) const {}
 
   [[nodiscard]] bool sees_limit(const std::string& name) const {
@@ -216,10 +245,8 @@ struct ReplyFilter {
     std::erase_if(limit.spec.keys,
                   [&](const bucket::NamedKeyTerms& one) { return !sees_key(one.key); });
     limit.spec.match = patterns_seen_by(user, limit.spec.match);
-    // These are no totals, but figures of whichever key is worst off.
-    if (limit.spec.per_key && !user.keys.empty()) {
-      limit.adapt.reset();
-      limit.slots.latency = {};
+    if (!user.keys.empty()) {
+      limit = without_traffic(std::move(limit));
     }
   }
   // An override without a key holds for the user's keys too, but its reason may name any key.

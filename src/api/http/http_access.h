@@ -36,7 +36,7 @@ HttpResponse user_response(const access::Caller& caller);
 // the limits that the user may see.
 std::optional<std::string> authorize(const access::User& user, node::AdminRequest& request);
 // The reply without the limits and keys that this user may not use: it cannot tell them from such
-// as do not exist.
+// as do not exist. Requires: the user has `limits` or `keys`.
 node::AdminReply seen_by(const access::User& user, const node::AdminReply& reply);
 
 }  // namespace brigade::api

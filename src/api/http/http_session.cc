@@ -402,13 +402,15 @@ HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& reque
   const auto refusal = [&](const std::string& limit) {
     return caller_.restricted() ? access::limit_refusal(caller_.user(), limit) : std::nullopt;
   };
+  // The figures of a limit are sums over all its keys.
+  const bool sees_traffic = !caller_.restricted() || caller_.user().keys.empty();
   if (routed.route == Route::kHistory) {
     const auto selection = read_selection(request.query);
     if (!selection) {
       return bad_request(selection.error().message);
     }
     const auto shown = [&](const std::string& limit) {
-      return !refusal(limit) && (!selection->matches || selection->matches(limit));
+      return sees_traffic && !refusal(limit) && (!selection->matches || selection->matches(limit));
     };
     return {.body = dump(history_json(history, shown, selection->most))};
   }
@@ -419,11 +421,7 @@ HttpResponse HttpSession::history(const Routed& routed, const HttpRequest& reque
   if (const auto refused = refusal(*limit)) {
     return *refuse(Denial::kNotAllowed, *refused);
   }
-  // With `per: key`, latencies are those of whichever key is worst off.
-  const bucket::LimitSpec* const spec = service_.declared_limit(*limit);
-  const bool of_others =
-      caller_.restricted() && !caller_.user().keys.empty() && (spec == nullptr || spec->per_key);
-  return {.body = dump(limit_history_json(history, *limit, /*latencies=*/!of_others))};
+  return {.body = dump(limit_history_json(sees_traffic ? history : kNothing, *limit))};
 }
 
 HttpResponse HttpSession::metrics() {

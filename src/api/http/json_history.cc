@@ -76,8 +76,7 @@ ordered_json history_json(const ClusterHistory& history,
   return out;
 }
 
-ordered_json limit_history_json(const ClusterHistory& history, const std::string& limit,
-                                bool latencies) {
+ordered_json limit_history_json(const ClusterHistory& history, const std::string& limit) {
   ordered_json out;
   out["name"] = limit;
   out["points"] = ordered_json::array();
@@ -90,10 +89,7 @@ ordered_json limit_history_json(const ClusterHistory& history, const std::string
          {"refused_per_s", point.amount.refused.as_double() / seconds},
          {"would_refuse_per_s", point.amount.would_refuse.as_double() / seconds}});
   }
-  for (LimitLevels::Sample sample : history.levels(limit)) {
-    if (!latencies) {
-      sample.latency = sample.unloaded_latency = {};
-    }
+  for (const LimitLevels::Sample& sample : history.levels(limit)) {
     out["levels"].push_back({{"at_ms", sample.at_ms},
                              {"limit", sample.limit},
                              {"used", sample.used},

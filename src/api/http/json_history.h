@@ -18,7 +18,6 @@ nlohmann::ordered_json history_json(const ClusterHistory& history,
                                     const std::function<bool(const std::string&)>& visible,
                                     std::size_t most = SIZE_MAX);
 // GET /v1/history/LIMIT.
-nlohmann::ordered_json limit_history_json(const ClusterHistory& history, const std::string& limit,
-                                          bool latencies = true);
+nlohmann::ordered_json limit_history_json(const ClusterHistory& history, const std::string& limit);
 
 }  // namespace brigade::api

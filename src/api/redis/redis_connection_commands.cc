@@ -35,10 +35,9 @@ access::Permission needed_by(std::string_view name) {
 }
 
 // With the seed of the key hash, a user could make up a key that collides with somebody else's.
-// A user who may read knows it already: it follows from the cluster's id.
 bool may_know_seed(const access::User& user) {
-  return user.may.allow(access::Permission::kRead) ||
-         (user.may.allow(access::Permission::kDecide) && user.limits.empty() && user.keys.empty());
+  return user.limits.empty() && user.keys.empty() &&
+         (user.may.allow(access::Permission::kRead) || user.may.allow(access::Permission::kDecide));
 }
 
 }  // namespace
@@ -194,16 +193,8 @@ void RedisSession::client() {
 void RedisSession::route(std::string_view limit) {
   // Clients ask by themselves, so a refusal does not count as a denied request.
   if (caller_.restricted() && !may_know_seed(caller_.user())) {
-    add_error("NOPERM routes are told to users who may read, or decide on all limits and keys");
+    add_error("NOPERM routes are told to users who may read or decide on all limits and keys");
     return;
-  }
-  if (caller_.restricted()) {
-    const bool implicit = limit.starts_with(bucket::kImplicitNames);
-    if (const auto refusal =
-            access::limit_refusal(caller_.user(), implicit ? access::kThrottleLimit : limit)) {
-      add_error("NOPERM " + *refusal);
-      return;
-    }
   }
   const auto route = service_.route(limit);
   if (!route) {

@@ -113,8 +113,8 @@ class LargestUsersCommand final : public SurveyingCommand {
          " are missing.");
   }
 
-  static void add_estimates(const std::vector<UsersReport>& reports, const UsersReport& sum,
-                            UsageView& view) {
+  void add_estimates(const std::vector<UsersReport>& reports, const UsersReport& sum,
+                     UsageView& view) const {
     const bool evicted =
         std::ranges::any_of(reports, [](const UsersReport& one) { return one.others > 0; });
     if (sum.step > 0) {
@@ -123,8 +123,9 @@ class LargestUsersCommand final : public SurveyingCommand {
                            " requests a second, and counted a sample of them. Each error holds "
                            "with 99% confidence.");
     }
-    if (evicted || sum.step > 0) {
-      view.exact = false;
+    view.exact = view.exact && !evicted && sum.step == 0;
+    // That amount is the use of some other key.
+    if ((evicted || sum.step > 0) && !request_.matches) {
       view.notes.push_back(
           "A key that is not listed has used at most " +
           error_text(sum.others + bucket::CostSampler::error_of(sum.others, sum.step)) + ".");

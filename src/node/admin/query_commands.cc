@@ -22,6 +22,9 @@ class StatusCommand final : public KeyListingCommand {
   std::optional<Refusal> start(Ticket ticket, Instant now) override {
     ticket_ = ticket;
     chosen_ = matching_limits(request_, context_.limits.configs());
+    if (chosen_ && !request_.buckets && chosen_->names.size() > request_.most) {
+      chosen_->names.resize(request_.most);
+    }
     ranking_ = chosen_ && chosen_->names.size() > request_.most;
     ask_members(now);
     return std::nullopt;

@@ -5,7 +5,6 @@
 // no node keeps state between pages. For the largest users the rounds go on to the end.
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <charconv>
 #include <iterator>
 #include <map>
@@ -59,18 +58,6 @@ std::optional<UsageCursor> parse_usage_cursor(std::string_view text) {
   return UsageCursor{.restore = restore,
                      .window = static_cast<std::int64_t>(window),
                      .from = {.high = high, .low = low}};
-}
-
-// A position after `from` and not after `next`, with as few of the bits of `next` as will do: that
-// may be the hash of a key that the user must not see.
-KeyHash boundary(const KeyHash& from, const KeyHash& next) {
-  constexpr unsigned kFinerBits = 8;  // so that a page loses less than 1 % of its keys
-  if (from.high == next.high) {
-    return next;
-  }
-  const auto width = static_cast<unsigned>(std::bit_width(next.high - from.high));
-  const unsigned dropped = width - std::min(width, kFinerBits);
-  return {.high = next.high >> dropped << dropped, .low = 0};
 }
 
 bool uses_more(const KeyUsage& a, const KeyUsage& b) {
@@ -164,13 +151,13 @@ class WindowUsageCommand final : public AdminCommand {
         return *std::move(refusal);
       }
       if (request_.top == 0) {
-        return page(replies);
-      }
-      for (UsageReply& reply : replies) {
-        add_largest(reply, now);
+        add_to_page(replies, now);
+      } else {
+        for (UsageReply& reply : replies) {
+          add_largest(reply, now);
+        }
       }
       if (waiting_.empty()) {
-        std::ranges::sort(view_.keys, uses_more);
         return finished();
       }
     }
@@ -318,23 +305,24 @@ class WindowUsageCommand final : public AdminCommand {
                : std::nullopt;
   }
 
-  AdminReply page(std::vector<UsageReply>& replies) {
+  // The page of a user with `keys` is filled from as many rounds as that takes. Otherwise the
+  // number of pages would tell the number of other keys.
+  void add_to_page(std::vector<UsageReply>& replies, Instant now) {
     std::optional<KeyHash> end;
     for (const UsageReply& reply : replies) {
       if (reply.more) {
         end = std::min(end.value_or(reply.next), reply.next);
       }
     }
-    if (end) {
-      end = boundary(cursor_->from, *end);
-      view_.next =
-          usage_cursor_text({.restore = cursor_->restore, .window = cursor_->window, .from = *end});
-    }
     for (UsageReply& reply : replies) {
       std::ranges::move(keys_of(reply, end), std::back_inserter(view_.keys));
     }
-    std::ranges::sort(view_.keys, {}, &KeyUsage::hash);
-    return finished();
+    if (end && request_.matches && view_.keys.size() < kKeysPerRound / 2) {
+      ask_all(*end, now);
+    } else if (end) {
+      view_.next =
+          usage_cursor_text({.restore = cursor_->restore, .window = cursor_->window, .from = *end});
+    }
   }
 
   // view_.keys is a heap with the smallest user in front.
@@ -353,6 +341,11 @@ class WindowUsageCommand final : public AdminCommand {
   }
 
   AdminReply finished() {
+    if (request_.top == 0) {
+      std::ranges::sort(view_.keys, {}, &KeyUsage::hash);
+    } else {
+      std::ranges::sort(view_.keys, uses_more);
+    }
     present_.add_notes("this window", view_);
     previous_.add_notes("the previous window", view_);
     if (previous_.known) {

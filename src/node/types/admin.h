@@ -211,7 +211,7 @@ struct GetStatus {
   bool keys = false;            // also the terms that keys are declared with
   std::string limit;            // only this limit; empty: all that match
   bool buckets = true;          // false: limits as they are declared, without pools and buckets
-  std::size_t most = SIZE_MAX;  // of more limits than this, the busiest
+  std::size_t most = SIZE_MAX;  // of more limits: the busiest, or without buckets the first
   std::function<bool(const std::string& limit)> matches = {};  // none: all do
 };
 

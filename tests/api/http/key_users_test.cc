@@ -9,6 +9,7 @@
 
 #include "api/http/http_access.h"
 #include "api/http/http_session.h"
+#include "api/http/json_views.h"
 #include "tests/api/scripted_desk.h"
 
 namespace brigade::api::key_users_test {
@@ -97,10 +98,49 @@ TEST_CASE("pages of bans give away neither the hashes nor the number of other ke
     const auto page = nlohmann::json::parse(client.ask("GET", target).body);
     REQUIRE(page["bans"].size() == 1);
     CHECK(page["bans"][0]["key"] == key);
+    CHECK_FALSE(page["bans"][0]["hash"].get<std::string>().starts_with("00000000"));
     REQUIRE(page["next"] == page["bans"][0]["hash"]);
     target = "/v1/bans?max=1&after=" + page["next"].get<std::string>();
   }
   CHECK(client.ask("GET", target).body == R"({"bans":[],"next":null})");
+}
+
+TEST_CASE("usage shows no true hash, and its cursor comes back to the node as it was") {
+  Client client;
+  client.service.key_route = KeyRoute{.seed = 1};
+  const std::string cursor = std::string(63, '0') + "7";
+  client.service.reply = node::UsageView{
+      .limit = "jobs", .keys = {{.key = "eu:1", .hash = {{.high = 0, .low = 7}}}}, .next = cursor};
+  const auto page = [&] { return nlohmann::json::parse(client.ask("GET", "/v1/usage/jobs").body); };
+  const auto first = page();
+  CHECK(first["keys"][0]["hash"] != cursor.substr(32));
+  CHECK(first["next"] != cursor);
+  client.ask("GET", "/v1/usage/jobs?cursor=" + first["next"].get<std::string>());
+  CHECK(std::get<node::ListUsage>(client.service.admins.back()).cursor == cursor);
+  client.service.key_route->seed = 2;
+  CHECK(page()["keys"][0]["hash"] != first["keys"][0]["hash"]);
+}
+
+TEST_CASE("a status is the same for a user of some keys, whatever the other keys do") {
+  const auto shown = [](const access::User& user, std::uint32_t traffic) {
+    const node::Tokens tokens = node::Tokens::whole(traffic);
+    node::StatusView status{.cluster_id = {traffic, traffic}};
+    status.members.emplace_back().load.offered_per_s = traffic;
+    status.shards.emplace_back().commit = traffic;
+    status.throttle.emplace().nodes.emplace_back("n1", node::ThrottleReport{.admitted = tokens});
+    node::LimitView& limit = status.limits.emplace_back();
+    limit.spec = {.name = "jobs", .per_key = true};
+    limit.spec.in_flight = 5;
+    limit.slots.in_use = limit.slots.keys = limit.slots.totals.taken = traffic;
+    limit.buckets.emplace_back().report.totals.admitted = tokens;
+    return nlohmann::json::parse(status_text(std::get<node::StatusView>(seen_by(user, status)), 1));
+  };
+  CHECK(shown(europe(), 1) == shown(europe(), 2));
+  const access::User of_limits{.limits = {"jobs"}};
+  CHECK(shown(of_limits, 1)["limits"] != shown(of_limits, 2)["limits"]);
+  for (const char* part : {"cluster", "shards"}) {
+    CHECK(shown(of_limits, 1)[part] == shown(of_limits, 2)[part]);
+  }
 }
 
 TEST_CASE("an explanation has no refusal, controller or reason that may be another key's") {

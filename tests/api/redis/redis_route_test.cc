@@ -46,15 +46,15 @@ TEST_CASE("the seed is kept from users who could forge other users' keys with it
     session.feed("CLIENT ROUTE " + limit + "\r\n");
     return session.output();
   };
-  for (const char* user : {"decide", "read", "operate", "read-few", "operate-few"}) {
+  for (const char* user : {"decide", "read", "operate"}) {
     CAPTURE(user);
     CHECK(reply(user, "api").starts_with("*4\r\n"));
   }
   CHECK(reply("decide", "cl.throttle/9/10/1").starts_with("*4\r\n"));
-  CHECK(reply("decide-few", "api").starts_with("-NOPERM "));
-  CHECK(reply("metrics", "api").starts_with("-NOPERM "));
-  CHECK(reply("read-few", "billing").starts_with("-NOPERM "));
-  CHECK(reply("read-few", "cl.throttle/9/10/1").starts_with("-NOPERM "));
+  for (const char* user : {"decide-few", "read-few", "operate-few", "metrics"}) {
+    CAPTURE(user);
+    CHECK(reply(user, "api").starts_with("-NOPERM "));
+  }
   CHECK(service.denials.empty());
   CHECK(reply("", "api").starts_with("-NOAUTH "));
 }

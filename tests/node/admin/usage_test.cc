@@ -392,6 +392,10 @@ TEST_SUITE("node/usage") {
     CHECK(meter.uses({.top = 2, .matches = of_user}) ==
           Uses{{"k399", {400, 0}}, {"k398", {399, 0}}});
 
+    const UsageView own = meter.view({.matches = of_user});
+    CHECK(own.keys.size() == 111);
+    CHECK(own.next.empty());  // a second page would tell of the other keys
+
     CHECK(std::get<Refusal>(meter.ask({.cursor = "x"})).kind == Refusal::Kind::kBadRequest);
     REQUIRE_FALSE(second.empty());
     meter.clock_shows(kNoon + kDayMs);

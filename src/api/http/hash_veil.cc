@@ -1,0 +1,79 @@
+#include "api/http/hash_veil.h"
+
+#include <charconv>
+#include <cstddef>
+#include <variant>
+
+#include "access/token.h"
+#include "base/hex.h"
+
+namespace brigade::api {
+namespace {
+
+constexpr int kVeilRounds = 4;
+constexpr std::size_t kVeilDigits = 16;  // of half a hash
+
+std::string veil_digits(std::uint64_t number) {
+  return base::hex(number, static_cast<int>(kVeilDigits));
+}
+
+}  // namespace
+
+base::KeyHash HashVeil::permuted(base::KeyHash hash, Direction direction) const {
+  for (int step = 0; step < kVeilRounds; ++step) {
+    const int round = direction == Direction::kCover ? step : kVeilRounds - 1 - step;
+    std::uint64_t& changed = round % 2 == 0 ? hash.high : hash.low;
+    const std::uint64_t other = round % 2 == 0 ? hash.low : hash.high;
+    const access::TokenHash digest =
+        access::hash_of(veil_digits(secret_) + veil_digits(other) + std::to_string(round));
+    for (std::size_t i = 0; i < sizeof changed; ++i) {
+      changed ^= std::uint64_t{digest.bytes.at(i)} << (8 * i);
+    }
+  }
+  return hash;
+}
+
+void HashVeil::permute_cursor(std::string& cursor, Direction direction) const {
+  if (cursor.size() < 2 * kVeilDigits) {
+    return;
+  }
+  const std::size_t at = cursor.size() - 2 * kVeilDigits;
+  const auto read = [&](std::size_t from, std::uint64_t& half) {
+    const char* const end = cursor.data() + from + kVeilDigits;
+    return std::from_chars(end - kVeilDigits, end, half, 16).ptr == end;
+  };
+  if (base::KeyHash hash; read(at, hash.high) && read(at + kVeilDigits, hash.low)) {
+    hash = permuted(hash, direction);
+    cursor.replace(at, 2 * kVeilDigits, veil_digits(hash.high) + veil_digits(hash.low));
+  }
+}
+
+node::AdminReply HashVeil::cover(node::AdminReply reply) const {
+  if (auto* const usage = std::get_if<node::UsageView>(&reply)) {
+    for (node::KeyUsage& one : usage->keys) {
+      if (one.hash) {
+        one.hash = permuted(*one.hash, Direction::kCover);
+      }
+    }
+    permute_cursor(usage->next, Direction::kCover);
+  } else if (auto* const list = std::get_if<node::BanList>(&reply)) {
+    for (node::BanRecord& ban : list->bans) {
+      ban.id.key = permuted(ban.id.key, Direction::kCover);
+    }
+    if (list->next) {
+      list->next = permuted(*list->next, Direction::kCover);
+    }
+  }
+  return reply;
+}
+
+void HashVeil::lift(node::AdminRequest& request) const {
+  if (auto* const usage = std::get_if<node::ListUsage>(&request)) {
+    permute_cursor(usage->cursor, Direction::kLift);
+  } else if (auto* const bans = std::get_if<node::ListBans>(&request);
+             bans != nullptr && bans->query.after != base::KeyHash{}) {
+    bans->query.after = permuted(bans->query.after, Direction::kLift);
+  }
+}
+
+}  // namespace brigade::api
