@@ -250,11 +250,14 @@ bool Controller::silent() const {
   return (tally.outcomes() == 0 || stopped) && round_length() > patience;
 }
 
-// Slots limit themselves when nothing ends. A rate does not, so it stays below the knee.
+// Slots limit themselves when nothing ends. A rate does not, so it stays below the knee, and loses
+// the headroom that the retries of a stall would fill.
 void Controller::endure_silence() {
   abandon_probe();
-  if (settings_.unit == Unit::kRate && state_.steering.knee > 0 && !pinned_) {
-    move_to(std::min(state_.limit, 0.9 * state_.steering.knee), Reason::kSilence);
+  if (settings_.unit == Unit::kRate && !pinned_) {
+    const double below_knee = state_.steering.knee > 0 ? 0.9 * state_.steering.knee : state_.limit;
+    move_to(std::min({state_.limit, below_knee, answered_rate_.value_or(state_.limit)}),
+            Reason::kSilence);
   }
   begin_round(0);
 }
@@ -327,6 +330,7 @@ void Controller::end_round(const Round& round) {
   if (state_.probe) {
     continue_probe(round);
   } else if (!pinned_) {
+    answered_rate_ = std::lerp(answered_rate_.value_or(round.load), round.load, 0.25);
     steer(Diagnosis(round, baseline, settings_));
   }
   state_.latency = round.latency;
@@ -347,7 +351,8 @@ void Controller::steer(const Diagnosis& seen) {
             Reason::kProbe);
     return;
   }
-  const double next = state_.steering.next_limit(settings_.unit, state_.limit, seen);
+  const double wanted = state_.steering.next_limit(settings_.unit, state_.limit, seen);
+  const double next = stall_suspected_ ? std::min(wanted, state_.limit) : wanted;
   const Reason for_cut = seen.failing ? Reason::kOverload : Reason::kLatency;
   move_to(next, next > state_.limit ? Reason::kGrowth : for_cut);
 }

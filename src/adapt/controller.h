@@ -82,6 +82,9 @@ class Controller {
   // value, the limit adapts again from where it was pinned.
   void pin(std::optional<double> limit, base::TimePoint now);
 
+  // While this is set, rounds may cut the limit but do not raise it.
+  void suspect_stall(bool suspected) { stall_suspected_ = suspected; }
+
   // In floor..ceiling whatever the input was, unless it is pinned.
   [[nodiscard]] double limit() const;
   // Whether cuts have brought it down to about its floor. A limit that only began there is not.
@@ -117,6 +120,9 @@ class Controller {
   State state_;
   base::TimePoint now_;  // the times in `state_` are as of this moment
   std::optional<double> pinned_;
+  // Requests a second that ended in the last rounds, outside probes.
+  std::optional<double> answered_rate_;
+  bool stall_suspected_ = false;
 };
 
 }  // namespace brigade::adapt

@@ -221,6 +221,32 @@ TEST_CASE("a rate stays below its last overload when the reports stop") {
   CHECK(controller.status(now).reason == Reason::kSilence);
 }
 
+TEST_CASE("a rate with headroom admits no more during a stall than before it") {
+  base::TimePoint now;
+  Controller controller(kRate, now);
+  const auto run = [&](int seconds, double demand, bool answers) {
+    for (int i = 0; i < 10 * seconds; ++i) {
+      const double admitted = std::min(demand, controller.limit()) / 10;
+      Tally tally = answers ? successes(admitted, 0.1) : Tally{.admitted = admitted};
+      tally.refused = demand / 10 - admitted;
+      now += base::milliseconds(100);
+      controller.report(now, tally, base::milliseconds(100), 1);
+      controller.advance(now);
+    }
+  };
+  run(30, 300, true);
+  REQUIRE(controller.limit() > 550);
+  run(2, 3000, false);  // clients retry
+  const double held = controller.limit();
+  CHECK(held <= 300);
+  CHECK(held > 250);
+  run(60, 3000, false);
+  CHECK(controller.limit() == held);
+  CHECK(controller.status(now).reason == Reason::kSilence);
+  run(10, 3000, true);
+  CHECK(controller.limit() > 550);
+}
+
 TEST_CASE("a few outcomes at the start of a round do not hide a stall from a rate") {
   base::TimePoint now;
   State state;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace brigade::node {
 namespace {
@@ -11,6 +12,8 @@ constexpr std::int64_t kCohortsPerLifetime = 16;
 constexpr std::size_t kCohortsMax = 2 * kCohortsPerLifetime;
 // A slot is late after this part of that time. Younger ones are overtaken in the usual course.
 constexpr std::int64_t kLatesPerLifetime = 3;
+// More than one, because refusals hide how many slots would have leaked.
+constexpr double kAbandonedPerLeak = 2;
 
 }  // namespace
 
@@ -69,7 +72,19 @@ void SlotController::closed(base::TimePoint taken) {
       cohorts_.erase(cohort);
       stalled_since_.reset();  // until advance() has looked at the others
     }
+  } else if (abandoned_ > 0) {
+    --abandoned_;
   }
+}
+
+void SlotController::expired(base::TimePoint taken, base::Duration hold, base::TimePoint now) {
+  const auto lifetime = controller_.abandoned_after();
+  if (!lifetime || !overtaken(taken, *lifetime)) {
+    return;
+  }
+  const base::Duration since_last = now + hold - std::exchange(leaks_end_, now + hold);
+  const double holds = adapt::to_seconds(since_last) / std::max(adapt::to_seconds(hold), 1e-9);
+  leaks_ = leaks_ * std::exp(-std::max(holds, 0.0)) + 1;
 }
 
 void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, base::TimePoint now) {
@@ -103,10 +118,19 @@ void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, bas
   controller_.observe(now, result);
 }
 
+bool SlotController::overtaken(base::TimePoint taken, base::Duration lifetime) const {
+  return answered_ >= taken + lifetime / kLatesPerLifetime;
+}
+
+std::uint32_t SlotController::abandonable(bool were_overtaken) const {
+  const std::uint32_t most =
+      (were_overtaken ? allowed() : 0) + static_cast<std::uint32_t>(kAbandonedPerLeak * leaks_);
+  return most - std::min(most, abandoned_);
+}
+
 base::TimePoint SlotController::first_abandoned(base::Duration lifetime) const {
-  const bool overtaken =
-      !cohorts_.empty() && answered_ >= cohorts_.front().last + lifetime / kLatesPerLifetime;
-  return overtaken ? cohorts_.front().last + lifetime : base::kNever;
+  const bool may = !cohorts_.empty() && abandonable(overtaken(cohorts_.front().last, lifetime)) > 0;
+  return may ? cohorts_.front().last + lifetime : base::kNever;
 }
 
 void SlotController::advance(base::TimePoint now) {
@@ -114,10 +138,19 @@ void SlotController::advance(base::TimePoint now) {
     cooling_.pop();
   }
   const auto lifetime = controller_.abandoned_after();
+  leaks_ = now < leaks_end_ ? leaks_ : 0;
   while (lifetime && first_abandoned(*lifetime) <= now) {
-    recent_ -= cohorts_.front().open;
-    cohorts_.erase(cohorts_.begin());
+    Cohort& oldest = cohorts_.front();
+    const std::uint32_t count =
+        std::min(oldest.open, abandonable(overtaken(oldest.last, *lifetime)));
+    recent_ -= count;
+    abandoned_ += count;
+    oldest.open -= count;
+    if (oldest.open == 0) {
+      cohorts_.erase(cohorts_.begin());
+    }
   }
+  controller_.suspect_stall(abandonable(true) == 0);
   const bool stalled = lifetime && !cohorts_.empty() && cohorts_.back().last + *lifetime <= now;
   stalled_since_ = stalled ? std::optional(stalled_since_.value_or(now)) : std::nullopt;
 }

@@ -6,6 +6,10 @@
 // only if the service has answered another request in time while the slot was late. When all slots
 // that count are overdue, one more request, the scout, is admitted to find that out.
 //
+// A service may also answer some requests while it hangs on others. So only as many slots stop
+// counting as the limit allows, and the limit does not grow meanwhile. Slots that expire while the
+// service answers show a leak, and let more stop counting.
+//
 // A slot that ended with a quick `overload` counts a little longer: otherwise it would only make
 // room for the next error.
 //
@@ -59,6 +63,8 @@ class SlotController {
   void opened(base::TimePoint taken);
   // That slot was settled, was called off, or has expired.
   void closed(base::TimePoint taken);
+  // Nobody has settled that slot within `hold`.
+  void expired(base::TimePoint taken, base::Duration hold, base::TimePoint now);
   // The outcome that it was settled with.
   void measure(base::TimePoint taken, bucket::Outcome outcome, base::TimePoint now);
   // Stops counting the slots whose time is over.
@@ -87,6 +93,10 @@ class SlotController {
 
   // The cohort that a slot of this time is in, or end() if it is older than all.
   std::vector<Cohort>::iterator cohort_of(base::TimePoint taken);
+  // Whether the service has answered in time while a slot of this time was late.
+  [[nodiscard]] bool overtaken(base::TimePoint taken, base::Duration lifetime) const;
+  // How many more slots may stop counting, of such as were overtaken or not.
+  [[nodiscard]] std::uint32_t abandonable(bool were_overtaken) const;
   // When the oldest cohort stops counting; kNever while it may be stuck in the service.
   [[nodiscard]] base::TimePoint first_abandoned(base::Duration lifetime) const;
   // The watched service's cap, if it decides instead of the controller.
@@ -100,6 +110,9 @@ class SlotController {
   std::optional<base::TimePoint> scout_;          // when its slot was taken
   std::vector<Cohort> cohorts_;                   // oldest first
   std::uint32_t recent_ = 0;                      // their sum
+  std::uint32_t abandoned_ = 0;                   // the other open slots
+  double leaks_ = 0;                              // about those of the last `hold`
+  base::TimePoint leaks_end_;                     // one `hold` after the last
   // When each of the slots that ended with a quick `overload` stops counting.
   std::priority_queue<base::TimePoint, std::vector<base::TimePoint>, std::greater<>> cooling_;
 };

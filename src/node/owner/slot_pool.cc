@@ -193,7 +193,11 @@ std::optional<Slot> SlotPool::pop_expired(TimePoint now) {
     controller_->advance(now);
   }
   if (!by_end_.empty() && by_end_.begin()->first <= now) {
-    return remove(by_end_.begin()->second);
+    const Slot slot = remove(by_end_.begin()->second);
+    if (controller_ != nullptr) {
+      controller_->expired(slot.since, hold_, now);
+    }
+    return slot;
   }
   for (auto& [holder, held] : holders_) {
     if (held.unknown_ends <= now) {
@@ -304,6 +308,10 @@ void SlotPool::inherit(const SlotHolder& holder, const OpenSlot& open, TimePoint
                     .tenant = open.tenant,
                     .cost = open.cost});
   start(slot, now - open.age, end_after(open.left, now));
+  // The last leader's count of leaks is gone. A steady leak has half of its slots this old.
+  if (controller_ != nullptr && open.age > hold_ / 2) {
+    controller_->expired(slot.since, hold_, now);
+  }
 }
 
 void SlotPool::inherit_unknown(const SlotHolder& holder, std::uint32_t count, Duration left,

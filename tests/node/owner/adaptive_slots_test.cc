@@ -1,4 +1,6 @@
 // Slots that adapt, at a whole node.
+#include <algorithm>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -148,17 +150,66 @@ TEST_CASE("a stalled service gets one more request, and no other until it answer
   CHECK(service.fill().size() <= 1);
 }
 
-TEST_CASE("slots of dead clients stop counting when the service answers, but not for the ceiling") {
+TEST_CASE("the slots of a dead client stop counting when the service answers") {
   Service service(adaptive("orders"));
   service.serve(10, Outcome::kOk);
-  std::size_t open = service.fill().size();
-  REQUIRE(open < 50);
-  for (int round = 0; round < 10; ++round) {
-    service.pass(base::milliseconds(1500));
-    service.serve(1, Outcome::kOk);
-    open += service.fill().size();
+  const std::size_t lost = service.fill().size();
+  service.pass(base::milliseconds(1500));
+  service.serve(1, Outcome::kOk);
+  CHECK(service.room() >= lost);
+}
+
+// 16 workers that take 100 ms, under more demand than any limit admits.
+struct BusyService {
+  static bucket::LimitSpec limit() {
+    bucket::LimitSpec spec = adaptive("orders");
+    spec.in_flight = 400;
+    spec.hold = base::seconds(30);
+    return spec;
   }
-  CHECK(open == 100);
+  // Returns the admissions a second. One request in `one_in` never ends, and needs no worker.
+  double run(std::int64_t seconds, std::size_t one_in = SIZE_MAX) {
+    const TimePoint began = service.now().slow;
+    const std::size_t before = admitted;
+    while (service.now().slow - began < base::seconds(seconds)) {
+      std::vector<ReservationId> served;
+      for (int crowd = 0; crowd < 20; ++crowd) {
+        std::ranges::copy(service.fill(), std::back_inserter(served));
+      }
+      unended += std::erase_if(served, [&](const auto&) { return ++admitted % one_in == 0; });
+      const auto queued = static_cast<std::int64_t>(std::max<std::size_t>(16, served.size()));
+      service.pass(base::milliseconds(100 * queued / 16));
+      service.end(served, Outcome::kOk);
+    }
+    return static_cast<double>(admitted - before) / adapt::to_seconds(service.now().slow - began);
+  }
+
+  Service service{limit()};
+  std::size_t admitted = 0;
+  std::size_t unended = 0;
+};
+
+TEST_CASE("a service that hangs on some requests gets fewer, and few of them pile up") {
+  for (const std::size_t one_in : {2U, 5U, 20U, 50U}) {
+    CAPTURE(one_in);
+    BusyService busy;
+    busy.run(10);
+    const double before = busy.run(10);
+    REQUIRE(before > 100);
+    for (int second = 0; second < 25; second += 5) {
+      const double during = busy.run(5, one_in);
+      // A few hanging requests change nothing at first, and probes make the rate vary by 2 %.
+      CHECK(during < (second < 10 ? 1.02 : 1) * before);
+    }
+    CHECK(busy.unended < BusyService::limit().in_flight / 3);
+  }
+}
+
+TEST_CASE("slots that expire show a leak, and the limit makes room for it") {
+  BusyService busy;
+  const double before = busy.run(10);
+  busy.run(90, 50);
+  CHECK(busy.run(30, 50) > 0.9 * before);
 }
 
 TEST_CASE("a pin counts every open slot, however old") {
