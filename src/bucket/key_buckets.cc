@@ -27,8 +27,8 @@ std::int64_t owed_by(const KeyMap<std::int64_t>& owed, const KeyHash& key) {
 }
 
 bool may_forget(const Spent& own, const Spent& fresh, Forget forget) {
-  return forget == Forget::kEqual ? own == fresh
-                                  : own.spent <= fresh.spent && own.owed <= fresh.owed;
+  return forget != Forget::kAsFull ? own == fresh
+                                   : own.spent <= fresh.spent && own.owed <= fresh.owed;
 }
 
 }  // namespace
@@ -376,7 +376,8 @@ std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoi
     --most;
     if (bucket.full_at - meter.whole <= fresh.spent.micro()) {
       const Balance own{.full_at = bucket.full_at, .owed = owed_by(owed_, key)};
-      const bool kept = own.owed < 0 && meter.whole < own.full_at - own.owed;
+      const bool kept = own.owed < 0 ? meter.whole < own.full_at - own.owed
+                                     : own.owed > 0 && forget == Forget::kEqualUnlessOwed;
       if (!kept && may_forget(spent(own, meter), fresh, forget)) {
         dropped.push_back(key);
       }

@@ -65,8 +65,9 @@ struct KeyListing {
 
 // Which keys a sweep drops, and a listing leaves out.
 enum class Forget : std::uint8_t {
-  kEqual,  // those that have what the fresh bucket has
-  kAsFull  // also those that have more, and lose it; old logs are applied so
+  kEqual,            // those that have what the fresh bucket has
+  kEqualUnlessOwed,  // the same, but a sweep keeps a key whose stored balance owes something
+  kAsFull            // also those that have more, and lose it; old logs are applied so
 };
 
 // What the log has as spent of a bucket and its owner has not spent yet, in 8 bytes (protocol 6.3).

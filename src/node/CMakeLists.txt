@@ -101,6 +101,7 @@ brigade_room(node
     store/limit_transitions.cc
     store/logged_buckets_by_hand.cc
     store/logged_buckets_windows.cc
+    store/logged_buckets_owed.cc
     store/node_table.cc
     store/override_table.cc
     store/session_table.cc

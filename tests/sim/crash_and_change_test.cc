@@ -118,4 +118,13 @@ TEST_CASE("after a crash, a change does not wait for the tokens that a lowering 
   CHECK(result.took < base::seconds(12));
 }
 
+TEST_CASE("after a crash, what one key owes does not empty the daily buckets of a new pattern") {
+  const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
+  const bucket::KeyTerms daily = node::filling(1000, kDay);
+  const bucket::LimitSpec after = node::matching(fast, {{"kn", daily}, {"ne", daily}});
+  CHECK(change_after_crash(fast, after, node::Bug::kNone, History::kLowered).served);
+  CHECK_FALSE(
+      change_after_crash(fast, after, node::Bug::kFullerRecordDropped, History::kLowered).served);
+}
+
 }  // namespace brigade::sim::crash_and_change_test

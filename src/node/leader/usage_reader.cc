@@ -80,8 +80,11 @@ Tokens UsageReader::logged_level(const bucket::LimitSpec& policy, const KeyHash&
                                          : spent;
   };
   // After a change of patterns, a key's record moves only with its next request.
-  Tokens spent = spent_in(policy.name);
-  for (const std::string& former : store_.buckets().left_behind(policy.name, key, stamp)) {
+  const std::vector<std::string> left = store_.buckets().left_behind(policy.name, key, stamp);
+  const bool only_left = !left.empty() && store_.meta().version >= kKeptRecordsVersion &&
+                         !store_.buckets().find(policy.name, key)->keys.contains(key);
+  Tokens spent = only_left ? Tokens{} : spent_in(policy.name);
+  for (const std::string& former : left) {
     spent = std::max(spent, std::min(spent_in(former), policy.burst + policy.debt()));
   }
   return policy.burst - spent;

@@ -103,10 +103,11 @@ bucket::KeyBuckets InMemoryBuckets::logged(const bucket::LimitSpec& spec, bool k
   const bucket::BucketTerms terms = derated_terms(spec, drift_);
   const KeyHash any{.high = spec.per_key ? 1U : 0U, .low = 0};
   const LoggedBuckets::Limit* buckets = store_.buckets().find(spec.name, any);
-  const Tokens owed = buckets == nullptr ? Tokens{} : buckets->unseen_owed;
   if (!known || buckets == nullptr) {
-    const Tokens debt = bug_ == Bug::kDebtForgotten ? Tokens{} : spec.debt();
-    return {terms, bucket::Spent{.spent = terms.size + debt, .owed = owed}, now.slow};
+    const Tokens spent = terms.size + (bug_ == Bug::kDebtForgotten ? Tokens{} : spec.debt());
+    return buckets == nullptr
+               ? bucket::KeyBuckets(terms, bucket::Spent{.spent = spent, .owed = {}}, now.slow)
+               : bucket::KeyBuckets(terms, buckets->worst_case(spent), SIZE_MAX, now.slow);
   }
   const base::TimePoint shards_now(clock_.stamp(now));
   return {terms, buckets->keys.listing(SIZE_MAX, shards_now, forgets()), SIZE_MAX, now.slow};

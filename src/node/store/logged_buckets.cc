@@ -79,7 +79,7 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTim
     const std::vector<KeyHash> others = keys.change(terms.bucket, at(now), terms.debt);
     std::vector<KeyHash>& changed = changed_[found->first];
     changed.insert(changed.end(), others.begin(), others.end());
-    known.unseen_owed = keys.most_owed(at(now));
+    known.unseen_owed = keeps_records() ? keys.fresh(at(now)).owed : keys.most_owed(at(now));
   });
   return true;
 }
@@ -141,6 +141,7 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
   if (found == limits_.end()) {
     return;
   }
+  found->second.unseen_owed = keeps_records() ? listing.fresh.owed : found->second.unseen_owed;
   touch(*found, [&](bucket::KeyBuckets& keys) {
     const auto old = std::exchange(keys, {keys.terms(), listing, SIZE_MAX, at(now)});
     const bool keeps = found->second.mixed_until != 0 && listing.fresh != bucket::Spent{} &&
@@ -229,14 +230,15 @@ void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, ShardTime now) {
 void LoggedBuckets::set(const LedgerId& id, const bucket::Spent& spent, ShardTime now) {
   const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
   if (found != limits_.end()) {
-    found->second.unseen_owed = std::max(found->second.unseen_owed, spent.owed);
+    Tokens& unseen = found->second.unseen_owed;
+    unseen = keeps_records() ? unseen : std::max(unseen, spent.owed);
     touch(*found, [&](bucket::KeyBuckets& keys) { keys.set(id.key, spent, at(now)); });
     write(*found, id.key);
   }
 }
 
 std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& budget,
-                                           ShardTime now) {
+                                           const LimitCatalog& catalog, ShardTime now) {
   std::vector<LedgerId> dropped;
   std::size_t most = std::min(budget.keys, keys_ + limits_.size());
   for (std::size_t visits = std::min(limits_.size(), budget.limits); visits > 0 && most > 0;
@@ -252,8 +254,9 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
     const bool keeps = limit->second.mixed_until != 0 && keys.fresh(at(now)) != bucket::Spent{} &&
                        bug_ != Bug::kMixedRecordSwept;
     KeyHash from = name == next.limit && !keeps ? next.key : KeyHash{};
+    const bucket::Forget forget = keys.empty() ? forgets_ : forgets_in(name, catalog);
     for (const KeyHash& key :
-         keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now), forgets_)) {
+         keeps ? std::vector<KeyHash>() : keys.sweep(from, most, at(now), forget)) {
       COVERED("a key that is full again is dropped");
       --keys_;
       dropped.push_back({.limit = name, .key = key});

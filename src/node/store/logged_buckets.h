@@ -4,7 +4,7 @@
 //   each    strict limits: every decision
 //   ahead   what takes more than 10 s to fill up: what its owner may spend, before it is spent
 //   never   the rest: what its owner said when the limit was last changed. Nobody relies on the
-//           levels; after a crash its keys start empty, and owe what `unseen_owed` says at most
+//           levels; after a crash its keys start empty, and owe what Limit::worst_case says
 //
 // A limit that ended, or refuses everything, has a size of zero here, until all that was spent of
 // it has drained at its last rate. So has the other table of a limit that changed its `per`.
@@ -70,6 +70,7 @@ class LoggedBuckets {
   struct Limit {
     bool implicit = false;
     bool ahead = false;
+    // What a key without a record may owe. Before cluster version 10: the most that any key may.
     Tokens unseen_owed;
     std::int64_t window = 0;  // which one has begun; 0: not known
     bucket::KeyBuckets keys;
@@ -77,6 +78,9 @@ class LoggedBuckets {
     // Not 0: the table is mixed. It may have records of keys that belong to another group now,
     // until its meter has this reading.
     std::int64_t mixed_until = 0;
+
+    // Every key has spent this much, and has paid nothing of what it was logged to owe.
+    [[nodiscard]] bucket::KeyListing worst_case(Tokens spent) const;
   };
 
   // A key's bucket as of some time, whether or not it was ever spent from.
@@ -120,6 +124,8 @@ class LoggedBuckets {
   void load(std::string_view limit, bool per_key, const bucket::KeyListing& listing, ShardTime now);
   // Clears what any key of the limit owes.
   void forget_owed(const std::string& name, ShardTime now);
+  // Clears what was logged as owed, where the listing of a Handover shows that it is paid.
+  void note_paid(const LimitBuckets& listed, ShardTime now);
   // The last share of a limit that is no longer spread is back: its bucket starts with `spent`.
   void take_back(const std::string& name, Tokens spent, ShardTime now);
   // The only bucket of a limit without keys.
@@ -145,7 +151,8 @@ class LoggedBuckets {
   void put_back(const LedgerId& id, Tokens amount, ShardTime now);
   void set(const LedgerId& id, const bucket::Spent& spent, ShardTime now);
   // `next` is where to begin, and where to go on. Returns the keys that were dropped.
-  std::vector<LedgerId> sweep(LedgerId& next, const SweepBudget& budget, ShardTime now);
+  std::vector<LedgerId> sweep(LedgerId& next, const SweepBudget& budget,
+                              const LimitCatalog& catalog, ShardTime now);
   // The limits that were declared or erased, or gained or lost keys, since the last call.
   std::set<Name> take_resized() { return std::exchange(resized_, {}); }
 
@@ -158,7 +165,8 @@ class LoggedBuckets {
   // Any key of the table may belong to another group from now on.
   void mark_mixed(const std::string& table, ShardTime now);
   [[nodiscard]] const std::set<std::string, std::less<>>& mixed() const { return mixed_; }
-  // The other mixed tables of the same limit in which the key has spent something.
+  // The other mixed tables of the same limit that have a record of the key. Before cluster
+  // version 10, only those in which it has spent something.
   [[nodiscard]] std::vector<std::string> left_behind(std::string_view table, const KeyHash& key,
                                                      ShardTime now) const;
   // Moves the key's record, if it has one, to this policy's table. What it has spent stays spent.
@@ -273,6 +281,10 @@ class LoggedBuckets {
     changed_[named.first].push_back(key);
   }
   void erase(Limits::iterator limit);
+  // From kKeptRecordsVersion on.
+  [[nodiscard]] bool keeps_records() const { return forgets_ == bucket::Forget::kEqual; }
+  [[nodiscard]] bucket::Forget forgets_in(std::string_view table,
+                                          const LimitCatalog& catalog) const;
   // Ends the mark of a mixed table when all records from before it have drained.
   void review_mixed(Limits::value_type& named);
   bool begin_window(const AheadSpend& spend, const LimitCatalog& catalog, const MetaRecord& meta);

@@ -13,7 +13,7 @@ void LoggedBuckets::reset(const LedgerId& id, ShardTime now) {
   bucket::KeyBuckets& keys = found->second.keys;
   const Tokens minted = keys.kept_for(id.key, base::TimePoint(now));
   set(id, {}, now);
-  if (forgets_ == bucket::Forget::kEqual && !KeySpace::is_whole(id.key)) {
+  if (keeps_records() && !KeySpace::is_whole(id.key)) {
     keys.keep(id.key, minted);
   }
 }
@@ -29,8 +29,7 @@ void LoggedBuckets::withhold(int percent, const LimitCatalog& catalog, ShardTime
       const ConfigRecord* config = catalog.limit(name.first);
       const Tokens debt = config == nullptr ? Tokens{} : config->spec.debt();
       const Tokens spent = size > Tokens{} ? size : Tokens::micro(table.keys.base().most_spent);
-      load(name.first, name.second,
-           {.fresh = {.spent = spent + debt, .owed = table.unseen_owed}, .keys = {}}, now);
+      load(name.first, name.second, table.worst_case(spent + debt), now);
     } else if (amount > Tokens{}) {
       table.keys.deduct(amount, base::TimePoint(now));
     }

@@ -1,6 +1,7 @@
 // The tables of one limit and its groups, and the records that keys leave in them (protocol 4.11).
 #include <algorithm>
 
+#include "bucket/limit_kind.h"
 #include "node/store/logged_buckets.h"
 
 namespace brigade::node {
@@ -76,7 +77,7 @@ std::vector<std::string> LoggedBuckets::left_behind(std::string_view table, cons
        name != mixed_.end() && KeyLimits::limit_of(*name) == limit; ++name) {
     const Limit* other = *name == table ? nullptr : find(*name, key);
     if (other != nullptr && other->keys.contains(key) &&
-        other->keys.spent(key, base::TimePoint(now)) != bucket::Spent{}) {
+        (keeps_records() || other->keys.spent(key, base::TimePoint(now)) != bucket::Spent{})) {
       names.push_back(*name);
     }
   }
@@ -116,7 +117,12 @@ void LoggedBuckets::move_key(const LedgerId& from, const bucket::LimitSpec& to, 
   }
   alone.change(target->keys.terms(), at, to.debt());
   const bucket::Spent moved = bug_ == Bug::kMovedFromFull ? bucket::Spent{} : alone.fresh(at);
-  const bucket::Spent there = target->keys.spent(from.key, at);
+  // The key has spent nothing in the target while it had this record (G3), so the target's default
+  // level is not about it. An in-memory table has records that the log does not know.
+  const bool whole_story = keeps_records() && source->mixed_until != 0 &&
+                           !target->keys.contains(from.key) &&
+                           bucket::kind_of(to) != bucket::LimitKind::kInMemory;
+  const bucket::Spent there = whole_story ? bucket::Spent{} : target->keys.spent(from.key, at);
   set({.limit = to.name, .key = from.key},
       {.spent = std::max(moved.spent, there.spent), .owed = std::max(moved.owed, there.owed)}, now);
   erase_key(from);

@@ -214,7 +214,7 @@ void TokenStore::note_returned(const std::vector<LimitBuckets>& buckets,
 }
 
 void TokenStore::sweep(const SweepPace::Budget& budget) {
-  for (const LedgerId& key : buckets_.sweep(meta_.swept, budget, meta_.stamp)) {
+  for (const LedgerId& key : buckets_.sweep(meta_.swept, budget, catalog_, meta_.stamp)) {
     strict_.forget_refunds(key);
   }
 }
@@ -304,6 +304,9 @@ Outcome TokenStore::apply_one(std::uint64_t, const Handover& command) {
   begin_bans(command.bans);
   buckets_.put_back(command.credits, meta_.stamp);
   note_returned(command.limits, command.credits);
+  for (const LimitBuckets& listed : command.limits) {
+    buckets_.note_paid(listed, meta_.stamp);
+  }
   buckets_.usage().note_settled();
   return {};
 }

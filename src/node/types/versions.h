@@ -43,7 +43,8 @@ constexpr ClusterVersion kBackupVersion = 8;
 // store the text and the use of their keys.
 constexpr ClusterVersion kCustomersVersion = 9;
 // From this one on a record that is fuller than its table's default level is kept, a default level
-// goes only where keys can go, and a restore keeps the terms of any number of keys.
+// goes only where keys can go, and a restore keeps the terms of any number of keys. A record keeps
+// its level when it moves, and what one key owes is not charged to others after a crash.
 constexpr ClusterVersion kKeptRecordsVersion = 10;
 // From this one on every window that has passed pays debts, and neither credit nor the records of a
 // removed group cross the start of a window uncounted.

@@ -442,12 +442,66 @@ TEST_CASE("a mixed table keeps a record that is above its lowered default level"
   buckets.mark_mixed(left.limit, ShardTime{});
   const auto sweep_after = [&](std::int64_t seconds) {
     LedgerId next;
-    return buckets.sweep(next, {.keys = 10, .limits = 10}, ShardTime(base::seconds(seconds)))
+    return buckets
+        .sweep(next, {.keys = 10, .limits = 10}, LimitCatalog(ShardId(0), 1, Bug::kNone),
+               ShardTime(base::seconds(seconds)))
         .size();
   };
   CHECK(sweep_after(1) == 0);
   CHECK(buckets.left_behind("api#@1", left.key, ShardTime(base::seconds(1))).size() == 1);
   CHECK(sweep_after(61) == 1);
+}
+
+TEST_CASE("a record that moves keeps its level, also above the default level of its new table") {
+  const auto level_after_move = [](ClusterVersion version, std::int64_t spent) {
+    const bucket::LimitSpec group = spec("api#@1", 1, 100);
+    const LedgerId left{.limit = "api", .key = kAlice};
+    LoggedBuckets buckets;
+    buckets.follow_version(version);
+    for (const std::string& table : {left.limit, group.name}) {
+      buckets.declare(table, {.per_key = true, .ahead = true, .bucket = kTerms}, ShardTime{});
+      buckets.raise_fresh(table, {.spent = Tokens::whole(60), .owed = {}}, ShardTime{});
+    }
+    buckets.set(left, {.spent = Tokens::whole(spent), .owed = {}}, ShardTime{});
+    buckets.mark_mixed(left.limit, ShardTime{});
+    for (const std::string& table : buckets.left_behind(group.name, kAlice, ShardTime{})) {
+      buckets.move_key({.limit = table, .key = kAlice}, group, ShardTime{});
+    }
+    CHECK(buckets.level({.limit = group.name, .key = kBob}, ShardTime{}) == Tokens::whole(40));
+    return buckets.level({.limit = group.name, .key = kAlice}, ShardTime{}).floor();
+  };
+  for (const std::int64_t spent : {0, 10, 90}) {
+    CHECK(level_after_move(kKeptRecordsVersion, spent) == 100 - spent);
+  }
+  CHECK(level_after_move(kKeptRecordsVersion - 1, 10) == 40);
+}
+
+TEST_CASE(
+    "only the key that a lowering left owing owes after a crash, until a handover clears it") {
+  TokenStore store(ShardId(0), 1);
+  std::uint64_t index = 0;
+  store.apply(++index, RaiseVersion{.version = kKeptRecordsVersion});
+  store.apply(++index, Configure{.limits = {kSlow}});
+  store.apply(++index, SpendAhead{.spends = {{.ledger = {.limit = kSlow.name, .key = kAlice},
+                                              .amount = Tokens::whole(100)}}});
+  store.apply(++index, Configure{.limits = {spec("slow", 1, 5)}});
+  const auto worst = [&] { return store.buckets().find(kSlow.name, kAlice)->worst_case({}); };
+  // The key may have spent all the time, and then it has paid nothing.
+  const ShardTime later = base::seconds(1000);
+  store.apply(++index, SpendAhead{.stamp = later});
+  CHECK(worst().fresh.owed == Tokens{});
+  REQUIRE(worst().keys.size() == 1);
+  CHECK(worst().keys.front().spent.owed == Tokens::whole(95));
+
+  Handover handover{.stamp = later};
+  handover.limits.push_back({.limit = kSlow.name, .per_key = true, .buckets = worst()});
+  store.apply(++index, handover);
+  CHECK(worst().keys.size() == 1);
+  handover.limits.front().buckets = {};
+  store.apply(++index, handover);
+  CHECK(worst().keys.empty());
+  store.apply(++index, SpendAhead{.stamp = 2 * later});
+  CHECK(store.buckets().keys() == 0);
 }
 
 }  // namespace brigade::node::logged_buckets_test
