@@ -21,10 +21,12 @@ constexpr Duration kLongestRepeat = base::milliseconds(1200);
 constexpr Duration kRedirectPause = base::milliseconds(30);
 // Nodes that disagree about a leader make news of one with each redirect.
 constexpr Duration kNewLeaderPause = base::milliseconds(5);
+constexpr Duration kProposeRestAfter = base::milliseconds(1);
 constexpr Duration kServedEvery = base::milliseconds(10);  // gossip wakes nobody
 // Limits that a node applies for one batch, in all of its replicas together.
 constexpr std::size_t kAppliedPerBatch = 2048;
-constexpr std::size_t kPatternsPerLimit = 64;  // so many cost about as much as a limit
+constexpr std::size_t kPatternsPerLimit = 64;     // so many cost about as much as a limit
+constexpr std::size_t kPatternsPerTurn = 20'000;  // each shard gets its own copy of them
 
 KeyChange declaration(const bucket::LimitSpec& limit, std::size_t at, const KeySpace& space) {
   const bucket::NamedKeyTerms& one = limit.keys[at];
@@ -345,13 +347,35 @@ void LimitOperation::give_up_entries() {
   }
 }
 
+bool LimitOperation::propose_entries() {
+  std::size_t patterns = 0;
+  for (auto& [shard, entry] : entries_) {
+    if (entry.proposed) {
+      continue;
+    }
+    if (patterns >= kPatternsPerTurn) {
+      return false;
+    }
+    entry.proposed = true;
+    node_.outbox.propose(shard, entry.ticket, entry.command);
+    for (const bucket::LimitSpec& limit : entry.command.limits) {
+      patterns += limit.match.list().size();
+    }
+  }
+  for (auto& [shard, entry] : entries_) {
+    entry.proposed = false;
+  }
+  return true;
+}
+
 bool LimitOperation::await_entries(Instant now) {
   if (timer_.expired(now)) {
     give_up_entries();
   }
   if (!entries_.empty()) {
-    for (auto& [shard, entry] : entries_) {
-      node_.outbox.propose(shard, entry.ticket, entry.command);
+    if (!propose_entries()) {
+      timer_.wake_at = now.slow + kProposeRestAfter;
+      return false;
     }
     timer_.wake_at = now.slow + pause_;
     pause_ = std::min(2 * pause_, kLongestRepeat);

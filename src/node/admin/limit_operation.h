@@ -60,7 +60,11 @@ class LimitOperation : public AdminCommand {
     Configure command;
     Ticket ticket = 0;
     std::string refused = {};  // why its shard did not take it the last time
+    bool proposed = false;     // since the last pause
   };
+
+  // Returns false if some are left for the next turn.
+  bool propose_entries();
 
   // Each: true if the step is over and the next one may be looked at.
   bool await_entries(Instant now);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -368,6 +369,27 @@ TEST_CASE("a store that is restored from its records knows its groups and mixed 
   const bucket::LimitSpec& policy = copy.policy_of("app", key, kKey)->spec;
   CHECK(policy.burst == Tokens::whole(20'000));
   CHECK(copy.buckets().left_behind(policy.name, key, copy.meta().stamp).size() == 1);
+}
+
+TEST_CASE("the shards copy a limit with very many patterns in different turns") {
+  std::vector<bucket::Pattern> patterns;
+  for (int number = 0; number < 20'000; ++number) {
+    patterns.emplace_back().prefix = std::to_string(100'000 + number);
+  }
+  bucket::LimitSpec spec = kQuick.limit();
+  spec.match = bucket::Patterns(std::move(patterns), std::vector{kBlocked});
+  Alone alone(Bug::kNone, 4);
+  alone.node().admin(PutLimits{.limits = {spec}}, Ticket{1} << 40U, alone.now());
+  std::size_t copies = 0;
+  for (int turn = 0; turn < 200 && copies < 4; ++turn) {
+    alone.run(1);
+    const std::size_t before = std::exchange(copies, 0);
+    for (const auto& [shard, replica] : alone.node().replicas()) {
+      copies += replica->store().limits().size();
+    }
+    CHECK(copies <= before + 2);
+  }
+  CHECK(copies == 4);
 }
 
 }  // namespace brigade::node::patterns_test
