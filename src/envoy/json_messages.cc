@@ -189,7 +189,9 @@ bool is_too_large(const base::Error& error) {
 }
 
 base::Result<std::string> rate_limit_request_of_json(std::string_view text) {
-  const std::string valid = with_valid_strings(text);
+  const bool plain = text.find("\\u") == std::string_view::npos && is_utf8(text);
+  const std::string repaired = plain ? std::string() : with_valid_strings(text);
+  const std::string_view valid = plain ? text : repaired;
   if (valid.size() > RateLimitRequest::kBytesMax) {
     return base::Error{kTooManyJsonBytes};
   }
@@ -211,6 +213,7 @@ base::Result<std::string> rate_limit_request_of_json(std::string_view text) {
                        {"descriptors", writer.messages(2, descriptor)},
                        {"hitsAddend", writer.hits(3, kUint32Max)}};
   std::string bytes;
+  bytes.reserve(valid.size());
   protozero::pbf_writer out(bytes);
   writer.write(out, *object, request);
   if (writer.error()) {
