@@ -189,9 +189,6 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
     reply.retry_after =
         take.cost + floor > size ? Duration::max() : wait_for(take.cost + floor - total);
     after = total;
-    if (total - view->level > largest_loss(size)) {  // it was logged for requests like this one
-      wanted_.emplace(LedgerId{std::string(take.limit), take.key}, implicit_terms(take.implicit));
-    }
   } else if (!key.listed && view->credit == nullptr && !(view->room && claim_memory(take, key))) {
     reply.verdict = Verdict::kTooManyKeys;
     reply.retry_after = room_waits(now).of(spec, take.limit.text, take.key);
@@ -476,6 +473,9 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
     }
     if (spend.amount > Tokens{}) {
       credit.count_chunk();
+    }
+    if (credit.left() > largest_loss(view->terms.size) + LoggedBuckets::overdraft(view->terms)) {
+      idle_.push_back(spend.ledger);  // the requests that it was logged for may be refused or gone
     }
   }
   // Last, or a key with a chunk in this entry would be credited twice.
