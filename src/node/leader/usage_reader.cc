@@ -75,9 +75,9 @@ Tokens UsageReader::logged_level(const bucket::LimitSpec& policy, const KeyHash&
   const ShardTime stamp = owner_.stamp(now_);
   const auto spent_in = [&](const std::string& name) {
     const LoggedBuckets::Limit* table = store_.buckets().find(name, key);
-    const Tokens spent = table->keys.spent(key, base::TimePoint(stamp)).spent;
+    const auto [spent, owed] = table->keys.spent(key, base::TimePoint(stamp));
     return usage_.is_past(table->window) ? std::max(Tokens{}, spent - table->keys.terms().size)
-                                         : spent;
+                                         : spent + (name == policy.name ? Tokens{} : owed);
   };
   // After a change of patterns, a key's record moves only with its next request.
   const std::vector<std::string> left = store_.buckets().left_behind(policy.name, key, stamp);
