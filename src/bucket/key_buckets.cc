@@ -289,9 +289,9 @@ KeyBuckets::Balance KeyBuckets::changed(const Balance& before, Tokens size_befor
   return {.full_at = std::min(full_at, most), .owed = before.owed - paid + over};
 }
 
-void KeyBuckets::refill(TimePoint now) {
+void KeyBuckets::mint(Tokens amount, TimePoint now) {
   advance(now);
-  base_.meter.whole += base_.terms.size.micro();
+  base_.meter.whole += amount.micro();
   if (base_.meter.whole > kMeterMax) {
     restart();
   }

@@ -155,7 +155,9 @@ class KeyBuckets {
   void raise_fresh(const Spent& spent, TimePoint now);
 
   // Mints a whole bucket for every key at once: what was spent is there again, less debt.
-  void refill(TimePoint now);
+  void refill(TimePoint now) { mint(base_.terms.size, now); }
+  // The same for any amount, up to twice the largest.
+  void mint(Tokens amount, TimePoint now);
   // Takes `amount` from every key, absent ones too, but from none below zero. It turns the meter
   // back, so only keys that are full or run empty get another balance. Returns those.
   // Requires: 0 <= amount <= size.

@@ -216,13 +216,13 @@ void GroupTransitions::begin_window(const Parts& shard, std::string_view limit,
   }
 }
 
-void GroupTransitions::drop_drained(const Parts& shard, std::string_view limit,
-                                    std::int64_t window) {
+void GroupTransitions::forgive_removed(const Parts& shard, std::string_view limit,
+                                       std::int64_t window) {
   for (const std::string& name : shard.buckets.tables_of(limit)) {
     const LoggedBuckets::Limit& table = *keyed_table(shard.buckets, name);
     if (table.keys.terms().size == Tokens{} && table.window != window &&
         shard.catalog.limit(name) == nullptr) {
-      shard.buckets.drop(name, true);
+      shard.buckets.forgive(name, shard.now);
     }
   }
 }

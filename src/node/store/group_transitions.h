@@ -54,7 +54,7 @@ class GroupTransitions {
   static void begin_window(const Parts& shard, std::string_view limit, std::int64_t window);
   // Call when this window has refilled the limit's own table. What still drains in the tables of
   // removed groups was spent before it.
-  static void drop_drained(const Parts& shard, std::string_view limit, std::int64_t window);
+  static void forgive_removed(const Parts& shard, std::string_view limit, std::int64_t window);
   // Call when a restore has loaded all tables. Patterns may have changed during the backup.
   static void finish_restore(const Parts& shard);
 

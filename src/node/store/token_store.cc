@@ -242,7 +242,7 @@ bool TokenStore::begin_window(const AheadSpend& spend,
       }
     }
     if (refills && catalog_.declared(name) != nullptr) {
-      GroupTransitions::drop_drained(parts, name, spend.window);
+      GroupTransitions::forgive_removed(parts, name, spend.window);
     }
   }
   GroupTransitions::begin_window(parts, KeyLimits::limit_of(name), spend.window);
