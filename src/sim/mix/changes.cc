@@ -113,11 +113,16 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   }
   model::Override wanted{.terms = step.fields.text("terms")};
   const bucket::LimitSpec spec = *spec_of(declared->second);
-  const model::Amounts amounts(wanted.terms);
-  if (wanted.terms.empty() || (amounts.burst > 0 && (amounts.tokens == 0) != spec.has_windows())) {
+  if (wanted.terms.empty() || !fits(wanted.terms, spec.window)) {
     return std::nullopt;
   }
   node::OverrideRule rule{.terms = key_terms_of(wanted.terms, spec.window)};
+  if (spec.has_windows() && rule.terms->burst > Tokens{}) {
+    // If the limit loses its window, the key has the average rate of its quota.
+    wanted.terms.insert(0, std::to_string(rule.terms->burst.floor()) + "/" +
+                               std::to_string(rule.terms->rate.period / std::chrono::hours(24)) +
+                               "d");
+  }
   if (step.fields.has("for")) {
     rule.expires_ms = console_.wall_ms() + step.fields.number("for");
     wanted.until = static_cast<double>(rule.expires_ms) / 1000;

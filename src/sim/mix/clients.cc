@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "sim/cluster/machine.h"
+
 namespace brigade::sim::mix {
 namespace {
 
@@ -100,6 +102,7 @@ void Clients::begin(Call call) {
     model::Key& key = stage_.keys.at(part.bucket);
     key.update();
     call.owed = call.owed && key.disturbances() == call.disturbances;
+    call.alone = key.is_quiet();
     key.ask(part.request, call.ask);
     call.disturbances = key.disturbances();
   }
@@ -239,8 +242,8 @@ void Clients::decided(Call call, const node::Decision& decision) {
   for (std::size_t i = 0; i < call.parts.size(); ++i) {
     const node::Decision& own = i < decision.each.size() ? decision.each[i] : decision;
     model::Told told = told_of(own);
-    const bool refuser = i == decision.refused_by && i < decision.each.size();
-    if (call.parts.size() > 1 && !decision.admitted() && (!refuser || own.had_enough())) {
+    if (call.parts.size() > 1 && !decision.admitted() &&
+        (i >= decision.each.size() || own.had_enough())) {
       told = {.outcome = "returned"};
     }
     judge(call, call.parts[i], told);
@@ -267,6 +270,8 @@ void Clients::judge(const Call& call, const Part& part, const model::Told& told)
   stage_.tell(subject + (told.shadow ? " in shadow" : "") + " by n" +
               std::to_string(call.machine + 1) + ", " + model::to_text(told.remaining.value_or(0)) +
               " remain; the model had " + model::to_text(left));
+  stage_.outcome.hash =
+      base::hash_key(subject + model::to_text(stage_.conditions.now), stage_.outcome.hash).low;
   if (told.outcome == "admitted" || told.outcome == "empty") {
     ++stage_.outcome.judged;
     stage_.outcome.exact += left.most - left.least < 1 ? 1 : 0;
@@ -288,7 +293,7 @@ void Clients::follow_up(const Call& call, const node::Decision& decision) {
       !decision.admitted() && !call.ask.charge && wait < kObeyedMax) {
     const Fields& limit = stage_.limits.at(call.parts.front().bucket.limit);
     const bool has_shares = decision.source == node::Source::kLocal;
-    next.owed = key.is_quiet() && !limit.has("adapt") &&
+    next.owed = call.alone && key.disturbances() == call.disturbances && !limit.has("adapt") &&
                 !(has_shares && (limit.has("lend") || stage_.shares_by_hand || call.ask.peek ||
                                  call.ask.low_priority ||
                                  call.ask.cost > kCollectable * decision.burst.as_double()));

@@ -44,6 +44,7 @@ class Clients {
     double sent = 0;
     int tries = 0;
     bool overlaps_restore = false;
+    bool alone = false;  // nothing was under way for its key when it began
     // It has waited as told, and nothing has happened to its key since it was refused.
     bool owed = false;
     std::uint64_t disturbances = 0;

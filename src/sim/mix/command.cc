@@ -34,9 +34,9 @@ int unknown(const char* what, const std::string& name, const Names& known) {
 bool report(const std::string& title, const Drawn& drawn, const Outcome& outcome,
             const Options& options, const RunOptions& run_options) {
   std::cout << title << ": " << (outcome.wrong.empty() ? "held" : "BROKEN") << ", "
-            << outcome.judged << " answers (" << outcome.exact << " exact), "
-            << outcome.totals.events << " events, hash " << std::hex << outcome.totals.hash
-            << std::dec << ", features " << joined(drawn.features) << "\n";
+            << outcome.judged << " answers (" << outcome.exact << " exact), " << outcome.events
+            << " events, hash " << std::hex << outcome.hash << std::dec << ", features "
+            << joined(drawn.features) << "\n";
   if (!outcome.wrong.empty() && options.shrink) {
     const Story story = shrink(drawn.story, run_options);
     std::cout << "# " << play(story, {run_options.bug, run_options.excuses}).wrong << "\n"
@@ -92,7 +92,7 @@ int run(const Options& options) {
         break;
       }
     } else if (seed == options.first && !options.trace &&
-               play(drawn.story, run_options).totals.hash != outcome.totals.hash) {
+               play(drawn.story, run_options).hash != outcome.hash) {
       std::cout << "seed " << seed << " ran differently the second time\n";
       return kDiffers;
     }

@@ -1,5 +1,6 @@
 #include "sim/mix/declaration.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -98,6 +99,11 @@ bucket::KeyTerms key_terms_of(const std::string& text, bucket::Window window) {
   return terms;
 }
 
+bool fits(const std::string& text, bucket::Window window) {
+  const model::Amounts amounts(text);
+  return amounts.burst == 0 || (amounts.tokens == 0) == (window != bucket::Window::kNone);
+}
+
 std::optional<LimitSpec> spec_of(const Fields& limit) {
   LimitSpec spec;
   spec.name = limit.text("limit");
@@ -128,8 +134,9 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
                            .period = spec.declared.period};
   }
   // A story may lose the field that another one needs, when it is shrunk.
-  const bool amounts_fit = !limit.has("terms") || limit.text("terms") == "blocked" ||
-                           limit.text("terms").starts_with(',') == spec.has_windows();
+  const bool amounts_fit = std::ranges::all_of(limit.all, [&](const auto& field) {
+    return field.second.find(',') == std::string::npos || fits(field.second, spec.window);
+  });
   if (!amounts_fit || !bucket::validate(spec) || !bucket::meaningful(spec)) {
     return std::nullopt;
   }

@@ -17,7 +17,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 44> kFeatures{{
+constexpr std::array<Feature, 47> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -36,6 +36,8 @@ constexpr std::array<Feature, 44> kFeatures{{
     {"priorities", 20},
     {"tuning", 12},
     {"throttle", 15},
+    {"in_memory", 15},
+    {"slow", 15},
     // requests
     {"waits", 25},
     {"reserve", 45},
@@ -44,6 +46,7 @@ constexpr std::array<Feature, 44> kFeatures{{
     {"impatience", 20},
     {"hot", 25},
     {"crowds", 15},
+    {"one_key", 35},
     // operators
     {"changes", 65},
     {"overrides", 50},
@@ -93,18 +96,9 @@ class Author {
     if (dice_.uses("throttle")) {
       write_throttle();
     }
+    const auto fault_percent = dice_.pick<std::uint64_t>({3, 6, 12});
     for (now_ms_ = 500; now_ms_ < ends_ms_; now_ms_ += dice_.pick({0, 2, 20, 150, 400, 900})) {
-      // Steps tend to stay with one key, so that they meet.
-      if (key_.empty() || dice_.chance(25)) {
-        limit_ = static_cast<std::size_t>(dice_.between(0, std::ssize(limits_) - 1));
-        key_ = kKeys.at(static_cast<std::size_t>(dice_.between(1, kKeys.size() - 2)));
-      }
-      const std::int64_t kind = dice_.between(0, 99);
-      kind < 55   ? write_ask()
-      : kind < 64 ? write_inquiry()
-      : kind < 90 ? write_change()
-      : kind < 94 ? write_upkeep()
-                  : write_fault();
+      write_step(fault_percent);
     }
     if (old_) {
       add("upgrade");
@@ -127,6 +121,25 @@ class Author {
   void maybe(Fields& fields, const char* name, bool set, std::initializer_list<int> values = {}) {
     if (set) {
       fields.set(name, values.size() == 0 ? "" : std::to_string(dice_.pick(values)));
+    }
+  }
+
+  void write_step(std::uint64_t fault_percent) {
+    // Steps tend to stay with one key, so that they meet.
+    if (key_.empty() || (!dice_.uses("one_key") && dice_.chance(25))) {
+      limit_ = static_cast<std::size_t>(dice_.between(0, std::ssize(limits_) - 1));
+      key_ = dice_.pick({"ann", "ann", "bob", "t-cat", "t-cat", "t-dan", "10.0.0.1", "5:t-eve"});
+    }
+    if (dice_.chance(fault_percent)) {
+      write_fault();
+    } else if (dice_.chance(35)) {
+      write_change();
+    } else if (dice_.chance(12)) {
+      write_inquiry();
+    } else if (dice_.chance(7)) {
+      write_upkeep();
+    } else {
+      write_ask();
     }
   }
 
@@ -165,7 +178,7 @@ class Author {
     ask.set("cost", cost);
     if (cost <= burst / 10 && dice_.uses("hot", 40)) {
       maybe(ask, "times", true, {30, 100});
-      maybe(ask, "every", true, {2, 15});
+      maybe(ask, "every", true, {2, 15, 150});
     } else if (dice_.chance(30)) {
       maybe(ask, "times", true, {2, 4, 8});
       maybe(ask, "every", true, {0, 30, 300});
@@ -256,7 +269,7 @@ class Author {
     dice_.used.emplace(feature);
     Fields& fault = add(verb).fields;
     maybe(fault, dice_.chance(60) ? "leader" : "node", true, {0, 1, 2, 3, 4});
-    maybe(fault, "for", true, {100, 700, 1500, 5000});
+    maybe(fault, "for", true, {50, 50, 700, 1500, 5000});
     const auto is = [name = std::string_view(feature)](std::string_view other) {
       return name == other;
     };

@@ -119,7 +119,7 @@ void draw_sharing(Dice& dice, Fields& limit) {
   set_or_erase(limit, "lend", dice.uses("tuning", 30), dice.pick({"no", "5"}));
   set_or_erase(limit, "growth", dice.uses("tuning", 20), "1200");
   set_or_erase(limit, "fairness", dice.uses("tuning", 20), "maxmin");
-  set_or_erase(limit, "on_isolated", dice.uses("tuning", 10), "keep");
+
   if (!limit.has("per") && !limit.has("spread") &&
       (limit.has("lend") || limit.has("growth") ||
        (limit.has("fairness") && !limit.has("in_flight")))) {
@@ -144,7 +144,14 @@ Fields valid(Dice& dice, const Attempt& attempt) {
 
 }  // namespace
 
+// Where a story's rates lie close together, a small excess shows.
 std::string draw_rate(Dice& dice) {
+  if (dice.uses("in_memory")) {
+    return dice.pick({"10/s,100", "10/s,100", "10/s,90", "11/s,100"});
+  }
+  if (dice.uses("slow")) {
+    return dice.pick({"5/s,60", "5/s,100", "5/s,400"});
+  }
   return dice.pick({"20/s,100", "50/s,200", "10/s,30", "2/s,100", "100/m,100", "5/s,400",
                     "100/d,100", "1000/d,1000", "30/d,30"});
 }
@@ -171,10 +178,15 @@ Fields draw_change(Dice& dice, const Fields& limit) {
   if (dice.chance(5)) {
     return draw_limit(dice, limit.text("limit"));
   }
+  if (dice.chance(10)) {  // a change that concerns no bucket
+    Fields next = limit;
+    set_or_erase(next, "on_isolated", !limit.has("on_isolated"), "keep");
+    return next;
+  }
   // Most parts change nothing without their feature, so several are tried.
   return valid(dice, [&] {
     Fields next = limit;
-    for (int tries = 0; tries < 8 && (next == limit || dice.chance(20)); ++tries) {
+    for (int tries = 0; tries < 20 && (next == limit || dice.chance(20)); ++tries) {
       dice.any(kParts)(dice, next);
     }
     return next;

@@ -140,7 +140,8 @@ void Mishaps::watch_leaders() {
     if (conditions.now > led_at_[shard] + kHandoverTakes && conditions.troubled()) {
       conditions.now < stage_.holders_lost_until ? stage_.lose_process(0) : stage_.trouble(0);
     }
-    if (leader == nullptr || leader->core().term() <= terms_[shard]) {
+    if (leader == nullptr || leader->core().role() != raft::Role::kLeader ||
+        leader->core().term() <= terms_[shard]) {
       continue;
     }
     const raft::Term last = std::exchange(terms_[shard], leader->core().term());

@@ -1,5 +1,6 @@
 #include "sim/mix/play.h"
 
+#include <algorithm>
 #include <deque>
 #include <utility>
 
@@ -35,7 +36,7 @@ class Play {
     audit();
     run_until_idle(stage_.conditions.now);
     stage_.outcome.wrong = stage_.world.broken();
-    stage_.outcome.totals = stage_.world.totals();
+    stage_.outcome.events = stage_.world.totals().events;
     return stage_.outcome;
   }
 
@@ -76,12 +77,18 @@ class Play {
     for (const node::GroupWrite& write : actions.writes) {
       std::uint64_t& last = applied_[{write.shard, write.replica}];
       if (write.applied > last && write.state.empty() &&
-          write.records.size() > kRecordsPerEntry * (write.applied - last)) {
+          write.records.size() > kRecordsPerEntry * (write.applied - last) && !is_excused()) {
         stage_.fail("an entry was applied",
                     "it wrote " + std::to_string(write.records.size()) + " records");
       }
       last = std::max(last, write.applied);
     }
+  }
+
+  [[nodiscard]] bool is_excused() const {
+    return stage_.conditions.excuses.has(model::Known::kWindowRewritesKeys) &&
+           std::ranges::any_of(stage_.keys,
+                               [](const auto& one) { return one.second.was_above_quota(); });
   }
 
   void perform(const Step& step) {

@@ -36,7 +36,8 @@ struct RunOptions {
 
 struct Outcome {
   std::string wrong;  // empty: everything held
-  Totals totals;
+  std::uint64_t events = 0;
+  std::uint64_t hash = 0;          // of all answers and their times
   std::set<std::size_t> commands;  // the alternatives of node::AdminRequest that were sent
   std::uint64_t judged = 0;        // answers that told a level
   std::uint64_t exact = 0;         // those for which the model allowed less than a token of doubt

@@ -47,6 +47,7 @@ void Balance::widen(const Balance& other) {
   lags_ = lags_ || other.lags_;
   idle_ = idle_ || other.idle_;
   tables_.rate.widen(other.tables_.rate);
+  tables_.smallest = std::min(tables_.smallest, other.tables_.smallest);
   tables_.largest = std::max(tables_.largest, other.tables_.largest);
   tables_.in_memory = tables_.in_memory || other.tables_.in_memory;
   debt_.widen(other.debt_);
@@ -58,7 +59,8 @@ void Balance::widen(const Balance& other) {
 }
 
 bool Balance::misses_windows() const {
-  return bucket_.quota && idle_ && conditions_->excuses.has(Known::kBlockedQuota);
+  return (bucket_.quota || window_ends_ != kEndless) && idle_ &&
+         conditions_->excuses.has(Known::kBlockedQuota);
 }
 
 void Balance::pass(double seconds, double in_flight) {
@@ -66,7 +68,8 @@ void Balance::pass(double seconds, double in_flight) {
     return;
   }
   // An excused quota drains at its average rate, which is at most that of a daily one.
-  const double most = seconds * (misses_windows() ? tables_.largest / 86'400 : rate_.most);
+  const double most =
+      seconds * (bucket_.quota && misses_windows() ? tables_.largest / 86'400 : rate_.most);
   double least = conditions_->troubled() ? 0 : seconds * rate_.least * kSlowestClock;
   if (bucket_.kind == Kind::kSpread) {
     // A full share wastes its refill, so only the time to fill every share is certain.
@@ -130,9 +133,14 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   if (next.limit) {
     for (const Terms& table : tables_of(*next.limit)) {
       tables_.rate.widen(Range::of(table.rate));
+      tables_.smallest = std::min(tables_.smallest, table.burst);
       tables_.largest = std::max({tables_.largest, table.burst, terms_.burst});
       tables_.in_memory = tables_.in_memory || table.kind == Kind::kInMemory;
     }
+  }
+  // The record of a key that spends nothing may refill in any table, below what that hides.
+  if (!terms_.has_bucket() && !bucket_.quota) {
+    lacks_ = std::min(lacks_, tables_.smallest);
   }
   rate_ = lags_ ? rate_ : Range::none();
   rate_.widen(lags_ ? tables_.rate : Range::none());
@@ -167,7 +175,8 @@ void Balance::convert(const Terms& from, double in_flight) {
     shares_moved_at_ = bucket_.burst > 0 ? conditions_->now : shares_moved_at_;
   }
   hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
-  const double raised = std::max(0.0, burst - (from.has_bucket() ? from.burst : 0));
+  const double before = from.has_bucket() ? from.burst : bucket_.quota ? 0 : tables_.largest;
+  const double raised = std::max(0.0, burst - before);
   if (terms_.quota && bucket_.quota) {
     const bool refunded_above = conditions_->excuses.has(Known::kRefundAboveQuota);
     lacks_ = refunded_above ? std::min(spent_.least, lacks_ + raised) : spent_.least;

@@ -41,6 +41,10 @@ class Balance {
   // Below zero in debt. Requires: the terms have a bucket.
   [[nodiscard]] Range left() const;
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
+  // Tokens of a spread limit may be on loan, or on their way between nodes.
+  [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
+  // A quota was lowered below what the key may have used.
+  [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
   [[nodiscard]] const Range& used() const { return used_; }
   [[nodiscard]] const Range& previous() const { return previous_; }
 
@@ -102,6 +106,7 @@ class Balance {
   bool lags_ = false;
   struct {
     Range rate = Range::none();
+    double smallest = kEndless;
     double largest = 0;
     bool in_memory = false;
   } tables_;    // all that its limit has had

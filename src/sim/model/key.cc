@@ -13,7 +13,9 @@ constexpr double kLingers = 1;
 // refusals. Both end soon after the load.
 constexpr std::size_t kHotRequests = 12;
 constexpr double kHotWindow = 1.5;
+// Nodes hear of a change within so long. Shares and their leases take longer to return.
 constexpr double kChangeSpreads = 0.3;
+constexpr double kSharesReturn = 1;
 // A lost owner may not have logged the refunds of so long ago, nor lowered its marks of slots.
 constexpr double kUnlogged = 20;
 // After a crash, the refusals of in-memory buckets do not count until those can be full again.
@@ -32,7 +34,10 @@ BanRule ban_rule_of(const Fields& limit) {
 }  // namespace
 
 Key::Key(const Conditions& conditions, const std::string& name)
-    : conditions_(&conditions), branches_(conditions, name), bans_(conditions) {}
+    : conditions_(&conditions),
+      branches_(conditions, name),
+      bans_(conditions),
+      change_spreads_(name.empty() ? kSharesReturn : kChangeSpreads) {}
 
 double Key::in_flight() const {
   double sum = 0;
@@ -105,6 +110,7 @@ void Key::update() {
   }
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
+    was_above_quota_ = was_above_quota_ || balance.is_above_quota();
     if (returnable > 0 && now < changed_at_ + kLingers) {
       balance.may_return(returnable);
     }
@@ -124,18 +130,26 @@ void Key::update() {
       one.room = one.actual ? one.room : std::min(one.room, lack - (reserved - one.cost));
     }
   });
+  const double under_way = in_flight();
+  const double slots = open_.empty() ? 0 : slots_.in_flight(now).most;
   for (auto& [id, open] : open_) {
-    look(open);
+    look(open, under_way - (open.ask.peek ? 0 : open.ask.cost), slots);
   }
 }
 
-void Key::look(Open& open) {
+// `others`: the cost of the other requests that are under way. `slots`: the most that are taken.
+void Key::look(Open& open, double others, double slots) {
   const double now = conditions_->now;
   Outlook& outlook = open.outlook;
   const auto note = [&](unsigned what, bool holds) {
     outlook.may = static_cast<std::uint16_t>(outlook.may | (holds ? what : 0));
   };
-  const double others = in_flight() - (open.ask.peek ? 0 : open.ask.cost);
+
+  note(Outlook::kTrouble, conditions_->troubled());
+  note(Outlook::kChange, now < changed_at_ + change_spreads_);
+  if (open.ended) {
+    return;  // no answer is left to judge
+  }
   branches_.each([&](const Balance& balance) {
     outlook.add(balance, open.ask, others);
     const Terms& terms = balance.terms();
@@ -146,11 +160,10 @@ void Key::look(Open& open) {
          limit && (limit->has("max_keys") || conditions_->memory_cap) && !placed);
     note(Outlook::kHideLevel, is_hot() && terms.kind == Kind::kInMemory);
   });
-  note(Outlook::kTrouble, conditions_->troubled());
-  note(Outlook::kChange, now < changed_at_ + kChangeSpreads);
+  outlook.refill = (now - open.asked) * outlook.fastest_rate;
   note(Outlook::kLackTokens | Outlook::kHideLevel, is_hot());
-  outlook.most_in_flight = std::max(
-      outlook.most_in_flight, slots_.in_flight(now).most + static_cast<double>(open_.size()) - 1);
+  outlook.most_in_flight =
+      std::max(outlook.most_in_flight, slots + static_cast<double>(open_.size()) - 1);
 }
 
 // ---- clients ----
@@ -232,8 +245,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   if (!admitted) {
     return {};
   }
-  const double waited = conditions_->now - open.asked;
-  const double refilled = outlook.may_be(Outlook::kBeFull) ? waited * outlook.fastest_rate : 0;
+  const double refilled = outlook.may_be(Outlook::kBeFull) ? outlook.refill : 0;
   const double sure = outlook.burst.least > 0 ? cost : 0;
   double lacks = kEndless;
   branches_.each([&](Balance& balance) {
@@ -241,7 +253,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     const bool counts = terms.has_bucket() && balance.era() == outlook.first;
     lacks = std::min(lacks, counts ? terms.burst - balance.left().most + sure - refilled : 0);
     balance.spend({sure, outlook.burst.most > 0 ? cost : 0}, outlook.first, refilled,
-                  outlook.burst.least < outlook.burst.most ? waited * outlook.fastest_rate : 0);
+                  outlook.burst.least < outlook.burst.most ? outlook.refill : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
   moved_.push_back({.at = conditions_->now, .spent = cost});
@@ -277,12 +289,12 @@ std::string Key::take_slot(RequestId id, const Open& open) {
 void Key::charge(const Open& open, double taken) {
   const Outlook& outlook = open.outlook;
   const double cost = open.ask.cost;
-  const double refilled = (conditions_->now - open.asked) * outlook.fastest_rate;
+
   const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken : 0;
   const bool in_full = !conditions_->excuses.has(Known::kUseAsTaken) &&
                        outlook.is_surely_limited() && !outlook.may_be(Outlook::kChange);
   branches_.each([&](Balance& balance) {
-    balance.spend({sure, taken}, outlook.first, refilled, refilled);
+    balance.spend({sure, taken}, outlook.first, outlook.refill, outlook.refill);
     balance.count({in_full ? cost : sure, cost}, outlook.first);
     balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
                       std::max(0.0, taken - std::max(0.0, outlook.left.least))},

@@ -54,6 +54,8 @@ class Key {
   [[nodiscard]] std::uint64_t disturbances() const { return disturbances_; }
   // Nothing is under way, and nothing is in doubt.
   [[nodiscard]] bool is_quiet() const;
+  // Whether its quota was ever lowered below what it may have used.
+  [[nodiscard]] bool was_above_quota() const { return was_above_quota_; }
   [[nodiscard]] const Outlook& outlook(RequestId id) const { return open_.at(id).outlook; }
 
   // ---- operators ----
@@ -101,7 +103,7 @@ class Key {
   [[nodiscard]] double in_flight() const;
   [[nodiscard]] bool is_hot() const;
   [[nodiscard]] Moved moved_since(double time) const;
-  void look(Open& open);
+  void look(Open& open, double others, double slots);
   void disturb();
   void may_have_taken(RequestId id, const Open& open);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
@@ -113,6 +115,7 @@ class Key {
   Branches branches_;
   Slots slots_;
   Bans bans_;
+  double change_spreads_;
   BanRule ban_rule_;            // the one that bans most readily, of all that the key has had
   Range hold_ = Range::none();  // likewise, of all
   std::map<RequestId, Open> open_;
@@ -124,6 +127,7 @@ class Key {
   double changed_at_ = -kEndless;
   double lost_at_ = -kEndless;
   double slot_asked_at_ = -kEndless;
+  bool was_above_quota_ = false;
   bool has_place_ = false;  // among `max_keys`, for as long as it has spent something
 };
 

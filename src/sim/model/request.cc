@@ -20,7 +20,7 @@ std::string judge_admission(const Ask& ask, const Outlook& outlook) {
   }
   const double kept = outlook.may_be(Outlook::kHideLevel) ? 0 : outlook.kept.least;
   const bool fits = std::max(0.0, outlook.left.most - kept) + kRounding >= ask.cost;
-  return fits || outlook.burst.least == 0 || ask.repeats
+  return fits || outlook.burst.least == 0 || ask.repeats || outlook.may_be(Outlook::kAbsent)
              ? ""
              : "at most " + to_text(outlook.left.most) + " were left";
 }
@@ -102,7 +102,8 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   if (terms.kind == Terms::Kind::kSpread) {
     const bool tuned = balance.settings().shares_by_hand || limit.has("lend");
     note(kLackTokens, tuned || limit.has("shadow") || ask.peek || in_flight > 0 ||
-                          ask.low_priority || ask.cost > kCollectable * level.least);
+                          balance.shares_move() || ask.low_priority ||
+                          ask.cost > kCollectable * level.least);
   }
 }
 
@@ -121,7 +122,7 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
     expected.add(*told.overdraft - ask.cost, *told.overdraft - ask.cost);
   } else {
     const double taken = told.outcome == "admitted" ? ask.cost : 0;
-    expected.add(-taken, ask.peek ? 0 : -taken);
+    expected.add(-taken, (ask.peek ? 0 : -taken) + (outlook.slots.most > 0 ? outlook.refill : 0));
   }
   return expected.contains(std::max(0.0, *told.remaining))
              ? ""

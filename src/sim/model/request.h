@@ -60,6 +60,7 @@ struct Outlook {
   Range used = Range::none();
   Range previous = Range::none();
   double fastest_rate = 0;
+  double refill = 0;  // the most since the request was made; a slot's answer may wait for the log
   double most_in_flight = 0;  // without the request's own slot
   double charged = 0;         // by other requests, which may have gone below zero
   Era first{.window = INT32_MAX};

@@ -106,7 +106,10 @@ Amounts::Amounts(std::string_view text) : blocked(text == "blocked"), exempt(tex
   };
   const std::string rate = next();
   tokens = std::strtoll(rate.c_str(), nullptr, 10);
-  period_s = rate.ends_with("/d") ? 86'400 : rate.ends_with("/m") ? 60 : 1;
+  const std::int64_t units = std::strtoll(rate.substr(rate.find('/') + 1).c_str(), nullptr, 10);
+  period_s = std::max<std::int64_t>(1, units) * (rate.ends_with('d')   ? 86'400
+                                                 : rate.ends_with('m') ? 60
+                                                                       : 1);
   burst = std::strtoll(next().c_str(), nullptr, 10);
   slots = std::strtoll(next().c_str(), nullptr, 10);
 }
