@@ -298,6 +298,8 @@ struct DecisionReply {
   exempt @15 :Bool;
   declined @16 :Bool;
   strict @17 :Bool;
+  round @18 :UInt64;
+  term @19 :UInt64;
 }
 
 struct DecisionRequests {
@@ -330,6 +332,8 @@ struct DecisionRequests {
     ban @16 :Bans.BanAsk;  # null: all its fields are zero
     attempt @17 :UInt64;
     strict @18 :Bool;
+    round @19 :UInt64;
+    term @20 :UInt64;
   }
 }
 
@@ -402,6 +406,8 @@ struct ProposeRequest {
   shard @0 :UInt32;
   ticket @1 :UInt64;
   command @2 :Commands.Command;
+  sender @3 :UInt64;
+  term @4 :UInt64;
 }
 
 struct ProposeReply {

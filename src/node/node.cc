@@ -284,6 +284,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       },
       [&](const TokensFound& m) { limits_.on(m, now); },
       [&](const ProposeReply& m) {
+        outbox_.on(m);
         sessions_.on(from, m, now);
         lifecycle_.on(from, m);
         admin_.on(from, m, now);

@@ -50,6 +50,8 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     one.setCharge(ask.charge);
     one.setAttempt(ask.attempt.number);
     one.setStrict(ask.strict);
+    one.setRound(ask.round.number);
+    one.setTerm(ask.round.term);
     if (!ask.priority.empty()) {
       one.setPriority(text(ask.priority));
     }
@@ -114,6 +116,7 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.charge = one.getCharge();
     ask.attempt = {.sender = limit.sender, .number = one.getAttempt()};
     ask.strict = one.getStrict();
+    ask.round = {.number = one.getRound(), .term = one.getTerm()};
     ask.former_id = get_former_id(one);
     ask.key_text = to_blob(one.getKeyText());
     checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");

@@ -61,6 +61,8 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setExempt(message.exempt);
   to.setDeclined(message.declined);
   to.setStrict(message.strict);
+  to.setRound(message.round.number);
+  to.setTerm(message.round.term);
   put_own(to, message);
   if (message.slots.allowed > 0) {
     put(options, to.initSlots(), message.slots);
@@ -78,6 +80,7 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.exempt = from.getExempt();
   message.declined = from.getDeclined();
   message.strict = from.getStrict();
+  message.round = {.number = from.getRound(), .term = from.getTerm()};
   get_own(from, message, checks);
   if (from.hasSlots()) {
     get(from.getSlots(), message.slots, checks);
@@ -179,12 +182,16 @@ template <class Builder>
 void put(EncodeOptions options, Builder to, const node::ProposeRequest& message) {
   to.setShard(message.shard.value());
   to.setTicket(message.ticket);
+  to.setSender(message.sender);
+  to.setTerm(message.term);
   put(options, to.initCommand(), message.command);
 }
 template <class Reader>
 void get(Reader from, node::ProposeRequest& message, Checks& checks) {
   message.shard = base::ShardId(from.getShard());
   message.ticket = from.getTicket();
+  message.sender = from.getSender();
+  message.term = from.getTerm();
   get(from.getCommand(), message.command, checks);
 }
 

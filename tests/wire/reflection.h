@@ -49,7 +49,7 @@ inline constexpr std::size_t kFields<node::KeyRecord> = 5;
 template <>
 inline constexpr std::size_t kFields<node::Configure> = 10;
 template <>
-inline constexpr std::size_t kFields<node::ProposeRequest> = 3;
+inline constexpr std::size_t kFields<node::ProposeRequest> = 5;
 template <>
 inline constexpr std::size_t kFields<raft::Message> = 4;
 template <>

@@ -5,7 +5,11 @@
 namespace brigade::node {
 
 Outbox::Outbox(const Members& members, const Replicas& replicas, base::Prng& rng)
-    : members_(members), replicas_(replicas), rng_(rng), leaders_(members.self().shards) {
+    : members_(members),
+      replicas_(replicas),
+      rng_(rng),
+      leaders_(members.self().shards),
+      terms_(members.self().shards) {
   // An answer to an earlier process of this node must not meet a question of ours.
   next_ticket_ += members.self().boot.low >> 4U;
 }
@@ -15,11 +19,39 @@ void Outbox::send(NodeId to, PeerMessage message, base::TimePoint expires) {
 }
 
 void Outbox::propose(ShardId shard, Ticket& ticket, Command command) {
-  if (ticket == 0) {
+  // A late return changes nothing, and a node that stops has no time for another round trip.
+  const std::uint64_t term = std::holds_alternative<ReturnSession>(command) ? 0 : term_of(shard);
+  if (ticket < terms_.at(shard.value()).first || refused_.erase(ticket) != 0) {
     ticket = new_ticket();
   }
-  send_to_leader(shard,
-                 ProposeRequest{.shard = shard, .ticket = ticket, .command = std::move(command)});
+  send_to_leader(shard, ProposeRequest{.shard = shard,
+                                       .ticket = ticket,
+                                       .command = std::move(command),
+                                       .sender = members_.self().boot.low,
+                                       .term = term});
+}
+
+void Outbox::on(const ProposeReply& reply) {
+  if (!reply.elsewhere && !reply.unknown && reply.outcome.applied == Applied::kRefused) {
+    refused_.insert(reply.ticket);
+  }
+  if (refused_.size() > kRefusedMax) {
+    refused_.erase(refused_.begin());
+  }
+}
+
+std::uint64_t Outbox::term_of(ShardId shard) {
+  note_term(shard, leaders_.term(shard));
+  if (const auto here = replicas_.find(shard); here != replicas_.end() && here->second->leader()) {
+    note_term(shard, here->second->core().term().value());
+  }
+  return terms_.at(shard.value()).term;
+}
+
+void Outbox::note_term(ShardId shard, std::uint64_t term) {
+  if (KnownTerm& known = terms_.at(shard.value()); term > known.term) {
+    known = {.term = term, .first = next_ticket_};
+  }
 }
 
 void Outbox::defer_to_leader(ShardId shard, PeerMessage message) {

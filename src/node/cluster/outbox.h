@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -39,8 +40,10 @@ class Outbox {
   void defer_to_leader(ShardId shard, PeerMessage message);
   void send_deferred();
   // Draws the ticket if it is 0. Who asks again keeps it, so that the answer to any of them will
-  // do: a log may take longer than the pause in between.
+  // do: a log may take longer than the pause in between. The ticket is replaced after a refusal,
+  // which its leader would only repeat, and in a new term (protocol 4.13).
   void propose(ShardId shard, Ticket& ticket, Command command);
+  void on(const ProposeReply& reply);
   void send(RaftSend message) { raft_.push_back(std::move(message)); }
 
   void answer(Answer answer) { answers_.push_back(std::move(answer)); }
@@ -50,12 +53,22 @@ class Outbox {
   [[nodiscard]] LeaderCache& leaders() { return leaders_; }
   [[nodiscard]] const LeaderCache& leaders() const { return leaders_; }
 
+  // The latest term in which the shard is known to have had a leader; at least 1.
+  std::uint64_t term_of(ShardId shard);
+  void note_term(ShardId shard, std::uint64_t term);
+
   // Messages since the last call.
   std::vector<Send> take_sends();
   // Everything else goes to `out`.
   void flush(Actions& out);
 
  private:
+  static constexpr std::size_t kRefusedMax = 1024;
+  struct KnownTerm {
+    std::uint64_t term = 1;
+    Ticket first = 1;  // earlier tickets were drawn for earlier terms
+  };
+
   [[nodiscard]] NodeId leader_or_any(ShardId shard) const;
   void send_all(NodeId to, std::vector<PeerMessage>& messages);
 
@@ -64,6 +77,8 @@ class Outbox {
   base::Prng& rng_;
   LeaderCache leaders_;
   Ticket next_ticket_ = Ticket{1} << 62U;
+  std::vector<KnownTerm> terms_;  // by shard
+  std::set<Ticket> refused_;      // the newest proposals that were refused
   std::vector<Send> sends_;
   std::map<NodeId, std::vector<PeerMessage>> deferred_;  // by receiver
   std::vector<RaftSend> raft_;

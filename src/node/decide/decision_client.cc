@@ -373,7 +373,8 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
 
 void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
-  pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_});
+  pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_},
+                    node_.outbox.term_of(pending.request.shard));
   pending.request.slot.waited = now.slow - pending.begun;
   pending.request.slot.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
   pending.request.ban.wait = pending.request.slot.wait;
@@ -395,6 +396,26 @@ void DecisionClient::new_leader(ShardId shard, Instant now) {
   }
 }
 
+void DecisionClient::ask_again(PendingDecision& pending, NodeId from, const DecisionReply& reply,
+                               Instant now) {
+  if (reply.round.number != 0) {
+    node_.outbox.note_term(pending.request.shard, reply.round.term);
+    pending.end_round();
+    return ask_at(pending, now.slow);
+  }
+  // Its leader may only want to be asked again: the limit is decided otherwise now, or has got
+  // patterns that this node has not heard of.
+  if (reply.leader == from && !reply.unknown && pending.request.key_text.empty()) {
+    pending.request.key_text = pending.key.substr(0, bucket::kKeyMax);
+  }
+  const bool pointed = reply.leader != from &&
+                       node_.outbox.leaders().redirected(pending.request.shard, from, reply.leader);
+  // One hint is followed at once; hints that lead nowhere must not chase each other.
+  const bool at_once = pointed && !pending.pointed;
+  pending.pointed = at_once;
+  ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
+}
+
 void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   const auto found = pending_.find(reply.ticket);
   if (found == pending_.end()) {
@@ -407,19 +428,11 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   if (!reply.unknown && pending.unanswered > 0) {
     --pending.unanswered;
   }
-  if (reply.elsewhere || reply.unknown) {
-    // Its leader may only want to be asked again: the limit is decided otherwise now, or has got
-    // patterns that this node has not heard of.
-    if (reply.leader == from && !reply.unknown && pending.request.key_text.empty()) {
-      pending.request.key_text = pending.key.substr(0, bucket::kKeyMax);
-    }
-    const bool pointed = reply.leader != from && node_.outbox.leaders().redirected(
-                                                     pending.request.shard, from, reply.leader);
-    // One hint is followed at once; hints that lead nowhere must not chase each other.
-    const bool at_once = pointed && !pending.pointed;
-    pending.pointed = at_once;
-    ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
+  if (pending.is_outdated(reply)) {
     return;
+  }
+  if (reply.elsewhere || reply.unknown) {
+    return ask_again(pending, from, reply, now);
   }
   if (reply.declined && pending.tries_again(reply)) {
     return ask_at(pending, now.slow + kLookAgain);
@@ -444,8 +457,8 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
                        reply.retry_after <= pending.wait_until - now.slow;
   if (in_time && may_wait(pending)) {
     COVERED("a decision elsewhere waits for tokens still to be minted");
-    ask_at(pending, now.slow + std::max(reply.retry_after, base::milliseconds(1)));
-    return;
+    pending.end_round();
+    return ask_at(pending, now.slow + std::max(reply.retry_after, base::milliseconds(1)));
   }
   if (in_time) {
     decision.verdict = Verdict::kTooManyWaiting;
@@ -538,13 +551,7 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
     return;
   }
   if (pending.request.reserve && decision.admitted() && !pending.slot.is_slot()) {
-    ReservationClient::IssuedReservation given{
-        .bucket = {}, .request = {}, .reserved = pending.request.cost};
-    if (decision.source != Source::kShadow) {
-      given.request = pending.settlement();
-      given.request->holder = 0;
-    }
-    decision.reservation = reservations_.give_out(std::move(given), now);
+    decision.reservation = reservations_.give_out(pending.reservation_for(decision), now);
   }
   node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
 }

@@ -117,6 +117,8 @@ class DecisionClient {
   void end_waits(Instant now);
   // Counts it; false: as many of its limit wait as may.
   bool may_wait(PendingDecision& pending);
+  // After a reply that is not a decision.
+  void ask_again(PendingDecision& pending, NodeId from, const DecisionReply& reply, Instant now);
   void end_wait(const PendingDecision& pending);
   // `key`: as the client wrote it; empty: the limit has none.
   void note_refused(const ServedLimit& served, const Decision& decision, std::string_view key,

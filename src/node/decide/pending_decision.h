@@ -32,8 +32,13 @@ struct PendingDecision {
   ReservationId slot = {};                              // the id of the slot that it asks for
   bool presumed_full = false;                           // it is refused if no leader answers
 
-  // A copy is about to be sent. It begins the attempt `next` if no earlier one can be charged.
-  void note_copy(const Attempt& next) {
+  // A copy is about to be sent to the leader of `term`. It begins the attempt `next` if no earlier
+  // one can be charged, and a round with the same number if the last one is over.
+  void note_copy(const Attempt& next, std::uint64_t term) {
+    if (request.round.term != term) {
+      request.round = {.number = next.number, .term = term};
+    }
+    request.attempt.sender = next.sender;
     // Copies in a queue for slots get no reply, so their attempt would grow too old to be decided.
     const bool queues = request.slot.wanted && wait_until > begun;
     if (unanswered == 0 && !queues) {
@@ -42,6 +47,11 @@ struct PendingDecision {
     }
     ++unanswered;
   }
+  // Whether the reply is about an earlier round. A copy of a later one may be charged.
+  [[nodiscard]] bool is_outdated(const DecisionReply& reply) const {
+    return reply.round.number != 0 && reply.round.number != request.round.number;
+  }
+  void end_round() { request.round = {}; }
   // After a leader has declined a copy: whether a new attempt is safe. If so, it is prepared.
   bool tries_again(const DecisionReply& declined) {
     if (unanswered == 0 && !clients_id) {  // only the log charges a client's id once
@@ -58,6 +68,16 @@ struct PendingDecision {
             .cost = request.reserve ? Tokens{} : request.cost,
             .former_id = request.former_id,
             .key_text = request.key_text};
+  }
+  [[nodiscard]] ReservationClient::IssuedReservation reservation_for(
+      const Decision& admitted) const {
+    ReservationClient::IssuedReservation given{
+        .bucket = {}, .request = {}, .reserved = request.cost};
+    if (admitted.source != Source::kShadow) {
+      given.request = settlement();
+      given.request->holder = 0;
+    }
+    return given;
   }
   // A request that nobody answered may have been charged, or may be still: its leader can have
   // logged it or can have been cut off with it.

@@ -44,7 +44,7 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
                        .memory = context.memory},
              now),
       bans_(context_, handover, now),
-      slots_(context_, owned_, bans_, handover, now),
+      slots_(context_, {.buckets = owned_, .bans = bans_, .closed = closed_}, handover, now),
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
       held_(std::move(held)) {
@@ -69,11 +69,15 @@ void ShardLeader::stop() {
 // ---- requests ----
 
 void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
+  if (sends_back(from, submit)) {
+    return;
+  }
   Command command = submit.command;
   const ShardTime stamp = sessions_.stamp(now.slow);
   const Requester origin{.node = from, .ticket = submit.ticket};
   if (auto* configure = std::get_if<Configure>(&command)) {
     if (changes_.size() < kHeldMax) {  // else it is asked again
+      accepted_.accept(submit);
       changes_.emplace_back(origin, std::move(*configure));
     }
     return;
@@ -93,11 +97,8 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
     send(from, ProposeReply{.ticket = submit.ticket, .outcome = {.applied = Applied::kRefused}});
     return;
   }
+  accepted_.accept(submit);
   propose(std::move(command), {.submitted = origin}, now);
-}
-
-void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
-  decide_or_hold(from, {.request = request, .since = now.slow}, now);
 }
 
 void ShardLeader::on(NodeId from, const LeaseRequest& request, Instant now) {
@@ -118,9 +119,11 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const DecisionRequest& request = held.request;
   const std::pair who(from, request.ticket);
   held_.erase(who);  // the same request waits once
+  held_for_change_.erase(who);
   if (!decides_keys_of(request.seed_generation)) {
-    send(from, DecisionReply{.ticket = request.ticket, .verdict = Verdict::kNoRights});
-    return;
+    DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
+    closed_.note(request, reply);
+    return send(from, reply);
   }
   bool taken = false;
   if (!rotating()) {
@@ -155,6 +158,9 @@ bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
     owned_.want(now);
     return false;
   }
+  if (!closed_.begin_logging(request)) {
+    return true;  // it is asked again
+  }
   strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
                  context_.memory->is_limited() && !claim_strict_key(request, spec));
   return true;
@@ -179,7 +185,11 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
   }
   auto reply = owned_.decide(request, now);
   if (reply) {
-    bans_.review(request, *reply, now);
+    // A ban that began after another copy was charged does not take that admission back.
+    if (!reply->again || reply->verdict != Verdict::kAdmitted) {
+      bans_.review(request, *reply, now);
+    }
+    closed_.note(request, *reply);
     ++context_.counters.decided;
     send(from, *reply, owned_.until());
   }
@@ -250,22 +260,6 @@ void ShardLeader::answer_after_change(Instant now) {
     if (now.slow - held.since < kHeldForChange) {
       decide_or_hold(who.first, std::move(held), now);
     }
-  }
-}
-
-template <class Reply>
-Reply ShardLeader::not_here(Ticket ticket, bool unknown) const {
-  Reply reply;
-  reply.ticket = ticket;
-  reply.elsewhere = !unknown;
-  reply.unknown = unknown;
-  reply.leader = node_of(context_.core.leader() ? context_.core.leader() : rotation_.successor());
-  return reply;
-}
-
-void ShardLeader::refuse_held() {
-  for (const auto& [who, held] : std::exchange(held_, {})) {
-    send(who.first, not_here<DecisionReply>(who.second, false));
   }
 }
 
@@ -357,18 +351,6 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   }
 }
 
-void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
-  if (const auto& requester = proposal.submitted) {
-    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
-  }
-  for (const Requester& one : proposal.takes) {
-    send(one.node, not_here<DecisionReply>(one.ticket, unknown));
-  }
-  for (const Requester& one : proposal.settles) {
-    send(one.node, not_here<SettlementReply>(one.ticket, unknown));
-  }
-}
-
 void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   answer_not_here(proposal, unknown);
   end(proposal);
@@ -386,8 +368,9 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
 
 void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Instant now) {
   if (proposal.submitted) {
-    send(proposal.submitted->node,
-         ProposeReply{.ticket = proposal.submitted->ticket, .outcome = outcome});
+    ProposeReply reply{.ticket = proposal.submitted->ticket, .outcome = outcome};
+    accepted_.answered(reply, now.slow);
+    send(proposal.submitted->node, std::move(reply));
   }
   for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
     const StrictAnswer& one = outcome.answers[i];
@@ -400,6 +383,7 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
       // A ban that began behind the Handover would reach no other leader.
       bans_.review(*proposal.takes[i].watched, reply, now, rotating());
     }
+    closed_.note_logged(reply);
     send(proposal.takes[i].node, reply);
     ++context_.counters.decided;
   }
@@ -413,6 +397,9 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
 void ShardLeader::end(const Proposal& proposal) {
   if (proposal.change) {
     owned_.end_change();
+  }
+  for (const Requester& one : proposal.takes) {
+    closed_.end_logging(one.ticket);
   }
   if (!proposal.takes.empty() || !proposal.settles.empty()) {
     strict_.ended();

@@ -16,7 +16,9 @@
 #include <utility>
 #include <vector>
 
+#include "node/leader/accepted_commands.h"
 #include "node/leader/ban_gate.h"
+#include "node/leader/closed_rounds.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
@@ -26,6 +28,7 @@
 #include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
 #include "node/types/actions.h"
+#include "node/types/replica_id.h"
 
 namespace brigade::node {
 
@@ -149,6 +152,10 @@ class ShardLeader {
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   // Returns whether it has answered that this copy cannot be decided.
   bool sends_back(NodeId from, const DecisionRequest& request, const ConfigRecord* policy);
+  // Returns whether this is a late or repeated copy, which it has answered if need be.
+  bool sends_back(NodeId from, const ProposeRequest& submit);
+  // Tells the sender to ask again in a new round.
+  void send_round_back(NodeId from, const DecisionRequest& request);
   // These return false if the request must wait in held_.
   bool decide_owned(NodeId from, HeldRequest& held, Instant now);
   bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
@@ -179,7 +186,14 @@ class ShardLeader {
   void take_step(Rotation::Step step, Instant now);
 
   template <class Reply>
-  [[nodiscard]] Reply not_here(Ticket ticket, bool unknown) const;
+  [[nodiscard]] Reply not_here(Ticket ticket, bool unknown) const {
+    Reply reply;
+    reply.ticket = ticket;
+    reply.elsewhere = !unknown;
+    reply.unknown = unknown;
+    reply.leader = node_of(context_.core.leader() ? context_.core.leader() : rotation_.successor());
+    return reply;
+  }
   void send(NodeId to, PeerMessage message) {
     context_.work.sends.push_back({.to = to, .message = std::move(message)});
   }
@@ -191,11 +205,13 @@ class ShardLeader {
   SessionServer sessions_;
   OwnedBuckets owned_;
   BanGate bans_;
+  ClosedRounds closed_{context_};
   SlotServer slots_;
   StrictBatches strict_;
   Rotation rotation_;
   ReadRounds rounds_;
   Proposals proposals_;
+  AcceptedCommands accepted_;
   ReportedLimits reported_{context_.store, context_.core.term().value()};
   // Changes of limits, until nothing is under way of the keys that are led here.
   std::deque<std::pair<std::optional<Requester>, Configure>> changes_;

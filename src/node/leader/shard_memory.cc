@@ -86,6 +86,7 @@ bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& re
   }
   bans_.review(request, reply, now);
   ++context_.counters.decided;
+  closed_.note(request, reply);
   send(from, reply);
   return true;
 }

@@ -1,4 +1,6 @@
-// Requests that a shard's leader sends back without a decision (protocol 4.11 and 6.1).
+// Requests that a shard's leader sends back without a decision (protocol 4.11, 4.13 and 6.1).
+#include <utility>
+
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_leader.h"
@@ -6,8 +8,49 @@
 
 namespace brigade::node {
 
+bool ShardLeader::sends_back(NodeId from, const ProposeRequest& submit) {
+  const std::uint64_t term = context_.core.term().value();
+  if (submit.term == 0 || context_.store.meta().version < kLateCopiesVersion ||
+      context_.rules.bug == Bug::kLateCommandApplied ||
+      (submit.term >= term && accepted_.is_new(submit))) {
+    return false;
+  }
+  if (const ProposeReply* before = accepted_.answer_to(submit.ticket)) {
+    send(from, *before);
+  } else if (!accepted_.is_under_way(submit.ticket)) {
+    const NodeId self = node_of(context_.core.self());
+    send(from, ProposeReply{.ticket = submit.ticket, .elsewhere = true, .leader = self});
+    send(from, LeaderHint{.shard = context_.shard, .leader = self, .term = term});
+  }
+  return true;
+}
+
+// Only a copy that arrives is compared with the closed rounds. Refusals of other requests must not
+// send back one that is held here.
+void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
+  if (closed_.awaits_log(request.ticket)) {
+    return;  // the answer to the earlier copy will do
+  }
+  if (closed_.is_closed(request)) {
+    return send_round_back(from, request);
+  }
+  decide_or_hold(from, {.request = request, .since = now.slow}, now);
+}
+
+void ShardLeader::send_round_back(NodeId from, const DecisionRequest& request) {
+  send(from, DecisionReply{
+                 .ticket = request.ticket,
+                 .elsewhere = true,
+                 .leader = node_of(context_.core.self()),
+                 .round = {.number = request.round.number, .term = context_.core.term().value()}});
+}
+
 bool ShardLeader::sends_back(NodeId from, const DecisionRequest& request,
                              const ConfigRecord* policy) {
+  if (closed_.is_for_earlier_term(request)) {
+    send_round_back(from, request);
+    return true;
+  }
   if (lacks_text(policy, request.key_text) && context_.rules.bug != Bug::kMatchedWithoutText) {
     COVERED("a node is asked for the text of a key");
     send(from,
@@ -27,6 +70,25 @@ bool ShardLeader::sends_back(NodeId from, const DecisionRequest& request,
                            .declined = true,
                            .strict = strict});
   return true;
+}
+
+void ShardLeader::refuse_held() {
+  for (const auto& [who, held] : std::exchange(held_, {})) {
+    send(who.first, not_here<DecisionReply>(who.second, false));
+  }
+}
+
+void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
+  if (const auto& requester = proposal.submitted) {
+    accepted_.dropped(requester->ticket);
+    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
+  }
+  for (const Requester& one : proposal.takes) {
+    send(one.node, not_here<DecisionReply>(one.ticket, unknown));
+  }
+  for (const Requester& one : proposal.settles) {
+    send(one.node, not_here<SettlementReply>(one.ticket, unknown));
+  }
 }
 
 }  // namespace brigade::node

@@ -20,11 +20,12 @@ SlotOwner& taken_over(SlotOwner& owner, const Handover* handover, Instant now) {
 
 }  // namespace
 
-SlotServer::SlotServer(const LeaderContext& context, OwnedBuckets& buckets, BanGate& bans,
+SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
                        const Handover* handover, Instant now)
     : context_(context),
-      buckets_(buckets),
-      bans_(bans),
+      buckets_(deciders.buckets),
+      bans_(deciders.bans),
+      closed_(deciders.closed),
       term_(context.core.term().value()),
       owner_(context.store, context.counters.slots, context.rules.drift, context.rules.bug),
       recovery_(taken_over(owner_, handover, now), context.shard, term_, context.rules.bug) {}
@@ -68,6 +69,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     admit(from, request, *tokens, *pool, now);
   } else {
     bans_.review(request, *tokens, now);
+    closed_.note(request, *tokens);
     send(from, *tokens, pool);
   }
   return true;
@@ -119,6 +121,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   }
   ++context_.counters.decided;
   bans_.review(asked.request, reply, now, pool != nullptr && pool->is_short_by_unknown());
+  closed_.note(asked.request, reply);
   send(asked.from, reply, pool);
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/leader/ban_gate.h"
+#include "node/leader/closed_rounds.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
 #include "node/leader/slot_recovery.h"
@@ -19,9 +20,15 @@ namespace brigade::node {
 
 class SlotServer {
  public:
-  // `context`, `buckets` and `bans` must outlive this.
-  SlotServer(const LeaderContext& context, OwnedBuckets& buckets, BanGate& bans,
-             const Handover* handover, Instant now);
+  // The leader's other parts that have a say in a request.
+  struct Deciders {
+    OwnedBuckets& buckets;
+    BanGate& bans;
+    ClosedRounds& closed;
+  };
+  // `context` and the deciders must outlive this.
+  SlotServer(const LeaderContext& context, const Deciders& deciders, const Handover* handover,
+             Instant now);
 
   // Whether the request is for this class, and not for the buckets alone.
   [[nodiscard]] bool decides(const DecisionRequest& request) const {
@@ -86,6 +93,7 @@ class SlotServer {
   const LeaderContext& context_;
   OwnedBuckets& buckets_;
   BanGate& bans_;
+  ClosedRounds& closed_;
   std::uint64_t term_;
   SlotOwner owner_;
   SlotRecovery recovery_;

@@ -134,6 +134,9 @@ enum class Bug : std::uint8_t {
   // Bans:
   kBanForgotten,   // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,  // N3: the keys of a limit with `ban` are leased
+  // Late copies of messages:
+  kLateCommandApplied,  // a leader accepts every copy of an operator's command
+  kRefusedCopyCharged,  // a leader decides every copy of a request that it has not charged
 };
 
 // What a lease table has to do about it, on either side.

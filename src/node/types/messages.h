@@ -171,6 +171,11 @@ struct TokensFound {
 
 // ---- decisions taken elsewhere: home keys and strict limits (protocol 6) ----
 
+// The copies of a forwarded request that one refusal answers for good (protocol 6.1).
+struct Round {
+  std::uint64_t number = 0;  // ascends in the asking process; 0: the leader does not check it
+  std::uint64_t term = 0;    // no leader of a later term decides it
+};
 struct DecisionRequest {
   ShardId shard;
   Ticket ticket = 0;
@@ -192,6 +197,7 @@ struct DecisionRequest {
   BanAsk ban = {};
   Attempt attempt = {};
   bool strict = false;  // only the log may decide this attempt; otherwise only an owner
+  Round round = {};
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -224,6 +230,9 @@ struct DecisionReply {
   // This copy took nothing, and the leader cannot tell whether another one of its attempt did.
   bool declined = false;
   bool strict = false;  // with `declined`: the limit is strict
+  // Its number: the round that is refused or, with `elsewhere`, sent back. Its term: the leader's,
+  // if it is sent back.
+  Round round = {};
 };
 // What one turn asks of one node, or answers to it.
 template <class One>
@@ -321,6 +330,8 @@ struct ProposeRequest {
   ShardId shard;
   Ticket ticket = 0;
   Command command;
+  std::uint64_t sender = 0;  // the asking process
+  std::uint64_t term = 0;    // no leader of a later term accepts it; 0: every copy is accepted
 };
 struct ProposeReply {
   Ticket ticket = 0;

@@ -125,6 +125,8 @@ constexpr std::array kBugs{
     std::pair{"loss-unannounced", node::Bug::kLossUnannounced},
     std::pair{"ban-forgotten", node::Bug::kBanForgotten},
     std::pair{"banned-key-lent", node::Bug::kBannedKeyLent},
+    std::pair{"late-command-applied", node::Bug::kLateCommandApplied},
+    std::pair{"refused-copy-charged", node::Bug::kRefusedCopyCharged},
 };
 
 // What release b7c2029 called some of them.

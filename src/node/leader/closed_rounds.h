@@ -1,0 +1,81 @@
+// Keeps a leader from charging a copy of a forwarded request that it has refused (protocol 6.1).
+//
+// Threads: single-threaded (owner: ShardLeader). Limits: one number for each process that was
+// refused in this term; StrictBatches::kTakesMax requests on their way to the log.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <unordered_map>
+
+#include "base/key_map.h"
+#include "node/leader/leader_context.h"
+#include "node/owner/strict_batches.h"
+
+namespace brigade::node {
+
+class ClosedRounds {
+ public:
+  // `context` must outlive this.
+  explicit ClosedRounds(const LeaderContext& context) : context_(context) {}
+
+  [[nodiscard]] bool is_for_earlier_term(const DecisionRequest& request) const {
+    return checks(request) && request.round.term < context_.core.term().value();
+  }
+  // Whether this round or a later one of its sender was refused.
+  [[nodiscard]] bool is_closed(const DecisionRequest& request) const {
+    const auto found = highest_.find(request.attempt.sender);
+    return found != highest_.end() && checks(request) && request.round.number <= found->second;
+  }
+  // Call with every decision before it is sent.
+  void note(const DecisionRequest& request, DecisionReply& reply) {
+    if (reply.verdict != Verdict::kAdmitted && checks(request)) {
+      close(asked_by(request), reply);
+    }
+  }
+
+  // ---- strict limits: one copy at a time is on its way to the log ----
+
+  [[nodiscard]] bool awaits_log(Ticket ticket) const { return logging_.contains(key_of(ticket)); }
+  // Returns false if there is no room.
+  bool begin_logging(const DecisionRequest& request) {
+    return !checks(request) || (logging_.size() < StrictBatches::kTakesMax &&
+                                logging_.insert(key_of(request.ticket), asked_by(request)));
+  }
+  void note_logged(DecisionReply& reply) {
+    const Asked* asked = logging_.find(key_of(reply.ticket));
+    if (asked != nullptr && reply.verdict != Verdict::kAdmitted) {
+      close(*asked, reply);
+    }
+  }
+  void end_logging(Ticket ticket) { logging_.erase(key_of(ticket)); }
+
+ private:
+  struct Asked {
+    std::uint64_t sender = 0;
+    std::uint64_t round = 0;
+  };
+
+  static Asked asked_by(const DecisionRequest& request) {
+    return {.sender = request.attempt.sender, .round = request.round.number};
+  }
+  // A KeyMap needs keys that are spread evenly.
+  static KeyHash key_of(Ticket ticket) {
+    return {.high = ticket * 0x9e37'79b9'7f4a'7c15, .low = ticket};
+  }
+  [[nodiscard]] bool checks(const DecisionRequest& request) const {
+    return request.round.number != 0 && context_.store.meta().version >= kLateCopiesVersion &&
+           context_.rules.bug != Bug::kRefusedCopyCharged;
+  }
+  void close(const Asked& asked, DecisionReply& reply) {
+    std::uint64_t& highest = highest_[asked.sender];
+    highest = std::max(highest, asked.round);
+    reply.round.number = asked.round;
+  }
+
+  const LeaderContext& context_;
+  std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // by sender
+  base::KeyMap<Asked> logging_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,265 @@
+// A late or doubled copy of a message changes nothing once its sender has a final answer.
+#include <chrono>
+#include <cstdint>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "node/types/key_space.h"
+#include "tests/node/decide/requester.h"
+
+namespace brigade::node::late_copies_test {
+
+using requester::Requester;
+
+constexpr const char* kLimit = "users";
+
+// Ten tokens a key, which refill in a second.
+bucket::LimitSpec quick_limit(bool strict = false) {
+  bucket::LimitSpec spec = strict ? strict_limit(kLimit, 10) : owned_limit(kLimit, 10);
+  spec.per_key = true;
+  spec.rate = Rate::per_second(10);
+  return spec;
+}
+
+// A leader, to which the tests play another node.
+class Leader : public Alone {
+ public:
+  explicit Leader(const bucket::LimitSpec& spec) { declare({spec}); }
+
+  const Replica& replica() { return *node().replicas().at(ShardId(0)); }
+  std::uint64_t term() { return replica().core().term().value(); }
+  Tokens burst() { return replica().store().limit(kLimit)->spec.burst; }
+  Tokens level() {
+    AcquireRequest look = of_key(kLimit, "x", 1);
+    look.peek = true;
+    return acquire(look).remaining;
+  }
+  ProposeRequest new_burst(Ticket ticket, std::int64_t burst, std::uint64_t sender = 77) {
+    return {.ticket = ticket,
+            .command = Configure{.limits = {keyed_limit(kLimit, burst)}},
+            .sender = sender,
+            .term = term()};
+  }
+  DecisionRequest request(Ticket ticket, std::int64_t cost) {
+    const bucket::LimitSpec& spec = replica().store().limit(kLimit)->spec;
+    DecisionRequest request{.ticket = ticket};
+    request.ledger = {.limit = kLimit, .key = KeySpace(kLimit).hash("x")};
+    request.cost = Tokens::whole(cost);
+    request.id = nodes_id({.high = ticket, .low = 2});
+    request.reserve = request.slot.wanted = spec.has_slots();
+    request.attempt = {.sender = 77, .number = ticket};
+    request.strict = spec.mode == bucket::Mode::kStrict;
+    request.round = {.number = ticket, .term = term()};
+    return request;
+  }
+
+  void receive(const PeerMessage& message) { node().received(NodeId(7), message, now()); }
+  template <class Reply>
+  std::vector<Reply> replies() {
+    run(50);
+    std::vector<Reply> all;
+    for (const Send& send : take_sent()) {
+      if (const auto* reply = std::get_if<Reply>(&send.message)) {
+        all.push_back(*reply);
+      }
+    }
+    return all;
+  }
+  template <class Reply>
+  Reply answer_to(const PeerMessage& message) {
+    receive(message);
+    const std::vector<Reply> all = replies<Reply>();
+    REQUIRE(all.size() == 1);
+    return all.front();
+  }
+  ProposeReply ask(const ProposeRequest& request) { return answer_to<ProposeReply>(request); }
+  DecisionReply ask(const DecisionRequest& request) {
+    return answer_to<DecisionReplies>(DecisionRequests{.all = {request}}).all.at(0);
+  }
+};
+
+// ---- commands ----
+
+TEST_CASE("a late copy of a command does not undo a later command") {
+  Leader leader(quick_limit());
+  ProposeRequest late = leader.new_burst(2, 20);
+  const ProposeReply first = leader.ask(late);
+  REQUIRE(leader.burst() == Tokens::whole(20));
+  leader.ask(leader.new_burst(1000, 30, 78));
+  SUBCASE("the same ticket gets the same outcome") {
+    CHECK(leader.ask(late).outcome.version == first.outcome.version);
+  }
+  SUBCASE("a ticket that its sender has replaced") {
+    late.ticket = 1;
+    CHECK(leader.ask(late).elsewhere);
+  }
+  SUBCASE("a copy for an earlier leader") {
+    late.ticket = 3;
+    --late.term;
+    CHECK(leader.answer_to<LeaderHint>(late).term == leader.term());
+  }
+  CHECK(leader.burst() == Tokens::whole(30));
+}
+
+TEST_CASE("a command that is repeated during a slow commit is applied and answered once") {
+  Leader leader(quick_limit());
+  leader.stall_disk(true);
+  for (int copy = 0; copy < 3; ++copy) {
+    leader.receive(leader.new_burst(1, 20));
+    leader.run(10);
+  }
+  leader.stall_disk(false);
+  CHECK(leader.replies<ProposeReply>().size() == 1);
+  CHECK(leader.burst() == Tokens::whole(20));
+}
+
+TEST_CASE("a proposal keeps its ticket until it is refused or the term changes") {
+  const NodeConfig config{.id = kSelf, .boot = {1, 1}, .name = "n1", .shards = 1};
+  const Members members(config);
+  const Replicas replicas;
+  base::Prng rng(1);
+  Outbox outbox(members, replicas, rng);
+  Ticket ticket = 0;
+  const auto is_replaced = [&] {
+    const Ticket before = ticket;
+    outbox.propose(ShardId(0), ticket, Configure{});
+    return ticket > before;
+  };
+  CHECK(is_replaced());
+  CHECK_FALSE(is_replaced());
+  outbox.on({.ticket = ticket, .outcome = {.applied = Applied::kRefused}});
+  CHECK(is_replaced());
+  outbox.leaders().heard(ShardId(0), NodeId(2), 5);
+  CHECK(is_replaced());
+  CHECK_FALSE(is_replaced());
+  CHECK(std::get<ProposeRequest>(outbox.take_sends().back().message).term == 5);
+}
+
+// ---- requests, at the leader ----
+
+TEST_CASE("a refused request is charged only in a new round") {
+  bucket::LimitSpec spec = quick_limit();
+  SUBCASE("in memory") {}
+  SUBCASE("strict") {
+    spec = quick_limit(true);
+  }
+  SUBCASE("with slots") {
+    spec.in_flight = 5;
+  }
+  Leader leader(spec);
+  REQUIRE(leader.ask(leader.request(1, 10)).verdict == Verdict::kAdmitted);
+  DecisionRequest request = leader.request(2, 8);
+  const DecisionReply refusal = leader.ask(request);
+  REQUIRE(refusal.verdict == Verdict::kRefused);
+  CHECK(refusal.round.number == 2);
+  leader.pass(base::seconds(2));
+  CHECK(leader.ask(request).elsewhere);
+  CHECK(leader.level() == Tokens::whole(10));
+  request.round.number = 3;
+  CHECK(leader.ask(request).verdict == Verdict::kAdmitted);
+}
+
+TEST_CASE("a request that was refused a slot does not take one that is freed") {
+  bucket::LimitSpec spec = quick_limit();
+  spec.in_flight = 1;
+  Leader leader(spec);
+  const DecisionRequest holder = leader.request(1, 1);
+  REQUIRE(leader.ask(holder).verdict == Verdict::kAdmitted);
+  REQUIRE(leader.ask(leader.request(2, 1)).reason == Reason::kNoSlot);
+  leader.answer_to<SlotSettleReply>(SlotSettleRequest{.ticket = 9, .id = holder.id});
+  CHECK(leader.ask(leader.request(2, 1)).elsewhere);
+  CHECK(leader.ask(leader.request(3, 1)).verdict == Verdict::kAdmitted);
+}
+
+TEST_CASE("a copy does not follow another one into the log, where a refill would admit it") {
+  Leader leader(quick_limit(true));
+  REQUIRE(leader.ask(leader.request(1, 10)).verdict == Verdict::kAdmitted);
+  leader.stall_disk(true);
+  for (int copy = 0; copy < 2; ++copy) {
+    leader.receive(DecisionRequests{.all = {leader.request(2, 3)}});
+    leader.run(150);
+  }
+  leader.stall_disk(false);
+  const auto replies = leader.replies<DecisionReplies>();
+  REQUIRE(replies.size() == 1);
+  CHECK(replies.front().all.at(0).verdict == Verdict::kRefused);
+  CHECK(leader.level() >= Tokens::whole(3));
+}
+
+TEST_CASE("a copy for an earlier leader takes neither tokens nor a slot") {
+  bucket::LimitSpec spec = quick_limit();
+  spec.in_flight = 1;
+  Leader leader(spec);
+  DecisionRequest late = leader.request(1, 8);
+  --late.round.term;
+  const DecisionReply reply = leader.ask(late);
+  CHECK(reply.elsewhere);
+  CHECK(reply.round.term == leader.term());
+  CHECK(leader.ask(leader.request(2, 10)).verdict == Verdict::kAdmitted);
+}
+
+TEST_CASE("a copy of a request that was charged is admitted although its key is banned now") {
+  bucket::LimitSpec spec = quick_limit();
+  spec.ban = {.after = 1, .within = base::seconds(10), .lasts = base::seconds(10)};
+  Leader leader(spec);
+  const auto ask = [&](Ticket ticket, std::uint64_t round) {
+    DecisionRequest request = leader.request(ticket, 10);
+    request.key_text = "x";
+    request.round.number = round;
+    return leader.ask(request);
+  };
+  REQUIRE(ask(1, 1).verdict == Verdict::kAdmitted);
+  ask(2, 2);
+  REQUIRE(ask(3, 3).reason == Reason::kBanned);
+  CHECK(ask(1, 4).verdict == Verdict::kAdmitted);
+}
+
+// ---- requests, at the node that asks ----
+
+DecisionRequest only_ask(Requester& requester, Duration within) {
+  requester.run(within);
+  const auto asks = requester.take_asks();
+  REQUIRE(asks.size() == 1);
+  return asks.front();
+}
+
+TEST_CASE("a refusal of an earlier round is not told to the client") {
+  Requester requester;
+  AcquireRequest request = of("queue", 1);
+  request.wait = base::seconds(1);
+  REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+  const DecisionRequest first = only_ask(requester, {});
+  DecisionReply reply{.ticket = first.ticket, .round = {.number = first.round.number}};
+  std::uint64_t term = first.round.term;
+  SUBCASE("the request has waited for tokens") {
+    reply.retry_after = base::milliseconds(100);
+  }
+  SUBCASE("a later leader has sent it back") {
+    reply.elsewhere = true;
+    reply.round.term = ++term;
+  }
+  requester.tell(reply);
+  const DecisionRequest second = only_ask(requester, base::milliseconds(150));
+  CHECK(second.round.number > first.round.number);
+  CHECK(second.round.term == term);
+  requester.tell(DecisionReply{.ticket = first.ticket,
+                               .retry_after = std::chrono::hours(1),
+                               .round = {.number = first.round.number}});
+  CHECK(requester.answered() == 0);
+  requester.tell(DecisionReply{.ticket = first.ticket, .verdict = Verdict::kAdmitted});
+  CHECK(requester.after({}, 1).admitted());
+}
+
+TEST_CASE("retries stay in their round, so that a slow refusal is still told") {
+  Requester requester;
+  REQUIRE_FALSE(requester.node().acquire(of("few", 1), 1, requester.now()));
+  const DecisionRequest first = only_ask(requester, {});
+  CHECK(only_ask(requester, base::milliseconds(250)).round.number == first.round.number);
+  requester.tell(DecisionReply{.ticket = first.ticket,
+                               .retry_after = base::seconds(1),
+                               .round = {.number = first.round.number}});
+  CHECK(requester.after({}, 1).verdict == Verdict::kRefused);
+}
+
+}  // namespace brigade::node::late_copies_test
