@@ -10,7 +10,7 @@ void KeyMoves::begin_entry() {
 }
 
 bool KeyMoves::holds_back(const DecisionRequest& request, const LedgerId& bucket, ShardTime now) {
-  if (changing_.contains(request.ledger.limit) ||
+  if (changing_.contains(request.ledger.limit) || changing_keys_.contains(bucket.key) ||
       (!store_.key_groups().all().empty() &&
        lacks_text(store_.limit(bucket.limit), request.key_text))) {
     needs_entry_ = true;

@@ -28,8 +28,12 @@ class KeyMoves {
 
   explicit KeyMoves(const TokenStore& store) : store_(store) {}
 
-  // Nothing is logged for the keys of these limits, because their groups are being changed.
-  void set_changing(std::set<std::string, std::less<>> limits) { changing_ = std::move(limits); }
+  // Nothing is logged for the keys of these limits, because their groups are being changed. Nor
+  // for these keys, whose terms are: a chunk would land in the table that the key has left.
+  void set_changing(std::set<std::string, std::less<>> limits, std::set<KeyHash> keys = {}) {
+    changing_ = std::move(limits);
+    changing_keys_ = std::move(keys);
+  }
 
   // Call at the start of each entry.
   void begin_entry();
@@ -44,6 +48,7 @@ class KeyMoves {
  private:
   const TokenStore& store_;
   std::set<std::string, std::less<>> changing_;
+  std::set<KeyHash> changing_keys_;
   std::map<LedgerId, Planned> planned_;
   bool needs_entry_ = false;
 };

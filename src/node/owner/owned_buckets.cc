@@ -301,7 +301,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
     reply->ticket = request.ticket;
     const bool charged = reply->verdict == Verdict::kAdmitted ||
                          (request.charge && reply->verdict == Verdict::kRefused);
-    // A reservation ends with its limit's kind, and may not fit into a Handover.
+    // A reservation ends when its limit changes kind, and may not fit into a Handover.
     const bool kept = !request.reserve || store_.meta().version >= kHandedChargesVersion;
     if (charged && request.cost > Tokens{} && !request.peek && kept) {
       charged_.add(charge_of(*reply, request.attempt), now.slow);

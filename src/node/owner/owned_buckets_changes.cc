@@ -72,7 +72,13 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
       changed_->insert(group.spec.name);
     }
   }
-  ahead_.moves().set_changing(regrouped_);
+  std::set<KeyHash> keys;
+  for (const auto& [key, changed] : changed_keys_) {
+    if (bug_ != Bug::kChunkBesideKeyChange && bug_ != Bug::kKeySpentWhileChanging) {
+      keys.insert(key);
+    }
+  }
+  ahead_.moves().set_changing(regrouped_, std::move(keys));
   std::size_t room = kHandoverKeys;
   in_memory_.reconfigure(*changed_, entry, room, now);
   if (bug_ != Bug::kSpentWhileChanging) {

@@ -17,6 +17,7 @@ constexpr std::array kBugs{
     std::pair{"mixed-record-swept", node::Bug::kMixedRecordSwept},
     std::pair{"mixed-record-unlisted", node::Bug::kMixedRecordUnlisted},
     std::pair{"same-terms-declared", node::Bug::kSameTermsDeclared},
+    std::pair{"chunk-beside-key-change", node::Bug::kChunkBesideKeyChange},
     std::pair{"default-level-spread", node::Bug::kDefaultLevelSpread},
     std::pair{"removed-quota-drains", node::Bug::kRemovedQuotaDrains},
     std::pair{"renew-after-reclaim", node::Bug::kRenewAfterReclaim},
