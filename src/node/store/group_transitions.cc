@@ -208,6 +208,10 @@ void GroupTransitions::begin_window(const Parts& shard, std::string_view limit,
       continue;
     }
     const bool known = table->window != 0;
+    if (known && shard.version >= kWindowEdgesVersion && declared->spec.has_windows()) {
+      const bucket::Calendar dates{declared->spec.window, declared->spec.window_start.day};
+      shard.buckets.begin_window(name, true, dates.numbered(window - 1).number, shard.now);
+    }
     if (shard.buckets.begin_window(name, true, window, shard.now) && known) {
       COVERED("the quota of a removed group ends with its window");
       shard.buckets.forget_owed(name, shard.now);
@@ -233,7 +237,7 @@ void GroupTransitions::finish_restore(const Parts& shard) {
     const bool strict = is_strict(declared != nullptr ? &declared->spec : nullptr);
     const Tokens in_memory = default_levels(shard, limit, strict).in_memory;
     for (const std::string& table : shard.buckets.tables_of(limit)) {
-      // A restore cannot wait for that level to refill, as a change does (G7).
+      // A restore cannot wait for the in-memory default level to refill, as a change does (G7).
       const Tokens most =
           shard.version < kKeptRecordsVersion
               ? in_memory

@@ -203,8 +203,15 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
   if (after != nullptr && mints_nothing(*after) && !winds_down) {
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
   } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
-    if (meta_.version < kCustomersVersion || bug_ == Bug::kSameTermsDeclared ||
-        !is_unchanged_slow_table(buckets_, *after)) {
+    // Declaring an in-memory table again would let shard time pay what its busy keys owe (4.4).
+    const bool stays_in_memory =
+        meta_.version >= kKeptRecordsVersion && before != nullptr &&
+        keeps_buckets(*before, *after) && before->debt() == after->debt() &&
+        bucket::kind_of(*after) == bucket::LimitKind::kInMemory &&
+        buckets_.find(name, {.high = after->per_key ? 1U : 0U, .low = 0}) != nullptr;
+    const bool stays_slow = meta_.version >= kCustomersVersion && bug_ != Bug::kSameTermsDeclared &&
+                            is_unchanged_slow_table(buckets_, *after);
+    if (!stays_in_memory && !stays_slow) {
       buckets_.declare(name, terms_of(*after), meta_.stamp);
     }
     if (before == nullptr || before->window != after->window ||
@@ -350,7 +357,11 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
   LoggedBuckets::Terms terms = terms_of(to);
   if (mints_nothing(to)) {
     terms.ahead = true;  // so that shard time goes on until it has drained
-    terms.bucket = {.rate = from.rate, .size = {}};
+    // A key that spent nothing before either goes on draining as it did.
+    const LoggedBuckets::Limit* const last = buckets_.find(from.name, key);
+    const bool was_idle =
+        meta_.version >= kKeptRecordsVersion && last != nullptr && from.rate == Rate{};
+    terms.bucket = {.rate = was_idle ? last->keys.terms().rate : from.rate, .size = {}};
   }
   if (buckets_.find(to.name, key) == nullptr) {
     buckets_.declare(to.name, terms, meta_.stamp);

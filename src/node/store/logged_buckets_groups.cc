@@ -118,7 +118,7 @@ void LoggedBuckets::move_key(const LedgerId& from, const bucket::LimitSpec& to, 
   alone.change(target->keys.terms(), at, to.debt());
   const bucket::Spent moved = bug_ == Bug::kMovedFromFull ? bucket::Spent{} : alone.fresh(at);
   // The key has spent nothing in the target while it had this record (G3), so the target's default
-  // level is not about it. An in-memory table has records that the log does not know.
+  // level does not apply to it. An in-memory table has records that the log does not know.
   const bool whole_story = keeps_records() && source->mixed_until != 0 &&
                            !target->keys.contains(from.key) &&
                            bucket::kind_of(to) != bucket::LimitKind::kInMemory;

@@ -229,15 +229,20 @@ void TokenStore::sweep_buckets(std::size_t spends) {
 bool TokenStore::begin_window(const AheadSpend& spend,
                               const std::vector<WindowCorrections>& corrections) {
   const std::string& name = spend.ledger.limit;
-  const GroupTransitions::Parts parts{catalog_, buckets_, strict_, meta_.stamp, bug_};
+  const GroupTransitions::Parts parts{catalog_,    buckets_, strict_,
+                                      meta_.stamp, bug_,     meta_.version};
   const LoggedBuckets::Limit* const table = buckets_.find(name, {.high = 1, .low = 0});
   const bool refills = table != nullptr && table->window != 0;
+  // Cancelling what keys owe loads their table anew, without any credit.
+  const LoggedBuckets::Limit* const any = table != nullptr ? table : buckets_.find(name, {});
+  const bool keeps_credit =
+      any != nullptr && any->keys.most_owed(base::TimePoint(meta_.stamp)) == Tokens{};
   if (!buckets_.spend_ahead(spend, catalog_, meta_)) {
     return false;
   }
   if (meta_.version >= kWindowEdgesVersion) {
     for (const WindowCorrections& ended : corrections) {
-      if (ended.table == name) {
+      if (ended.table == name && keeps_credit) {
         buckets_.count_kept_credit(ended, meta_.stamp);
       }
     }
