@@ -73,6 +73,7 @@ FORBIDDEN = [
      "kinds of limit belong in ShardLeader"),
     (re.compile(r"\.replicas\b|\b(Replica|ShardLeader|OwnedBuckets)\b"), "node/decide/", (),
      "the path of a request reaches a leader only through LocalOwner"),
+    (re.compile(r'#include "(?!sim/model/)'), "sim/model/", (), "the model shares no code with what it judges"),
 ]
 QUOTED = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 ANGLED = re.compile(r"^\s*#\s*include\s+<([^>]+)>")

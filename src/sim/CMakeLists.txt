@@ -18,7 +18,6 @@ brigade_room(sim_cluster
     cluster/backup_site.cc
     cluster/backup_world.cc
     cluster/ban_clients.cc
-    cluster/ban_world.cc
     cluster/price_loads.cc
     cluster/bug_names.cc
     cluster/campaign.cc

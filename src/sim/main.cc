@@ -29,6 +29,7 @@ struct ClusterOptions {
   SeedRun seed_run;
   brigade::sim::mix::Options mix = {.seeds = 10};
   bool mixed = false;
+  bool bans = false;  // a preset of the mixed world
   std::vector<std::string> features;
   std::string bug;
 };
@@ -80,7 +81,6 @@ const std::vector<Workload> kWorkloads{
      true},
     {"--slots", &SeedRun::slots, {"slots"}, "overloaded limits with in_flight", true},
     {"--backup", &SeedRun::backup, {"backups"}, "a backup is restored into a second cluster", true},
-    {"--bans", &SeedRun::bans, {"bans"}, "keys of every kind of limit are banned", true},
     {"--patterns",
      &SeedRun::patterns,
      {"patterns", "plans", "changes"},
@@ -100,11 +100,6 @@ void print_parts(const brigade::sim::Totals& totals) {
                 static_cast<unsigned long long>(totals.allowances),
                 static_cast<unsigned long long>(totals.deductions));
   }
-  if (totals.bans > 0) {
-    std::printf("  bans: %llu, and %llu requests during them\n",
-                static_cast<unsigned long long>(totals.bans),
-                static_cast<unsigned long long>(totals.asked_while_banned));
-  }
   if (totals.slot_moves > 0) {
     std::printf("  adapted slots: %llu moves\n",
                 static_cast<unsigned long long>(totals.slot_moves));
@@ -120,6 +115,7 @@ std::string flags_of(const ClusterOptions& options) {
   for (const Workload& workload : kWorkloads) {
     flags += options.seed_run.*workload.chosen ? std::string(" ") + workload.flag : "";
   }
+  flags += options.bans ? " --bans" : "";
   flags += options.seed_run.members ? " --members" : "";
   flags += options.seed_run.stops ? " --stops" : "";
   for (const std::string& feature : options.features) {
@@ -136,7 +132,8 @@ bool runs_mixed(const ClusterOptions& options) {
     const bool clashes = workload.own_cluster && options.seed_run.members;
     return sum + (options.seed_run.*workload.chosen ? (clashes ? 2 : 1) : 0);
   };
-  return options.mixed || std::accumulate(kWorkloads.begin(), kWorkloads.end(), 0, weight) > 1;
+  return options.mixed || options.bans ||
+         std::accumulate(kWorkloads.begin(), kWorkloads.end(), 0, weight) > 1;
 }
 
 int run_mixed(const ClusterOptions& options) {
@@ -152,6 +149,9 @@ int run_mixed(const ClusterOptions& options) {
   }
   if (options.seed_run.members) {
     wanted.insert("members");
+  }
+  if (options.bans) {
+    wanted.insert({"bans", "crashes", "hot"});
   }
   if (options.seed_run.stops) {
     wanted.insert("stops");
@@ -311,6 +311,7 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
     }
   }
   mixed->excludes("--quotas");
+  command.add_flag("--bans", cluster.bans, "the mixed world, with bans")->excludes("--quotas");
   command.add_flag("--keep")->description("has no effect; accepted for older scripts");
   command.add_option("--bug,--plant", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
 }

@@ -6,9 +6,6 @@
 #include <doctest/doctest.h>
 
 #include "sim/cluster/ban_clients.h"
-#include "sim/cluster/campaign.h"
-#include "tests/sim/caught.h"
-#include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
 namespace brigade::sim::bans_test {
@@ -49,26 +46,6 @@ struct Banning {
     return *clients.decision(ticket);
   }
 };
-
-TEST_CASE("no key is admitted during its committed ban, while leaders crash and rotate") {
-  for (const std::uint64_t seed : seeds(1, 3)) {
-    CAPTURE(seed);
-    const auto verdict = try_cluster({.seed = seed, .faults = true, .bans = true, .lasts = kLasts});
-    CHECK_MESSAGE(verdict.held, verdict.broken);
-    CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
-    CHECK(verdict.totals.bans >= 5);
-    CHECK(verdict.totals.asked_while_banned >= 50);
-  }
-}
-
-TEST_CASE("the injected bugs of bans are caught") {
-  for (const char* name : {"ban-forgotten", "banned-key-lent"}) {
-    CAPTURE(name);
-    const auto bug = bug_named(name);
-    REQUIRE(bug);
-    CHECK(caught({.bans = true, .bug = *bug, .lasts = kLasts}, 1, 10));
-  }
-}
 
 TEST_CASE("refusals add up over nodes and planned changes of leader, and copies count once") {
   Banning banning(12, base::seconds(2), {.double_permille = 500});

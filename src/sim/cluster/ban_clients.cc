@@ -1,7 +1,5 @@
 #include "sim/cluster/ban_clients.h"
 
-#include <utility>
-
 #include "sim/cluster/checkers/checkers.h"
 
 namespace brigade::sim {
@@ -31,7 +29,6 @@ void BanClients::note_bans(const node::Node& node) {
     for (const auto& [hash, ban] : replica->store().bans().all()) {
       if (std::int64_t& ends_ms = ends_ms_[ban.key]; ends_ms < ban.ends_ms) {
         ends_ms = ban.ends_ms;
-        ++bans_;
       }
     }
   }
@@ -43,7 +40,6 @@ node::Ticket BanClients::ask(const Ask& ask) {
   world_.at_node(ask.machine, [&](node::Node& node, Instant now) {
     note_bans(node);
     request.ban_ends_ms = ends_ms_[ask.key];
-    checked_ += request.ban_ends_ms > wall_ms() ? 1 : 0;
     node::ThrottleRequest throttle = ask.throttle;
     throttle.key = ask.key;
     throttle.quantity = ask.cost;
@@ -55,17 +51,6 @@ node::Ticket BanClients::ask(const Ask& ask) {
     }
   });
   return ticket;
-}
-
-void BanClients::repeat(Ask ask, Duration every, TimePoint until, bool around) {
-  if (world_.now() >= until) {
-    return;
-  }
-  this->ask(ask);
-  ask.machine = (ask.machine + (around ? 1 : 0)) % world_.machines();
-  world_.at(world_.now() + every, [this, next = std::move(ask), every, until, around] {
-    repeat(next, every, until, around);
-  });
 }
 
 void BanClients::decided(node::Ticket ticket, const node::Decision& decision) {

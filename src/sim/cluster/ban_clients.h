@@ -32,14 +32,9 @@ class BanClients {
   BanClients& operator=(const BanClients&) = delete;
 
   node::Ticket ask(const Ask& ask);
-  // Asks at this interval until `until`. With `around`, each request goes to the next machine.
-  void repeat(Ask ask, Duration every, TimePoint until, bool around);
   [[nodiscard]] const std::optional<node::Decision>& decision(node::Ticket request) const {
     return requests_.at(request).decision;
   }
-  // The committed bans that were seen, and the requests that began during one.
-  [[nodiscard]] std::uint64_t bans() const { return bans_; }
-  [[nodiscard]] std::uint64_t checked() const { return checked_; }
 
  private:
   struct Request {
@@ -56,8 +51,6 @@ class BanClients {
   TimePoint began_;
   std::map<node::Ticket, Request> requests_;
   std::map<std::string, std::int64_t> ends_ms_;  // by key; no two limits use the same key
-  std::uint64_t bans_ = 0;
-  std::uint64_t checked_ = 0;
 };
 
 }  // namespace brigade::sim

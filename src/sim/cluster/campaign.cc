@@ -6,7 +6,6 @@
 
 #include "sim/cluster/allowance_world.h"
 #include "sim/cluster/backup_world.h"
-#include "sim/cluster/ban_world.h"
 #include "sim/cluster/pattern_world.h"
 #include "sim/cluster/plan_loads.h"
 #include "sim/cluster/price_loads.h"
@@ -479,9 +478,6 @@ void change_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
 Verdict try_cluster(const SeedRun& seed_run) {
   if (seed_run.allowance) {
     return try_allowances(seed_run);
-  }
-  if (seed_run.bans) {
-    return try_bans(seed_run);
   }
   if (seed_run.backup) {
     return try_backup(seed_run);

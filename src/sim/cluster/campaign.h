@@ -26,7 +26,6 @@ struct SeedRun {
   bool allowance = false;  // many slow keys and leader crashes; goes with no other flag but `stops`
   bool slots = false;      // limits with `in_flight`; likewise
   bool backup = false;     // a backup is restored into a second cluster; likewise
-  bool bans = false;       // keys of every kind of limit are banned; like `allowance`
   bool patterns = false;   // patterns and their plans change; likewise
   node::Bug bug = node::Bug::kNone;
   Duration lasts = base::seconds(30);

@@ -51,9 +51,7 @@ struct Totals {
   std::uint64_t deductions = 0;   // of allowances, by a new leader
   std::uint64_t windows = 0;      // that began, of all limits and shards
   std::uint64_t slot_moves = 0;   // how often clients saw another number of adapted slots
-  std::uint64_t bans = 0;         // that were committed
-  std::uint64_t asked_while_banned = 0;
-  std::uint64_t listings = 0;  // of use by key, that were checked
+  std::uint64_t listings = 0;     // of use by key, that were checked
   std::uint64_t exact_listings = 0;
   std::map<std::string, Counted> limits;
 };

@@ -226,12 +226,12 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
               to.node->received(shard, message, when);
             });
   }
+  if (listener_) {
+    listener_(actions);
+  }
   if (!actions.writes.empty()) {
     store(machine, std::move(actions.writes));
     actions.writes.clear();
-  }
-  if (listener_) {
-    listener_(actions);
   }
   for (const node::SettleAnswer& answer : actions.settled) {
     note_settled(answer.reply);

@@ -1,5 +1,7 @@
 #include "sim/mix/changes.h"
 
+#include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -14,9 +16,11 @@ using model::Settings;
 
 // A shard that missed a change copies it within a second or two.
 constexpr double kCopiedWithin = 2.5;
+// After a crash, a change may be refused until in-memory buckets are full again (G7).
+constexpr double kRefilled = 20;
 
 std::string member(const Stage& stage, std::int64_t number) {
-  return "n" + std::to_string(static_cast<std::size_t>(number) % stage.config.founders + 1);
+  return "n" + std::to_string(stage.running(number).value_or(0) + 1);
 }
 
 }  // namespace
@@ -57,6 +61,10 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
   }
   const auto known = stage_.limits.find(spec->name);
   const Fields before = known == stage_.limits.end() ? Fields() : known->second;
+  stage_.lists_keys = stage_.lists_keys || limit->has("in_flight") ||
+                      std::ranges::any_of(model::tables_of(*limit), [](const model::Terms& table) {
+                        return table.kind == model::Terms::Kind::kInMemory;
+                      });
   const bool other_keys = before.has("per") != limit->has("per");
   stage_.estimates = stage_.estimates || (known != stage_.limits.end() && limit->has("window") &&
                                           !model::same_calendar(before, *limit));
@@ -170,7 +178,6 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
     done();
   };
   each_key([&](model::Key& key) { key.begin(change.command); });
-  const double sent = stage_.conditions.now;
   console_.call(
       step.fields.number("node"), change.request, [=, this](const node::AdminReply& reply) {
         const auto* refusal = std::get_if<node::Refusal>(&reply);
@@ -179,20 +186,23 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
         stage_.tell(step.verb + (refusal != nullptr ? " is refused: " + refusal->message
                                  : lags             ? " is done, but not everywhere"
                                                     : " is done"));
-        const bool unavailable =
-            refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable;
-        if (unavailable && stage_.conditions.calm_from < sent) {
-          stage_.fail("nothing is wrong with the cluster",
-                      step.verb + " says: " + refusal->message);
-        }
-        if (refusal != nullptr && !unavailable) {
-          // A transfer that finds no tokens has spread its limit all the same.
-          end(step.verb == "transfer" ? Effect::kUnknown : Effect::kNone);
-        } else if (refusal == nullptr && !lags) {
+        const bool partly = refusal != nullptr && !refusal->changed.listed.empty();
+        if (lags || partly ||
+            (refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable)) {
+          const double wait = kCopiedWithin + (partly ? kRefilled : 0);
+          const Effect effect = lags ? Effect::kDone : Effect::kUnknown;
+          console_.when_calm([=, this] { stage_.after(wait, [=] { end(effect); }); });
+        } else if (refusal == nullptr) {
           end(succeeded != nullptr && succeeded->only_ban ? Effect::kUnknown : Effect::kDone);
         } else {
-          const Effect effect = lags ? Effect::kDone : Effect::kUnknown;
-          console_.when_calm([=, this] { stage_.after(kCopiedWithin, [=] { end(effect); }); });
+          // Only an override may keep a limit from losing the plan that it names.
+          if (step.verb == "apply" && stage_.conditions.calm_from < 0 &&
+              !stage_.conditions.old_version &&
+              refusal->message.find("override") == std::string::npos) {
+            stage_.fail("a valid limit was applied", refusal->message);
+          }
+          // A transfer that finds no tokens has spread its limit all the same.
+          end(step.verb == "transfer" ? Effect::kUnknown : Effect::kNone);
         }
       });
 }

@@ -15,7 +15,7 @@ constexpr std::int64_t kPatienceMs = 15'000;
 constexpr int kIdTries = 3;
 constexpr double kObeyedMax = 4;  // seconds
 constexpr std::int64_t kCrowdAtOnce = 100;
-// A node can collect this much of a spread limit for a client that comes back (protocol 6.6).
+// A client that waits as told gets this much of a spread limit's burst (protocol 6.6).
 constexpr double kCollectable = 0.8;
 
 double in_seconds(Duration time) {
@@ -160,6 +160,7 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
 
 void Clients::crowd(const Fields& step) {
   const std::string limit = step.text("limit");
+  stage_.conditions.crowded = true;
   for (std::int64_t sent = 0; sent < step.number("keys"); sent += kCrowdAtOnce) {
     const std::int64_t count = std::min(kCrowdAtOnce, step.number("keys") - sent);
     later(static_cast<double>(sent) / 5000, [this, limit, count] {

@@ -55,6 +55,11 @@ void Console::when_calm(const std::function<void()>& act) {
 void Console::hear(const node::Actions& actions) {
   for (const node::AdminAnswer& answer : actions.admin) {
     if (auto call = calls_.extract(answer.ticket)) {
+      const auto* refusal = std::get_if<node::Refusal>(&answer.reply);
+      if (refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable &&
+          stage_.conditions.calm_from < call.mapped().sent) {
+        stage_.fail("nothing is wrong with the cluster", "a command says: " + refusal->message);
+      }
       stage_.after(0, [back = std::move(call.mapped().reply), got = answer.reply] { back(got); });
     }
   }

@@ -38,8 +38,8 @@ struct Dice {
 
 // A valid limit of this name.
 Fields draw_limit(Dice& dice, const std::string& name);
-// The same limit with one or two things changed.
-Fields draw_change(Dice& dice, const Fields& limit);
+// The same limit with one or two things changed, often the terms of this key.
+Fields draw_change(Dice& dice, const Fields& limit, const std::string& key);
 // For a key of this limit, or for one of its patterns.
 std::string draw_key_terms(Dice& dice, const Fields& limit);
 // For CL.THROTTLE.

@@ -17,7 +17,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 47> kFeatures{{
+constexpr std::array<Feature, 48> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -38,6 +38,7 @@ constexpr std::array<Feature, 47> kFeatures{{
     {"throttle", 15},
     {"in_memory", 15},
     {"slow", 15},
+    {"daily", 15},
     // requests
     {"waits", 25},
     {"reserve", 45},
@@ -71,13 +72,27 @@ constexpr std::array<Feature, 47> kFeatures{{
     {"quorum_loss", 8, true},
 }};
 
+// Some faults need five or more features at once, which chance alone would seldom bring together.
+// Half of the seeds have one of these sets, and fewer other features.
+const std::array<Features, 5> kThemes{{
+    {"in_memory", "plans", "keys", "patterns", "blocks", "changes", "crashes", "one_key"},
+    {"daily", "plans", "patterns", "changes", "resets", "crashes"},
+    {"slow", "hot", "changes", "one_key"},
+    {"windows", "hot", "plans", "keys", "overrides", "changes", "one_key"},
+    {"windows", "charges", "reserve", "blocks", "overrides", "changes", "one_key"},
+}};
+
 class Author {
  public:
   Author(std::uint64_t seed, const DrawOptions& options)
       : dice_{.rng = base::Prng(seed), .allowed = options.wanted},
         ends_ms_(options.seconds * 1000) {
+    const bool themed = dice_.chance(50);
+    if (themed) {
+      dice_.allowed.merge(Features(dice_.any(kThemes)));
+    }
     for (const Feature& feature : kFeatures) {
-      if (dice_.chance(feature.percent)) {
+      if (dice_.chance(themed ? feature.percent / 3 : feature.percent)) {
         dice_.allowed.emplace(feature.name);
       }
       if (feature.fault && options.calm) {
@@ -140,6 +155,11 @@ class Author {
       write_upkeep();
     } else {
       write_ask();
+      if (story_.back().fields.number("times") >= 30 &&
+          dice_.chance(50)) {  // a change under traffic
+        now_ms_ += 40;
+        write_change();
+      }
     }
   }
 
@@ -149,6 +169,7 @@ class Author {
     cluster.set("nodes", dice_.pick({3, 3, 4, 5}));
     cluster.set("shards", dice_.pick({1, 2, 3}));
     maybe(cluster, "rotate", dice_.uses("rotation"), {2500, 6000});
+    maybe(cluster, "disk", dice_.chance(40), {12});
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
     maybe(cluster, "version", dice_.uses("upgrades"), {5, 9});
@@ -176,9 +197,9 @@ class Author {
     const std::int64_t cost = dice_.pick({std::int64_t{1}, std::int64_t{3}, burst / 10, burst / 10,
                                           burst / 3, burst * 3 / 4, burst * dice_.between(0, 3)});
     ask.set("cost", cost);
-    if (cost <= burst / 10 && dice_.uses("hot", 40)) {
+    if (cost <= burst / 10 && dice_.uses("hot", cost <= 3 ? 70 : 20)) {
       maybe(ask, "times", true, {30, 100});
-      maybe(ask, "every", true, {2, 15, 150});
+      maybe(ask, "every", true, {2, 2, 15, 150});
     } else if (dice_.chance(30)) {
       maybe(ask, "times", true, {2, 4, 8});
       maybe(ask, "every", true, {0, 30, 300});
@@ -235,7 +256,7 @@ class Author {
       maybe(fields, "of", true, {0, 1, 2});
       maybe(fields, "amount", true, {5, 20});
     } else if (dice_.uses("changes", 70)) {
-      limit = draw_change(dice_, limit);
+      limit = draw_change(dice_, limit, key_);
       add("apply").fields = limit;
       story_.back().fields.set("node", dice_.between(0, 4));
     }

@@ -10,10 +10,16 @@
 namespace brigade::sim::mix {
 namespace {
 
-void set_or_erase(Fields& limit, const std::string& name, bool set, const std::string& value = "") {
+// Braces evaluate their draws in order. Arguments do not, so compilers would draw other stories.
+struct Choice {
+  bool set = false;
+  std::string value = {};
+};
+
+void set_or_erase(Fields& limit, const std::string& name, const Choice& choice) {
   limit.all.erase(name);
-  if (set) {
-    limit.set(name, value);
+  if (choice.set) {
+    limit.set(name, choice.value);
   }
 }
 
@@ -30,20 +36,21 @@ std::string draw_amounts(Dice& dice, const Fields& limit) {
 }
 
 std::string draw_plan_terms(Dice& dice, const Fields& limit) {
-  if (dice.uses("blocks", 25)) {
+  if (dice.uses("blocks", 30)) {
     return dice.chance(70) ? "blocked" : "exempt";
   }
   const std::string slots = "," + number(dice, {1, 3, 8});
   if (limit.has("in_flight") && (!limit.has("terms") || dice.chance(30))) {
     return "," + slots;
   }
-  return draw_amounts(dice, limit) + (limit.has("in_flight") && dice.chance(30) ? slots : "");
+  const std::string amounts = draw_amounts(dice, limit);
+  return amounts + (limit.has("in_flight") && dice.chance(30) ? slots : "");
 }
 
 void draw_terms(Dice& dice, Fields& limit) {
   const bool only_slots = limit.has("in_flight") && !limit.has("window") && dice.chance(40);
-  set_or_erase(limit, "terms", !only_slots,
-               dice.uses("blocks", 10) ? "blocked" : draw_amounts(dice, limit));
+  set_or_erase(limit, "terms",
+               {!only_slots, dice.uses("blocks", 10) ? "blocked" : draw_amounts(dice, limit)});
 }
 
 void draw_plans(Dice& dice, Fields& limit) {
@@ -57,7 +64,7 @@ void draw_plans(Dice& dice, Fields& limit) {
 void draw_keys(Dice& dice, Fields& limit) {
   for (const char* key : {"keys.ann", "keys.bob", "keys.t-cat"}) {
     if (limit.has("per") && dice.uses("keys", 50)) {
-      set_or_erase(limit, key, dice.chance(70), draw_key_terms(dice, limit));
+      set_or_erase(limit, key, {dice.chance(70), draw_key_terms(dice, limit)});
     }
   }
 }
@@ -65,22 +72,24 @@ void draw_keys(Dice& dice, Fields& limit) {
 void draw_patterns(Dice& dice, Fields& limit) {
   for (const char* pattern : {"prefix.t-", "prefix.t-c", "prefix.a", "range.10.0.0.0/8"}) {
     if (limit.has("per") && dice.uses("patterns", 50)) {
-      set_or_erase(limit, pattern, dice.chance(60), draw_key_terms(dice, limit));
+      set_or_erase(limit, pattern, {dice.chance(60), draw_key_terms(dice, limit)});
     }
   }
-  set_or_erase(limit, "match_part", limit.has("prefix.t-") && dice.chance(10), "1");
+  set_or_erase(limit, "match_part", {limit.has("prefix.t-") && dice.chance(10), "1"});
 }
 
 void draw_calendar(Dice& dice, Fields& limit) {
   const bool had = limit.has("window");
-  set_or_erase(limit, "window", dice.uses("windows", had ? 90 : 70),
-               dice.pick({"day", "day", "week", "month", "year"}));
-  set_or_erase(limit, "time_zone", limit.has("window") && dice.uses("zones", 60),
-               dice.pick({"Etc/GMT-9", "Etc/GMT+5", "Etc/GMT-14"}));
+  set_or_erase(
+      limit, "window",
+      {dice.uses("windows", had ? 90 : 70), dice.pick({"day", "day", "week", "month", "year"})});
+  set_or_erase(limit, "time_zone",
+               {limit.has("window") && dice.uses("zones", 60),
+                dice.pick({"Etc/GMT-9", "Etc/GMT+5", "Etc/GMT-14"})});
   const std::string window = limit.text("window");
   set_or_erase(limit, "starts_on",
-               (window == "week" || window == "month") && dice.uses("zones", 60),
-               window == "week" ? number(dice, {4, 7}) : number(dice, {26, 31}));
+               {(window == "week" || window == "month") && dice.uses("zones", 60),
+                window == "week" ? number(dice, {4, 7}) : number(dice, {26, 31})});
   if (had != limit.has("window")) {  // the terms of a quota name no rate
     for (const char* part : {"plans.", "keys.", "prefix.", "range.", "match_part"}) {
       erase_below(limit, part);
@@ -90,35 +99,35 @@ void draw_calendar(Dice& dice, Fields& limit) {
 }
 
 void draw_mode(Dice& dice, Fields& limit) {
-  set_or_erase(limit, "strict", dice.uses("strict", 55));
-  set_or_erase(limit, "charge", dice.uses("charges", 65));
-  set_or_erase(limit, "shadow", dice.uses("shadow", 30));
-  set_or_erase(limit, "adapt", dice.uses("adapt", 40));
+  set_or_erase(limit, "strict", {dice.uses("strict", 55)});
+  set_or_erase(limit, "charge", {dice.uses("charges", 65)});
+  set_or_erase(limit, "shadow", {dice.uses("shadow", 30)});
+  set_or_erase(limit, "adapt", {dice.uses("adapt", 40)});
 }
 
 void draw_slots(Dice& dice, Fields& limit) {
-  set_or_erase(limit, "in_flight", dice.uses("slots", 75), number(dice, {1, 2, 5}));
-  set_or_erase(limit, "hold", limit.has("in_flight"), number(dice, {500, 2000, 6000}));
+  set_or_erase(limit, "in_flight", {dice.uses("slots", 75), number(dice, {1, 2, 5})});
+  set_or_erase(limit, "hold", {limit.has("in_flight"), number(dice, {500, 2000, 6000})});
 }
 
 void draw_guards(Dice& dice, Fields& limit) {
   const bool keyed = limit.has("per");
   const bool bans = keyed && dice.uses("bans", 80);
-  set_or_erase(limit, "ban", bans, number(dice, {1, 2, 4}));
-  set_or_erase(limit, "ban.within", bans, number(dice, {1500, 60'000}));
-  set_or_erase(limit, "ban.for", bans, number(dice, {800, 3000, 20'000}));
-  set_or_erase(limit, "max_keys", keyed && dice.uses("max_keys", 70), number(dice, {1, 2, 40}));
-  set_or_erase(limit, "hide_keys", (bans || limit.has("window")) && dice.chance(10));
+  set_or_erase(limit, "ban", {bans, number(dice, {1, 2, 4})});
+  set_or_erase(limit, "ban.within", {bans, number(dice, {1500, 60'000})});
+  set_or_erase(limit, "ban.for", {bans, number(dice, {800, 3000, 20'000})});
+  set_or_erase(limit, "max_keys", {keyed && dice.uses("max_keys", 70), number(dice, {1, 2, 40})});
+  set_or_erase(limit, "hide_keys", {(bans || limit.has("window")) && dice.chance(10)});
 }
 
 void draw_sharing(Dice& dice, Fields& limit) {
-  set_or_erase(limit, "priorities.low", dice.uses("priorities", 70), number(dice, {200, 500}));
-  set_or_erase(limit, "max_wait", dice.uses("waits", 80), number(dice, {500, 3000}));
-  set_or_erase(limit, "max_waiting", limit.has("max_wait") && dice.chance(20), "2");
-  set_or_erase(limit, "spread", !limit.has("per") && dice.chance(30), dice.pick({"yes", "no"}));
-  set_or_erase(limit, "lend", dice.uses("tuning", 30), dice.pick({"no", "5"}));
-  set_or_erase(limit, "growth", dice.uses("tuning", 20), "1200");
-  set_or_erase(limit, "fairness", dice.uses("tuning", 20), "maxmin");
+  set_or_erase(limit, "priorities.low", {dice.uses("priorities", 70), number(dice, {200, 500})});
+  set_or_erase(limit, "max_wait", {dice.uses("waits", 80), number(dice, {500, 3000})});
+  set_or_erase(limit, "max_waiting", {limit.has("max_wait") && dice.chance(20), "2"});
+  set_or_erase(limit, "spread", {!limit.has("per") && dice.chance(30), dice.pick({"yes", "no"})});
+  set_or_erase(limit, "lend", {dice.uses("tuning", 30), dice.pick({"no", "5"})});
+  set_or_erase(limit, "growth", {dice.uses("tuning", 20), "1200"});
+  set_or_erase(limit, "fairness", {dice.uses("tuning", 20), "maxmin"});
 
   if (!limit.has("per") && !limit.has("spread") &&
       (limit.has("lend") || limit.has("growth") ||
@@ -149,6 +158,9 @@ std::string draw_rate(Dice& dice) {
   if (dice.uses("in_memory")) {
     return dice.pick({"10/s,100", "10/s,100", "10/s,90", "11/s,100"});
   }
+  if (dice.uses("daily")) {
+    return dice.pick({"1000/d,1000", "100/d,100", "10/s,100"});
+  }
   if (dice.uses("slow")) {
     return dice.pick({"5/s,60", "5/s,100", "5/s,400"});
   }
@@ -166,7 +178,7 @@ Fields draw_limit(Dice& dice, const std::string& name) {
   return valid(dice, [&] {
     Fields limit;
     limit.set("limit", name);
-    set_or_erase(limit, "per", !dice.uses("one_bucket", 60), "key");
+    set_or_erase(limit, "per", {!dice.uses("one_bucket", 60), "key"});
     for (const Part part : kParts) {
       part(dice, limit);
     }
@@ -174,14 +186,21 @@ Fields draw_limit(Dice& dice, const std::string& name) {
   });
 }
 
-Fields draw_change(Dice& dice, const Fields& limit) {
+Fields draw_change(Dice& dice, const Fields& limit, const std::string& key) {
   if (dice.chance(5)) {
     return draw_limit(dice, limit.text("limit"));
   }
   if (dice.chance(10)) {  // a change that concerns no bucket
     Fields next = limit;
-    set_or_erase(next, "on_isolated", !limit.has("on_isolated"), "keep");
+    set_or_erase(next, "on_isolated", {!limit.has("on_isolated"), "keep"});
     return next;
+  }
+  if (limit.has("per") && dice.uses("keys", 20)) {
+    return valid(dice, [&] {
+      Fields next = limit;
+      set_or_erase(next, "keys." + key, {dice.chance(70), draw_key_terms(dice, limit)});
+      return next;
+    });
   }
   // Most parts change nothing without their feature, so several are tried.
   return valid(dice, [&] {

@@ -130,18 +130,11 @@ void Inquiries::judge(const Listing& listing) {
 void Inquiries::lists(const Fields& step) {
   const std::string limit = step.text("limit");
   const node::BansQuery bans{.most = node::BansQuery::kMost, .wall_ms = console_.wall_ms()};
-  const double asked = stage_.conditions.now;
   for (const node::AdminRequest& request : {node::AdminRequest(node::GetStatus{.keys = true}),
                                             node::AdminRequest(node::ListOverrides{}),
                                             node::AdminRequest(node::ListRefused{.limit = limit}),
                                             node::AdminRequest(node::ListBans{.query = bans})}) {
-    console_.call(step.number("node"), request, [this, asked](const node::AdminReply& reply) {
-      const auto* refusal = std::get_if<node::Refusal>(&reply);
-      if (refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable &&
-          stage_.conditions.calm_from < asked) {
-        stage_.fail("nothing is wrong with the cluster", refusal->message);
-      }
-    });
+    console_.call(step.number("node"), request, [](const node::AdminReply&) {});
   }
 }
 

@@ -93,7 +93,7 @@ void Mishaps::begin_weather(const Fields& step) {
        .disk_max = base::milliseconds(std::max<std::int64_t>(3, step.number("disk")))});
   stage_.after(step.seconds("for", 1000), [this] {
     if (--weathers_ == 0) {
-      stage_.world.set_weather({});
+      stage_.world.set_weather(stage_.config.faults);
     }
   });
 }
@@ -109,6 +109,7 @@ void Mishaps::jump_to_midnight(const Fields& step) {
   const double jump =
       std::max(0.0, model::window_end(limit->second, wall) - step.seconds("in", 200) - wall);
   stage_.wall_at_start += jump;
+  stage_.midnight_at = stage_.conditions.now + step.seconds("in", 200);
   for (auto& [bucket, saved] : stage_.saved_keys) {
     saved.age(jump);
   }

@@ -17,7 +17,7 @@ constexpr double kTick = 0.05;
 constexpr int kTicksPerClockReading = 20;
 constexpr double kLongest = 300;  // seconds that a story may run beyond its last step
 // An entry has up to 1,024 spends, each with a bucket and a text, and sweeps as many keys.
-constexpr std::size_t kRecordsPerEntry = 3200;
+constexpr std::size_t kRecordsPerTurn = 3200;
 
 class Play {
  public:
@@ -36,6 +36,7 @@ class Play {
     audit();
     run_until_idle(stage_.conditions.now);
     stage_.outcome.wrong = stage_.world.broken();
+    stage_.outcome.ended = stage_.conditions.now;
     stage_.outcome.events = stage_.world.totals().events;
     return stage_.outcome;
   }
@@ -72,23 +73,23 @@ class Play {
     console_.hear(actions);
   }
 
-  // No entry may rewrite a whole table.
+  // No turn may rewrite a whole table. After a fault, a replica may have many entries to apply.
   void check_work(const node::Actions& actions) {
     for (const node::GroupWrite& write : actions.writes) {
-      std::uint64_t& last = applied_[{write.shard, write.replica}];
-      if (write.applied > last && write.state.empty() &&
-          write.records.size() > kRecordsPerEntry * (write.applied - last) && !is_excused()) {
-        stage_.fail("an entry was applied",
+      if (write.records.size() > kRecordsPerTurn && !stage_.conditions.troubled() &&
+          !stage_.lists_keys && !is_excused()) {
+        stage_.fail("a replica had its turn",
                     "it wrote " + std::to_string(write.records.size()) + " records");
       }
-      last = std::max(last, write.applied);
     }
   }
 
   [[nodiscard]] bool is_excused() const {
-    return stage_.conditions.excuses.has(model::Known::kWindowRewritesKeys) &&
-           std::ranges::any_of(stage_.keys,
-                               [](const auto& one) { return one.second.was_above_quota(); });
+    const model::Conditions& conditions = stage_.conditions;
+    return conditions.excuses.has(model::Known::kWindowRewritesKeys) &&
+           conditions.now < std::max(stage_.midnight_at, conditions.calm_from) + 1 &&
+           std::ranges::any_of(
+               stage_.keys, [](const auto& one) { return one.second.was_above_quota(); });
   }
 
   void perform(const Step& step) {
@@ -156,7 +157,6 @@ class Play {
   std::deque<const Step*> waiting_;  // for the operator
   bool operating_ = false;
   int ticks_ = 0;
-  std::map<std::pair<node::ShardId, raft::ReplicaId>, std::uint64_t> applied_;
 };
 
 }  // namespace

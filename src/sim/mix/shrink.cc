@@ -16,6 +16,8 @@ class Shrinker {
   }
 
   Story run() {
+    adopt(story_);
+    drop_repetitions();
     for (Story before; before != story_;) {
       before = story_;
       drop_steps();
@@ -26,21 +28,37 @@ class Shrinker {
 
  private:
   bool adopt(Story shorter) {
-    const bool goes_wrong = !play(shorter, options_).wrong.empty();
-    if (goes_wrong) {
+    const Outcome outcome = play(shorter, options_);
+    if (!outcome.wrong.empty()) {
+      // The next step stays, so that the audit does not begin before the failure.
+      const auto next = std::ranges::find_if(shorter, [&](const Step& step) {
+        return static_cast<double>(step.at_ms) > outcome.ended * 1000;
+      });
+      shorter.erase(next == shorter.end() ? next : next + 1, shorter.end());
       story_ = std::move(shorter);
     }
-    return goes_wrong;
+    return !outcome.wrong.empty();
   }
 
-  // From the end, where the steps are that come after the failure.
+  // Repeated requests make a story slow, so they go first.
+  void drop_repetitions() {
+    Story shorter = story_;
+    for (Step& step : shorter) {
+      step.fields.all.erase("times");
+    }
+    std::erase_if(shorter, [](const Step& step) { return step.verb == "crowd"; });
+    adopt(std::move(shorter));
+  }
+
   void drop_steps() {
-    for (std::ptrdiff_t run = std::ssize(story_) / 2; run > 0; run /= 2) {
-      for (std::ptrdiff_t end = std::ssize(story_); end > 1; end -= run) {
+    for (std::size_t run = story_.size() / 2; run > 0; run /= 2) {
+      for (std::size_t from = 1; from < story_.size();) {
         Story shorter = story_;
-        shorter.erase(shorter.begin() + std::max<std::ptrdiff_t>(1, end - run),
-                      shorter.begin() + end);
-        adopt(std::move(shorter));
+        const auto at = [&](std::size_t index) {
+          return shorter.begin() + static_cast<std::ptrdiff_t>(std::min(index, shorter.size()));
+        };
+        shorter.erase(at(from), at(from + run));
+        from += adopt(std::move(shorter)) ? 0 : run;
       }
     }
   }
@@ -49,7 +67,7 @@ class Shrinker {
     for (std::size_t i = 0; i < story_.size(); ++i) {
       for (const Fields fields = story_[i].fields; const auto& [name, value] : fields.all) {
         Story shorter = story_;
-        if (name != "limit" && name != "key") {
+        if (i < shorter.size() && name != "limit" && name != "key") {
           shorter[i].fields.all.erase(name);
           adopt(std::move(shorter));
         }

@@ -32,6 +32,8 @@ WorldConfig config_of(const Fields& cluster, node::Bug bug) {
       .bms_term = base::milliseconds(cluster.number("rotate")),
       .check_every = base::seconds(2),
       .looks_every = 1024,
+      .faults = {.disk_max =
+                     base::milliseconds(std::max<std::int64_t>(1, cluster.number("disk", 3)))},
       .bug = bug,
       .spares = spares,
       .version = static_cast<node::ClusterVersion>(cluster.number("version", node::kNewestVersion)),
@@ -113,7 +115,7 @@ void Stage::after(double seconds, std::function<void()> act) {
   });
 }
 
-std::optional<std::size_t> Stage::running(std::int64_t wanted) {
+std::optional<std::size_t> Stage::running(std::int64_t wanted) const {
   for (std::size_t i = 0; i < world.machines(); ++i) {
     const std::size_t number = (static_cast<std::size_t>(wanted) + i) % world.machines();
     const Machine& machine = world.machine(number);
@@ -132,6 +134,7 @@ std::uint64_t Stage::life_of(std::size_t machine) const {
 void Stage::trouble(double seconds) {
   if (!conditions.troubled()) {
     each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+    conditions.troubled_since = conditions.now;
   }
   conditions.calm_from = std::max(conditions.calm_from, conditions.now + seconds + kAftermath);
 }

@@ -36,6 +36,7 @@ struct RunOptions {
 
 struct Outcome {
   std::string wrong;  // empty: everything held
+  double ended = 0;   // seconds
   std::uint64_t events = 0;
   std::uint64_t hash = 0;          // of all answers and their times
   std::set<std::size_t> commands;  // the alternatives of node::AdminRequest that were sent
@@ -61,7 +62,7 @@ class Stage {
   [[nodiscard]] double wall_of(std::size_t machine) const;
   void after(double seconds, std::function<void()> act);
   // The first machine from `wanted` on whose process runs and takes requests.
-  [[nodiscard]] std::optional<std::size_t> running(std::int64_t wanted);
+  [[nodiscard]] std::optional<std::size_t> running(std::int64_t wanted) const;
   // Counts the starts of a machine's process; 0 while it is down.
   [[nodiscard]] std::uint64_t life_of(std::size_t machine) const;
   // A fault lasts for so long from now.
@@ -83,8 +84,11 @@ class Stage {
   std::map<std::string, Fields, std::less<>> limits;  // as the operator last declared them
   bool restoring = false;                             // no answer is judged meanwhile
   bool shares_by_hand = false;  // some limit has had a node override or a transfer
-  bool estimates = false;       // some use may be estimated or missing, beyond its stated error
-  double wall_at_start;         // Unix time
+  // Some limit has slots or in-memory keys, of which one entry may list 32,768.
+  bool lists_keys = false;
+  bool estimates = false;  // some use may be estimated or missing, beyond its stated error
+  double midnight_at = -model::kEndless;  // the latest that the wall clocks jumped to
+  double wall_at_start;                   // Unix time
   std::map<std::size_t, double> clock_errors;
   double holders_lost_until = 0;  // a process that holds slots may be dead or out of reach
   bool copying = false;           // a backup or a restore is under way

@@ -49,18 +49,7 @@ bool Upkeep::perform(const Step& step, const Done& done) {
     world.join();
     done();
   } else if (step.verb == "drain") {
-    stage_.trouble(step.fields.seconds("for", 1000));
-    console_.call_at(machine, node::Drain{}, ignore);
-    stage_.after(step.fields.seconds("for", 1000), [=, this] {
-      console_.call_at(machine, node::Drain{.undo = true}, ignore);
-      await(
-          "a drain is undone",
-          [=, this] {
-            return stage_.running(static_cast<std::int64_t>(machine)) == machine ||
-                   stage_.world.ended(machine);
-          },
-          done);
-    });
+    drain(machine, step.fields.seconds("for", 1000), done);
   } else if (step.verb != "leave" && step.verb != "replace") {
     return false;
   } else if (all.size() <= kVoters) {
@@ -79,6 +68,16 @@ bool Upkeep::perform(const Step& step, const Done& done) {
     });
   }
   return true;
+}
+
+void Upkeep::drain(std::size_t machine, double lasts, const Done& done) {
+  stage_.trouble(lasts);
+  console_.call_at(machine, node::Drain{}, ignore);
+  const auto takes_part = [this, machine] {
+    console_.call_at(machine, node::Drain{.undo = true}, ignore);
+    return stage_.running(static_cast<std::int64_t>(machine)) == machine;
+  };
+  stage_.after(lasts, [=, this] { await("a drain is undone", takes_part, done); });
 }
 
 void Upkeep::await(const char* what, const std::function<bool()>& holds, const Done& done,

@@ -33,6 +33,7 @@ class Upkeep {
                     const Done& done);
   void recover(const Fields& step, const Done& done);
   void recover_shard(std::uint32_t shard, const Fields& step, int tries, const Done& done);
+  void drain(std::size_t machine, double lasts, const Done& done);
   void upgrade(std::size_t machine, const Done& done);
   // Calls `done` when `holds`. The cluster counts as troubled until then.
   void await(const char* what, const std::function<bool()>& holds, const Done& done, int looks = 0);

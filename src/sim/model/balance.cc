@@ -17,6 +17,8 @@ constexpr double kUnloggedRefill = 1.1;
 constexpr double kSharesSettle = 4;
 // "What a crash costs" in docs/concepts.md.
 constexpr double kCrashPart = 0.05;
+constexpr double kAllowancePart = 0.005;
+constexpr double kAllowanceRefill = 10;
 constexpr double kInMemoryRefills = 20;
 constexpr double kCarriedRefill = 60;
 
@@ -49,12 +51,15 @@ void Balance::widen(const Balance& other) {
   tables_.rate.widen(other.tables_.rate);
   tables_.smallest = std::min(tables_.smallest, other.tables_.smallest);
   tables_.largest = std::max(tables_.largest, other.tables_.largest);
+  tables_.several = tables_.several || other.tables_.several;
   tables_.in_memory = tables_.in_memory || other.tables_.in_memory;
   debt_.widen(other.debt_);
   used_.widen(other.used_);
   previous_.widen(other.previous_);
   losses_ = std::max(losses_, other.losses_);
   lost_at_ = std::max(lost_at_, other.lost_at_);
+  withheld_ = std::max(withheld_, other.withheld_);
+  missed_window_ = missed_window_ || other.missed_window_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
 
@@ -93,6 +98,8 @@ void Balance::begin_window() {
   previous_ = std::exchange(used_, {});
   ++era_.window;
   losses_ = 0;
+  withheld_ = 0;
+  missed_window_ = misses_windows();
   window_ends_ = settings_.limit && settings_.limit->has("window")
                      ? window_end(*settings_.limit, window_ends_)
                      : kEndless;
@@ -117,39 +124,46 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
   const Terms from = std::exchange(terms_, terms_of(settings_, key_, conditions_->excuses));
   follow_calendar(before, wall);
-  idle_ = !terms_.has_bucket() && (idle_ || terms_.state == Terms::State::kAbsent ||
-                                   (terms_.state == Terms::State::kBlocked && !terms_.grouped));
+  idle_ = !terms_.has_bucket() &&
+          (idle_ || terms_.state == Terms::State::kAbsent ||
+           (terms_.state == Terms::State::kBlocked && (!terms_.grouped || from.own_terms)));
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_forget(kEndless);
   }
-  if (from.quota && conditions_->excuses.has(Known::kUseAfterChange) && in_flight > 0) {
-    used_.most += in_flight + crash_cost(from);
-    may_lose(in_flight + crash_cost(from));
-  }
   const bool regrouped = before.limit != next.limit && (from.grouped || terms_.grouped);
   lags_ = (lags_ || regrouped || !from.has_bucket() || !terms_.has_bucket()) && bucket_.burst > 0;
   if (next.limit) {
-    for (const Terms& table : tables_of(*next.limit)) {
+    const std::vector<Terms> tables = tables_of(*next.limit);
+    tables_.several = tables_.several || tables.size() > 1 || terms_.grouped;
+    for (const Terms& table : tables) {
       tables_.rate.widen(Range::of(table.rate));
       tables_.smallest = std::min(tables_.smallest, table.burst);
       tables_.largest = std::max({tables_.largest, table.burst, terms_.burst});
       tables_.in_memory = tables_.in_memory || table.kind == Kind::kInMemory;
     }
   }
-  // The record of a key that spends nothing may refill in any table, below what that hides.
-  if (!terms_.has_bucket() && !bucket_.quota) {
+  // A record that has yet to move may lie in the smallest table, and refill there.
+  debt_.least = terms_.has_bucket() ? debt_.least : 0;
+  if (lags_ && !bucket_.quota) {
     lacks_ = std::min(lacks_, tables_.smallest);
   }
   rate_ = lags_ ? rate_ : Range::none();
   rate_.widen(lags_ ? tables_.rate : Range::none());
   if (terms_.has_bucket()) {
     rate_.widen(Range::of(terms_.rate));
+    tables_.rate.widen(rate_);  // the table of a blocked limit may drain at a key's own rate
     convert(from, in_flight);
     bucket_ = terms_;
   }
-  if (losses_ > 0 && terms_.has_bucket()) {
+  may_lose(withheld_ * terms_.depth());
+  if (losses_ > 0 && conditions_->old_version) {
+    may_lose(kEndless);  // what G7 and the kept records prevent from version 10 on
+  }
+  if (losses_ > 0 && terms_.has_bucket() &&
+      (tables_.several || from.own_terms != terms_.own_terms || from.kind != terms_.kind ||
+       !from.has_bucket())) {
     // A key without a record takes along what a crash took from any table of its limit.
     may_lose(crash_cost(terms_));
     const bool emptied = conditions_->now < lost_at_ + kInMemoryRefills && tables_.in_memory;
@@ -164,10 +178,12 @@ void Balance::convert(const Terms& from, double in_flight) {
     may_forget(kEndless);
     debt_ = {};
   }
-  if (losses_ > 0 && burst < bucket_.burst) {
+  if (losses_ > 0 && burst < bucket_.burst && lags_) {
     may_forget(losses_ * crash_cost(bucket_));
   }
-  if (bucket_.kind == Kind::kSpread || terms_.kind == Kind::kSpread) {
+  const bool same = from.has_bucket() && from.kind == terms_.kind && from.burst == burst &&
+                    from.rate == terms_.rate;
+  if (!same && (bucket_.kind == Kind::kSpread || terms_.kind == Kind::kSpread)) {
     // A lowering keeps the tokens that fit, and a raise may add none.
     may_forget(std::max(0.0, bucket_.burst - burst));
     spent_.least = lacks_;
@@ -175,7 +191,8 @@ void Balance::convert(const Terms& from, double in_flight) {
     shares_moved_at_ = bucket_.burst > 0 ? conditions_->now : shares_moved_at_;
   }
   hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
-  const double before = from.has_bucket() ? from.burst : bucket_.quota ? 0 : tables_.largest;
+  const double own = from.has_bucket() ? from.burst : 0;
+  const double before = lags_ && !bucket_.quota ? std::max(own, tables_.largest) : own;
   const double raised = std::max(0.0, burst - before);
   if (terms_.quota && bucket_.quota) {
     const bool refunded_above = conditions_->excuses.has(Known::kRefundAboveQuota);
@@ -199,6 +216,7 @@ void Balance::reset() {
   spent_ = debt_ = {};
   lacks_ = hidden_ = 0;
   ++era_.resets;
+  may_lose(losses_ > 0 && conditions_->old_version ? kEndless : 0);
 }
 
 void Balance::spend(Range taken, Era asked, double refilled, double since_lowering) {
@@ -222,8 +240,8 @@ void Balance::spend(Range taken, Era asked, double refilled, double since_loweri
 
 void Balance::count(Range use, Era asked) {
   const bool same = asked.window == era_.window;
-  used_.add(same ? use.least : 0, use.most);
-  previous_.add(0, same ? 0 : use.most);
+  used_.add(same && !missed_window_ ? use.least : 0, use.most);
+  previous_.add(0, same && !missed_window_ ? 0 : use.most);
 }
 
 void Balance::overdraw(Range debt, Era asked) {
@@ -259,7 +277,7 @@ void Balance::refunded(double amount, double unused, Era first, Era last) {
   }
   const bool as_taken = conditions_->excuses.has(Known::kUseAsTaken);
   if (first.window == era_.window) {
-    used_.add(0, as_taken ? -amount : -unused);
+    used_.add(0, !as_taken ? -unused : terms_.has_bucket() ? -amount : 0);
   } else if (first.window == last.window && last.window + 1 == era_.window && !as_taken) {
     previous_.add(0, -unused);
   }
@@ -273,21 +291,26 @@ void Balance::observe(double level, double age) {
   }
 }
 
-void Balance::lose_owner(double unsure, double withheld) {
+void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   may_lose(withheld * bucket_.depth());
+  withheld_ = std::max(withheld_, withheld);
+  debt_.most += withheld >= 1 && bucket_.quota ? bucket_.depth() - bucket_.burst : 0;
   if (bucket_.kind != Kind::kStrict || lags_) {
     ++losses_;
     lost_at_ = conditions_->now;
     used_.most += unsure;
     may_lose(unsure);
     const bool in_memory = bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory);
-    may_lose(in_memory || conditions_->old_version ? kEndless : crash_cost(bucket_));
+    const double allowance =
+        std::max(kAllowanceRefill * bucket_.rate, kAllowancePart * bucket_.burst);
+    may_lose(in_memory ? kEndless
+                       : std::min(crash_cost(bucket_), in_use || lags_ ? kEndless : allowance));
   }
   may_lose(bucket_.burst > 0 ? kUnloggedRefill * rate_.most : 0);
 }
 
 void Balance::hand_over() {
-  may_lose(spent_.most > 0 && bucket_.burst > 0 ? kHandoverStall * rate_.most : 0);
+  may_lose(bucket_.burst > 0 ? kHandoverStall * rate_.most : 0);
 }
 
 void Balance::may_lose(double tokens) {

@@ -13,8 +13,10 @@ namespace brigade::sim::model {
 struct Conditions {
   Excuses excuses;
   double now = 0;
-  Range wall;            // what the nodes' wall clocks show
-  double calm_from = 0;  // until then, a fault or its effects may last
+  Range wall;                 // what the nodes' wall clocks show
+  double calm_from = 0;       // until then, a fault or its effects may last
+  double troubled_since = 0;  // when the latest run of faults began
+  bool crowded = false;       // more keys have asked than the model follows
   bool memory_cap = false;
   bool old_version = false;  // the cluster still applies entries as a release did
 
@@ -77,7 +79,7 @@ class Balance {
 
   // ---- faults ----
   // The key's owner was lost. `unsure`: requests and refunds that it may not have logged.
-  void lose_owner(double unsure, double withheld);
+  void lose_owner(double unsure, double withheld, bool in_use);
   void hand_over();
   // So much more may be missing. Endless: the bucket may be as empty as it can be.
   void may_lose(double tokens);
@@ -109,12 +111,16 @@ class Balance {
     double smallest = kEndless;
     double largest = 0;
     bool in_memory = false;
+    bool several = false;
   } tables_;    // all that its limit has had
   Range debt_;  // what counts against the next window
   Range used_;
   Range previous_;
 
+  bool missed_window_ = false;  // so its use may count for the last one
+
   int losses_ = 0;
+  double withheld_ = 0;  // the part of every burst that a recovery took
   double lost_at_ = -kEndless;
   double shares_moved_at_ = -kEndless;
 };

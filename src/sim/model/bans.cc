@@ -10,15 +10,30 @@ constexpr double kHandovers = 0.2;  // counts do not age while leadership moves
 
 }  // namespace
 
-void Bans::may_count(const BanRule& rule) {
+void Bans::may_count(const BanRule& rule, bool surely) {
   const double now = conditions_->now;
   possible_.push_back(now);
   if (may_hold(rule, now, 0)) {
-    possible_until_ = std::max(possible_until_, now + rule.lasts * kDrift + kCached);
+    may_last(rule.lasts);
+    if (!surely) {
+      clear_count();  // it may have begun a ban, which ends the count
+    }
   }
 }
 
+void Bans::clear_count() {
+  sure_.clear();
+  cleared_at_ = conditions_->now;
+}
+
+void Bans::may_last(double seconds) {
+  possible_until_ = std::max(possible_until_, conditions_->now + seconds * kDrift + kCached);
+}
+
 std::string Bans::counted(const BanRule& rule, double asked) {
+  if (asked <= cleared_at_) {
+    return {};  // it may have counted for the last ban
+  }
   sure_.push_back(asked);
   std::erase_if(sure_, [&](double at) { return conditions_->now - at > rule.within / kDrift; });
   return static_cast<double>(sure_.size()) < rule.after
@@ -34,16 +49,16 @@ void Bans::told(double until) {
   }
   committed_ = committed_ || (now > told_at_ + kCached && !conditions_->troubled());
   sure_until_ = std::max(sure_until_, until);
-  sure_.clear();
+  clear_count();
 }
 
 void Bans::may_end() {
-  sure_.clear();
+  clear_count();
   sure_until_ = 0;
 }
 
 void Bans::lose_owner() {
-  sure_.clear();
+  clear_count();
   sure_until_ = committed_ ? sure_until_ : 0;
 }
 

@@ -20,11 +20,12 @@ class Bans {
   explicit Bans(const Conditions& conditions) : conditions_(&conditions) {}
 
   // A refusal may have counted. `rule` is the one that bans most readily.
-  void may_count(const BanRule& rule);
+  void may_count(const BanRule& rule, bool surely = false);
   // A refusal that was asked for at `asked` has counted, and began no ban. Says if it had to.
   [[nodiscard]] std::string counted(const BanRule& rule, double asked);
   // The key was told of a ban that lasts at least until this wall time.
   void told(double until);
+  void may_last(double seconds);
   // Counts and ban may be gone.
   void may_end();
   // A leader was lost, with the counts, and with a ban that began in its last moments.
@@ -40,9 +41,12 @@ class Bans {
  private:
   static constexpr double kCached = 0.15;  // other nodes remember a busy key's ban
 
+  void clear_count();
+
   const Conditions* conditions_;
   std::vector<double> possible_;  // when each refusal was answered
   std::vector<double> sure_;      // when each was asked for
+  double cleared_at_ = -kEndless;
   double possible_until_ = -kEndless;
   double sure_until_ = 0;  // wall clock
   double told_at_ = 0;

@@ -37,6 +37,13 @@ class Branches {
   // The command that is under way; null: none.
   [[nodiscard]] const Command* command() const { return command_ ? &*command_ : nullptr; }
   [[nodiscard]] bool is_certain() const { return all_.size() == 1 && !command_; }
+  [[nodiscard]] Era latest_era() const {
+    Era latest;
+    for (const Branch& branch : all_) {
+      latest = std::max(latest, branch.balance.era());
+    }
+    return latest;
+  }
   template <class Visit>
   void each(const Visit& visit) {
     for (Branch& branch : all_) {

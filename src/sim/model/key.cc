@@ -17,9 +17,12 @@ constexpr double kHotWindow = 1.5;
 constexpr double kChangeSpreads = 0.3;
 constexpr double kSharesReturn = 1;
 // A lost owner may not have logged the refunds of so long ago, nor lowered its marks of slots.
-constexpr double kUnlogged = 20;
+constexpr double kUnlogged = 11;
 // After a crash, the refusals of in-memory buckets do not count until those can be full again.
 constexpr double kRefills = 21;
+// A key that was not asked for in so long has nothing logged ahead.
+constexpr double kInUse = 6;
+constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 constexpr double kSlotsEndLate = 0.5;
 // The excess of a settlement is a request of its own.
 constexpr RequestId kExcess = RequestId{1} << 62U;
@@ -76,7 +79,9 @@ void Key::disturb() {
 
 void Key::update() {
   const double now = conditions_->now;
+  const Era era = branches_.latest_era();
   branches_.update(in_flight());
+  raised_at_ = era != branches_.latest_era() || !branches_.is_certain() ? now : raised_at_;
   if (!branches_.is_certain()) {
     changed_at_ = now;
     has_place_ = false;
@@ -108,6 +113,9 @@ void Key::update() {
   for (const auto& [id, one] : reservations_) {
     returnable += one.actual ? std::max(0.0, one.cost - *one.actual) : 0;
   }
+  raised_at_ = returnable > 0 ? now : raised_at_;
+  std::erase_if(moved_,
+                [&](const Moved& one) { return one.at < conditions_->troubled_since - kUnlogged; });
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
     was_above_quota_ = was_above_quota_ || balance.is_above_quota();
@@ -156,12 +164,17 @@ void Key::look(Open& open, double others, double slots) {
     const auto& limit = balance.settings().limit;
     const bool placed = has_place_ && terms.has_bucket() && terms.slots == 0 &&
                         balance.left().most < terms.burst - kRounding;
-    note(Outlook::kLackRoom,
-         limit && (limit->has("max_keys") || conditions_->memory_cap) && !placed);
-    note(Outlook::kHideLevel, is_hot() && terms.kind == Kind::kInMemory);
+    const bool few = limit && limit->has("max_keys") &&
+                     (conditions_->crowded || limit->number("max_keys") < kFollowedKeys);
+    note(Outlook::kLackRoom, (few || conditions_->memory_cap) && !placed);
+    note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
+    // A transfer's lease lasts 2 s.
+    note(Outlook::kChange,
+         balance.settings().shares_by_hand && now < changed_at_ + 2 + change_spreads_);
+    note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
   });
   outlook.refill = (now - open.asked) * outlook.fastest_rate;
-  note(Outlook::kLackTokens | Outlook::kHideLevel, is_hot());
+  note(Outlook::kLackTokens, outlook.may_be(Outlook::kCache) && now < raised_at_ + kChangeSpreads);
   outlook.most_in_flight =
       std::max(outlook.most_in_flight, slots + static_cast<double>(open_.size()) - 1);
 }
@@ -174,7 +187,7 @@ void Key::ask(RequestId id, const Ask& ask) {
   const bool alone = is_quiet();
   if (!ask.peek) {
     disturb();
-    slot_asked_at_ = now;
+    asked_at_ = now;
     asked_.push_back(now);
     std::erase_if(asked_, [&](double at) { return at < now - kHotWindow; });
     hot_until_ = asked_.size() >= kHotRequests ? now + kHotWindow : hot_until_;
@@ -209,7 +222,9 @@ std::string Key::answer(RequestId id, const Told& told) {
   const Open open = open_.at(id);
   std::string wrong = judge(open.ask, open.outlook, told);
   wrong = wrong.empty() ? judge_ban(open, told) : wrong;
-  if (told.outcome == "unavailable" || told.outcome == "returned") {
+  // While no leader answers, a node may refuse a slot by itself and call the request off.
+  const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
+  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off) {
     open_.at(id).returned = told.outcome == "returned";
     give_up(id);
     return wrong;
@@ -241,6 +256,10 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   }
   if (open.ask.repeats) {
     return admitted || outlook.may_be(Outlook::kChange) ? "" : "its id was admitted before";
+  }
+  if (!admitted && (told.shadow || told.outcome == "exempt") && open.ask.reserves) {
+    // It took nothing, but the excess of its settlement may be charged.
+    reservations_[id] = {.cost = cost, .first = outlook.first, .last = outlook.last, .free = true};
   }
   if (!admitted) {
     return {};
@@ -306,6 +325,20 @@ void Key::charge(const Open& open, double taken) {
   }
 }
 
+// A ban that this request began lasts as long as its limit says.
+std::string Key::judge_ban_length(const Open& open, const Told& told) {
+  Range expected{0, kEndless};
+  if (open.alone && !open.ask.peek && !open.outlook.may_be(Outlook::kChange) &&
+      !bans_.may_hold(BanRule{}, open.asked, 0)) {
+    branches_.each([&](const Balance& balance) {
+      expected = Range::of(ban_rule_of(*balance.settings().limit).lasts);
+    });
+  }
+  return expected.contains(told.ban_left, conditions_->now - open.asked)
+             ? ""
+             : "the ban lasts " + to_text(told.ban_left) + " s, expected " + to_text(expected);
+}
+
 std::string Key::judge_ban(const Open& open, const Told& told) {
   const Outlook& outlook = open.outlook;
   const Ask& ask = open.ask;
@@ -320,6 +353,10 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
     if (!bans_.may_hold(ban_rule_, open.asked, static_cast<double>(open_.size()))) {
       return "the key was not refused often enough";
     }
+    if (const std::string wrong = judge_ban_length(open, told); !wrong.empty()) {
+      return wrong;
+    }
+    bans_.may_last(told.ban_left);
     if (!outlook.may_be(Outlook::kChange) && lost_at_ < open.asked && !conditions_->troubled()) {
       bans_.told(open.asked_wall + told.ban_left - kRounding);
     } else {
@@ -330,10 +367,11 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
   if (ask.peek || !(lacking || told.outcome == "too_costly" || told.outcome == "banned")) {
     return {};
   }
-  bans_.may_count(ban_rule_);
+  const bool surely = lacking && !unsettled && !told.shadow && !conditions_->memory_cap &&
+                      conditions_->now > lost_at_ + kRefills + std::max(0.0, hold_.most);
+  bans_.may_count(ban_rule_, surely);
   std::string wrong;
-  if (lacking && !unsettled && !told.shadow &&
-      conditions_->now > lost_at_ + kRefills + std::max(0.0, hold_.most)) {
+  if (surely) {
     branches_.each([&](const Balance& balance) {
       wrong = bans_.counted(ban_rule_of(*balance.settings().limit), open.asked);
     });
@@ -380,6 +418,7 @@ std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
   }
   slots_.end(id);
   if (const auto excess = open_.extract(id | kExcess)) {
+    excess.mapped().outlook.may |= one.free ? Outlook::kExempt : 0;
     const bool has_bucket = excess.mapped().outlook.burst.most > 0;
     charge(excess.mapped(), has_bucket ? excess.mapped().ask.cost - reply->overdraft : 0);
   }
@@ -405,7 +444,10 @@ std::string Key::listed(RequestId id, const UsageRow& row) {
     return "its previous use is " + to_text(*row.previous) + ", expected " +
            to_text(outlook.previous);
   }
-  return judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
+  // A listing puts together pages that were read at different moments.
+  return outlook.may_be(Outlook::kChange)
+             ? ""
+             : judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
 }
 
 // ---- operators ----
@@ -450,6 +492,7 @@ void Key::restore(const Key& saved) {
   branches_ = saved.branches_;
   bans_ = saved.bans_;
   slots_.may_all_end();
+  slots_.block(open_.empty() ? 0 : conditions_->now + hold_.most);
   changed_at_ = conditions_->now;
   has_place_ = false;
   for (auto& [id, one] : reservations_) {
@@ -464,6 +507,9 @@ void Key::restore(const Key& saved) {
 void Key::hand_over() {
   update();
   disturb();
+  for (auto& [id, open] : open_) {
+    open.outlook.new_leader = true;
+  }
   branches_.each([](Balance& balance) { balance.hand_over(); });
   update();
 }
@@ -471,14 +517,15 @@ void Key::hand_over() {
 void Key::lose_owner(bool with_slots, double withheld) {
   const double now = conditions_->now;
   update();
-  const double unsure = in_flight() + moved_since(now - kUnlogged).refunded;
+  const double unsure = in_flight() + moved_since(conditions_->troubled_since - kUnlogged).refunded;
   branches_.each([&](Balance& balance) {
-    balance.lose_owner(unsure, withheld);
+    balance.lose_owner(unsure, withheld, conditions_->troubled_since < asked_at_ + kInUse);
     for (auto& [id, one] : reservations_) {
       one.due = one.due && balance.terms().kind == Kind::kStrict;
     }
   });
-  if (with_slots && (now < slot_asked_at_ + kUnlogged || slots_.in_flight(now).most > 0)) {
+  if (with_slots &&
+      (conditions_->troubled_since < asked_at_ + kUnlogged || slots_.in_flight(now).most > 0)) {
     slots_.block(std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate);
   }
   bans_.lose_owner();

@@ -90,6 +90,7 @@ class Key {
     double cost = 0;
     Era first;
     Era last;
+    bool free = false;       // it was let through, and took nothing
     bool due = false;        // nothing has happened that may cost it its refund
     double room = kEndless;  // the least that the bucket has lacked beside other reservations
     std::optional<double> actual = {};
@@ -109,6 +110,7 @@ class Key {
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
+  [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
   void charge(const Open& open, double taken);
 
   const Conditions* conditions_;
@@ -117,16 +119,17 @@ class Key {
   Bans bans_;
   double change_spreads_;
   BanRule ban_rule_;            // the one that bans most readily, of all that the key has had
-  Range hold_ = Range::none();  // likewise, of all
+  Range hold_ = Range::none();  // every `hold` that it has had
   std::map<RequestId, Open> open_;
   std::map<RequestId, Reservation> reservations_;
-  std::deque<Moved> moved_;   // in the last seconds
-  std::deque<double> asked_;  // likewise
+  std::deque<Moved> moved_;   // since shortly before the latest fault
+  std::deque<double> asked_;  // in the last seconds
   std::uint64_t disturbances_ = 0;
   double hot_until_ = 0;
   double changed_at_ = -kEndless;
   double lost_at_ = -kEndless;
-  double slot_asked_at_ = -kEndless;
+  double asked_at_ = -kEndless;
+  double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
   bool was_above_quota_ = false;
   bool has_place_ = false;  // among `max_keys`, for as long as it has spent something
 };

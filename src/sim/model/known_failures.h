@@ -1,5 +1,5 @@
 // The faults of the product that the model lets pass. Each is excused in one place, and only for
-// the keys and figures that it can touch. tests/sim/mix_test.cc has a story for each, which must
+// the keys and figures that it can touch. tests/sim/stories/known has a story for each, which must
 // fail without the excuse: so an entry cannot outlive its fault.
 #pragma once
 
@@ -13,7 +13,7 @@ namespace brigade::sim::model {
 
 enum class Known : std::uint8_t {
   // A quota that is deleted, or blocked other than by a plan or pattern, refills at its average
-  // rate and misses the windows that begin meanwhile.
+  // rate and misses the windows that begin meanwhile. Use may then count for a missed window.
   kBlockedQuota,
   // With `overdraft: charge`, use above a lowered quota becomes a debt for the next window.
   kDowngradeDebt,
@@ -21,16 +21,15 @@ enum class Known : std::uint8_t {
   kOverrideReplaces,
   // Use counts what the bucket took or gave back, and not what was settled or charged.
   kUseAsTaken,
-  // Use is too high for a key whose terms change while its requests wait for the log.
-  kUseAfterChange,
+
   // A new window rewrites all keys of a quota if one of them has used more than a lowered quota.
   kWindowRewritesKeys,
   // A refund to a key that has used more than its lowered quota can be spent.
   kRefundAboveQuota,
 };
-constexpr std::array<std::string_view, 7> kKnownNames{
-    "blocked-quota",    "downgrade-debt",       "override-replaces", "use-as-taken",
-    "use-after-change", "window-rewrites-keys", "refund-above-quota"};
+constexpr std::array<std::string_view, 6> kKnownNames{"blocked-quota",        "downgrade-debt",
+                                                      "override-replaces",    "use-as-taken",
+                                                      "window-rewrites-keys", "refund-above-quota"};
 
 class Excuses {
  public:

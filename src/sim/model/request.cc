@@ -6,7 +6,7 @@
 namespace brigade::sim::model {
 namespace {
 
-// A node can collect this much of a spread limit from its peers (protocol 6.6).
+// A node can collect this much of what a spread limit has left, for any request (protocol 6.6).
 constexpr double kCollectable = 0.5;
 
 // Where there may be debt, even a cost of 0 needs something left.
@@ -50,7 +50,8 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::str
                       " slots were taken");
   }
   if (reason == "blocked") {
-    return unless(outlook.may_be(Outlook::kBlocked), "the key is not blocked");
+    const bool cached = outlook.may_be(Outlook::kCache) && outlook.may_be(Outlook::kChange);
+    return unless(outlook.may_be(Outlook::kBlocked) || cached, "the key is not blocked");
   }
   if (reason == "too_many_keys") {
     return unless(outlook.may_be(Outlook::kLackRoom), "the key has its place, or there is room");
@@ -80,7 +81,7 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   }
   const Fields& limit = *balance.settings().limit;
   note(limit.has("shadow") ? kShadow : kEnforced, true);
-  note(terms.charges ? kCharge : kForgive, true);
+  note(kCharge, terms.charges);
   if (terms.state != Terms::State::kLimited) {
     return;
   }
@@ -122,7 +123,9 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
     expected.add(*told.overdraft - ask.cost, *told.overdraft - ask.cost);
   } else {
     const double taken = told.outcome == "admitted" ? ask.cost : 0;
-    expected.add(-taken, (ask.peek ? 0 : -taken) + (outlook.slots.most > 0 ? outlook.refill : 0));
+    const bool slots = outlook.slots.most > 0;
+    const bool as_before = ask.peek || (slots && outlook.new_leader);
+    expected.add(-taken, as_before ? 0 : (slots ? outlook.refill : 0) - taken);
   }
   return expected.contains(std::max(0.0, *told.remaining))
              ? ""
@@ -143,7 +146,9 @@ std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
   }
   const std::string wrong =
       admitted ? judge_admission(ask, outlook) : judge_refusal(ask, outlook, told.outcome);
-  const bool tells_level = admitted || told.outcome == "empty" || told.outcome == "too_many_keys";
+  const bool tells_level = admitted ||
+                           (told.outcome == "empty" && !outlook.may_be(Outlook::kCache)) ||
+                           told.outcome == "too_many_keys";
   return wrong.empty() && tells_level ? judge_level(ask, outlook, told) : wrong;
 }
 

@@ -48,8 +48,8 @@ struct Outlook {
     kLackRoom = 1U << 10U,
     kQueue = 1U << 11U,
     kCharge = 1U << 12U,
-    kForgive = 1U << 13U,  // an excess is reported and not charged
-    kChange = 1U << 14U,   // a command was under way
+    kCache = 1U << 13U,   // the node that was asked refuses by an earlier answer
+    kChange = 1U << 14U,  // a command was under way
     kTrouble = 1U << 15U,
   };
   std::uint16_t may = 0;
@@ -63,6 +63,7 @@ struct Outlook {
   double refill = 0;  // the most since the request was made; a slot's answer may wait for the log
   double most_in_flight = 0;  // without the request's own slot
   double charged = 0;         // by other requests, which may have gone below zero
+  bool new_leader = false;    // that may repeat a slot's grant, with the level as it is then
   Era first{.window = INT32_MAX};
   Era last;
 

@@ -1,0 +1,8 @@
+# One key above a lowered quota makes the next window write the records of all keys.
+0 cluster
+0 apply limit=a per=key window=month terms=,1000
+500 ask limit=a key=ann cost=900
+600 crowd limit=a keys=4000
+3000 apply limit=a per=key window=month terms=,100
+4000 midnight limit=a
+5000 ask limit=a key=ann

@@ -1,0 +1,90 @@
+// Saved stories of the mixed world, and what its model and its shrinker make of a story.
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+#include <string_view>
+
+#include <doctest/doctest.h>
+
+#include "sim/mix/draw.h"
+#include "sim/mix/play.h"
+
+namespace brigade::sim::stories_test {
+
+const std::filesystem::path kStories = BRIGADE_STORIES;
+
+mix::Story story_of(std::string_view text) {
+  const auto story = mix::parse_story(text);
+  REQUIRE(story);
+  return *story;
+}
+
+mix::Story story_in(const std::filesystem::path& path) {
+  std::ifstream file(path);
+  return story_of(std::string(std::istreambuf_iterator<char>(file), {}));
+}
+
+TEST_CASE("the saved stories hold") {
+  int count = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(kStories)) {
+    if (entry.is_regular_file()) {
+      CAPTURE(entry.path().filename().string());
+      CHECK(mix::play(story_in(entry.path())).wrong == "");
+      ++count;
+    }
+  }
+  CHECK(count > 0);
+}
+
+TEST_CASE("each known failure is still there, and its own excuse covers it") {
+  for (const std::string_view name : model::kKnownNames) {
+    CAPTURE(std::string(name));
+    const mix::Story story = story_in(kStories / "known" / (std::string(name) + ".story"));
+    mix::RunOptions options;
+    REQUIRE(options.excuses.withdraw(name));
+    CHECK(mix::play(story, options).wrong != "");
+    CHECK(mix::play(story).wrong == "");
+  }
+}
+
+TEST_CASE("without faults and refill, the model knows every level exactly") {
+  const mix::Outcome outcome = mix::play(story_of(R"(
+    0 cluster shards=2 rotate=2500
+    0 apply limit=a per=key window=month terms=,1000 plans.gold=,5000 charge
+    500 ask limit=a key=ann cost=400 used=100 after=200
+    1500 override limit=a key=ann terms=gold
+    2500 ask limit=a key=ann cost=6000 charge
+    3500 ask limit=a key=ann
+    4000 midnight limit=a
+    5000 ask limit=a key=ann cost=10
+    6000 reset limit=a key=ann
+    7000 ask limit=a key=ann cost=20)"));
+  CHECK(outcome.wrong == "");
+  CHECK(outcome.judged >= 5);
+  CHECK(outcome.exact == outcome.judged);
+}
+
+TEST_CASE("a failing seed is caught and shrinks to a few steps") {
+  const mix::RunOptions options{.bug = node::Bug::kKeyFromFull};
+  mix::Story story;
+  for (std::uint64_t seed = 1; seed <= 50 && story.empty(); ++seed) {
+    story = mix::draw(seed, {.wanted = {"overrides"}}).story;
+    story = mix::play(story, options).wrong.empty() ? mix::Story() : story;
+  }
+  REQUIRE(story.size() > 50);
+  const mix::Story shrunk = mix::shrink(story, options);
+  CHECK(shrunk.size() <= 6);
+  CHECK(mix::play(shrunk, options).wrong != "");
+  CHECK(mix::play(shrunk).wrong == "");
+}
+
+TEST_CASE("a story that cannot be read says why") {
+  CHECK_FALSE(mix::parse_story(""));
+  CHECK_FALSE(mix::parse_story("0 ask limit=a"));
+  CHECK_FALSE(mix::parse_story("5 cluster\n4 midnight"));
+  CHECK_FALSE(mix::parse_story("0 cluster\nmidnight"));
+  CHECK(mix::play(story_of("0 cluster\n1 dance")).wrong.ends_with("there is no such verb"));
+}
+
+}  // namespace brigade::sim::stories_test
