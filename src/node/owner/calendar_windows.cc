@@ -113,10 +113,15 @@ void CalendarWindows::add_due(std::vector<AheadSpend>& spends, std::size_t most,
     }
     if (unlogged(config->spec, wall_ms) || bug_ == Bug::kWindowAgain) {
       logging_.insert(name);
-      spends.push_back({.ledger = {.limit = name, .key = {}},
-                        .implicit = {},
-                        .amount = {},
-                        .window = number_at(config->spec, wall_ms)});
+      // A calendar's first window is that of its change, so one that has begun since refills.
+      const bool first = logged(config->spec) == 0;
+      const std::int64_t window =
+          number_at(config->spec, first ? std::min(changed_at_ms_, wall_ms) : wall_ms);
+      if (window != number_at(config->spec, wall_ms)) {
+        behind_.insert(name);
+      }
+      spends.push_back(
+          {.ledger = {.limit = name, .key = {}}, .implicit = {}, .amount = {}, .window = window});
     }
   }
 }

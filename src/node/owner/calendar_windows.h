@@ -41,7 +41,10 @@ class CalendarWindows {
 
   // No window is logged while a change of limits is on its way: it could be of another kind by
   // the time it is applied.
-  void begin_change() { changing_ = true; }
+  void begin_change(Instant now) {
+    changing_ = true;
+    changed_at_ms_ = clock_.known() ? clock_.ms_at(now) : INT64_MAX;
+  }
   void end_change() {
     changing_ = false;
     needs_scan_ = true;
@@ -59,13 +62,18 @@ class CalendarWindows {
   // Adds the windows that have begun to an entry, until it has `most` spends.
   void add_due(std::vector<AheadSpend>& spends, std::size_t most, Instant now);
   void applied(const std::string& limit) {
-    due_.erase(limit);
+    if (behind_.erase(limit) == 0) {
+      due_.erase(limit);
+    } else {
+      due_.insert(limit);
+    }
     logging_.erase(limit);
   }
   // The entry is in no log.
   void failed() {
     needs_scan_ = true;
     logging_.clear();
+    behind_.clear();
   }
 
  private:
@@ -83,6 +91,8 @@ class CalendarWindows {
   WallClock clock_;
   std::set<std::string, std::less<>> due_;      // limits whose present window is not logged
   std::set<std::string, std::less<>> logging_;  // their windows are on the way to the log
+  std::set<std::string, std::less<>> behind_;   // those of them for which another is due already
+  std::int64_t changed_at_ms_ = INT64_MAX;      // when the latest change was proposed
   bool changing_ = false;
   bool needs_scan_ = true;
   bucket::WindowSpan scanned_;  // no window of the scanned limits begins inside it

@@ -45,7 +45,7 @@ OwnedBuckets::Names OwnedBuckets::regrouped_by(const Configure& entry) const {
 
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   changed_ = changed_by(entry);
-  ahead_.windows().begin_change();
+  ahead_.windows().begin_change(now);
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
     changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key,
