@@ -215,7 +215,7 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
       }
       owned_.want(now);
       if (!rotating() && owned_.in_authority(now) &&
-          !owned_.changing(request.ledger.limit, request.ledger.key)) {
+          !owned_.holds_refunds(request.ledger.limit, request.ledger.key)) {
         send(from, owned_.settle(request, now));
         slots_.call_off(request, now);
         wake_waiters(now);

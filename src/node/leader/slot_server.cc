@@ -176,7 +176,7 @@ bool SlotServer::is_changing(const KeyHash& id) const {
   if (tokens == nullptr) {
     return false;
   }
-  return buckets_.changing(KeyLimits::limit_of(tokens->bucket.limit), tokens->bucket.key);
+  return buckets_.holds_refunds(KeyLimits::limit_of(tokens->bucket.limit), tokens->bucket.key);
 }
 
 bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant now) {

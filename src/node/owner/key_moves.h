@@ -4,6 +4,7 @@
 // Threads: single-threaded (owner: PrepaidBuckets). Limits: kMovesMax keys in one entry.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -42,6 +43,9 @@ class KeyMoves {
   bool holds_back(const DecisionRequest& request, const LedgerId& bucket, ShardTime now);
   // Some request was held back. It is decided again when the entry is applied, even an empty one.
   [[nodiscard]] bool needs_entry() const { return needs_entry_; }
+  [[nodiscard]] bool is_planned(const KeyHash& key) const {
+    return std::ranges::any_of(planned_, [&](const auto& one) { return one.first.key == key; });
+  }
   // The moves of the latest entry, by the bucket that each leaves.
   [[nodiscard]] const std::map<LedgerId, Planned>& planned() const { return planned_; }
 

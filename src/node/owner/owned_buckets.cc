@@ -204,9 +204,10 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     return answer(Verdict::kUnknownLimit);
   }
   const bucket::LimitKind kind = bucket::kind_of(*spec);
-  const bool ours =
-      bucket::is_owned(kind) &&
-      (spec->per_key || (config != nullptr && take.key == KeySpace::whole(take.limit)));
+  // A bucket without a key in a table of keys would be stored over the limit's former one.
+  const bool ours = bucket::is_owned(kind) &&
+                    (spec->per_key ? config == nullptr || !KeySpace::is_whole(take.key)
+                                   : config != nullptr && take.key == KeySpace::whole(take.limit));
   if (!ours) {
     // Whoever asks for another kind of limit than this one is now will soon know better.
     return answer(Verdict::kNoRights);
@@ -363,7 +364,7 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
   const bucket::LimitSpec* spec = config != nullptr ? &config->spec : request.implicit.get();
   // A lease that ends unused is lost, and the tokens of a slow key are too few for that.
   if (spec == nullptr || bucket::kind_of(*spec) != bucket::LimitKind::kInMemory ||
-      spec->has_slots() || spec->exempt || lacks_text(config, request.key_text)) {
+      spec->has_slots() || spec->exempt || !spec->per_key || lacks_text(config, request.key_text)) {
     return {.ledger = request.ledger, .number = request.number};
   }
   // Any change may block a key that has a pattern, and a lease would outlast that.

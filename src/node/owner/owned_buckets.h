@@ -134,6 +134,10 @@ class OwnedBuckets {
            (!changed_keys_.empty() && changed_keys_.contains(key) &&
             bug_ != Bug::kKeySpentWhileChanging);
   }
+  // A refund would also be lost in a record that is on its way to another table.
+  [[nodiscard]] bool holds_refunds(std::string_view limit, const KeyHash& key) {
+    return changing(limit, key) || (ahead_.in_flight() && ahead_.moves().is_planned(key));
+  }
   // This leader's entry is applied: the requests that waited for it can be decided.
   void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
   // The change under way is applied: its keys have the buckets that it gave them. Goes before
