@@ -83,7 +83,10 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
   for (const auto& [name, wanted, likely] :
        std::vector<Search>{{"ban-forgotten", {"bans", "crashes", "hot"}, 8},
                            {"banned-key-lent", {"bans", "crashes", "hot"}, 54},
-                           {"default-level-spread", {}, 163},
+                           {"chunk-beside-key-change", {}, 153},
+                           {"late-command-applied", {"weather", "overrides", "changes"}, 116},
+                           {"refused-copy-charged", {"weather", "hot"}, 5},
+                           {"default-level-spread", {}, 160},
                            {"fuller-record-dropped", {}, 79},
                            {"same-terms-declared", {}, 28}}) {
     CAPTURE(name);

@@ -60,6 +60,7 @@ void Balance::widen(const Balance& other) {
   lost_at_ = std::max(lost_at_, other.lost_at_);
   withheld_ = std::max(withheld_, other.withheld_);
   missed_window_ = missed_window_ || other.missed_window_;
+  miscounts_ = miscounts_ || other.miscounts_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
 
@@ -91,6 +92,8 @@ void Balance::pass(double seconds, double in_flight) {
 
 void Balance::begin_window() {
   const double missed = misses_windows() ? spent_.most : 0;
+  const bool wrong_debt =
+      terms_.charges && hidden_ > 0 && conditions_->excuses.has(Known::kDowngradeDebt);
   spent_ = std::exchange(debt_, {});
   lacks_ = spent_.least;
   hidden_ = 0;
@@ -99,7 +102,10 @@ void Balance::begin_window() {
   ++era_.window;
   losses_ = 0;
   withheld_ = 0;
-  missed_window_ = misses_windows();
+  const bool limit_blocked = settings_.limit && settings_.limit->text("terms") == "blocked";
+  missed_window_ =
+      misses_windows() || (limit_blocked && conditions_->excuses.has(Known::kBlockedQuota));
+  miscounts_ = misses_windows() || wrong_debt;
   window_ends_ = settings_.limit && settings_.limit->has("window")
                      ? window_end(*settings_.limit, window_ends_)
                      : kEndless;
@@ -124,11 +130,10 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
   const Terms from = std::exchange(terms_, terms_of(settings_, key_, conditions_->excuses));
   follow_calendar(before, wall);
-  idle_ = !terms_.has_bucket() &&
-          (idle_ || terms_.state == Terms::State::kAbsent ||
-           (terms_.state == Terms::State::kBlocked && (!terms_.grouped || from.own_terms)));
+  idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
+  may_forget(missed_window_ ? kEndless : 0);
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_forget(kEndless);
   }
@@ -136,6 +141,8 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   lags_ = (lags_ || regrouped || !from.has_bucket() || !terms_.has_bucket()) && bucket_.burst > 0;
   if (next.limit) {
     const std::vector<Terms> tables = tables_of(*next.limit);
+    // The table of a limit that has only slots may have no rate to drain at.
+    tables_.rate.widen(next.limit->has("terms") ? Range::none() : Range::of(0));
     tables_.several = tables_.several || tables.size() > 1 || terms_.grouped;
     for (const Terms& table : tables) {
       tables_.rate.widen(Range::of(table.rate));
@@ -240,8 +247,8 @@ void Balance::spend(Range taken, Era asked, double refilled, double since_loweri
 
 void Balance::count(Range use, Era asked) {
   const bool same = asked.window == era_.window;
-  used_.add(same && !missed_window_ ? use.least : 0, use.most);
-  previous_.add(0, same && !missed_window_ ? 0 : use.most);
+  used_.add(same && !miscounts_ ? use.least : 0, use.most);
+  previous_.add(0, same && !miscounts_ ? 0 : use.most);
 }
 
 void Balance::overdraw(Range debt, Era asked) {

@@ -96,7 +96,7 @@ class Balance {
   Settings settings_;
   Terms terms_;
   Terms bucket_;       // the latest terms that had a bucket
-  bool idle_ = false;  // since then it was deleted, or blocked by name or with its limit
+  bool idle_ = false;  // since then its record may lie in a table that spends nothing
   Era era_;
   double window_ends_ = kEndless;
 
@@ -117,7 +117,8 @@ class Balance {
   Range used_;
   Range previous_;
 
-  bool missed_window_ = false;  // so its use may count for the last one
+  bool missed_window_ = false;  // so a table of its limit may yet refill for it
+  bool miscounts_ = false;      // its use may count for the last window
 
   int losses_ = 0;
   double withheld_ = 0;  // the part of every burst that a recovery took

@@ -482,6 +482,10 @@ void Key::save_to(Key& saved) {
   saved.bans_ = present.bans_;
   saved.bans_.may_end();
   saved.open_.clear();
+  branches_.each([&](const Balance& balance) {
+    saved.expires_ =
+        saved.expires_ || (balance.settings().next_expiry() != kEndless && !balance.terms().quota);
+  });
 }
 
 void Key::age(double seconds) {
@@ -493,8 +497,10 @@ void Key::restore(const Key& saved) {
   bans_ = saved.bans_;
   slots_.may_all_end();
   slots_.block(open_.empty() ? 0 : conditions_->now + hold_.most);
-  changed_at_ = conditions_->now;
+  changed_at_ = lost_at_ = conditions_->now;
   has_place_ = false;
+  // A restore refills by a timed override until then, also if that has ended.
+  branches_.each([&](Balance& balance) { balance.may_forget(saved.expires_ ? kEndless : 0); });
   for (auto& [id, one] : reservations_) {
     one.due = false;
   }

@@ -130,6 +130,7 @@ class Key {
   double lost_at_ = -kEndless;
   double asked_at_ = -kEndless;
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
+  bool expires_ = false;          // of a saved key: it has a rate for a limited time
   bool was_above_quota_ = false;
   bool has_place_ = false;  // among `max_keys`, for as long as it has spent something
 };

@@ -12,10 +12,12 @@
 namespace brigade::sim::model {
 
 enum class Known : std::uint8_t {
-  // A quota that is deleted, or blocked other than by a plan or pattern, refills at its average
-  // rate and misses the windows that begin meanwhile. Use may then count for a missed window.
+  // A quota that is deleted, blocked or exempt refills at its average rate, and misses the windows
+  // that begin meanwhile. Use may then count for a missed window. A key that only comes under a
+  // blocked or exempt plan or pattern is not affected.
   kBlockedQuota,
-  // With `overdraft: charge`, use above a lowered quota becomes a debt for the next window.
+  // With `overdraft: charge`, use above a lowered quota becomes a debt for the next window. A
+  // refund of it then lowers the use of that window.
   kDowngradeDebt,
   // An override replaces the key's earlier one, and fills its gaps from the limit.
   kOverrideReplaces,

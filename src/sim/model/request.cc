@@ -102,7 +102,7 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   note(kHideLevel, terms.priced || terms.kind == Terms::Kind::kSpread);
   if (terms.kind == Terms::Kind::kSpread) {
     const bool tuned = balance.settings().shares_by_hand || limit.has("lend");
-    note(kLackTokens, tuned || limit.has("shadow") || ask.peek || in_flight > 0 ||
+    note(kLackTokens, tuned || limit.has("shadow") || ask.peek || ask.returnable || in_flight > 0 ||
                           balance.shares_move() || ask.low_priority ||
                           ask.cost > kCollectable * level.least);
   }
