@@ -167,7 +167,8 @@ class WindowUsageCommand final : public AdminCommand {
     }
     if (timer_.expired(now)) {
       return Refusal::unavailable("shard " + std::to_string(waiting_.begin()->first.value()) +
-                                  " has no leader that answers; look at `brigade shards`");
+                                  " has no leader that answers, or lacks a recent change of the "
+                                  "limit; look at `brigade shards`");
     }
     for (const auto& [shard, request] : waiting_) {
       context_.node.outbox.send_to_leader(shard, request);

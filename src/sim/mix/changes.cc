@@ -189,9 +189,12 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
         const bool partly = refusal != nullptr && !refusal->changed.listed.empty();
         if (lags || partly ||
             (refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable)) {
-          const double wait = kCopiedWithin + (partly ? kRefilled : 0);
+          // Until a shard takes the change, it has other limits than the rest.
+          if (partly) {
+            stage_.trouble(kRefilled);
+          }
           const Effect effect = lags ? Effect::kDone : Effect::kUnknown;
-          console_.when_calm([=, this] { stage_.after(wait, [=] { end(effect); }); });
+          console_.when_calm([=, this] { stage_.after(kCopiedWithin, [=] { end(effect); }); });
         } else if (refusal == nullptr) {
           end(succeeded != nullptr && succeeded->only_ban ? Effect::kUnknown : Effect::kDone);
         } else {
