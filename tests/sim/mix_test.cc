@@ -80,6 +80,8 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
     mix::Features wanted;
     std::uint64_t likely;  // the seed that showed it first; any change gives seeds other histories
   };
+  const mix::Features around_crashes{"in_memory", "plans",   "keys",   "blocks",
+                                     "changes",   "crashes", "one_key"};
   for (const auto& [name, wanted, likely] :
        std::vector<Search>{{"ban-forgotten", {"bans", "crashes", "hot"}, 8},
                            {"banned-key-lent", {"bans", "crashes", "hot"}, 54},
@@ -88,6 +90,8 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
                            {"refused-copy-charged", {"weather", "hot"}, 5},
                            {"default-level-spread", {}, 160},
                            {"fuller-record-dropped", {}, 79},
+                           {"mixed-record-swept", around_crashes, 28},
+                           {"mixed-record-unlisted", around_crashes, 28},
                            {"same-terms-declared", {}, 28}}) {
     CAPTURE(name);
     const auto shows = [&, &features = wanted, bug = bug_named(name).value()](std::uint64_t seed) {

@@ -40,6 +40,9 @@ struct Dice {
 Fields draw_limit(Dice& dice, const std::string& name);
 // The same limit with one or two things changed, often the terms of this key.
 Fields draw_change(Dice& dice, const Fields& limit, const std::string& key);
+// The same limit with another entry in `keys` for this key, or none.
+Fields draw_key_change(Dice& dice, const Fields& limit, const std::string& key);
+Fields draw_plan_change(Dice& dice, const Fields& limit);
 // For a key of this limit, or for one of its patterns.
 std::string draw_key_terms(Dice& dice, const Fields& limit);
 // For CL.THROTTLE.

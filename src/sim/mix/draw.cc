@@ -75,7 +75,7 @@ constexpr std::array<Feature, 48> kFeatures{{
 // Some faults need five or more features at once, which chance alone would seldom bring together.
 // Half of the seeds have one of these sets, and fewer other features.
 const std::array<Features, 5> kThemes{{
-    {"in_memory", "plans", "keys", "patterns", "blocks", "changes", "crashes", "one_key"},
+    {"in_memory", "plans", "keys", "blocks", "changes", "crashes", "one_key"},
     {"daily", "plans", "patterns", "changes", "resets", "crashes"},
     {"slow", "hot", "changes", "one_key"},
     {"windows", "hot", "plans", "keys", "overrides", "changes", "one_key"},
@@ -99,6 +99,7 @@ class Author {
         dice_.allowed.erase(std::string(feature.name));
       }
     }
+    changes_around_crashes_ = std::ranges::includes(dice_.allowed, kThemes.front());
     write_cluster(seed);
   }
 
@@ -145,7 +146,10 @@ class Author {
       limit_ = static_cast<std::size_t>(dice_.between(0, std::ssize(limits_) - 1));
       key_ = dice_.pick({"ann", "ann", "bob", "t-cat", "t-cat", "t-dan", "10.0.0.1", "5:t-eve"});
     }
-    if (dice_.chance(fault_percent)) {
+    if (changes_around_crashes_ && limits_[limit_].has("per") &&
+        limits_[limit_].text("limit") != kThrottle && dice_.chance(15)) {
+      write_changes_around_crash();
+    } else if (dice_.chance(fault_percent)) {
       write_fault();
     } else if (dice_.chance(35)) {
       write_change();
@@ -163,6 +167,34 @@ class Author {
     }
   }
 
+  // A key spends and gets other terms. Its leader crashes, the limit changes, and so do its plans
+  // or the key.
+  void write_changes_around_crash() {
+    Fields& limit = limits_[limit_];
+    const auto apply = [&](Fields next, std::int64_t takes_ms) {
+      add("apply").fields = limit = std::move(next);
+      now_ms_ += takes_ms;
+    };
+    add_for_limit("ask", true).set("cost", model::Amounts(limit.text("terms")).burst * 3 / 4);
+    now_ms_ += 20;
+    Fields blocked = limit;
+    blocked.set("plans.free", "blocked");
+    blocked.set("keys." + key_, "free");
+    apply(dice_.uses("blocks", 40) ? blocked : draw_key_change(dice_, limit, key_), 100);
+    dice_.used.emplace("crashes");
+    Fields& crash = add("crash").fields;
+    crash.set("leader", dice_.between(0, 2));
+    crash.set("for", 50);
+    now_ms_ += 1200;
+    for (std::int64_t changes = dice_.between(1, 3); changes > 0; --changes) {
+      apply(draw_change(dice_, limit, key_), 600);
+    }
+    apply(dice_.chance(70) ? draw_plan_change(dice_, limit) : draw_key_change(dice_, limit, key_),
+          400);
+    add_for_limit("ask", true);
+    now_ms_ += 4000;
+  }
+
   void write_cluster(std::uint64_t seed) {
     Fields& cluster = add("cluster").fields;
     cluster.set("seed", static_cast<std::int64_t>(seed));
@@ -173,6 +205,10 @@ class Author {
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
     maybe(cluster, "version", dice_.uses("upgrades"), {5, 9});
+    if (changes_around_crashes_ && dice_.chance(40)) {  // the released rules stay in the program
+      dice_.used.emplace("upgrades");
+      cluster.set("version", 9);
+    }
     old_ = cluster.has("version");
   }
 
@@ -319,6 +355,7 @@ class Author {
   std::vector<Fields> limits_;
   std::size_t limit_ = 0;  // of those, the one that steps are about just now
   std::string key_;
+  bool changes_around_crashes_ = false;
   bool old_ = false;  // the cluster is not upgraded yet
   bool backed_up_ = false;
   bool recovered_ = false;

@@ -186,6 +186,23 @@ Fields draw_limit(Dice& dice, const std::string& name) {
   });
 }
 
+Fields draw_key_change(Dice& dice, const Fields& limit, const std::string& key) {
+  return valid(dice, [&] {
+    Fields next = limit;
+    set_or_erase(next, "keys." + key,
+                 {limit.has("per") && dice.chance(70), draw_key_terms(dice, limit)});
+    return next;
+  });
+}
+
+Fields draw_plan_change(Dice& dice, const Fields& limit) {
+  return valid(dice, [&] {
+    Fields next = limit;
+    draw_plans(dice, next);
+    return next;
+  });
+}
+
 Fields draw_change(Dice& dice, const Fields& limit, const std::string& key) {
   if (dice.chance(5)) {
     return draw_limit(dice, limit.text("limit"));
@@ -196,11 +213,7 @@ Fields draw_change(Dice& dice, const Fields& limit, const std::string& key) {
     return next;
   }
   if (limit.has("per") && dice.uses("keys", 20)) {
-    return valid(dice, [&] {
-      Fields next = limit;
-      set_or_erase(next, "keys." + key, {dice.chance(70), draw_key_terms(dice, limit)});
-      return next;
-    });
+    return draw_key_change(dice, limit, key);
   }
   // Most parts change nothing without their feature, so several are tried.
   return valid(dice, [&] {

@@ -143,11 +143,12 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     const std::vector<Terms> tables = tables_of(*next.limit);
     // The table of a limit that has only slots may have no rate to drain at.
     tables_.rate.widen(next.limit->has("terms") ? Range::none() : Range::of(0));
+    tables_.largest = std::max(tables_.largest, terms_.burst);
     tables_.several = tables_.several || tables.size() > 1 || terms_.grouped;
     for (const Terms& table : tables) {
       tables_.rate.widen(Range::of(table.rate));
       tables_.smallest = std::min(tables_.smallest, table.burst);
-      tables_.largest = std::max({tables_.largest, table.burst, terms_.burst});
+      tables_.largest = std::max(tables_.largest, table.burst);
       tables_.in_memory = tables_.in_memory || table.kind == Kind::kInMemory;
     }
   }

@@ -28,9 +28,11 @@ std::string judge_admission(const Ask& ask, const Outlook& outlook) {
 std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::string& reason) {
   const auto unless = [](bool possible, const std::string& why) { return possible ? "" : why; };
   const bool has_bucket = outlook.may_be(Outlook::kLimited) && outlook.burst.most > 0;
-  // The node that was asked words the owner's refusal by its own copy of the limit.
-  if (outlook.may_be(Outlook::kChange) && reason != "no_slot" && reason != "too_many_keys" &&
-      (!outlook.is_surely_limited() || (has_bucket && ask.cost > outlook.burst.least))) {
+  // The node that was asked words a refusal by its own copy of the limit, or repeats an earlier
+  // one.
+  if (outlook.may_be(Outlook::kChange) && reason != "too_many_keys" &&
+      (!outlook.is_surely_limited() || outlook.may_be(Outlook::kCache) ||
+       (has_bucket && ask.cost > outlook.burst.least))) {
     return {};
   }
   if (reason == "empty") {
@@ -50,8 +52,7 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::str
                       " slots were taken");
   }
   if (reason == "blocked") {
-    const bool cached = outlook.may_be(Outlook::kCache) && outlook.may_be(Outlook::kChange);
-    return unless(outlook.may_be(Outlook::kBlocked) || cached, "the key is not blocked");
+    return unless(outlook.may_be(Outlook::kBlocked), "the key is not blocked");
   }
   if (reason == "too_many_keys") {
     return unless(outlook.may_be(Outlook::kLackRoom), "the key has its place, or there is room");
