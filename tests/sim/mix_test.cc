@@ -84,7 +84,7 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
                                      "changes",   "crashes", "one_key"};
   for (const auto& [name, wanted, likely] :
        std::vector<Search>{{"ban-forgotten", {"bans", "crashes", "hot"}, 8},
-                           {"banned-key-lent", {"bans", "crashes", "hot"}, 54},
+                           {"banned-key-lent", {"bans", "crashes", "hot"}, 83},
                            {"chunk-beside-key-change", {}, 153},
                            {"late-command-applied", {"weather", "overrides", "changes"}, 116},
                            {"refused-copy-charged", {"weather", "hot"}, 5},
