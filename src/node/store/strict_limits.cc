@@ -149,7 +149,9 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   const Tokens usable = bug_ == Bug::kAdmittedInDebt ? level + spec.debt() : level;
   answer.admitted = needed == take.floor || usable >= needed;
   if (!answer.admitted && !take.charge) {
-    answer.retry_after = needed > spec.burst ? base::Duration::max() : wait_for(needed - level);
+    // The key may be deeper in debt than its limit allows now.
+    const Tokens lowest = std::min(level, shard.buckets.level(id, shard.now));
+    answer.retry_after = needed > spec.burst ? base::Duration::max() : wait_for(needed - lowest);
     return answer;
   }
   if (take.peek) {
