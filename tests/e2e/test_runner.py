@@ -103,7 +103,7 @@ def test_a_whole_run_has_the_cheap_stages_first_and_goes_on_after_a_failure(copy
 
 def test_quick_builds_once_and_starts_no_node(copy):
     said, code = copy.run("--quick")
-    assert (said[-1], code) == ("7 passed, 0 failed, 0 skipped", 0)
+    assert (said[-1], code) == ("8 passed, 0 failed, 0 skipped", 0)
     assert None not in copy.first_calls("check layers", "ctest --test-dir build/release", "brigade-sim")
     assert copy.first_calls("cmake --preset asan", "docs", "client_documents") == [None] * 3
 

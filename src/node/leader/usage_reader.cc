@@ -110,8 +110,8 @@ UsageRow UsageReader::row_of(const KeyHash& key) const {
     row.remaining =
         logged_level(policy->spec, key) - (usage_.is_past(table->window) ? Tokens{} : unlogged);
   }
-  // Without its text, the key may belong to another table than the one that has its record.
-  if (table != nullptr && table->mixed_until != 0 &&
+  // Until its next request brings its text, the key may belong to another table than its record.
+  if (head.keeps_keys && table != nullptr && table->mixed_until != 0 &&
       lacks_text(store_.policy_of(head.limit, key, row.use.text), row.use.text)) {
     row.has_quota = false;
   }

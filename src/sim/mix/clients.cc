@@ -161,6 +161,7 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
 void Clients::crowd(const Fields& step) {
   const std::string limit = step.text("limit");
   stage_.conditions.crowded = true;
+  stage_.crowd_at = stage_.conditions.now;
   for (std::int64_t sent = 0; sent < step.number("keys"); sent += kCrowdAtOnce) {
     const std::int64_t count = std::min(kCrowdAtOnce, step.number("keys") - sent);
     later(static_cast<double>(sent) / 5000, [this, limit, count] {

@@ -113,17 +113,21 @@ void Inquiries::judge(const Listing& listing) {
       return listing.exact || (stated > Tokens{} && !stage_.estimates) ? stated.as_double()
                                                                        : model::kEndless;
     };
+    // Without its text, a key is listed with the terms by which it last spent.
+    const bool by_last_table = row.key.empty() && !bucket.key.empty();
     const std::string subject = std::string(listing.exact ? "exact " : "") + "usage listed " +
                                 bucket.limit + "/" + bucket.key;
     if (found != listing.rows.end()) {
       stage_.tell(subject + " with " + model::to_text(row.used.as_double()));
     }
-    stage_.fail(subject, key.listed(listing.request, {.used = row.used.as_double(),
-                                                      .error = error(row.error),
-                                                      .previous = as_double(row.previous),
-                                                      .previous_error = error(row.previous_error),
-                                                      .quota = as_double(row.quota),
-                                                      .remaining = as_double(row.remaining)}));
+    stage_.fail(subject,
+                key.listed(listing.request,
+                           {.used = row.used.as_double(),
+                            .error = error(row.error),
+                            .previous = as_double(row.previous),
+                            .previous_error = error(row.previous_error),
+                            .quota = as_double(by_last_table ? std::nullopt : row.quota),
+                            .remaining = as_double(by_last_table ? std::nullopt : row.remaining)}));
   });
 }
 

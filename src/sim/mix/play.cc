@@ -19,6 +19,8 @@ constexpr double kLongest = 300;  // seconds that a story may run beyond its las
 // An entry has up to 1,024 spends, each with a bucket and a text, and sweeps as many keys.
 constexpr std::size_t kRecordsPerTurn = 3200;
 
+constexpr double kCreditReturns = 6;  // seconds after its key's last request
+
 class Play {
  public:
   Play(const Story& story, const RunOptions& options)
@@ -75,6 +77,9 @@ class Play {
 
   // No turn may rewrite a whole table. After a fault, a replica may have many entries to apply.
   void check_work(const node::Actions& actions) {
+    if (stage_.conditions.now < stage_.crowd_at + kCreditReturns) {
+      return;  // a change lists the credit of up to 32,768 keys
+    }
     for (const node::GroupWrite& write : actions.writes) {
       if (write.records.size() > kRecordsPerTurn && !stage_.conditions.troubled() &&
           !stage_.lists_keys && !is_excused()) {

@@ -88,7 +88,8 @@ class Stage {
   bool lists_keys = false;
   bool estimates = false;  // some use may be estimated or missing, beyond its stated error
   double midnight_at = -model::kEndless;  // the latest that the wall clocks jumped to
-  double wall_at_start;                   // Unix time
+  double crowd_at = -model::kEndless;
+  double wall_at_start;  // Unix time
   std::map<std::size_t, double> clock_errors;
   double holders_lost_until = 0;  // a process that holds slots may be dead or out of reach
   bool copying = false;           // a backup or a restore is under way

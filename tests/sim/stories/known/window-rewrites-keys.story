@@ -3,6 +3,6 @@
 0 apply limit=a per=key window=month terms=,1000
 500 ask limit=a key=ann cost=900
 600 crowd limit=a keys=4000
-3000 apply limit=a per=key window=month terms=,100
-4000 midnight limit=a
-5000 ask limit=a key=ann
+8000 apply limit=a per=key window=month terms=,100
+9000 midnight limit=a
+10000 ask limit=a key=ann
