@@ -21,7 +21,7 @@ SMALL_ROOM = 10  # files
 FLAGS = ["-xc++", "-std=c++20", "-Isrc", "-I.", "-isystem", str(GENERATED),
          "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DFMT_HEADER_ONLY=1", "-DSPDLOG_FMT_EXTERNAL",
          '-DBRIGADE_VERSION="0"', '-DBRIGADE_PROCESSOR="any"', '-DOLD_DIRECTORIES="."', '-DBRIGADE_ZONEINFO="."',
-         "-Wno-pragma-once-outside-header"]
+         '-DBRIGADE_STORIES="."', "-Wno-pragma-once-outside-header"]
 CAPNP = re.compile(rb"#\s*include\s+<(capnp|kj)/")
 INCLUDE = re.compile(rb'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
 FINDING = re.compile(r"(?:(\S+):\d+:\d+: )?(?:fatal error|error|warning): ")

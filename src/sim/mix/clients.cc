@@ -112,7 +112,7 @@ void Clients::begin(Call call) {
 void Clients::send(Call call) {
   const auto machine = stage_.running(call.step.number("node") + call.tries++);
   if (!machine) {
-    undecided(std::move(call));
+    undecided(call);
     return;
   }
   call.machine = *machine;
@@ -123,7 +123,7 @@ void Clients::send(Call call) {
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const std::optional<node::Decision> decision = send_to(node, call, ticket, now);
     if (decision) {
-      decided(std::move(call), *decision);
+      decided(call, *decision);
     } else {
       calls_.emplace(ticket, std::move(call));
     }
@@ -177,8 +177,8 @@ void Clients::crowd(const Fields& step) {
 
 void Clients::hear(const node::Actions& actions) {
   for (const node::Answer& answer : actions.answers) {
-    if (auto call = calls_.extract(answer.ticket)) {
-      decided(std::move(call.mapped()), answer.decision);
+    if (const auto call = calls_.extract(answer.ticket)) {
+      decided(call.mapped(), answer.decision);
     }
   }
   for (const node::SettleAnswer& answer : actions.settled) {
@@ -199,13 +199,13 @@ void Clients::look_after_calls() {
     }
   }
   for (const node::Ticket ticket : over) {
-    if (auto found = calls_.extract(ticket)) {
+    if (const auto found = calls_.extract(ticket)) {
       const Call& call = found.mapped();
       if (stage_.life_of(call.machine) == call.life) {
         stage_.world.at_node(call.machine,
                              [&](node::Node& node, Instant at) { node.abandon(ticket, at); });
       }
-      undecided(std::move(found.mapped()));
+      undecided(call);
     }
   }
   std::erase_if(settlements_, [&](const auto& one) {
@@ -218,7 +218,7 @@ void Clients::look_after_calls() {
 }
 
 // Only a call with an id is sent again.
-void Clients::undecided(Call call) {
+void Clients::undecided(const Call& call) {
   const bool refundable = call.step.has("used");  // giving it up has called it off
   if (!call.id.empty() && call.tries < kIdTries && !refundable) {
     later(0.1, [this, call] { send(call); });
@@ -230,7 +230,7 @@ void Clients::undecided(Call call) {
   }
 }
 
-void Clients::decided(Call call, const node::Decision& decision) {
+void Clients::decided(const Call& call, const node::Decision& decision) {
   const model::Told whole = told_of(decision);
   const bool expired =
       decision.admitted() &&
@@ -238,7 +238,7 @@ void Clients::decided(Call call, const node::Decision& decision) {
   const bool may_act_yet = call.tries > 1 && whole.outcome != "admitted";
   if (call.overlaps_restore || stage_.restoring || expired || may_act_yet ||
       (whole.outcome == "unavailable" && !call.id.empty())) {
-    undecided(std::move(call));
+    undecided(call);
     return;
   }
   for (std::size_t i = 0; i < call.parts.size(); ++i) {

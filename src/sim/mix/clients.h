@@ -60,8 +60,8 @@ class Clients {
   void send(Call call);
   [[nodiscard]] std::optional<node::Decision> send_to(node::Node& node, const Call& call,
                                                       node::Ticket ticket, Instant now);
-  void decided(Call call, const node::Decision& decision);
-  void undecided(Call call);
+  void decided(const Call& call, const node::Decision& decision);
+  void undecided(const Call& call);
   void judge(const Call& call, const Part& part, const model::Told& told);
   void follow_up(const Call& call, const node::Decision& decision);
   void settle(Settlement settlement);

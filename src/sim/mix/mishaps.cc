@@ -125,6 +125,7 @@ void Mishaps::skew(std::size_t machine, double error) {
 void Mishaps::show_wall_clocks() {
   stage_.read_clocks();
   std::vector<std::int64_t> shown;
+  shown.reserve(stage_.world.machines());
   for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
     shown.push_back(static_cast<std::int64_t>(stage_.wall_of(machine) * 1000));
   }
