@@ -91,7 +91,7 @@ class CalendarWindows {
   WallClock clock_;
   std::set<std::string, std::less<>> due_;      // limits whose present window is not logged
   std::set<std::string, std::less<>> logging_;  // their windows are on the way to the log
-  std::set<std::string, std::less<>> behind_;   // those of them for which another is due already
+  std::set<std::string, std::less<>> behind_;   // limits in logging_ whose next window is due too
   std::int64_t changed_at_ms_ = INT64_MAX;      // when the latest change was proposed
   bool changing_ = false;
   bool needs_scan_ = true;

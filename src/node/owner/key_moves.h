@@ -29,8 +29,8 @@ class KeyMoves {
 
   explicit KeyMoves(const TokenStore& store) : store_(store) {}
 
-  // Nothing is logged for the keys of these limits, because their groups are being changed. Nor
-  // for these keys, whose terms are: a chunk would land in the table that the key has left.
+  // No chunk is logged for `limits`, whose groups are changing, or for `keys`, whose terms are
+  // changing. It would land in the table that its key has left.
   void set_changing(std::set<std::string, std::less<>> limits, std::set<KeyHash> keys = {}) {
     changing_ = std::move(limits);
     changing_keys_ = std::move(keys);

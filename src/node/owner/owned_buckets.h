@@ -134,7 +134,7 @@ class OwnedBuckets {
            (!changed_keys_.empty() && changed_keys_.contains(key) &&
             bug_ != Bug::kKeySpentWhileChanging);
   }
-  // A refund would also be lost in a record that is on its way to another table.
+  // Whether a refund must wait, because the key's terms are changing or its record is moving.
   [[nodiscard]] bool holds_refunds(std::string_view limit, const KeyHash& key) {
     return changing(limit, key) || (ahead_.in_flight() && ahead_.moves().is_planned(key));
   }
