@@ -49,7 +49,7 @@ class BucketLoader {
   BucketLoader(const RestoredParts& shard, const SavedBuckets& saved, const std::string& policy)
       : shard_(shard), saved_(saved), id_{.limit = policy, .key = {}} {
     const ConfigRecord* config = shard.catalog.limit(policy);
-    if (config != nullptr && config->spec.per_key == saved.per_key && !config->spec.blocked()) {
+    if (config != nullptr && config->spec.per_key == saved.per_key && has_bucket(config->spec)) {
       spec_ = &config->spec;
       terms_ = {.rate = spec_->steady_rate(), .size = spec_->burst};
     } else if (config == nullptr && is_quota_of_removed_group()) {
@@ -81,6 +81,11 @@ class BucketLoader {
   }
 
  private:
+  [[nodiscard]] bool has_bucket(const bucket::LimitSpec& spec) const {
+    return !spec.blocked() &&
+           !(spec.has_only_slots() && shard_.meta.version >= kKeptRecordsVersion);
+  }
+
   [[nodiscard]] bool is_spread() const {
     return spec_ != nullptr && bucket::has_shares(bucket::kind_of(*spec_));
   }
@@ -129,7 +134,7 @@ class BucketLoader {
   const RestoredParts& shard_;
   const SavedBuckets& saved_;
   LedgerId id_;
-  const bucket::LimitSpec* spec_ = nullptr;  // null: deleted, blocked or CL.THROTTLE
+  const bucket::LimitSpec* spec_ = nullptr;  // null: deleted, blocked, only slots, CL.THROTTLE
   BucketTerms terms_;
 };
 
