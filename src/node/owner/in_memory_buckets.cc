@@ -373,9 +373,16 @@ void InMemoryBuckets::follow_limit(const ConfigRecord& config, bool known, Insta
   ours.keys.allow(static_cast<std::size_t>(config.spec.max_keys));
 }
 
+// Null also if the limit's `per` has changed since the key was logged.
+const LoggedBuckets::Limit* InMemoryBuckets::logged_table(const LedgerId& bucket) const {
+  const ConfigRecord* config = store_.limit(bucket.limit);
+  const bool fits = config == nullptr || config->spec.per_key != KeySpace::is_whole(bucket.key);
+  return fits ? store_.buckets().find(bucket.limit, bucket.key) : nullptr;
+}
+
 void InMemoryBuckets::follow_key(const LedgerId& bucket, Instant now) {
   const auto table = tables_.find(bucket.limit);
-  const LoggedBuckets::Limit* known = store_.buckets().find(bucket.limit, bucket.key);
+  const LoggedBuckets::Limit* known = logged_table(bucket);
   if (table != tables_.end() && known != nullptr) {
     const base::TimePoint shards_now(clock_.stamp(now));
     bucket::KeyBuckets& keys = table->second.keys;
@@ -389,7 +396,7 @@ void InMemoryBuckets::follow_move(const KeyMove& move, Instant now) {
   const KeyHash& key = move.from.key;
   forget_key(move.from);
   const auto table = tables_.find(move.to);
-  const LoggedBuckets::Limit* known = store_.buckets().find(move.to, key);
+  const LoggedBuckets::Limit* known = logged_table({.limit = move.to, .key = key});
   if (table != tables_.end() && known != nullptr && known->keys.contains(key)) {
     const bucket::Spent moved = known->keys.spent(key, base::TimePoint(clock_.stamp(now)));
     const bucket::Spent here = table->second.keys.spent(key, now.slow);

@@ -104,6 +104,7 @@ class InMemoryBuckets {
   void check_invariants() const;
 
  private:
+  [[nodiscard]] const LoggedBuckets::Limit* logged_table(const LedgerId& bucket) const;
   // All leases of keys have ended after this, by any clock.
   static constexpr base::Duration kStopsLending = base::milliseconds(250);
 
