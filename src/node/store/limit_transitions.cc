@@ -334,6 +334,15 @@ std::int64_t LimitTransitions::window_of(const std::string& limit, const KeyHash
   return known == nullptr ? 0 : known->window;
 }
 
+// Begins the window in a table of keys, as the window's own entry would.
+void LimitTransitions::catch_up(const std::string& table, std::int64_t window) {
+  const bool refills = window_of(table, {.high = 1, .low = 0}) != 0;
+  if (buckets_.begin_window(table, true, window, meta_.stamp) && refills &&
+      meta_.version >= kWindowEdgesVersion) {
+    buckets_.forget_owed(table, meta_.stamp);
+  }
+}
+
 // `complete`: the key comes from a table of its own, so no other record of it counts.
 void LimitTransitions::arrive(const LedgerId& bucket, bucket::Spent spent, bool complete) {
   const LoggedBuckets::Limit* const table = buckets_.find(bucket.limit, bucket.key);
@@ -369,9 +378,9 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
   const std::int64_t window = std::max(window_of(from.name, key), window_of(to.name, key));
   if (window != 0 && meta_.version >= kFreshWindowVersion) {
     // One of both may not have heard yet that it has begun.
-    buckets_.begin_window(from.name, true, window, meta_.stamp);
+    catch_up(from.name, window);
     if (!mints_nothing(to)) {
-      buckets_.begin_window(to.name, true, window, meta_.stamp);
+      catch_up(to.name, window);
     }
   }
   bucket::Spent spent;

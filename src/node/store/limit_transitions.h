@@ -60,6 +60,7 @@ class LimitTransitions {
   std::string reset_bucket(const KeyChange& change);
   void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
   void change_group(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
+  void catch_up(const std::string& table, std::int64_t window);
   void arrive(const LedgerId& bucket, bucket::Spent spent, bool complete);
   // Erases the key's records in the other tables of a limit with groups. If `heir` is not null, it
   // is the bucket's policy, and the bucket takes over what they have spent.
