@@ -379,7 +379,18 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
 Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
-  return in_memory ? *in_memory : ahead_.spendable(id, now);
+  Tokens level = in_memory ? *in_memory : ahead_.spendable(id, now);
+  const LoggedBuckets& logged = store_.buckets();
+  const LoggedBuckets::Limit* const here = logged.find(id.limit, id.key);
+  for (const std::string& name : logged.left_behind(id.limit, id.key, ahead_.stamp(now))) {
+    const LoggedBuckets::Limit& there = *logged.find(name, id.key);
+    if (here != nullptr && there.window >= here->window) {
+      const bucket::Spent spent = there.keys.spent(id.key, base::TimePoint(ahead_.stamp(now)));
+      level =
+          std::min(level, std::max(Tokens{}, here->keys.terms().size - spent.spent - spent.owed));
+    }
+  }
+  return level;
 }
 
 bool OwnedBuckets::has_bucket(const std::string& table, const KeyHash& key) const {
