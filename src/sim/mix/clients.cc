@@ -297,7 +297,7 @@ void Clients::follow_up(const Call& call, const node::Decision& decision) {
     const bool has_shares = decision.source == node::Source::kLocal;
     next.owed = call.alone && key.disturbances() == call.disturbances && !limit.has("adapt") &&
                 !(has_shares && (limit.has("lend") || stage_.shares_by_hand || call.ask.peek ||
-                                 call.ask.low_priority ||
+                                 call.ask.low_priority || key.has_just_changed() ||
                                  call.ask.cost > kCollectable * decision.burst.as_double()));
     next.disturbances = key.disturbances();
     later(wait, [this, next] { begin(next); });

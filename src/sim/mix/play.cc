@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "sim/mix/changes.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr double kTick = 0.05;
 constexpr int kTicksPerClockReading = 20;
 constexpr double kLongest = 300;  // seconds that a story may run beyond its last step
-// An entry has up to 1,024 spends, each with a bucket and a text, and sweeps as many keys.
+// Of one kind. An entry has up to 1,024 spends, and sweeps about twice as many keys.
 constexpr std::size_t kRecordsPerTurn = 3200;
 
 constexpr double kCreditReturns = 6;  // seconds after its key's last request
@@ -81,10 +82,17 @@ class Play {
       return;  // a change lists the credit of up to 32,768 keys
     }
     for (const node::GroupWrite& write : actions.writes) {
-      if (write.records.size() > kRecordsPerTurn && !stage_.conditions.troubled() &&
-          !stage_.lists_keys && !is_excused()) {
-        stage_.fail("a replica had its turn",
-                    "it wrote " + std::to_string(write.records.size()) + " records");
+      if (write.records.size() <= kRecordsPerTurn || stage_.conditions.troubled() ||
+          stage_.lists_keys || is_excused()) {
+        continue;
+      }
+      std::map<char, std::size_t> by_kind;
+      for (const node::RecordWrite& record : write.records) {
+        if (++by_kind[record.key.front()] > kRecordsPerTurn) {
+          stage_.fail("a replica had its turn",
+                      "it wrote " + std::to_string(write.records.size()) + " records");
+          return;
+        }
       }
     }
   }

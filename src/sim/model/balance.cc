@@ -60,6 +60,10 @@ void Balance::widen(const Balance& other) {
   lost_at_ = std::max(lost_at_, other.lost_at_);
   withheld_ = std::max(withheld_, other.withheld_);
   missed_window_ = missed_window_ || other.missed_window_;
+  forgets_hidden_ = forgets_hidden_ || other.forgets_hidden_;
+  changed_at_ = std::max(changed_at_, other.changed_at_);
+  carried_ = std::max(carried_, other.carried_);
+  unspread_at_ = std::max(unspread_at_, other.unspread_at_);
   miscounts_ = miscounts_ || other.miscounts_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
@@ -72,6 +76,9 @@ bool Balance::misses_windows() const {
 void Balance::pass(double seconds, double in_flight) {
   if (bucket_.burst == 0) {
     return;
+  }
+  if (missed_window_ && conditions_->now < std::max(changed_at_, conditions_->calm_from) + 1) {
+    may_forget(kEndless);
   }
   // An excused quota drains at its average rate, which is at most that of a daily one.
   const double most =
@@ -91,11 +98,16 @@ void Balance::pass(double seconds, double in_flight) {
 }
 
 void Balance::begin_window() {
-  const double missed = misses_windows() ? spent_.most : 0;
+  // What a share lacks counts against the window in which it comes back (protocol 4.6).
+  const double shares_back = unspread_at_ + kSharesSettle;
+  const bool shares_out = conditions_->now < shares_back ||
+                          (conditions_->troubled() && conditions_->troubled_since < shares_back);
+  const double missed = misses_windows() || shares_out ? spent_.most : 0;
   const bool wrong_debt =
       terms_.charges && hidden_ > 0 && conditions_->excuses.has(Known::kDowngradeDebt);
   spent_ = std::exchange(debt_, {});
   lacks_ = spent_.least;
+  carried_ = spent_.most;
   hidden_ = 0;
   may_lose(missed);
   previous_ = std::exchange(used_, {});
@@ -123,6 +135,8 @@ void Balance::follow_calendar(const Settings& before, double wall) {
   }
   if (next != nullptr && !(had && same_calendar(*before.limit, *next))) {
     window_ends_ = next->has("window") ? window_end(*next, wall) : kEndless;
+    // Before version 9, a calendar's first window cancels what a lowering hides.
+    forgets_hidden_ = conditions_->old_version;
   }
 }
 
@@ -130,10 +144,12 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
   const Terms from = std::exchange(terms_, terms_of(settings_, key_, conditions_->excuses));
   follow_calendar(before, wall);
+  changed_at_ = conditions_->now;
   idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
   may_forget(missed_window_ ? kEndless : 0);
+  spent_.least = forgets_hidden_ ? lacks_ : spent_.least;
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_forget(kEndless);
   }
@@ -197,6 +213,7 @@ void Balance::convert(const Terms& from, double in_flight) {
     spent_.least = lacks_;
     may_lose(bucket_.burst > 0 ? std::max(burst, bucket_.burst) : 0);
     shares_moved_at_ = bucket_.burst > 0 ? conditions_->now : shares_moved_at_;
+    unspread_at_ = bucket_.kind == Kind::kSpread ? conditions_->now : unspread_at_;
   }
   hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
   const double own = from.has_bucket() ? from.burst : 0;
@@ -232,9 +249,7 @@ void Balance::spend(Range taken, Era asked, double refilled, double since_loweri
   spent_.add(least, taken.most);
   const double deepest = bucket_.quota ? kEndless : bucket_.depth() - since_lowering;
   lacks_ = std::clamp(deepest, lacks_, lacks_ + least);
-  if (bucket_.priced && taken.most > 0) {
-    may_lose(kEndless);
-  }
+
   if (taken.most > 0) {
     shares_moved_at_ = conditions_->now;
   }
@@ -270,9 +285,15 @@ void Balance::may_return(double amount) {
 }
 
 void Balance::may_refund(double amount, Era first, Era last) {
-  if (era_ <= last) {
+  if (era_ <= last || missed_window_) {
     may_forget(amount);
     may_return(amount);
+  } else if (era_.window == last.window + 1 && carried_ > 0) {
+    may_forget(std::min(amount, carried_));
+    if (conditions_->excuses.has(Known::kUseAsTaken)) {
+      used_.add(-amount, 0);
+      miscounts_ = true;
+    }
   }
   used_.add(era_.window <= last.window ? -amount : 0, 0);
   previous_.add(first.window < era_.window ? -amount : 0, 0);

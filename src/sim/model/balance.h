@@ -112,18 +112,22 @@ class Balance {
     double largest = 0;
     bool in_memory = false;
     bool several = false;
-  } tables_;    // all that its limit has had
-  Range debt_;  // what counts against the next window
+  } tables_;            // all that its limit has had
+  Range debt_;          // what counts against the next window
+  double carried_ = 0;  // the most that counts against this one
   Range used_;
   Range previous_;
 
   bool missed_window_ = false;  // so a table of its limit may yet refill for it
-  bool miscounts_ = false;      // its use may count for the last window
+  bool forgets_hidden_ = false;
+  bool miscounts_ = false;  // its use may count for the last window
 
   int losses_ = 0;
   double withheld_ = 0;  // the part of every burst that a recovery took
+  double changed_at_ = -kEndless;
   double lost_at_ = -kEndless;
   double shares_moved_at_ = -kEndless;
+  double unspread_at_ = -kEndless;  // when it last stopped being spread
 };
 
 }  // namespace brigade::sim::model

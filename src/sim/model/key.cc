@@ -16,6 +16,7 @@ constexpr double kHotWindow = 1.5;
 // Nodes hear of a change within so long. Shares and their leases take longer to return.
 constexpr double kChangeSpreads = 0.3;
 constexpr double kSharesReturn = 1;
+constexpr double kTransferLasts = 2;
 // A lost owner may not have logged the refunds of so long ago, nor lowered its marks of slots.
 constexpr double kUnlogged = 11;
 // After a crash, the refusals of in-memory buckets do not count until those can be full again.
@@ -96,7 +97,9 @@ void Key::update() {
       ++it;
       continue;
     }
-    if (!open.returned || open.outlook.may_be(Outlook::kTrouble) ||
+    const bool returns_late = conditions_->excuses.has(Known::kUseAsTaken) &&
+                              open.outlook.first.window != branches_.latest_era().window;
+    if (!open.returned || returns_late || open.outlook.may_be(Outlook::kTrouble) ||
         open.outlook.may_be(Outlook::kChange)) {
       may_have_taken(id, open);
     }
@@ -119,6 +122,7 @@ void Key::update() {
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
     was_above_quota_ = was_above_quota_ || balance.is_above_quota();
+    lent_until_ = balance.settings().shares_by_hand ? changed_at_ + kTransferLasts : lent_until_;
     if (returnable > 0 && now < changed_at_ + kLingers) {
       balance.may_return(returnable);
     }
@@ -154,7 +158,7 @@ void Key::look(Open& open, double others, double slots) {
   };
 
   note(Outlook::kTrouble, conditions_->troubled());
-  note(Outlook::kChange, now < changed_at_ + change_spreads_);
+  note(Outlook::kChange, has_just_changed());
   if (open.ended) {
     return;  // no answer is left to judge
   }
@@ -168,9 +172,7 @@ void Key::look(Open& open, double others, double slots) {
                      (conditions_->crowded || limit->number("max_keys") < kFollowedKeys);
     note(Outlook::kLackRoom, (few || conditions_->memory_cap) && !placed);
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
-    // A transfer's lease lasts 2 s.
-    note(Outlook::kChange,
-         balance.settings().shares_by_hand && now < changed_at_ + 2 + change_spreads_);
+
     note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
   });
   outlook.refill = (now - open.asked) * outlook.fastest_rate;
@@ -208,6 +210,7 @@ void Key::may_have_taken(RequestId id, const Open& open) {
   const Range cost{0, open.ask.cost};
   branches_.each([&](Balance& balance) {
     balance.spend(cost, open.outlook.first);
+    balance.may_lose(open.outlook.priced && cost.most > 0 ? kEndless : 0);
     balance.count(cost, open.outlook.first);
     balance.overdraw({0, open.ask.charge ? cost.most : 0}, open.outlook.first);
   });
@@ -273,6 +276,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     lacks = std::min(lacks, counts ? terms.burst - balance.left().most + sure - refilled : 0);
     balance.spend({sure, outlook.burst.most > 0 ? cost : 0}, outlook.first, refilled,
                   outlook.burst.least < outlook.burst.most ? outlook.refill : 0);
+    balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
   moved_.push_back({.at = conditions_->now, .spent = cost});
@@ -281,6 +285,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     reservations_[id] = {.cost = cost,
                          .first = outlook.first,
                          .last = outlook.last,
+                         .priced = outlook.priced,
                          .due = open.alone && !outlook.may_be(Outlook::kChange) &&
                                 !outlook.may_be(Outlook::kHideLevel)};
   }
@@ -314,6 +319,7 @@ void Key::charge(const Open& open, double taken) {
                        outlook.is_surely_limited() && !outlook.may_be(Outlook::kChange);
   branches_.each([&](Balance& balance) {
     balance.spend({sure, taken}, outlook.first, outlook.refill, outlook.refill);
+    balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({in_full ? cost : sure, cost}, outlook.first);
     balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
                       std::max(0.0, taken - std::max(0.0, outlook.left.least))},
@@ -395,6 +401,7 @@ void Key::settle(RequestId id, double cost) {
   branches_.each([&](Balance& balance) {
     if (cost < one.cost) {
       balance.may_refund(one.cost - cost, one.first, one.last);
+      balance.may_forget(one.priced ? kEndless : 0);
     }
   });
   update();

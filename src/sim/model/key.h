@@ -54,6 +54,10 @@ class Key {
   [[nodiscard]] std::uint64_t disturbances() const { return disturbances_; }
   // Nothing is under way, and nothing is in doubt.
   [[nodiscard]] bool is_quiet() const;
+  // Nodes may not have heard of its latest change yet, or may still wait for their shares.
+  [[nodiscard]] bool has_just_changed() const {
+    return conditions_->now < std::max(changed_at_, lent_until_) + change_spreads_;
+  }
   // Whether its quota was ever lowered below what it may have used.
   [[nodiscard]] bool was_above_quota() const { return was_above_quota_; }
   [[nodiscard]] const Outlook& outlook(RequestId id) const { return open_.at(id).outlook; }
@@ -91,6 +95,7 @@ class Key {
     Era first;
     Era last;
     bool free = false;       // it was let through, and took nothing
+    bool priced = false;     // it may have taken more than its cost
     bool due = false;        // nothing has happened that may cost it its refund
     double room = kEndless;  // the least that the bucket has lacked beside other reservations
     std::optional<double> actual = {};
@@ -127,6 +132,7 @@ class Key {
   std::uint64_t disturbances_ = 0;
   double hot_until_ = 0;
   double changed_at_ = -kEndless;
+  double lent_until_ = -kEndless;  // by an operator's transfer
   double lost_at_ = -kEndless;
   double asked_at_ = -kEndless;
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill

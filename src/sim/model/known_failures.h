@@ -21,9 +21,9 @@ enum class Known : std::uint8_t {
   kDowngradeDebt,
   // An override replaces the key's earlier one, and fills its gaps from the limit.
   kOverrideReplaces,
-  // Use counts what the bucket took or gave back, and not what was settled or charged.
+  // Use counts what the bucket took or gave back, and not what was settled or charged. A late
+  // refund that pays off a debt lowers the use of the new window.
   kUseAsTaken,
-
   // A new window rewrites all keys of a quota if one of them has used more than a lowered quota.
   kWindowRewritesKeys,
   // A refund to a key that has used more than its lowered quota can be spent.

@@ -99,6 +99,7 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   left.widen({level.least - in_flight, level.most});
   fastest_rate = std::max(fastest_rate, balance.fastest_rate());
   note(kBeFull, level.most >= terms.burst - kRounding);
+  priced = priced || terms.priced;
   note(kLackTokens, terms.priced);
   note(kHideLevel, terms.priced || terms.kind == Terms::Kind::kSpread);
   if (terms.kind == Terms::Kind::kSpread) {
