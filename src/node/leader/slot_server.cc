@@ -214,8 +214,9 @@ bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant n
 void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
                            const std::vector<KeyHash>& ids, SlotSettleReply& reply, Instant now) {
   reply.reply.verdict = SettleVerdict::kSettled;
-  reply.ledger = owner_.pool_with(ids.front())->ledger();
-  const bucket::LimitSpec* spec = owner_.spec_of(reply.ledger);
+  const SlotPool& pool = *owner_.pool_with(ids.front());
+  reply.ledger = pool.ledger();
+  const bucket::LimitSpec* spec = owner_.spec_of(reply.ledger, pool.key_text());
   reply.key_text = key_text_of(reply.ledger);
   for (const KeyHash& id : ids) {
     // Several slots of one name are one request: its outcome and its cost count once.
