@@ -190,9 +190,13 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
        !from.has_bucket())) {
     // A key without a record takes along what a crash took from any table of its limit.
     may_lose(crash_cost(terms_));
-    const bool emptied = conditions_->now < lost_at_ + kInMemoryRefills && tables_.in_memory;
-    may_lose(emptied ? std::min(terms_.depth(), kCarriedRefill * terms_.rate) : 0);
+    may_inherit_emptiness();
   }
+}
+
+void Balance::may_inherit_emptiness() {
+  const bool emptied = conditions_->now < lost_at_ + kInMemoryRefills && tables_.in_memory;
+  may_lose(emptied ? std::min(bucket_.depth(), kCarriedRefill * bucket_.rate) : 0);
 }
 
 // "The new burst, less what was spent."
@@ -315,7 +319,7 @@ void Balance::refunded(double amount, double unused, Era first, Era last) {
 void Balance::observe(double level, double age) {
   const double lack = terms_.burst - level;
   lacks_ = std::max(lacks_, lack - age * rate_.most);
-  if (!lags_) {
+  if (!lags_ && !(losses_ > 0 && conditions_->old_version)) {
     spent_.most = std::min(spent_.most, lack + hidden_);
   }
 }

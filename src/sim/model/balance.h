@@ -81,6 +81,8 @@ class Balance {
   // The key's owner was lost. `unsure`: requests and refunds that it may not have logged.
   void lose_owner(double unsure, double withheld, bool in_use);
   void hand_over();
+  // A change or a restore may carry over what a crash took from the limit's in-memory tables.
+  void may_inherit_emptiness();
   // So much more may be missing. Endless: the bucket may be as empty as it can be.
   void may_lose(double tokens);
   // So much of what was spent may be forgotten.

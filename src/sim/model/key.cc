@@ -424,7 +424,11 @@ std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
     return {};
   }
   slots_.end(id);
-  if (const auto excess = open_.extract(id | kExcess)) {
+  if (const auto asked = open_.find(id | kExcess);
+      asked != open_.end() && asked->second.outlook.may_be(Outlook::kTrouble) &&
+      reply->overdraft >= asked->second.ask.cost) {
+    give_up(id | kExcess);  // its owner may not have answered
+  } else if (const auto excess = open_.extract(id | kExcess)) {
     excess.mapped().outlook.may |= one.free ? Outlook::kExempt : 0;
     const bool has_bucket = excess.mapped().outlook.burst.most > 0;
     charge(excess.mapped(), has_bucket ? excess.mapped().ask.cost - reply->overdraft : 0);
@@ -507,7 +511,10 @@ void Key::restore(const Key& saved) {
   changed_at_ = lost_at_ = conditions_->now;
   has_place_ = false;
   // A restore refills by a timed override until then, also if that has ended.
-  branches_.each([&](Balance& balance) { balance.may_forget(saved.expires_ ? kEndless : 0); });
+  branches_.each([&](Balance& balance) {
+    balance.may_forget(saved.expires_ ? kEndless : 0);
+    balance.may_inherit_emptiness();
+  });
   for (auto& [id, one] : reservations_) {
     one.due = false;
   }

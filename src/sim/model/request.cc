@@ -15,7 +15,9 @@ double needed(const Ask& ask, const Outlook& outlook) {
 }
 
 std::string judge_admission(const Ask& ask, const Outlook& outlook) {
-  if (!outlook.may_be(Outlook::kLimited) && !ask.repeats) {
+  // A shard may copy a deleted limit again until its leader hears of the deletion (protocol 4.8).
+  const bool revived = outlook.may_be(Outlook::kAbsent) && outlook.may_be(Outlook::kTrouble);
+  if (!outlook.may_be(Outlook::kLimited) && !ask.repeats && !revived) {
     return "the key is blocked or exempt, or its limit is deleted";
   }
   const double kept = outlook.may_be(Outlook::kHideLevel) ? 0 : outlook.kept.least;
