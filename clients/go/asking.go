@@ -21,8 +21,8 @@ type command struct {
 	limit, key    string        // of a decision
 	once          bool          // each copy that arrives has its effect
 	cost          string        // of an acquire
-	reserve       bool
-	named         bool // it may take a slot, which gets a name in case the answer is lost
+	holds         bool          // its answer is likely to call for a settlement
+	named         bool          // it may take a slot, which gets a name in case the answer is lost
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -97,7 +97,7 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, name string, 
 	}
 	var late *lateAnswer
 	if asked.once && asked.cost != "" {
-		late = &lateAnswer{asked.named || asked.reserve, func(answer any) { c.giveBack(n, asked, name, answer) }}
+		late = &lateAnswer{asked.holds, func(answer any) { c.giveBack(n, asked, name, answer) }}
 	}
 	var answer any = unsent{}
 	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile

@@ -160,11 +160,11 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 		timeout = charging
 	}
 	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
-		limit: limit, key: request.Key, cost: cost, reserve: request.Reserve}
-	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
-	if facts := c.limits.of(limit); facts.source != "local" {
-		asked.named = asked.once && !request.Charge && !facts.withoutSlots
-	}
+		limit: limit, key: request.Key, cost: cost}
+	asked.once = request.ID == ""               // a strict limit charges an id once, however often it comes
+	asked.named = asked.once && !request.Charge // any limit may have got slots since the last call
+	facts := c.limits.of(limit)
+	asked.holds = request.Reserve || asked.named && facts.source != "local" && !facts.withoutSlots
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
 

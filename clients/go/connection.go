@@ -55,7 +55,7 @@ type connection struct {
 	pending []*request
 	alone   bool // its request may wait for long: others would wait for it
 	closed  bool
-	refused any // the answer to a wrong token
+	refused any  // the answer to a wrong token
 	leaves  bool // its node is drained or full, or nobody waits for its answers
 	byNode  bool // the other side has closed it
 	heardAt time.Time

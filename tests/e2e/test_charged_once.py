@@ -114,6 +114,26 @@ def test_what_nobody_heard_of_is_given_back(client, relays, nodes, kind, limit, 
     until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
 
 
+@pytest.mark.parametrize("kind", ["lost", "late"])
+def test_the_first_slot_of_a_limit_that_had_none_is_given_back(client, relays, nodes, kind):
+    def struck():
+        limit, key = f"once-{next(KEYS)}", next(KEYS)
+
+        def declare(slots):
+            nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {limit}, per: key, rate: 1/d, burst: {BURST}{slots}}}]")
+
+        declare("")
+        client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind == "late" else PATIENT_MS)
+        until(lambda: call(client, limit, next(KEYS))["decided"], "the client knows the limit")
+        declare(", in_flight: 1, hold: 10m")
+        fault = relays.arm(kind)
+        call(client, limit, key)
+        return fault.release() and (limit, key)
+
+    limit, key = until(struck, "the request is decided")
+    until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
+
+
 @pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
 def test_a_lost_slot_is_given_back_if_a_node_program_closes_its_client_at_once(relays, nodes):
     program = f"""const [, path, address, key] = process.argv;

@@ -62,8 +62,9 @@ class Client {
     if (charge) words.push('CHARGE');
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
     const once = keyWord(id ?? '').length === 0; // a strict limit charges an id once, however often it comes
-    const named = once && !charge && this.#limits.mayHaveSlots(limit);
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, reserve, named};
+    const named = once && !charge; // any limit may have got slots since the last call
+    const holds = reserve || (named && this.#limits.mayHaveSlots(limit));
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, holds, named};
     return this.#decide(request, acquired, !reserve && !charge);
   }
 
@@ -155,8 +156,8 @@ class Client {
   }
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
-  // `once`: each copy that arrives has its effect. An acquire has `cost`, `reserve`, and `named`: it may take a slot, which gets
-  // a name in case the answer is lost.
+  // `once`: each copy that arrives has its effect. An acquire has `cost`, and `named`: it may take a slot, which gets
+  // a name in case the answer is lost. `holds`: its answer is likely to call for a settlement.
   async #decide(request, read, showsSlot = false) {
     const now = performance.now();
     const owner = this.#routes?.owner(request.limit, request.key, now);
@@ -204,12 +205,11 @@ class Client {
 
   // Takes its time out of `budget`. The route of the limit is fetched on the way when it is due.
   async #try(node, request, {budget, hasNext, batch, name}) {
-    const {limit, waitMs = 0, once} = request;
+    const {limit, waitMs = 0, once, holds} = request;
     const waiting = Math.max(0, budget.left - request.timeoutMs);
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
     const words = waitMs ? [...request.words, 'WAIT', Math.floor(waiting)] : request.words;
     const bytes = encode(name ? [...words, 'SLOT', name] : words); // may throw: then no connection waits for an answer
-    const holds = request.named || request.reserve;
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
     let begun = performance.now();

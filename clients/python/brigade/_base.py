@@ -89,7 +89,7 @@ class Request(typing.NamedTuple):
     wait: float = 0.0  # seconds more, for tokens that are still to come
     once: bool = False  # each copy that arrives has its effect
     cost: object = None  # of an acquire
-    reserve: bool = False
+    holds: bool = False  # its answer is likely to call for a settlement
     named: bool = False  # it may take a slot, which gets a name in case the answer is lost
 
 
@@ -126,8 +126,9 @@ class BaseClient:
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
         once = not _optional_key(id)  # a strict limit charges an id once, however often it comes
-        named = once and not charge and self._limits.may_have_slots(limit)
-        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, reserve, named)
+        named = once and not charge  # any limit may have got slots since the last call
+        holds = reserve or (named and self._limits.may_have_slots(limit))
+        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, holds, named)
         return self._run(self._decide(request, _acquired, shows_slot=not (reserve or charge)))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
@@ -277,7 +278,7 @@ class BaseClient:
             return Ask(node, words, patience, waiting + patience, request.wait > 0, route, batch)
         name = os.urandom(12).hex() if request.named and node.old_until <= now else None
         late = None if request.cost is None else functools.partial(self._give_back, node, request, name)
-        charge = Charge(has_next or node.failed_until > 0, late, request.named or request.reserve)
+        charge = Charge(has_next or node.failed_until > 0, late, request.holds)
         return Ask(node, words + ["SLOT", name] if name else words, patience, left, request.wait > 0, route, batch, charge)
 
     def _share_has_crashed(self, limit, node, other, seconds):

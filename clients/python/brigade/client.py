@@ -89,7 +89,7 @@ class Client(BaseClient):
                 answer = connection.receive(begun + ask.answering)
         except BaseException as error:
             if sent and ask.charge and ask.charge.late:
-                self._listen_later(connection, ask)
+                self._listen_later(connection, ask, isinstance(error, OSError) and not isinstance(error, TimeoutError))
             else:
                 connection.close()
             if not isinstance(error, OSError):
@@ -116,13 +116,13 @@ class Client(BaseClient):
         answer = connection.receive(ends)
         return answer if isinstance(answer, Failure) and not (logs_in and answer.code == "ERR") else None  # ERR: it has no users
 
-    def _listen_later(self, connection, ask):
+    def _listen_later(self, connection, ask, broken):
         if not ask.stays_open:
             connection.stop_sending()
         thread = threading.Thread(target=self._listen, args=(connection, ask), daemon=True)
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
             thread.start()
-        if ask.charge.holds:
+        if ask.charge.holds or broken:
             self._threads.add(thread)
             self._threads.difference_update([one for one in self._threads.copy() if not one.is_alive()])
 
