@@ -31,8 +31,8 @@ std::int64_t sent_burst_of(const Rule* rule, std::uint32_t sent) {
   return smaller ? std::min(*rule->burst, sent) : *rule->burst;
 }
 
-CallPart part_of(const RateLimitRequest& request, const Descriptor& descriptor,
-                 const Rules& rules) {
+CallPart part_of(const RateLimitRequest& request, const Descriptor& descriptor, const Rules& rules,
+                 MatchBudget& budget) {
   using Kind = CallPart::Kind;
   CallPart part;
   part.hits = descriptor.hits.value_or(request.hits == 0 ? 1 : request.hits);
@@ -51,7 +51,7 @@ CallPart part_of(const RateLimitRequest& request, const Descriptor& descriptor,
     entries = without_facts;
     part.to_save = part.facts.save_as.empty() ? "" : saved_entries(entries);
   }
-  Rules::Match match = rules.match(request.domain, entries);
+  Rules::Match match = rules.match(request.domain, entries, budget);
   if (part.facts.done) {
     if (match.limit != nullptr && match.limit->spec) {
       part.kind = Kind::kEnded;
@@ -171,11 +171,11 @@ void CallPart::return_to_rule() {
 }
 
 std::vector<CallPart> parts_of(const RateLimitRequest& request, const Rules& rules,
-                               std::uint64_t user) {
+                               std::uint64_t user, MatchBudget& budget) {
   std::vector<CallPart> parts;
   parts.reserve(request.descriptors.size());
   for (const Descriptor& descriptor : request.descriptors) {
-    parts.push_back(part_of(request, descriptor, rules));
+    parts.push_back(part_of(request, descriptor, rules, budget));
     parts.back().user = user;
   }
   drop_replaced(parts);

@@ -63,6 +63,6 @@ struct CallPart {
 
 // One part for each descriptor, in their order. The parts point into `rules`.
 std::vector<CallPart> parts_of(const RateLimitRequest& request, const Rules& rules,
-                               std::uint64_t user);
+                               std::uint64_t user, MatchBudget& budget);
 
 }  // namespace brigade::envoy

@@ -121,17 +121,18 @@ bool QuotaStream::lets_all_pass(const RuleLimit* limit) const {
 
 // Without an answer Envoy would go by its own fallback, which lets everything pass unless it is
 // set. It tells of each bucket until it is told to drop it.
-QuotaAction QuotaStream::answer_unkept(const QuotaUsage& usage, const RuleLimit* limit) {
+QuotaAction QuotaStream::answer_unkept(const QuotaUsage& usage, const RuleLimit* limit,
+                                       bool matched) {
   QuotaAction action{.bucket = name_of(usage), .kind = QuotaAction::Kind::kAbandon};
   if (usage.allowed == 0 && usage.denied == 0) {
     return action;
   }
-  const bool matched = usage.bucket.size() <= kEntriesMax;
   const bool passes = matched ? lets_all_pass(limit) : service_.options().shadow;
   if (!passes) {
     service_.note_too_large(
-        "its quota bucket refuses everything: the name has more than 1024 bytes or 8 entries, or "
-        "that Envoy has more than 1000 such buckets");
+        "its quota bucket refuses everything: the name has more than 1024 bytes or 8 entries, "
+        "that Envoy has more than 1000 such buckets, or its report is too long for the rules with "
+        "`*`");
   }
   action.kind = passes ? QuotaAction::Kind::kAllowAll : QuotaAction::Kind::kDenyAll;
   action.lasts_s = kRuleLastsS;
@@ -184,6 +185,7 @@ std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::
     domain_ = reports.domain;
   }
   const Rules* const rules = service_.rules();
+  MatchBudget budget;
   for (const QuotaUsage& usage : reports.usages) {
     if (rules == nullptr || usage.bucket.empty()) {
       continue;
@@ -198,11 +200,12 @@ std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::
       continue;
     }
     const RuleLimit* const limit = usage.bucket.size() <= kEntriesMax
-                                       ? rules->match_any_order(domain_, usage.bucket).limit
+                                       ? rules->match_any_order(domain_, usage.bucket, budget).limit
                                        : nullptr;
-    const auto found = has_name(usage) ? bucket_of(usage, limit, now) : buckets_.end();
+    const bool matched = usage.bucket.size() <= kEntriesMax && !budget.is_exceeded();
+    const auto found = matched && has_name(usage) ? bucket_of(usage, limit, now) : buckets_.end();
     if (found == buckets_.end()) {
-      actions.push_back(answer_unkept(usage, limit));
+      actions.push_back(answer_unkept(usage, limit, matched));
       continue;
     }
     Bucket& bucket = found->second;

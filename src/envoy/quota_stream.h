@@ -53,7 +53,7 @@ class QuotaStream {
   // The end: it is one too many. Requires: has_name().
   Buckets::iterator bucket_of(const QuotaUsage& usage, const RuleLimit* limit, base::TimePoint now);
   // The answer for a bucket that is not kept.
-  QuotaAction answer_unkept(const QuotaUsage& usage, const RuleLimit* limit);
+  QuotaAction answer_unkept(const QuotaUsage& usage, const RuleLimit* limit, bool matched);
   [[nodiscard]] bool lets_all_pass(const RuleLimit* limit) const;
   void leave(Bucket& bucket);
   void answer(Bucket& bucket, const RuleLimit* limit, const QuotaUsage& usage,

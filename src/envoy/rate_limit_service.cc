@@ -230,7 +230,13 @@ RateLimitService::Ticket RateLimitService::ask(const RateLimitRequest& request,
     fail(answer, *failure);
     return 0;
   }
-  std::vector<CallPart> parts = parts_of(request, *rules_, caller.number());
+  MatchBudget budget;
+  std::vector<CallPart> parts = parts_of(request, *rules_, caller.number(), budget);
+  if (budget.is_exceeded()) {
+    note_too_large("too many or too long values for the rules with `*`: the answer is OVER_LIMIT");
+    answer(RateLimitResponse{.code = options_.shadow ? Code::kOk : Code::kOverLimit});
+    return 0;
+  }
   if (auto refusal = caller.restricted() ? refusal_for(caller.user(), parts) : std::nullopt) {
     decisions_.denied(api::Protocol::kEnvoy, api::Denial::kNotAllowed);
     fail(answer, {.status = GrpcStatus::kPermissionDenied, .message = *std::move(refusal)});

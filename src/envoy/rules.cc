@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 
 #include "base/hex.h"
 #include "base/key_hash.h"
@@ -11,6 +12,9 @@ namespace {
 
 constexpr std::size_t kNameMax = 128;  // of a limit
 constexpr std::uint64_t kNameSeed = 0x656e766f79;
+// What a MatchBudget is charged beside the bytes.
+constexpr std::size_t kLookUpSteps = 128;
+constexpr std::size_t kPatternSteps = 16;
 
 // What a part of a limit's name may be made of, so that the parts can be told apart.
 bool is_plain(char c) {
@@ -31,27 +35,34 @@ std::optional<base::Duration> period_of(Unit unit, std::uint32_t multiplier) {
   return base::seconds(length * multiplier);
 }
 
-// Back to the last star that may stand for one more character: no text takes longer than its
-// length times the pattern's.
+// Only the pieces between two stars are searched for, each at its first place.
 bool fits(std::string_view pattern, std::string_view text) {
-  std::size_t at = 0;
-  std::size_t star = std::string_view::npos;
-  std::size_t after = 0;
-  for (std::size_t i = 0; i < text.size();) {
-    if (at < pattern.size() && pattern[at] == '*') {
-      star = at++;
-      after = i;
-    } else if (at < pattern.size() && pattern[at] == text[i]) {
-      ++at;
-      ++i;
-    } else if (star != std::string_view::npos) {
-      at = star + 1;
-      i = ++after;
-    } else {
-      return false;
-    }
+  const std::size_t first = pattern.find('*');
+  if (first == std::string_view::npos) {
+    return pattern == text;
   }
-  return pattern.find_first_not_of('*', at) == std::string_view::npos;
+  const std::size_t last = pattern.rfind('*');
+  const std::string_view tail = pattern.substr(last + 1);
+  if (text.size() < first + tail.size() || !text.starts_with(pattern.substr(0, first)) ||
+      !text.ends_with(tail)) {
+    return false;
+  }
+  text = text.substr(first, text.size() - first - tail.size());
+  for (std::size_t at = first + 1; at < last;) {
+    const std::size_t size = pattern.find('*', at) - at;
+    if (size > 0) {
+      // Unlike string_view::find, memmem takes linear time.
+      const void* const found =
+          text.empty() ? nullptr : memmem(text.data(), text.size(), &pattern[at], size);
+      if (found == nullptr) {
+        return false;
+      }
+      text.remove_prefix(static_cast<std::size_t>(static_cast<const char*>(found) - text.data()) +
+                         size);
+    }
+    at += size + 1;
+  }
+  return true;
 }
 
 std::string joined(std::span<const std::string_view> texts) {
@@ -101,22 +112,45 @@ bool Rule::has(std::string_view other_key, std::string_view other_value) const {
 void Rule::add(std::unique_ptr<Rule> rule) {
   const Rule* const added = below.emplace_back(std::move(rule)).get();
   if (added->values == Values::kPattern) {
-    patterns_.push_back(added);
+    const std::string_view pattern = added->value;
+    const std::string_view head = pattern.substr(0, pattern.find('*'));
+    patterns_[Name(added->key, head)].push_back(below.size() - 1);
+    head_sizes_.insert(head.size());
   }
   named_.emplace(Name(added->key, added->value), added);
 }
 
-const Rule* Rule::find(const Entry& entry) const {
+const Rule* Rule::find_pattern(const Entry& entry, MatchBudget& budget) const {
+  std::size_t first = below.size();
+  for (const std::size_t size : head_sizes_) {
+    if (size > entry.value.size() || !budget.take(kLookUpSteps + size)) {
+      break;
+    }
+    const auto found = patterns_.find({entry.key, entry.value.substr(0, size)});
+    if (found == patterns_.end()) {
+      continue;
+    }
+    for (const std::size_t index : found->second) {
+      const std::string_view pattern = below[index]->value;
+      const std::size_t searched = pattern.rfind('*') > size ? entry.value.size() : 0;
+      if (index > first || !budget.take(kPatternSteps + pattern.size() + searched)) {
+        break;
+      }
+      first = fits(pattern, entry.value) ? index : first;
+    }
+  }
+  return first < below.size() ? below[first].get() : nullptr;
+}
+
+const Rule* Rule::find(const Entry& entry, MatchBudget& budget) const {
   if (!entry.value.empty()) {
     const auto exact = named_.find({entry.key, entry.value});
     if (exact != named_.end() && exact->second->values != Values::kPattern) {
       return exact->second;
     }
   }
-  for (const Rule* pattern : patterns_) {
-    if (pattern->key == entry.key && fits(pattern->value, entry.value)) {
-      return pattern;
-    }
+  if (const Rule* const pattern = find_pattern(entry, budget)) {
+    return pattern;
   }
   const auto all = named_.find({entry.key, std::string_view()});
   return all == named_.end() ? nullptr : all->second;
@@ -125,12 +159,12 @@ const Rule* Rule::find(const Entry& entry) const {
 namespace {
 
 // Puts the entries into an order in which rules below this one lead to a limit.
-bool put_in_order(const Rule& rule, std::span<Entry> entries) {
+bool put_in_order(const Rule& rule, std::span<Entry> entries, MatchBudget& budget) {
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const auto one = entries.begin() + static_cast<std::ptrdiff_t>(i);
     std::rotate(entries.begin(), one, one + 1);
-    const Rule* const below = rule.find(entries.front());
-    if (below != nullptr && put_in_order(*below, entries.subspan(1))) {
+    const Rule* const below = rule.find(entries.front(), budget);
+    if (below != nullptr && put_in_order(*below, entries.subspan(1), budget)) {
       return true;
     }
     std::rotate(entries.begin(), entries.begin() + 1, one + 1);
@@ -140,14 +174,16 @@ bool put_in_order(const Rule& rule, std::span<Entry> entries) {
 
 }  // namespace
 
-Rules::Match Rules::match_any_order(std::string_view domain, std::span<const Entry> entries) const {
+Rules::Match Rules::match_any_order(std::string_view domain, std::span<const Entry> entries,
+                                    MatchBudget& budget) const {
   const auto found = domains_.find(domain);
   std::vector<Entry> ordered(entries.begin(), entries.end());
   std::sort(ordered.begin(), ordered.end(), [](const Entry& a, const Entry& b) {
     return std::pair(a.key, a.value) < std::pair(b.key, b.value);
   });
-  return found != domains_.end() && put_in_order(found->second, ordered) ? match(domain, ordered)
-                                                                         : Match{};
+  return found != domains_.end() && put_in_order(found->second, ordered, budget)
+             ? match(domain, ordered, budget)
+             : Match{};
 }
 
 RuleLimit& Rules::add_limit(std::unique_ptr<RuleLimit> limit) {
@@ -161,12 +197,13 @@ const RuleLimit* Rules::find_limit(std::string_view name) const {
   return found == by_name_.end() ? nullptr : found->second;
 }
 
-Rules::Match Rules::match(std::string_view domain, std::span<const Entry> entries) const {
+Rules::Match Rules::match(std::string_view domain, std::span<const Entry> entries,
+                          MatchBudget& budget) const {
   const auto found = domains_.find(domain);
   const Rule* rule = found == domains_.end() || entries.empty() ? nullptr : &found->second;
   std::vector<std::string_view> open;
   for (const Entry& entry : entries) {
-    rule = rule == nullptr ? nullptr : rule->find(entry);
+    rule = rule == nullptr ? nullptr : rule->find(entry, budget);
     if (rule == nullptr) {
       return {};
     }

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -50,6 +51,21 @@ struct RuleLimit {
   [[nodiscard]] std::string full_name() const;
 };
 
+// Bounds the work that one request causes in patterns. A step is about one byte that is compared.
+class MatchBudget {
+ public:
+  // False once they are too many: then no match that was made with this budget counts.
+  bool take(std::size_t steps) {
+    taken_ += steps;
+    return !is_exceeded();
+  }
+  [[nodiscard]] bool is_exceeded() const { return taken_ > kSteps; }
+
+ private:
+  static constexpr std::size_t kSteps = std::size_t{16} << 20U;
+  std::size_t taken_ = 0;
+};
+
 // One descriptor of the files, and those below it.
 struct Rule {
   // The values that it is for: exactly `value`, those that fit it as a pattern, or all.
@@ -66,7 +82,7 @@ struct Rule {
   std::vector<std::unique_ptr<Rule>> below;
 
   // The rule below this one that such an entry leads to.
-  [[nodiscard]] const Rule* find(const Entry& entry) const;
+  [[nodiscard]] const Rule* find(const Entry& entry, MatchBudget& budget) const;
   // Requires: no rule below this one is for the same key and value.
   void add(std::unique_ptr<Rule> rule);
   [[nodiscard]] bool has(std::string_view other_key, std::string_view other_value) const;
@@ -74,9 +90,14 @@ struct Rule {
   [[nodiscard]] bool is_open() const { return values != Values::kOne && !together; }
 
  private:
+  // The first in the file that fits.
+  [[nodiscard]] const Rule* find_pattern(const Entry& entry, MatchBudget& budget) const;
+
   using Name = std::pair<std::string_view, std::string_view>;  // views into `below`
   std::map<Name, const Rule*> named_;                          // kAll under an empty value
-  std::vector<const Rule*> patterns_;                          // in the file's order
+  // Ascending positions in `below`, by the key and by what the pattern has before its first star.
+  std::map<Name, std::vector<std::size_t>> patterns_;
+  std::set<std::size_t> head_sizes_;  // of those beginnings
 };
 
 class Rules {
@@ -88,11 +109,12 @@ class Rules {
   };
 
   [[nodiscard]] bool has_domain(std::string_view domain) const { return domains_.contains(domain); }
-  [[nodiscard]] Match match(std::string_view domain, std::span<const Entry> entries) const;
+  [[nodiscard]] Match match(std::string_view domain, std::span<const Entry> entries,
+                            MatchBudget& budget) const;
   // The same for entries in any order: the first one, by the alphabet, in which some limit is for
   // them.
-  [[nodiscard]] Match match_any_order(std::string_view domain,
-                                      std::span<const Entry> entries) const;
+  [[nodiscard]] Match match_any_order(std::string_view domain, std::span<const Entry> entries,
+                                      MatchBudget& budget) const;
   [[nodiscard]] std::span<const std::unique_ptr<RuleLimit>> limits() const { return limits_; }
   [[nodiscard]] bool has_domains() const { return !domains_.empty(); }
   // By RuleLimit::name; null when there is none.

@@ -87,6 +87,22 @@ struct Asking {
   RateLimitService service;
 };
 
+TEST_CASE("a call that would take too long to match is over the limit") {
+  std::string text = "domain: d\ndescriptors:\n";
+  for (int i = 0; i < 100; ++i) {
+    text += "- {key: path, value: '*/" + std::to_string(i) + "/*'}\n";
+  }
+  const std::vector<RulesFile> files{{.name = "a.yaml", .text = text}};
+  Asking asking;
+  asking.service.use(std::make_shared<const Rules>(std::move(read_rules(files)).value()));
+  const std::string value(60'000, 'x');
+  Descriptor path;
+  path.entries = {{"path", value}};
+  CHECK(asking.ask({path}) == "OK -");
+  CHECK(asking.ask(std::vector(10, path)) == "OVER");
+  CHECK(asking.decisions.turned_away.size() == 1);
+}
+
 TEST_CASE("a request is admitted until its limit is used up") {
   Asking asking;
   CHECK(asking.ask({Asking::one("three")}) == "OK 2");

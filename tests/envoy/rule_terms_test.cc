@@ -28,7 +28,8 @@ std::string nested(const std::string& outer, const std::string& inner, const std
 
 bool matches(const std::string& descriptor, const std::vector<Entry>& entries) {
   const Rules rules = rules_of(descriptor).value();
-  const Rules::Match match = rules.match("d", entries);
+  MatchBudget budget;
+  const Rules::Match match = rules.match("d", entries, budget);
   return match.limit->spec->match.find(match.key) != nullptr;
 }
 

@@ -8,7 +8,8 @@ namespace brigade::envoy::rules_test {
 
 // "limit" or "limit key", or "none".
 std::string found(const Rules& rules, std::string_view domain, const std::vector<Entry>& entries) {
-  const Rules::Match match = rules.match(domain, entries);
+  MatchBudget budget;
+  const Rules::Match match = rules.match(domain, entries, budget);
   if (match.limit == nullptr) {
     return "none";
   }
@@ -83,11 +84,32 @@ TEST_CASE("each star of a pattern stands for any characters, also none") {
                                                                {"a*b*c", "aXbYbZ", false},
                                                                {"a**", "a", true},
                                                                {"a", "ab", false},
+                                                               {"ab*ba", "aba", false},
+                                                               {"*b*b*", "ab", false},
+                                                               {"*b*b", "ab", false},
                                                                {"*aab", "aaaab", true}}) {
     CAPTURE(pattern);
     CAPTURE(text);
     CHECK(fits(pattern, text) == fit);
   }
+}
+
+TEST_CASE("the first pattern of the file wins, and only those that begin alike cost anything") {
+  const std::string limit = ", rate_limit: {unit: second, requests_per_unit: 1, name: ";
+  std::string text = "domain: d\ndescriptors:\n- {key: a, value: 'p7/x*'" + limit + "first}}\n";
+  for (int i = 0; i < 5000; ++i) {
+    text += "- {key: a, value: 'p" + std::to_string(i) + "/*'}\n";
+  }
+  const Rules rules = rules_of(text + "- {key: a, value: '*z'" + limit + "last}}\n");
+  CHECK(found(rules, "d", {{"a", "p7/xz"}}) == "first p7/xz");
+  CHECK(found(rules, "d", {{"a", "p7/z"}}) == "none");
+  const std::string value = std::string(500, 'p') + 'z';
+  const std::vector<Entry> entries{{"a", value}};
+  MatchBudget budget;
+  for (std::size_t i = 0; i < RateLimitRequest::kEntriesMax; ++i) {
+    REQUIRE(rules.match("d", entries, budget).limit != nullptr);
+  }
+  CHECK_FALSE(budget.is_exceeded());
 }
 
 TEST_CASE("limits have readable names that differ when rules differ") {
