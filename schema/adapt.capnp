@@ -12,6 +12,7 @@ struct AdaptTally {
   latencySum @4 :Float64;
   latencySquares @5 :Float64;
   inFlightSum @6 :Float64;
+  ignored @7 :Float64;
 }
 
 struct AdaptLearned {

@@ -141,6 +141,12 @@ void Controller::advance(base::TimePoint now) {
   }
 }
 
+void Controller::continue_from(const Settings& settings, const State& state, base::TimePoint now) {
+  Controller next(settings, state, now);
+  next.missing_reports_ = missing_reports_;
+  *this = next;
+}
+
 void Controller::configure(const Settings& settings, base::TimePoint now) {
   pass_time(now);
   if (settings.unit != settings_.unit) {
@@ -325,6 +331,10 @@ void Controller::end_round(const Round& round) {
   baseline.refine(state_.tally);
   state_.recent_admitted = 0.98 * state_.recent_admitted + state_.tally.admitted;
   state_.recent_outcomes = 0.98 * state_.recent_outcomes + round.outcomes;
+  if (settings_.unit == Unit::kRate) {
+    missing_reports_.add_round(state_.tally, round.length);
+    suspect_stall(missing_reports_.suggest_stall());
+  }
 
   const double before = state_.limit;
   if (state_.probe) {

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "adapt/baseline.h"
+#include "adapt/missing_reports.h"
 #include "adapt/probe.h"
 #include "adapt/round.h"
 #include "adapt/settings.h"
@@ -76,6 +77,8 @@ class Controller {
   // Ends the round if it is complete. For a rate, call it about every 50 ms.
   void advance(base::TimePoint now);
 
+  // Goes on from another state of the same traffic. It ends a pin.
+  void continue_from(const Settings& settings, const State& state, base::TimePoint now);
   // Keeps what it has learned, unless the unit changes.
   void configure(const Settings& settings, base::TimePoint now);
   // Holds the limit at this value, which may be below the floor but not above the ceiling. With no
@@ -122,6 +125,7 @@ class Controller {
   std::optional<double> pinned_;
   // Requests a second that ended in the last rounds, outside probes.
   std::optional<double> answered_rate_;
+  MissingReports missing_reports_;
   bool stall_suspected_ = false;
 };
 

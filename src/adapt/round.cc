@@ -27,6 +27,7 @@ Tally& Tally::operator+=(const Tally& other) {
   latency_sum += other.latency_sum;
   latency_squares += other.latency_squares;
   in_flight_sum += other.in_flight_sum;
+  ignored += other.ignored;
   return *this;
 }
 
@@ -39,8 +40,8 @@ double Tally::variation() const {
 }
 
 bool Tally::plausible() const {
-  const std::array sums = {admitted,    refused,         ok,           overload,
-                           latency_sum, latency_squares, in_flight_sum};
+  const std::array sums = {admitted,        refused,       ok,     overload, latency_sum,
+                           latency_squares, in_flight_sum, ignored};
   return std::ranges::all_of(sums, [](double sum) { return sum >= 0 && sum < 1e18; }) &&
          latency_sum >= ok * 1e-9;
 }

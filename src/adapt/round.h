@@ -24,6 +24,7 @@ struct Tally {
   double latency_squares = 0;  // seconds squared
   // Slots only: over the admitted and refused requests, the slots in use when each arrived.
   double in_flight_sum = 0;
+  double ignored = 0;  // a rate only: requests whose end was reported, and is no outcome
   friend bool operator==(const Tally&, const Tally&) = default;
 
   void add_ok(base::Duration latency);

@@ -25,6 +25,7 @@ void put(EncodeOptions, Builder to, const adapt::Tally& tally) {
   to.setLatencySum(tally.latency_sum);
   to.setLatencySquares(tally.latency_squares);
   to.setInFlightSum(tally.in_flight_sum);
+  to.setIgnored(tally.ignored);
 }
 template <class Reader>
 void get(Reader from, adapt::Tally& tally, Checks& checks) {
@@ -34,7 +35,8 @@ void get(Reader from, adapt::Tally& tally, Checks& checks) {
            .overload = finite_number(from.getOverload(), checks),
            .latency_sum = finite_number(from.getLatencySum(), checks),
            .latency_squares = finite_number(from.getLatencySquares(), checks),
-           .in_flight_sum = finite_number(from.getInFlightSum(), checks)};
+           .in_flight_sum = finite_number(from.getInFlightSum(), checks),
+           .ignored = finite_number(from.getIgnored(), checks)};
 }
 
 template <class Builder>

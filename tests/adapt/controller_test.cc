@@ -247,6 +247,48 @@ TEST_CASE("a rate with headroom admits no more during a stall than before it") {
   CHECK(controller.limit() > 550);
 }
 
+// Clients that want more than a rate allows, of a service that has room.
+struct Reporters {
+  Controller controller{
+      {.unit = Unit::kRate, .floor = 1, .ceiling = 1e12}, State{.limit = 200}, base::TimePoint()};
+  base::TimePoint now = {};
+
+  // Returns by what factor the limit has grown. Of the admitted requests, a part is not reported.
+  double run(double seconds, double reported, double ignored = 0) {
+    const double before = controller.limit();
+    for (int i = 0; i < static_cast<int>(10 * seconds); ++i) {
+      const double admitted = controller.limit() / 10;
+      Tally tally = successes(reported * admitted, 0.1);
+      tally.admitted = tally.refused = admitted;
+      tally.ignored = ignored * admitted;
+      now += base::milliseconds(100);
+      controller.report(now, tally, base::milliseconds(100), 1);
+      controller.advance(now);
+      controller.continue_from(controller.settings(), controller.state(now), now);
+    }
+    return controller.limit() / before;
+  }
+};
+
+TEST_CASE("a rate does not grow while a part of the usual reports is missing") {
+  for (const double usual : {1.0, 0.5}) {
+    CAPTURE(usual);
+    Reporters clients;
+    REQUIRE(clients.run(5, usual) > 2);
+    CHECK(clients.run(30, 0.6 * usual) <= 1.25);
+    CHECK(clients.run(3, usual) > 1.5);
+  }
+}
+
+TEST_CASE(
+    "a rate grows if reports are ignored, and a minute after some clients stopped reporting") {
+  Reporters clients;
+  clients.run(5, 1);
+  CHECK(clients.run(3, 0.5, 0.5) > 1.5);
+  CHECK(clients.run(55, 0.5) <= 1.25);
+  CHECK(clients.run(10, 0.5) > 1.5);
+}
+
 TEST_CASE("a few outcomes at the start of a round do not hide a stall from a rate") {
   base::TimePoint now;
   State state;

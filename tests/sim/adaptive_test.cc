@@ -51,6 +51,23 @@ TEST_CASE("a slow server lowers only its own key") {
   CHECK(with_slots(row("1 of 5 servers slow, per key", 12)).goodput > 95);
 }
 
+TEST_CASE("a rate does not grow while half of the requests hang and nobody reports them") {
+  const Scenario stall{.name = "stall",
+                       .targets = {},
+                       .phases = {{.demand = 2.5}, {.demand = 2.5, .hanging = 0.5}},
+                       .phase_length = 12};
+  const Score score = run_trial(stall, Contender::kRate, 1);
+  CHECK(score.broken == "");
+  double before = 0;
+  double during = 0;
+  for (const Moment& moment : score.moments) {
+    double& highest = moment.end <= stall.phase_length ? before : during;
+    highest = std::max(highest, moment.status ? moment.status->limit : 0);
+  }
+  CHECK(before > 0.8 * stall.capacity());
+  CHECK(during <= 1.05 * before);
+}
+
 TEST_CASE("after a crash the new leader starts from what the old one had learned") {
   const Score score = with_slots(row("leader crashes every 30 s", 15));
   CHECK(score.goodput > 85);

@@ -25,9 +25,11 @@ void add_outcome(adapt::Tally& tally, const Completion& ended, Duration allowed_
       // Otherwise visitors could throttle a site by hanging up.
       if (allowed_latency > Duration::zero() && ended.latency > 2 * allowed_latency) {
         ++tally.overload;
+        return;
       }
-      return;
+      [[fallthrough]];
     case bucket::Outcome::kIgnore:
+      ++tally.ignored;
       return;
   }
 }

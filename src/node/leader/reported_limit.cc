@@ -191,7 +191,7 @@ void ReportedLimit::restart_watch_rule() {
 }
 
 void ReportedLimit::continue_from(const adapt::State& state, base::TimePoint now) {
-  controller_ = adapt::Controller(in_requests(), state, now);
+  controller_.continue_from(in_requests(), state, now);
   if (pin_) {
     controller_.pin(*pin_ / mean_cost_, now);
   }

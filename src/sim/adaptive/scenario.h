@@ -13,10 +13,11 @@ struct Phase {
   double demand = 2.5;  // times the first capacity
   double workers = 1;
   double work = 1;
-  double delay = 0;   // times `work`: latency that occupies no worker
-  double quota = 0;   // times the first capacity: above it the server answers 429. 0: none
-  bool down = false;  // every request fails at once
-  bool mute = false;  // clients report no outcomes
+  double delay = 0;    // times `work`: latency that occupies no worker
+  double quota = 0;    // times the first capacity: above it the server answers 429. 0: none
+  bool down = false;   // every request fails at once
+  bool mute = false;   // clients report no outcomes
+  double hanging = 0;  // the part of requests that never ends, and that nobody reports
 };
 
 // Goodput to reach, in percent; 0: none.

@@ -100,6 +100,9 @@ void Trial::attempt(Server& server, std::size_t retries_left) {
 }
 
 void Trial::call(const std::shared_ptr<Attempt>& attempt) {
+  if (const double part = scenario_.phases[phase_].hanging; part > 0 && clients_.chance(part)) {
+    return;
+  }
   const double deadline = scenario_.deadline * scenario_.work;
   const double unloaded = attempt->server->unloaded_latency();
   std::optional<std::size_t> index;
