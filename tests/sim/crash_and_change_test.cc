@@ -36,8 +36,10 @@ struct Result {
 
 enum class History : std::uint8_t {
   kPlain,
-  kDeleted,  // between the crash and the change
-  kLowered,  // before the crash, from a far larger burst that one key had spent
+  kDeleted,       // between the crash and the change
+  kLowered,       // before the crash, from a far larger burst that one key had spent
+  kLoweredAfter,  // between the crash and the change, to 100 tokens that fill in 20 s
+  kShrunkAfter,   // likewise, to 100 tokens that fill in a second
 };
 
 Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
@@ -69,6 +71,9 @@ Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSp
   const TimePoint began = site.now();
   if (history == History::kDeleted) {
     REQUIRE(std::holds_alternative<node::Done>(site.call(node::DeleteLimit{.name = "api"})));
+  }
+  if (history == History::kLoweredAfter || history == History::kShrunkAfter) {
+    declare(filling_in(base::seconds(history == History::kLoweredAfter ? 20 : 1), 100));
   }
   declare(after);
   const Duration took = site.now() - began;
@@ -116,6 +121,19 @@ TEST_CASE("after a crash, a change does not wait for the tokens that a lowering 
                          node::Bug::kNone, History::kLowered);
   CHECK(result.served);
   CHECK(result.took < base::seconds(12));
+}
+
+TEST_CASE("after a crash, a lowering does not make keys owe what the crash took from them") {
+  const bucket::LimitSpec slow = filling_in(kDay, 1000);
+  for (const std::int64_t burst : {1000, 100'000}) {
+    CAPTURE(burst);
+    const bucket::LimitSpec fast = filling_in(base::seconds(8), burst);
+    for (const History history : {History::kLoweredAfter, History::kShrunkAfter}) {
+      CAPTURE(history);
+      CHECK(change_after_crash(fast, slow, node::Bug::kNone, history).served);
+      CHECK_FALSE(change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, history).served);
+    }
+  }
 }
 
 TEST_CASE("after a crash, what one key owes does not empty the daily buckets of a new pattern") {

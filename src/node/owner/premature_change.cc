@@ -15,8 +15,11 @@ constexpr base::Duration kRefilledWithin = base::seconds(20);
 // What keys without a record lack in a table that will soon have refilled it.
 Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables& tables) {
   if (const auto held = tables.memory.tables().find(table); held != tables.memory.tables().end()) {
-    // Not what they owe after a lowering (protocol 4.4), which may take days to refill.
-    return held->second.keys.fresh(tables.now.slow).spent;
+    // Below cluster version 10, what they owe (protocol 4.4) may take days to refill.
+    const bucket::KeyBuckets& keys = held->second.keys;
+    const bucket::Spent fresh = keys.fresh(tables.now.slow);
+    const Tokens lack = fresh.spent + fresh.owed;
+    return keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : fresh.spent;
   }
   // The table of a deleted or blocked limit drains in the log, at its last rate.
   const auto* ended = tables.store.buckets().find(table, {.high = per_key ? 1U : 0U, .low = 0});
@@ -52,9 +55,11 @@ bool passes_on_long_loss(const bucket::LimitSpec* before, const bucket::LimitSpe
     const ConfigRecord* const former = store.limit(policy.name);
     const bool inherits =
         regroups || GroupTransitions::gains_keys(former != nullptr ? &former->spec : nullptr);
-    const Tokens lack = std::min(inherits ? largest : lack_of(policy.name), policy.burst);
-    return spends_tokens(policy) &&
-           policy.steady_rate().time_for(lack) > GroupTransitions::kShortLoss;
+    const Tokens lack = inherits ? largest : lack_of(policy.name);
+    // What does not fit into the bucket is owed, and the next change must be able to wait for it.
+    const bool owes = lack > policy.burst + policy.debt();
+    return spends_tokens(policy) && policy.steady_rate().time_for(lack) >
+                                        (owes ? kRefilledWithin : GroupTransitions::kShortLoss);
   };
   KeyGroups groups;
   groups.put({.spec = after, .version = {}});
