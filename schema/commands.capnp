@@ -358,6 +358,13 @@ struct SavedBuckets {
   keys @12 :List(LimitBuckets.Key);
   windowStart @13 :Common.WindowStart;
   group @14 :UInt64;
+  kept @15 :List(Kept);
+
+  struct Kept {
+    keyHigh @0 :UInt64;
+    keyLow @1 :UInt64;
+    minted @2 :Int64;
+  }
 }
 
 struct SavedId {

@@ -31,6 +31,18 @@ void get(Reader from, node::RestoreState& state, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const node::KeptKey& kept) {
+  to.setKeyHigh(kept.key.high);
+  to.setKeyLow(kept.key.low);
+  to.setMinted(kept.minted.micro());
+}
+template <class Reader>
+void get(Reader from, node::KeptKey& kept, Checks& checks) {
+  kept = {.key = {.high = from.getKeyHigh(), .low = from.getKeyLow()},
+          .minted = checks.held(from.getMinted())};
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::SavedBuckets& saved) {
   to.setLimit(text(saved.limit));
   to.setPerKey(saved.per_key);
@@ -47,6 +59,9 @@ void put(EncodeOptions options, Builder to, const node::SavedBuckets& saved) {
   to.setFreshSpent(saved.buckets.fresh.spent.micro());
   to.setFreshOwed(saved.buckets.fresh.owed.micro());
   put_each(options, to.initKeys(size_of(saved.buckets.keys)), saved.buckets.keys);
+  if (!saved.kept.empty()) {
+    put_each(options, to.initKept(size_of(saved.kept)), saved.kept);
+  }
 }
 template <class Reader>
 void get(Reader from, node::SavedBuckets& saved, Checks& checks) {
@@ -64,6 +79,7 @@ void get(Reader from, node::SavedBuckets& saved, Checks& checks) {
   saved.buckets.fresh = {.spent = checks.held(from.getFreshSpent()),
                          .owed = checks.held(from.getFreshOwed())};
   get_each(from.getKeys(), saved.buckets.keys, checks);
+  get_each(from.getKept(), saved.kept, checks);
 }
 
 template <class Builder>

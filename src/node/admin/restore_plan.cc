@@ -43,6 +43,9 @@ void refill_saved(SavedBuckets& saved, Duration elapsed, int windows) {
   for (bucket::KeyListing::Key& key : saved.buckets.keys) {
     refill(key.spent);
   }
+  for (KeptKey& one : saved.kept) {
+    one.minted = std::max(Tokens{}, one.minted - minted);
+  }
   if (!saved.own_terms && saved.buckets.fresh == bucket::Spent{}) {
     std::erase_if(saved.buckets.keys,
                   [](const bucket::KeyListing::Key& key) { return key.spent == bucket::Spent{}; });
@@ -78,20 +81,28 @@ class LoadSteps {
     change(KeyChange::Act::kOverride, key.by_hand);
   }
   void add(const SavedBuckets& saved) {
-    std::map<ShardId, std::vector<bucket::KeyListing::Key>> by_shard;
+    SavedBuckets without_keys = saved;
+    without_keys.buckets.keys = {};
+    without_keys.kept = {};
+    std::map<ShardId, SavedBuckets> by_shard;
     if (saved.buckets.fresh != bucket::Spent{}) {
       for (const ShardId shard : heirs_) {
-        by_shard.try_emplace(shard);
+        by_shard.try_emplace(shard, without_keys);
       }
     }
     const std::uint64_t placement = ShardMap::placement(saved.limit);
+    const auto part_of = [&](const KeyHash& key) -> SavedBuckets& {
+      const ShardId home = ShardMap::home_of(placement, key, shards_);
+      return by_shard.try_emplace(home, without_keys).first->second;
+    };
     for (const bucket::KeyListing::Key& key : saved.buckets.keys) {
-      by_shard[ShardMap::home_of(placement, key.key, shards_)].push_back(key);
+      part_of(key.key).buckets.keys.push_back(key);
     }
-    SavedBuckets without_keys = saved;
-    without_keys.buckets.keys = {};
-    for (auto& [shard, keys] : by_shard) {
-      step(shard).buckets.emplace_back(without_keys).buckets.keys = std::move(keys);
+    for (const KeptKey& one : saved.kept) {
+      part_of(one.key).kept.push_back(one);
+    }
+    for (auto& [shard, part] : by_shard) {
+      step(shard).buckets.push_back(std::move(part));
     }
   }
   void add(const BanRecord& ban) {

@@ -295,6 +295,9 @@ class PageReader {
       if (own != nullptr && !again) {
         read_own_key(*own, tables);
       }
+      if (table < tables.size()) {
+        read_place(tables[table], key);
+      }
       if (table < tables.size() && (own == nullptr || is_left_behind(*own, tables[table]))) {
         bucket::KeyListing& listing = tables[table].saved.buckets;
         const bucket::Spent spent = spent_of(tables[table], key);
@@ -305,11 +308,17 @@ class PageReader {
     }
     for (SourceTable& table : tables) {
       bucket::KeyListing& listing = table.saved.buckets;
-      if (!listing.keys.empty() || listing.fresh != bucket::Spent{}) {
+      if (!listing.keys.empty() || listing.fresh != bucket::Spent{} || !table.saved.kept.empty()) {
         listing.fresh = bug_ == Bug::kBackupWithoutDefault ? bucket::Spent{} : listing.fresh;
         reply_.page.buckets.push_back(std::move(table.saved));
         used_ += kTableCost;
       }
+    }
+  }
+
+  void read_place(SourceTable& table, const KeyHash& key) const {
+    if (table.keys->balance(key).owed < 0 && spent_of(table, key) == bucket::Spent{}) {
+      table.saved.kept.push_back({.key = key, .minted = table.keys->kept_for(key, table.now)});
     }
   }
 

@@ -178,8 +178,8 @@ class LoggedBuckets {
   // ---- by an operator's hand ----
 
   // Fills the key's bucket. Its record stays as long as it would have, and so does its place among
-  // `max_keys` (protocol 4.10).
-  void reset(const LedgerId& id, ShardTime now);
+  // `max_keys` (protocol 4.10), or until `kept` more was minted if that is longer.
+  void reset(const LedgerId& id, ShardTime now, Tokens kept = {});
   // Takes this part of its size from every bucket (protocol 3.12). It notes no writes: the caller
   // stores all records.
   void withhold(int percent, const LimitCatalog& catalog, ShardTime now);

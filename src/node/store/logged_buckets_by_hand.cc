@@ -1,17 +1,19 @@
 // What an operator gives to buckets or takes from them: resets, and recoveries
 // (protocol 4.10, 3.12).
+#include <algorithm>
+
 #include "node/store/logged_buckets.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
 
-void LoggedBuckets::reset(const LedgerId& id, ShardTime now) {
+void LoggedBuckets::reset(const LedgerId& id, ShardTime now, Tokens kept) {
   const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
   if (found == limits_.end()) {
     return;
   }
   bucket::KeyBuckets& keys = found->second.keys;
-  const Tokens minted = keys.kept_for(id.key, base::TimePoint(now));
+  const Tokens minted = std::max(kept, keys.kept_for(id.key, base::TimePoint(now)));
   set(id, {}, now);
   if (keeps_records() && !KeySpace::is_whole(id.key)) {
     keys.keep(id.key, minted);

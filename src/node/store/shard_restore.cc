@@ -146,12 +146,18 @@ void load_saved(const SavedBuckets& saved, const RestoredParts& shard) {
     }
     return;
   }
-  BucketLoader loader(shard, saved, KeyGroups::name_of(saved.limit, saved.group));
+  const std::string table = KeyGroups::name_of(saved.limit, saved.group);
+  BucketLoader loader(shard, saved, table);
   if (saved.per_key) {
     loader.load_fresh();
   }
   for (const bucket::KeyListing::Key& key : saved.buckets.keys) {
     loader.load(key);
+  }
+  if (shard.meta.version >= kKeptRecordsVersion) {
+    for (const KeptKey& one : saved.kept) {
+      shard.buckets.reset({.limit = table, .key = one.key}, shard.meta.stamp, one.minted);
+    }
   }
 }
 

@@ -37,7 +37,11 @@ base::Status validate(const SavedBuckets& saved) {
         return KeySpace::is_whole(one.key) != saved.per_key;
       });
   const bool is_throttle = saved.per_key && saved.limit.starts_with(bucket::kImplicitNames);
-  if (!is_storable_name(saved.limit) || !keys_fit || (saved.implicit && !is_throttle) ||
+  const bool kept_fit = std::ranges::all_of(saved.kept, [&](const KeptKey& one) {
+    return saved.per_key && !KeySpace::is_whole(one.key);
+  });
+  if (!is_storable_name(saved.limit) || !keys_fit || !kept_fit ||
+      (saved.implicit && !is_throttle) ||
       (saved.group != 0 && (!saved.per_key || saved.implicit || saved.own_terms)) ||
       saved.terms.rate < Rate{} || !is_date(saved.window_began_ms) ||
       !bucket::validate(saved.window_start, saved.window)) {

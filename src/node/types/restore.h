@@ -34,6 +34,12 @@ struct RestoreState {
 constexpr const char* kUnfinishedRestore =
     "a restore is running or was interrupted: wait for it, or run `brigade restore` again";
 
+// A full bucket that keeps its place after a reset (protocol 4.10).
+struct KeptKey {
+  KeyHash key;
+  Tokens minted;  // until this much more was minted
+};
+
 // What some buckets of one limit have spent and owe. The limit may be deleted or blocked: then the
 // size is zero.
 struct SavedBuckets {
@@ -48,6 +54,7 @@ struct SavedBuckets {
   std::int64_t window_began_ms = 0;  // the number of their window; 0: not known
   bucket::KeyListing buckets;        // `fresh` holds for the unlisted keys of the same shard
   std::uint64_t group = 0;  // the number of the limit's group that has them; 0: its own table
+  std::vector<KeptKey> kept = {};  // ignored before kKeptRecordsVersion
 };
 
 // An admitted request id of a strict limit.

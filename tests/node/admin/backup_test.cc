@@ -520,6 +520,33 @@ TEST_CASE("backup: keys that have more than the default level keep it") {
   CHECK(third.left("month", "unseen") == 500);
 }
 
+TEST_CASE("backup: a reset key of a limit with a rate keeps its level and its place") {
+  for (const bucket::Mode mode : {bucket::Mode::kShared, bucket::Mode::kStrict}) {
+    bucket::LimitSpec spec = per("day", 1000, kDayMs);
+    spec.mode = mode;
+    spec.max_keys = 1;
+    Site first(1, 1);
+    first.declare({spec});
+    first.spend("day", "pardoned", 500);
+    first.pass(base::seconds(10));
+    REQUIRE(
+        std::holds_alternative<Done>(first.admin(ResetBucket{.limit = "day", .key = "pardoned"})));
+    const Pages pages = first.back_up();
+    for (const std::int64_t hours : {0, 11, 13}) {
+      CAPTURE(hours);
+      Site second(1, 2, first.wall_ms() + hours * kHourMs);
+      second.restore(pages);
+      bool has_room = false;
+      for (int tries = 0; tries < 5 && !has_room; ++tries) {
+        second.pass(base::seconds(2));
+        has_room = second.acquire(of_key("day", "visitor", 1)).admitted();
+      }
+      CHECK(has_room == (hours > 12));
+      CHECK(second.left("day", "pardoned") == 1000);
+    }
+  }
+}
+
 TEST_CASE("backup: a restore names the terms that it leaves out") {
   Site old(1, 1);
   old.declare({quota("late", bucket::Window::kMonth)});
