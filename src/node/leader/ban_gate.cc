@@ -82,9 +82,7 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
   if (ask.finding == BanAsk::Finding::kBanned || request.charge) {
     return;
   }
-  // A strict limit repeats its answer to an id that it has admitted.
-  if (policy != nullptr &&
-      (!applies_to(policy->spec) || (is_clients(request.id) && was_admitted(request.id)))) {
+  if (policy != nullptr && !applies_to(policy->spec)) {
     ask.finding = BanAsk::Finding::kUnconcerned;
     return;
   }
@@ -92,7 +90,8 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
     begin(request, std::exchange(ask.block, Duration::zero()), now);
   }
   ask.finding = BanAsk::Finding::kWatched;
-  if (left_of(request.ledger.key, now) > Duration::zero()) {
+  // A strict limit repeats its answer to an id that it has admitted.
+  if (left_of(request.ledger.key, now) > Duration::zero() && !was_admitted(request.id)) {
     ask.finding = BanAsk::Finding::kBanned;
     request.peek = true;
     request.reserve = false;

@@ -60,6 +60,10 @@ class BanGate {
       screen_closely(request, policy, now);
     }
   }
+  // Whether screen() found a ban, and the log has admitted the request's id since.
+  [[nodiscard]] bool was_screened_early(const DecisionRequest& request) const {
+    return request.ban.finding == BanAsk::Finding::kBanned && was_admitted(request.id);
+  }
   // Counts a final refusal, and turns the reply into the refusal of a ban if there is one.
   // `excused`: the refusal does not count.
   void review(const DecisionRequest& request, DecisionReply& reply, Instant now,

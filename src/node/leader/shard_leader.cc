@@ -374,14 +374,15 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
   }
   for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
     const StrictAnswer& one = outcome.answers[i];
-    if (one.applied == Applied::kNotStrict) {
+    const DecisionRequest* const watched = proposal.takes[i].watched.get();
+    if (one.applied == Applied::kNotStrict || (watched && bans_.was_screened_early(*watched))) {
       send(proposal.takes[i].node, not_here<DecisionReply>(proposal.takes[i].ticket, false));
       continue;
     }
     DecisionReply reply = StrictBatches::reply_to(proposal.takes[i].ticket, one);
-    if (proposal.takes[i].watched) {
+    if (watched) {
       // A ban that began behind the Handover would reach no other leader.
-      bans_.review(*proposal.takes[i].watched, reply, now, rotating());
+      bans_.review(*watched, reply, now, rotating());
     }
     closed_.note_logged(reply);
     send(proposal.takes[i].node, reply);

@@ -295,6 +295,25 @@ TEST_CASE("bans: a shadow limit admits whom it would ban, and a strict one repea
   CHECK(gate.acquire(once).why() == Reason::kBanned);
 }
 
+TEST_CASE("bans: a retry is admitted if its id is still on its way to the log when a ban begins") {
+  bucket::LimitSpec spec = every_kind()[2];
+  spec.ban.after = 1;
+  Gate gate({spec});
+  gate.slow_disk(base::milliseconds(40));
+  const auto begin = [&](const AcquireRequest& request, Ticket ticket) {
+    REQUIRE_FALSE(gate.node().acquire(request, ticket, gate.now()));
+    gate.run(5);
+  };
+  AcquireRequest once = of_key("strict", "bot", 1);
+  once.id = "order-1";
+  begin(of_key("strict", "bot", 3), 1001);  // its refusal begins the ban
+  begin(once, 1002);
+  REQUIRE(gate.decided(std::nullopt, 1001).ban_left > Duration::zero());
+  begin(once, 1003);
+  CHECK(gate.decided(std::nullopt, 1002).admitted());
+  CHECK(gate.decided(std::nullopt, 1003).admitted());
+}
+
 TEST_CASE("bans: a blocked key is not banned, an exempt one is free, and too high a cost counts") {
   bucket::LimitSpec spec = banning("api");
   spec.keys = {{.key = "blocked", .terms = {.rate = {.amount = {}, .period = base::seconds(1)}}}};
