@@ -213,6 +213,7 @@ struct Handover {
   bans @8 :List(Bans.BanRecord);
   charges @9 :List(Charge);
   forgotten @10 :List(Forgotten);
+  waiting @11 :List(Waiting);
 
   struct Session {
     account @0 :UInt64;
@@ -230,6 +231,10 @@ struct Handover {
     sender @0 :UInt64;
     attempt @1 :UInt64;
     age @2 :Int64;
+  }
+  struct Waiting {
+    ticket @0 :UInt64;
+    left @1 :Int64;
   }
   struct Details {
     overdraft @0 :Int64;

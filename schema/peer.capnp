@@ -334,6 +334,7 @@ struct DecisionRequests {
     strict @18 :Bool;
     round @19 :UInt64;
     term @20 :UInt64;
+    attemptAge @21 :Int64;
   }
 }
 

@@ -52,4 +52,14 @@ void get(Reader from, node::ForgottenCharges& forgotten, Checks& checks) {
   forgotten.age = checks.span(from.getAge());
 }
 
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::WaitingRequest& waiting) {
+  to.setTicket(waiting.ticket);
+  to.setLeft(waiting.left.count());
+}
+template <class Reader>
+void get(Reader from, node::WaitingRequest& waiting, Checks& checks) {
+  waiting = {.ticket = from.getTicket(), .left = checks.span(from.getLeft())};
+}
+
 }  // namespace brigade::wire

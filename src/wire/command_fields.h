@@ -471,6 +471,9 @@ void put(EncodeOptions options, Builder to, const node::Handover& command) {
   if (!command.forgotten.empty()) {
     put_each(options, to.initForgotten(size_of(command.forgotten)), command.forgotten);
   }
+  if (!command.waiting.empty()) {
+    put_each(options, to.initWaiting(size_of(command.waiting)), command.waiting);
+  }
 }
 template <class Reader>
 void get(Reader from, node::Handover& command, Checks& checks) {
@@ -483,6 +486,7 @@ void get(Reader from, node::Handover& command, Checks& checks) {
   get_each(from.getSlots(), command.slots, checks);
   get_each(from.getCharges(), command.charges, checks);
   get_each(from.getForgotten(), command.forgotten, checks);
+  get_each(from.getWaiting(), command.waiting, checks);
   get_each(from.getRefusals(), command.refusals, checks);
   get_each(from.getBans(), command.bans, checks);
 }

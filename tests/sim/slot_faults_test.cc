@@ -126,7 +126,7 @@ TEST_CASE("without a leader, a node that was being refused goes on refusing") {
   cluster.run(milliseconds(50));
   CHECK(cluster.decision(full).verdict == node::Verdict::kRefused);
   cluster.run(seconds(1));
-  CHECK(cluster.decision(calm).verdict == node::Verdict::kNoRights);
+  CHECK(cluster.decision(calm).verdict == node::Verdict::kUncertain);
 }
 
 TEST_CASE("slots that are too many for a Handover or for one report all reach the next leader") {

@@ -374,7 +374,7 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
 void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
   pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_},
-                    node_.outbox.term_of(pending.request.shard));
+                    node_.outbox.term_of(pending.request.shard), now.slow);
   pending.request.slot.waited = now.slow - pending.begun;
   pending.request.slot.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
   pending.request.ban.wait = pending.request.slot.wait;
@@ -463,9 +463,6 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   if (in_time) {
     decision.verdict = Verdict::kTooManyWaiting;
   }
-  if (reply.declined) {
-    decision.verdict = Verdict::kUncertain;  // also if it is called off: that may refund nothing
-  }
   decision.decided_by = from == node_.config.id ? NodeId() : from;
   if (!decision.admitted()) {
     settle_doubt(pending, decision, now);
@@ -497,7 +494,7 @@ void DecisionClient::end_wait(const PendingDecision& pending) {
 }
 
 // Not admitted, and yet some copy of the request may be charged: that is called off where it can
-// be, else the client must know.
+// be. The refund may be lost, so the client must not ask again either way.
 void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& decision, Instant now) {
   if (!pending.may_be_charged()) {
     return;
@@ -505,8 +502,9 @@ void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& deci
   if (pending.refundable()) {
     COVERED("a request that came to nothing may still be charged: it is called off");
     reservations_.call_off(pending.settlement(), false, now);
-  } else if (decision.verdict == Verdict::kNoRights ||
-             decision.verdict == Verdict::kTooManyWaiting) {  // clients take both as not charged
+  }
+  if (decision.verdict == Verdict::kNoRights ||
+      decision.verdict == Verdict::kTooManyWaiting) {  // clients take both as not charged
     COVERED("nobody knows whether a request was charged");
     decision.verdict = Verdict::kUncertain;
   }

@@ -31,20 +31,22 @@ struct PendingDecision {
   std::optional<ReservationClient::Overdraft> settles;  // charges it: nobody else waits
   ReservationId slot = {};                              // the id of the slot that it asks for
   bool presumed_full = false;                           // it is refused if no leader answers
+  TimePoint attempt_began = {};
+  std::uint64_t attempt_term = 0;
 
   // A copy is about to be sent to the leader of `term`. It begins the attempt `next` if no earlier
   // one can be charged, and a round with the same number if the last one is over.
-  void note_copy(const Attempt& next, std::uint64_t term) {
+  void note_copy(const Attempt& next, std::uint64_t term, TimePoint now) {
     if (request.round.term != term) {
       request.round = {.number = next.number, .term = term};
     }
-    request.attempt.sender = next.sender;
-    // Copies in a queue for slots get no reply, so their attempt would grow too old to be decided.
-    const bool queues = request.slot.wanted && wait_until > begun;
-    if (unanswered == 0 && !queues) {
+    if (unanswered == 0) {
       request.attempt = next;
       request.strict = terms.source == Source::kStrict;
+      attempt_began = now;
+      attempt_term = term;
     }
+    request.attempt_age = term == attempt_term ? Duration(0) : now - attempt_began + Duration(1);
     ++unanswered;
   }
   // Whether the reply is about an earlier round. A copy of a later one may be charged.

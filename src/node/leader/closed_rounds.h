@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <unordered_map>
 
 #include "base/key_map.h"
@@ -42,22 +43,34 @@ class ClosedRounds {
     return !checks(request) || (logging_.size() < StrictBatches::kTakesMax &&
                                 logging_.insert(key_of(request.ticket), asked_by(request)));
   }
-  void note_logged(DecisionReply& reply) {
+  // Returns the request's attempt if the reply says that it is charged.
+  std::optional<Attempt> note_logged(DecisionReply& reply) {
     const Asked* asked = logging_.find(key_of(reply.ticket));
-    if (asked != nullptr && reply.verdict != Verdict::kAdmitted) {
+    if (asked == nullptr) {
+      return std::nullopt;
+    }
+    const bool admitted = reply.verdict == Verdict::kAdmitted;
+    if (!admitted) {
       close(*asked, reply);
     }
+    const bool charged = admitted || (asked->charge && reply.verdict == Verdict::kRefused);
+    return charged && asked->takes ? std::optional(asked->attempt) : std::nullopt;
   }
   void end_logging(Ticket ticket) { logging_.erase(key_of(ticket)); }
 
  private:
   struct Asked {
-    std::uint64_t sender = 0;
+    Attempt attempt;
     std::uint64_t round = 0;
+    bool takes = false;
+    bool charge = false;
   };
 
   static Asked asked_by(const DecisionRequest& request) {
-    return {.sender = request.attempt.sender, .round = request.round.number};
+    return {.attempt = request.attempt,
+            .round = request.round.number,
+            .takes = !request.peek && request.cost > Tokens{},
+            .charge = request.charge};
   }
   // A KeyMap needs keys that are spread evenly.
   static KeyHash key_of(Ticket ticket) {
@@ -68,7 +81,7 @@ class ClosedRounds {
            context_.rules.bug != Bug::kRefusedCopyCharged;
   }
   void close(const Asked& asked, DecisionReply& reply) {
-    std::uint64_t& highest = highest_[asked.sender];
+    std::uint64_t& highest = highest_[asked.attempt.sender];
     highest = std::max(highest, asked.round);
     reply.round.number = asked.round;
   }

@@ -47,6 +47,7 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
       slots_(context_, {.buckets = owned_, .bans = bans_, .closed = closed_}, handover, now),
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
+      began_(stamp(now)),
       held_(std::move(held)) {
   follow_calendar(clock, now);
   answer_held(now);
@@ -129,13 +130,13 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   if (!rotating()) {
     const ConfigRecord* config =
         context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
-    if (sends_back(from, request, config)) {
+    if (sends_back(from, request, config, now)) {
       return;
     }
     bans_.screen(held.request, config, now);
     switch (kind_of(config)) {
       case bucket::LimitKind::kStrict:
-        taken = owned_.has_charged(request.ticket)  // before the limit became strict
+        taken = owned_.has_charged(request.ticket)  // the log may have forgotten it
                     ? decide_owned(from, held, now)
                     : decide_strict(from, request, config->spec, now);
         break;
@@ -189,6 +190,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
     if (!reply->again || reply->verdict != Verdict::kAdmitted) {
       bans_.review(request, *reply, now);
     }
+    reply->again = reply->again && !is_clients(request.id);  // no other request has paid for it
     closed_.note(request, *reply);
     ++context_.counters.decided;
     send(from, *reply, owned_.until());
@@ -384,7 +386,9 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
       // A ban that began behind the Handover would reach no other leader.
       bans_.review(*watched, reply, now, rotating());
     }
-    closed_.note_logged(reply);
+    if (const auto attempt = closed_.note_logged(reply); attempt && !reply.again) {
+      owned_.note_charge(reply, *attempt, now);
+    }
     send(proposal.takes[i].node, reply);
     ++context_.counters.decided;
   }

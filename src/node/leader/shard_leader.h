@@ -151,7 +151,10 @@ class ShardLeader {
   [[nodiscard]] bool knows_use(Instant now);
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
   // Returns whether it has answered that this copy cannot be decided.
-  bool sends_back(NodeId from, const DecisionRequest& request, const ConfigRecord* policy);
+  bool sends_back(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
+                  Instant now);
+  // Whether an earlier leader may have logged a copy of this request, and its id may be gone.
+  [[nodiscard]] bool outlasts_its_id(const DecisionRequest& request, Instant now) const;
   // Returns whether this is a late or repeated copy, which it has answered if need be.
   bool sends_back(NodeId from, const ProposeRequest& submit);
   // Tells the sender to ask again in a new round.
@@ -210,6 +213,7 @@ class ShardLeader {
   StrictBatches strict_;
   Rotation rotation_;
   ReadRounds rounds_;
+  ShardTime began_;
   Proposals proposals_;
   AcceptedCommands accepted_;
   ReportedLimits reported_{context_.store, context_.core.term().value()};

@@ -1,4 +1,5 @@
 // Requests that a shard's leader sends back without a decision (protocol 4.11, 4.13 and 6.1).
+#include <algorithm>
 #include <utility>
 
 #include "base/coverage.h"
@@ -46,7 +47,7 @@ void ShardLeader::send_round_back(NodeId from, const DecisionRequest& request) {
 }
 
 bool ShardLeader::sends_back(NodeId from, const DecisionRequest& request,
-                             const ConfigRecord* policy) {
+                             const ConfigRecord* policy, Instant now) {
   if (closed_.is_for_earlier_term(request)) {
     send_round_back(from, request);
     return true;
@@ -62,7 +63,7 @@ bool ShardLeader::sends_back(NodeId from, const DecisionRequest& request,
   const bool strict = policy == nullptr || policy->spec.exempt
                           ? request.strict
                           : bucket::kind_of(policy->spec) == bucket::LimitKind::kStrict;
-  if (!owned_.is_in_doubt(request, strict)) {
+  if (!owned_.is_in_doubt(request, strict) && !(strict && outlasts_its_id(request, now))) {
     return false;
   }
   send(from, DecisionReply{.ticket = request.ticket,
@@ -70,6 +71,20 @@ bool ShardLeader::sends_back(NodeId from, const DecisionRequest& request,
                            .declined = true,
                            .strict = strict});
   return true;
+}
+
+bool ShardLeader::outlasts_its_id(const DecisionRequest& request, Instant now) const {
+  const TokenStore& store = context_.store;
+  if (request.attempt_age == Duration::zero() || request.peek ||
+      store.meta().version < kHandedChargesVersion || owned_.has_charged(request.ticket)) {
+    return false;
+  }
+  // The copy was sent after this term began. Twice its age allows for any drift.
+  const ShardTime since =
+      began_ - 2 * std::min<Duration>(request.attempt_age, Reservations::kLeastWindow);
+  return since + Reservations::kLeastWindow < stamp(now) ||
+         store.request_ids().is_crowded_since(since) ||
+         store.reservations().is_crowded_since(since);
 }
 
 void ShardLeader::refuse_held() {

@@ -78,6 +78,9 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
 void SlotServer::admit(NodeId from, const DecisionRequest& request, const DecisionReply& tokens,
                        SlotPool& pool, Instant now) {
   pool.count_request(true, now.slow);
+  if (request.slot.wait > Duration::zero()) {
+    buckets_.note_charge(tokens, request.attempt, now);  // also if it took no tokens
+  }
   const Slot& slot = owner_.take(pool,
                                  {.id = request.id,
                                   .name = request.slot.name,
@@ -100,7 +103,9 @@ void SlotServer::wait_or_refuse(const SlotRequest& asked, const bucket::LimitSpe
   if (asked.request.peek || asked.request.slot.wait <= Duration::zero()) {
     owner_.dequeue(pool, asked.request.id);
     refuse(asked, Verdict::kRefused, now);
-  } else if (!owner_.enqueue(pool, asked, spec, now.slow)) {
+  } else if (owner_.enqueue(pool, asked, spec, now.slow)) {
+    buckets_.note_waiting(asked.request, now);
+  } else {
     refuse(asked, Verdict::kTooManyWaiting, now);
   }
 }

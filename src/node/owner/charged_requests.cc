@@ -18,16 +18,25 @@ void ChargedRequests::make_room(base::TimePoint now) {
 void ChargedRequests::add(const ChargedRequest& charge, base::TimePoint now) {
   make_room(now);
   recent_.add(charge, now);
+  waiting_.erase(charge.ticket);
+}
+
+void ChargedRequests::note_waiting(Ticket ticket, base::Duration left, base::TimePoint now) {
+  if (waiting_.size() < kWaitingMax && find(ticket) == nullptr) {
+    waiting_.try_emplace(ticket, now + std::min(left, kForgottenFor));
+  }
 }
 
 void ChargedRequests::expire(base::TimePoint now) {
   make_room(now);
   std::erase_if(forgotten_, [&](const auto& one) { return one.second.at + kForgottenFor < now; });
+  std::erase_if(waiting_, [&](const auto& one) { return one.second < now; });
 }
 
-bool ChargedRequests::may_have_forgotten(const Attempt& attempt) const {
+bool ChargedRequests::may_have_forgotten(Ticket ticket, const Attempt& attempt) const {
   const auto found = forgotten_.find(attempt.sender);
-  return found != forgotten_.end() && attempt.number <= found->second.number;
+  return found != forgotten_.end() && attempt.number <= found->second.number &&
+         !waiting_.contains(ticket);
 }
 
 void ChargedRequests::hand_over(Handover& handover, base::TimePoint now) const {
@@ -47,6 +56,11 @@ void ChargedRequests::hand_over(Handover& handover, base::TimePoint now) const {
           {.highest = {.sender = sender, .number = highest.number}, .age = now - highest.at});
     }
   }
+  for (const auto& [ticket, until] : waiting_) {
+    if (until > now) {
+      handover.waiting.push_back({.ticket = ticket, .left = until - now});
+    }
+  }
 }
 
 void ChargedRequests::inherit(const Handover& handover, base::TimePoint now) {
@@ -55,6 +69,9 @@ void ChargedRequests::inherit(const Handover& handover, base::TimePoint now) {
   }
   for (const HandedCharge& one : handover.charges) {
     add(one.request, now - one.age);
+  }
+  for (const WaitingRequest& one : handover.waiting) {
+    note_waiting(one.ticket, one.left, now);
   }
 }
 

@@ -1,8 +1,9 @@
-// The forwarded requests that a shard's owners have charged (protocol 6.1). The newest are kept
+// The forwarded requests that a shard's leaders have charged (protocol 6.1). The newest are kept
 // with their answers. Of the others, only each sender's highest attempt number is kept.
 //
 // Threads: single-threaded (owner: OwnedBuckets). Limits: RecentAnswers::kMost answers, kHandedMax
-// of them in a Handover; one number for each process that was charged within kForgottenFor.
+// of them in a Handover; one number for each process that was charged within kForgottenFor;
+// kWaitingMax requests that wait for slots.
 #pragma once
 
 #include <chrono>
@@ -24,13 +25,17 @@ class ChargedRequests {
   static constexpr base::Duration kHandedFor = base::seconds(10);
   // Longer than any request waits.
   static constexpr base::Duration kForgottenFor = std::chrono::hours(2);
+  static constexpr std::size_t kWaitingMax = 32'768;
 
   void add(const ChargedRequest& charge, base::TimePoint now);
+  // Copies in a queue for slots get no reply, so their attempt grows old. This keeps such a request
+  // out of doubt for `left`, or until it is charged. Requires: it is not in doubt now.
+  void note_waiting(Ticket ticket, base::Duration left, base::TimePoint now);
   void expire(base::TimePoint now);
   // Null: it was not charged, or is forgotten.
   [[nodiscard]] const ChargedRequest* find(Ticket ticket) const { return recent_.find(ticket); }
   // Whether a copy of this attempt may have been charged although find() does not know it.
-  [[nodiscard]] bool may_have_forgotten(const Attempt& attempt) const;
+  [[nodiscard]] bool may_have_forgotten(Ticket ticket, const Attempt& attempt) const;
 
   void hand_over(Handover& handover, base::TimePoint now) const;
   void inherit(const Handover& handover, base::TimePoint now);
@@ -48,6 +53,7 @@ class ChargedRequests {
   // A pause or a stalled connection can delay a copy for minutes.
   RecentAnswers<ChargedRequest> recent_{RequestIds::kWindow};
   BySender forgotten_;
+  std::map<Ticket, base::TimePoint> waiting_;  // until when
 };
 
 }  // namespace brigade::node

@@ -271,14 +271,18 @@ void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply&
   }
 }
 
+void OwnedBuckets::note_charge(const DecisionReply& reply, const Attempt& attempt, Instant now) {
+  charged_.add(charge_of(reply, attempt), now.slow);
+}
+
 bool OwnedBuckets::is_in_doubt(const DecisionRequest& request, bool strict) const {
   if (request.peek || request.attempt.number == 0 ||
       store_.meta().version < kHandedChargesVersion) {
     return false;
   }
-  // The log and the owner do not know each other's charges.
+  // After a crash, an owner does not know what the log has charged.
   const bool unknown =
-      request.strict != strict || (!strict && charged_.may_have_forgotten(request.attempt));
+      request.strict != strict || charged_.may_have_forgotten(request.ticket, request.attempt);
   return unknown && !has_charged(request.ticket);
 }
 

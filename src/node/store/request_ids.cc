@@ -90,6 +90,12 @@ void RequestIds::walk(const KeyHash& from,
   });
 }
 
+bool RequestIds::is_crowded_since(ShardTime since) const {
+  return std::ranges::any_of(lines_, [&](const Line& line) {
+    return line.oldest_first.size() > line.most / 2 && applied(line.oldest_first.front()) >= since;
+  });
+}
+
 std::size_t RequestIds::memory() const {
   return ids_.memory() + ids_.size() * sizeof(KeyHash);
 }

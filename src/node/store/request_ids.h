@@ -58,6 +58,8 @@ class RequestIds {
   // returns false.
   void walk(const KeyHash& from, const std::function<bool(const StrictIdRecord&)>& visit) const;
   [[nodiscard]] std::size_t count() const { return ids_.size(); }
+  // Whether ids from `since` on may be forgotten early: none is older, and half the room is used.
+  [[nodiscard]] bool is_crowded_since(ShardTime since) const;
   // Bytes that all of it takes, about.
   [[nodiscard]] std::size_t memory() const;
   void check_invariants() const;

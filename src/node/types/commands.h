@@ -260,6 +260,11 @@ struct HandedCharge {
   ChargedRequest request;
   base::Duration age{0};
 };
+// A request that has waited for a slot, and of which no copy was charged.
+struct WaitingRequest {
+  std::uint64_t ticket = 0;
+  base::Duration left{0};  // until its node stops asking
+};
 struct Handover {
   // The most keys of `limits` and `credits` together, also in a Configure.
   static constexpr std::size_t kKeysMax = 32'768;
@@ -280,6 +285,7 @@ struct Handover {
   std::vector<BanRecord> bans = {};
   std::vector<HandedCharge> charges = {};        // the oldest first; from kHandedChargesVersion on
   std::vector<ForgottenCharges> forgotten = {};  // likewise; covers those that are not listed
+  std::vector<WaitingRequest> waiting = {};      // likewise; `forgotten` does not cover these
 };
 struct CancelHandover {};
 
@@ -345,7 +351,8 @@ inline ClusterVersion needed_version(const Command& command) {
     return kMemoryVersion;
   }
   if (const auto* last = std::get_if<Handover>(&command);
-      last != nullptr && (!last->charges.empty() || !last->forgotten.empty())) {
+      last != nullptr &&
+      (!last->charges.empty() || !last->forgotten.empty() || !last->waiting.empty())) {
     return kHandedChargesVersion;
   }
   if (needs_customers_version(command)) {

@@ -198,6 +198,7 @@ struct DecisionRequest {
   Attempt attempt = {};
   bool strict = false;  // only the log may decide this attempt; otherwise only an owner
   Round round = {};
+  base::Duration attempt_age{0};  // if the attempt began in an earlier term; otherwise zero
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {

@@ -60,6 +60,10 @@ class Reservations {
 
   [[nodiscard]] bool empty() const { return by_id_.empty(); }
   [[nodiscard]] std::size_t count() const { return by_id_.size(); }
+  // Whether those from `since` on may be forgotten early: none is older, and half the room is used.
+  [[nodiscard]] bool is_crowded_since(ShardTime since) const {
+    return count() > most_ / 2 && ages_.begin()->first >= since;
+  }
   // Grows with every change.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
   [[nodiscard]] const Reservation* find(const KeyHash& id) const;

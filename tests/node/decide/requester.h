@@ -27,7 +27,10 @@ class Requester {
     classes.priorities = {{.name = "batch", .reserved = 500}};
     bucket::LimitSpec queue = owned_limit("queue", 5);
     queue.queue = {.max_wait = base::seconds(1), .max_waiting = 1};
-    for (const auto& spec : {quick, slow, classes, queue, owned_limit("few", 5),
+    bucket::LimitSpec slots = owned_limit("slots", 5);
+    slots.in_flight = 1;
+    slots.queue = queue.queue;
+    for (const auto& spec : {quick, slow, classes, queue, slots, owned_limit("few", 5),
                              strict_limit("strict", 10), strict_limit("other", 10)}) {
       limits.limits.push_back({.spec = spec, .version = Version(9)});
     }

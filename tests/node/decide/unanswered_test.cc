@@ -132,6 +132,28 @@ TEST_CASE("a request that waits for tokens begins a new attempt after each refus
   CHECK(next_ask(requester, base::milliseconds(150)).attempt.number > first.attempt.number);
 }
 
+TEST_CASE("a copy says how old its attempt is once that has outlasted a term") {
+  Requester requester;
+  REQUIRE_FALSE(requester.node().acquire(of("strict", 1), 1, requester.now()));
+  next_ask(requester, {});
+  const DecisionRequest second = next_ask(requester, base::milliseconds(250));
+  CHECK(second.attempt_age == Duration::zero());
+  requester.tell(DecisionReply{.ticket = second.ticket,
+                               .elsewhere = true,
+                               .round = {.number = second.round.number, .term = 2}});
+  CHECK(next_ask(requester, base::milliseconds(5)).attempt_age >= base::milliseconds(250));
+}
+
+TEST_CASE("the copies of a request that waits for a slot share an attempt") {
+  Requester requester;
+  AcquireRequest request = of("slots", 1);
+  request.wait = base::seconds(1);
+  REQUIRE_FALSE(requester.node().acquire(request, 1, requester.now()));
+  const DecisionRequest first = next_ask(requester, {});
+  CHECK(first.attempt.number != 0);
+  CHECK(next_ask(requester, base::milliseconds(250)).attempt.number == first.attempt.number);
+}
+
 // Its leader may know already that it is: there, asks with the same id would be charged once.
 TEST_CASE("each ask has an id of its own, also of limits that are not strict") {
   Requester requester;
@@ -179,7 +201,7 @@ TEST_CASE("what may be charged for nothing is called off until a leader has answ
   const auto decided = several ? requester.node().acquire_all(requests, 1, requester.now())
                                : requester.node().acquire(requests.front(), 1, requester.now());
   REQUIRE_FALSE(decided);
-  CHECK(requester.after(kPatience, 1).verdict == Verdict::kNoRights);
+  CHECK(requester.after(kPatience, 1).verdict == Verdict::kUncertain);  // the refund may be lost
   requester.run(std::chrono::minutes(9));
   const auto asks = requester.take<SettlementRequest>();
   CHECK(asks.size() > 100 * requests.size());

@@ -51,6 +51,7 @@ class Succession {
     owner_.emplace(store_, OwnerTerm{.begins = 9, .handover = &handover, .drift = {}}, now());
     return handover;
   }
+  void queue(const DecisionRequest& request) { owner_->note_waiting(request, now()); }
   [[nodiscard]] bool doubts(const DecisionRequest& request, bool strict = false) const {
     return owner_->is_in_doubt(request, strict);
   }
@@ -155,6 +156,28 @@ TEST_CASE("a request whose charge may be forgotten is in doubt, and no other") {
   }
 }
 
+TEST_CASE(
+    "a request that waits for a slot is not in doubt, under any leader, until it is charged") {
+  Succession shard(keyed_limit(kLimit, 10));
+  DecisionRequest waiter = request_for(5, 1);
+  waiter.slot.wait = std::chrono::minutes(5);
+  const auto rotate_later = [&] {
+    shard.pass(ChargedRequests::kHandedFor + base::seconds(1));
+    shard.hand_over();
+  };
+  shard.queue(waiter);
+  charge_up_to(shard, 10);
+  for (int leader = 0; leader < 2; ++leader) {
+    rotate_later();
+    CHECK(shard.doubts(request_for(6, 1)));
+    CHECK_FALSE(shard.doubts(waiter));
+  }
+  REQUIRE(shard.ask(waiter).verdict == Verdict::kAdmitted);
+  shard.queue(waiter);  // its slot has ended, and a copy waits for another
+  rotate_later();
+  CHECK(shard.doubts(waiter));
+}
+
 TEST_CASE("below cluster version 10 no request is in doubt") {
   Succession shard(keyed_limit(kLimit, 10), kCustomersVersion);
   charge_up_to(shard, 20 + RecentAnswers<ChargedRequest>::kMost);
@@ -215,6 +238,88 @@ TEST_CASE("a copy is not charged after a long delay or a change of the limit's k
   CHECK(forward(leader, request).verdict == Verdict::kAdmitted);
   CHECK(tokens_left(leader) > 500);
   CHECK(tokens_left(leader) < 700);
+}
+
+DecisionRequest strict_request(Alone& leader, Ticket ticket) {
+  DecisionRequest request = request_for(ticket, 400);
+  request.strict = true;
+  request.round = {.number = ticket,
+                   .term = leader.node().replicas().at(ShardId(0))->core().term().value()};
+  return request;
+}
+
+TEST_CASE("a leader keeps a request that waits for a slot out of doubt") {
+  bucket::LimitSpec spec = slow_key(false);
+  spec.in_flight = 1;
+  Alone leader;
+  leader.declare({spec});
+  DecisionRequest holder = request_for(2, 1);
+  holder.reserve = holder.slot.wanted = true;
+  REQUIRE(forward(leader, holder).verdict == Verdict::kAdmitted);
+  DecisionRequest waiter = request_for(1, 1);
+  waiter.reserve = waiter.slot.wanted = true;
+  waiter.slot.wait = std::chrono::minutes(20);
+  leader.node().received(kForwarder, DecisionRequests{.all = {waiter}}, leader.now());
+  leader.pass(RequestIds::kWindow + base::seconds(1));
+  holder.ticket = holder.id.high = holder.attempt.number = 3;
+  REQUIRE(forward(leader, holder).verdict == Verdict::kAdmitted);
+  leader.run(1000);  // the first charge is forgotten
+  REQUIRE(forward(leader, request_for(2, 1)).declined);
+  waiter.slot.wait = {};
+  CHECK(forward(leader, waiter).reason == Reason::kNoSlot);
+}
+
+TEST_CASE("a copy of a strict request is not charged after the log has forgotten its id") {
+  bucket::LimitSpec spec = slow_key(true);
+  spec.set_rate({.amount = Tokens::whole(1), .period = std::chrono::hours(24)});
+  Alone leader;
+  leader.declare({spec});
+  DecisionRequest request = strict_request(leader, 1);
+  SUBCASE("a plain request") {}
+  SUBCASE("a reservation") {
+    request.reserve = true;
+  }
+  SUBCASE("a client's id") {
+    request.id = clients_id(request.id);
+  }
+  REQUIRE(forward(leader, request).verdict == Verdict::kAdmitted);
+  const DecisionReply again = forward(leader, request);
+  CHECK(again.verdict == Verdict::kAdmitted);
+  CHECK(again.again != is_clients(request.id));
+  leader.pass(RequestIds::kWindow + base::seconds(1));
+  request.round.term = strict_request(leader, 1).round.term;
+  forward(leader, request);
+  CHECK(tokens_left(leader) == 600);
+  REQUIRE(forward(leader, strict_request(leader, 2)).verdict == Verdict::kAdmitted);
+  CHECK(forward(leader, request).declined);
+  CHECK(tokens_left(leader) == 200);
+}
+
+TEST_CASE("an attempt from an earlier term reaches the log only while its id must be there") {
+  Alone leader;
+  leader.declare({slow_key(true)});
+  DecisionRequest request = strict_request(leader, 1);
+  request.attempt_age = base::milliseconds(500);
+  CHECK(forward(leader, request).verdict == Verdict::kAdmitted);
+  leader.pass(Reservations::kLeastWindow);
+  CHECK(forward(leader, request).verdict == Verdict::kAdmitted);  // this leader knows the charge
+  request = strict_request(leader, 2);
+  request.attempt_age = base::milliseconds(500);
+  CHECK(forward(leader, request).declined);
+}
+
+TEST_CASE("ids and reservations are crowded when those of a short time take half their room") {
+  RequestIds ids({.of_clients = 4, .of_nodes = 4});
+  Reservations reservations(4, false, Bug::kNone);
+  for (std::uint64_t count = 1; count <= 3; ++count) {
+    const KeyHash id = nodes_id({.high = count, .low = 0});
+    ids.add({.id = id, .applied = ShardTime(count), .remaining = {}});
+    reservations.call_off(id, {}, {}, ShardTime(count));
+    CHECK(ids.is_crowded_since(ShardTime(1)) == (count == 3));
+    CHECK(reservations.is_crowded_since(ShardTime(1)) == (count == 3));
+  }
+  CHECK_FALSE(ids.is_crowded_since(ShardTime(2)));
+  CHECK_FALSE(reservations.is_crowded_since(ShardTime(2)));
 }
 
 TEST_CASE("an owner declines what the log may have charged while the limit was strict") {
