@@ -383,8 +383,10 @@ paths:
     delete:
       operationId: deleteKeyOverride
       tags: [overrides]
-      summary: Remove the override of a key, or the pin of an adaptive limit
+      summary: Remove the overrides of a key, or the pin of an adaptive limit
       x-permission: operate
+      parameters:
+        - {name: layer, in: query, description: Remove only this layer of the key., schema: {$ref: "#/components/schemas/LayerName"}}
       responses:
         "200":
           description: The override is removed.
@@ -1424,7 +1426,7 @@ components:
 
     # ---- overrides ----
     KeyOverrideRequest:
-      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`. Send at most one of `for_ms` and `expires_ms`.
+      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed.
       type: object
       additionalProperties: false
       required: [reason]
@@ -1435,6 +1437,7 @@ components:
         plan: {type: string, maxLength: 64, description: One of the limit's plans.}
         exempt: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
+        layer: {$ref: "#/components/schemas/LayerName"}
         reason: {type: string, minLength: 1, maxLength: 1024}
         author: {type: string, maxLength: 128, description: Replaced by the token's user if there is one.}
         for_ms: {type: integer, format: int64, minimum: 1, maximum: 31622400000}
@@ -1468,7 +1471,7 @@ components:
         expires_ms: {$ref: "#/components/schemas/UnixMs"}
     KeyOverride:
       type: object
-      description: It has `rate` and `burst` unless it sets only `in_flight`, `plan` or `exempt`.
+      description: The layer that was set, or else the key's highest. It has `rate` and `burst` unless it sets only `in_flight`, `plan` or `exempt`.
       required: [limit, key, author, reason, expires_ms]
       properties:
         limit: {type: string}
@@ -1479,10 +1482,36 @@ components:
         in_flight: {type: integer}
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
+        window: {type: string, description: Present if `burst` is a quota. `rate` is then its average.}
         author: {type: string}
         reason: {type: string}
         expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}
+        layer: {$ref: "#/components/schemas/LayerName"}
+        layers: {$ref: "#/components/schemas/Layers"}
+        removed: {$ref: "#/components/schemas/Layers"}
         warnings: {$ref: "#/components/schemas/Warnings"}
+    LayerName: {type: string, enum: [plan, override, timed, block]}
+    Layers:
+      description: Highest first. `removed` has those that the request replaced or removed.
+      type: array
+      items: {$ref: "#/components/schemas/Layer"}
+    Layer:
+      type: object
+      description: The fields are those of KeyOverride. Only an explanation has the layers of the limits file, and these have no author, reason or expiry.
+      required: [layer]
+      properties:
+        layer: {type: string, enum: [limit, pattern, keys, plan, override, timed, block]}
+        pattern: {type: string, example: prefix trial-}
+        plan: {type: string}
+        plan_missing: {type: boolean}
+        exempt: {type: boolean}
+        in_flight: {type: integer}
+        rate: {$ref: "#/components/schemas/Rate"}
+        burst: {$ref: "#/components/schemas/Tokens"}
+        window: {type: string}
+        author: {type: string}
+        reason: {type: string}
+        expires_ms: {type: integer, format: int64}
     NodeOverride:
       type: object
       required: [limit, node, pin, min, max, freeze, no_lend, author, reason, expires_ms]
@@ -1517,6 +1546,8 @@ components:
         key: {type: string}
         node: {type: string, nullable: true, description: Null for the pin of an adaptive limit.}
         cleared: {type: boolean}
+        layers: {$ref: "#/components/schemas/Layers"}
+        removed: {$ref: "#/components/schemas/Layers"}
     ResetRequest:
       type: object
       additionalProperties: false
@@ -1894,7 +1925,7 @@ components:
         terms:
           type: object
           nullable: true
-          required: [source, plan, pattern, rate, burst, window, in_flight, blocked, exempt, override]
+          required: [source, plan, pattern, rate, burst, window, in_flight, blocked, exempt, override, layers]
           properties:
             source: {type: string, enum: [limit, keys, pattern, override]}
             plan: {type: string, nullable: true}
@@ -1906,6 +1937,7 @@ components:
             blocked: {type: boolean}
             exempt: {type: boolean}
             override: {$ref: "#/components/schemas/ExplainedOverride"}
+            layers: {$ref: "#/components/schemas/Layers"}
         pin: {$ref: "#/components/schemas/ExplainedOverride"}
         left:
           type: object

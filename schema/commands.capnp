@@ -193,6 +193,15 @@ struct Override {
   reason @11 :Text;
   expiresMs @12 :Int64;
   terms @13 :Common.KeyTerms;  # of a key; null: none
+  layer @14 :Layer;
+
+  enum Layer {
+    none @0;
+    plan @1;
+    override @2;
+    timed @3;
+    block @4;
+  }
 }
 
 struct ClearOverride {
@@ -402,6 +411,8 @@ struct Outcome {
   reason @4 :Text;
   version @5 :UInt64;
   settled @6 :List(Settled);
+  layers @7 :List(Override);
+  removed @8 :List(Override);
 
   struct StrictAnswer {
     applied @0 :Applied;

@@ -38,8 +38,9 @@ struct KeyRecord {
   id @0 :Common.LedgerId;
   key @1 :Text;
   declared @2 :Common.KeyTerms;  # null: none
-  byHand @3 :Commands.Override;
+  byHand @3 :Commands.Override;  # an override from before cluster version 10
   version @4 :UInt64;
+  layers @5 :List(Commands.Override);
 }
 
 # The meter counts what one bucket was minted; a bucket is full again when it shows `fullAt`.

@@ -46,6 +46,7 @@ brigade_room(api
     http/http_done.cc
     http/http_key_review.cc
     http/http_message.cc
+    http/http_overrides.cc
     http/http_report.cc
     http/http_request_reader.cc
     redis/redis_report.cc

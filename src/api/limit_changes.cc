@@ -13,6 +13,7 @@
 #include "api/http/json_text.h"
 #include "base/one_of.h"
 #include "base/overloaded.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::api {
 namespace {
@@ -63,7 +64,7 @@ void add_fields(const ordered_json& object, const std::string& prefix, Fields& f
 }
 
 Fields fields_of(const LimitSpec& spec) {
-  ordered_json limit = limit_json(spec);
+  ordered_json limit = limit_json(spec, Audience::kPeople);
   limit.erase("name");
   Fields fields;
   add_fields(limit, "", fields);
@@ -143,7 +144,7 @@ ChangeEvent limit_event(const node::ChangedLimit& limit, std::size_t most_terms)
   return event;
 }
 
-std::string override_text(const node::OverrideRule& rule) {
+std::string override_text(const node::OverrideRule& rule, bucket::Window window) {
   std::string text;
   const auto add = [&](const std::string& word) { text += (text.empty() ? "" : ", ") + word; };
   const auto add_amount = [&](const char* name, const std::optional<base::Tokens>& tokens) {
@@ -156,10 +157,13 @@ std::string override_text(const node::OverrideRule& rule) {
   add_amount("pin", rule.pin);
   add_amount("min", rule.min);
   add_amount("max", rule.max);
-  if (rule.terms && rule.terms->sets_rate()) {
-    add(rule.terms->blocked() ? "blocked" : "rate " + rate_text(rule.terms->rate));
-  }
-  if (rule.terms && rule.terms->sets_rate() && !rule.terms->blocked()) {
+  if (rule.terms && rule.terms->blocked()) {
+    add("blocked");
+  } else if (rule.terms && rule.terms->sets_rate() && window != bucket::Window::kNone) {
+    add_amount("quota", rule.terms->burst);
+    text += std::string("/") + window_text(window);
+  } else if (rule.terms && rule.terms->sets_rate()) {
+    add("rate " + rate_text(rule.terms->rate));
     add_amount("burst", rule.terms->burst);
   }
   if (rule.terms && rule.terms->in_flight > 0) {
@@ -178,6 +182,40 @@ std::string override_text(const node::OverrideRule& rule) {
     add("no-lend");
   }
   return text + " (" + (rule.author.empty() ? "" : rule.author + ": ") + rule.reason + ")";
+}
+
+// "blocked (ann: abuse) over plan gold (bob: paid)"
+std::string layers_text(const node::KeyLayers& layers, bucket::Window window) {
+  std::string text;
+  for (auto layer = layers.rbegin(); layer != layers.rend(); ++layer) {
+    text += (text.empty() ? "" : " over ") + override_text(*layer, window);
+  }
+  return text;
+}
+
+// `done` is null if the outcome is not known.
+ChangeEvent override_event(const node::Override& command, bool clears,
+                           std::span<const node::Override> overrides, const node::Done* done) {
+  const auto known = std::ranges::find_if(overrides, [&](const node::Override& one) {
+    return one.limit == command.limit && one.node == command.node && one.key == command.key;
+  });
+  const bool was_set = known != overrides.end();
+  const bucket::Window window = was_set ? known->window : command.window;
+  ChangeEvent event{.limit = command.limit,
+                    .member = command.node,
+                    .key = command.key,
+                    .from = {},
+                    .to = clears ? "" : override_text(command.rule, window)};
+  if (was_set) {
+    event.from =
+        layers_text(known->layers.empty() ? node::KeyLayers{known->rule} : known->layers, window);
+  }
+  if (done != nullptr && !done->layers.empty()) {
+    event.to = layers_text(done->layers, window);
+  } else if (done == nullptr && clears && command.rule.layer != node::KeyLayer::kNone) {
+    event.to = "layer " + std::string(node::layer_name(command.rule.layer)) + " cleared";
+  }
+  return event;
 }
 
 }  // namespace
@@ -208,25 +246,19 @@ std::vector<ChangeEvent> limit_events(const node::AdminReply& reply) {
 }
 
 std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
-                                         std::span<const node::Override> overrides) {
-  const auto event = [&](const std::string& limit, const std::string& member,
-                         const std::string& key, std::string to) {
-    ChangeEvent made{.limit = limit, .member = member, .key = key, .from = {}, .to = std::move(to)};
-    for (const node::Override& one : overrides) {
-      if (one.limit == limit && one.node == member && one.key == key) {
-        made.from = override_text(one.rule);
-      }
-    }
-    return made;
-  };
+                                         std::span<const node::Override> overrides,
+                                         const node::Done* done) {
   using Events = std::vector<ChangeEvent>;
   const base::Overloaded events{
       [&](const node::PutOverride& put) -> Events {
-        const node::Override& set = put.override_;
-        return {event(set.limit, set.node, set.key, override_text(set.rule))};
+        return {override_event(put.override_, false, overrides, done)};
       },
       [&](const node::DeleteOverride& erase) -> Events {
-        return {event(erase.limit, erase.node, erase.key, "")};
+        const node::Override cleared{.limit = erase.limit,
+                                     .node = erase.node,
+                                     .rule = {.layer = erase.layer},
+                                     .key = erase.key};
+        return {override_event(cleared, true, overrides, done)};
       },
       [](const node::ResetBucket& reset) -> Events {
         if (reset.only_ban) {

@@ -28,9 +28,10 @@ std::vector<FieldChange> changed_fields(const bucket::LimitSpec* before,
 // halfway. Limits beyond those that are listed share one event.
 std::vector<node::ChangeEvent> limit_events(const node::AdminReply& reply);
 // What the request changes of overrides, if it is carried out, where these are set. Also tells of
-// buckets that are reset, and of shards that are recovered.
+// buckets that are reset, and of shards that are recovered. `done` has a key's layers afterwards.
 std::vector<node::ChangeEvent> override_events(const node::AdminRequest& request,
-                                               std::span<const node::Override> overrides);
+                                               std::span<const node::Override> overrides,
+                                               const node::Done* done = nullptr);
 // Returns the query for the overrides that the request replaces, or nullopt if it replaces none.
 // Only their shard's leader knows them, so they are read before the request is submitted.
 std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminRequest& request);

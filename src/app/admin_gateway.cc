@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -45,8 +46,12 @@ void AdminGateway::submit_audited(node::AdminRequest request,
                                   const std::vector<node::Override>& before, const std::string& who,
                                   AdminDone done) {
   auto of_request = api::override_events(request, before);
-  submit(std::move(request), [this, intended = std::move(of_request), who,
-                              done = std::move(done)](const node::AdminReply& reply) {
+  // The event of an override is made again, with the layers that its reply has.
+  auto kept = api::overrides_replaced_by(request) ? std::optional(request) : std::nullopt;
+  submit(std::move(request), [this, of_request = std::move(of_request), kept = std::move(kept),
+                              before, who, done = std::move(done)](const node::AdminReply& reply) {
+    const auto intended =
+        kept ? api::override_events(*kept, before, std::get_if<node::Done>(&reply)) : of_request;
     if (auto events = api::audit_events(intended, reply); !events.empty()) {
       record(std::move(events), who);
     }

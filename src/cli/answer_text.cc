@@ -11,7 +11,25 @@
 namespace brigade::cli {
 namespace {
 
-// What an override says: "pin 100, no-lend".
+std::string expiry_text(const json& override_, double now_ms) {
+  const double expires_ms = number_at(override_, "expires_ms");
+  if (expires_ms <= 0) {
+    return "never";
+  }
+  return expires_ms <= now_ms ? "expired" : "in " + span_text((expires_ms - now_ms) / 1000);
+}
+
+// As this machine's clock shows it.
+std::string time_text(double ms) {
+  const auto seconds = static_cast<std::time_t>(ms / 1000);
+  std::tm local{};
+  std::array<char, 32> text{};
+  localtime_r(&seconds, &local);
+  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &local)};
+}
+
+}  // namespace
+
 std::string settings_text(const json& override_) {
   std::vector<std::string> settings;
   for (const char* key : {"pin", "min", "max"}) {
@@ -21,6 +39,8 @@ std::string settings_text(const json& override_) {
   }
   if (const std::string rate = text_at(override_, "rate"); rate == "0") {
     settings.emplace_back("blocked");
+  } else if (const std::string window = text_at(override_, "window"); !window.empty()) {
+    settings.push_back("quota " + number_text(number_at(override_, "burst")) + "/" + window);
   } else if (!rate.empty()) {
     settings.push_back("rate " + rate + ", burst " + number_text(number_at(override_, "burst")));
   }
@@ -41,25 +61,6 @@ std::string settings_text(const json& override_) {
   }
   return joined(settings);
 }
-
-std::string expiry_text(const json& override_, double now_ms) {
-  const double expires_ms = number_at(override_, "expires_ms");
-  if (expires_ms <= 0) {
-    return "never";
-  }
-  return expires_ms <= now_ms ? "expired" : "in " + span_text((expires_ms - now_ms) / 1000);
-}
-
-// As this machine's clock shows it.
-std::string time_text(double ms) {
-  const auto seconds = static_cast<std::time_t>(ms / 1000);
-  std::tm local{};
-  std::array<char, 32> text{};
-  localtime_r(&seconds, &local);
-  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &local)};
-}
-
-}  // namespace
 
 std::string utc_text(double ms, const char* format) {
   const auto seconds = static_cast<std::time_t>(ms / 1000);
@@ -166,6 +167,28 @@ Outcome done_outcome(const std::string& what, const json& answer) {
   return outcome;
 }
 
+Outcome override_outcome(const std::string& what, const json& answer) {
+  Outcome outcome = done_outcome(what, answer);
+  const auto add = [&](const char* verb, const json& layer) {
+    outcome.out += printable(verb + text_at(layer, "layer") + ": " + settings_text(layer) + " (" +
+                             text_at(layer, "reason") + ")") +
+                   '\n';
+  };
+  // To clear a key's only layer needs no more words.
+  const bool cleared_one = flag_at(answer, "cleared") && list_at(answer, "removed").size() == 1;
+  for (const json& layer : list_at(answer, "removed")) {
+    if (!cleared_one || !list_at(answer, "layers").empty()) {
+      add("removed the layer ", layer);
+    }
+  }
+  for (const json& layer : list_at(answer, "layers")) {
+    if (text_at(layer, "layer") != text_at(answer, "layer")) {
+      add("kept the layer ", layer);
+    }
+  }
+  return outcome;
+}
+
 Outcome transfer_outcome(const json& answer) {
   return {.exit_code = kOk,
           .out = "moved " + number_text(number_at(answer, "tokens")) + " tokens\n",
@@ -189,10 +212,19 @@ Outcome overrides_outcome(const json& answer, double now_ms) {
   Table table({{"LIMIT"}, {"NODE"}, {"OVERRIDE"}, {"EXPIRES"}, {"AUTHOR"}, {"REASON"}});
   for (const json& one : list_at(answer, "overrides")) {
     const std::string key = text_at(one, "key");
-    table.row({text_at(one, "limit"),
-               key.empty() ? or_dash(text_at(one, "node")) : "key " + shown_key(key),
-               settings_text(one), expiry_text(one, now_ms), or_dash(text_at(one, "author")),
-               or_dash(text_at(one, "reason"))});
+    const auto add = [&](const std::string& label, const json& layer) {
+      table.row({text_at(one, "limit"),
+                 key.empty() ? or_dash(text_at(one, "node")) : "key " + shown_key(key),
+                 label + settings_text(layer), expiry_text(layer, now_ms),
+                 or_dash(text_at(layer, "author")), or_dash(text_at(layer, "reason"))});
+    };
+    if (list_at(one, "layers").size() < 2) {
+      add("", one);
+      continue;
+    }
+    for (const json& layer : list_at(one, "layers")) {
+      add(text_at(layer, "layer") + ": ", layer);
+    }
   }
   return {.exit_code = kOk,
           .out = table.empty() ? "no overrides\n" : table.text(),

@@ -20,6 +20,10 @@ Outcome wait_note(const json& limit, long long wait_ms);
 Outcome settle_outcome(const json& answer);
 // `what` was committed ("applied 3 limits"). Exit code 1 when live members do not serve it yet.
 Outcome done_outcome(const std::string& what, const json& answer);
+// The same after an override was set or cleared. It also tells of the key's other layers.
+Outcome override_outcome(const std::string& what, const json& answer);
+// What an override or a layer says: "pin 100, no-lend", "quota 500/month".
+std::string settings_text(const json& override_);
 // Lines for the standard error.
 std::string warnings_text(const std::vector<std::string>& warnings);
 Outcome transfer_outcome(const json& answer);

@@ -15,7 +15,7 @@ void BackupContents::add(const node::BackupPage& page) {
   bans_ += page.bans.size();
   for (const node::KeyRecord& key : page.keys) {
     own_terms_ += key.declared ? 1 : 0;
-    overrides_ += key.by_hand.terms ? 1 : 0;
+    overrides_ += key.by_hand.empty() ? 0 : 1;
   }
   for (const node::SavedBuckets& saved : page.buckets) {
     buckets_ += saved.buckets.keys.size();

@@ -40,6 +40,7 @@ struct Subject {
   std::vector<std::string> nodes;
   std::string member;
   std::string key;
+  std::string layer;
 };
 
 void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
@@ -52,6 +53,8 @@ void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
         (text.find(':') == std::string::npos ? subject.member : flags.node) = text;
       });
   add_key_flags(command, subject.key, "the key to override, instead of a member");
+  command.add_option("--layer", subject.layer, "with --key: change only this layer of its terms")
+      ->check(CLI::IsMember({"plan", "override", "timed", "block"}));
 }
 
 std::string target_of(const Subject& subject) {
@@ -71,6 +74,9 @@ std::string text_of(const Subject& subject) {
 std::optional<Outcome> mistake_in(const Subject& subject, bool may_be_pin) {
   if (subject.member.empty() == subject.key.empty() && !(may_be_pin && subject.key.empty())) {
     return failed("expected --node with the name of the member to override, or --key");
+  }
+  if (!subject.layer.empty() && subject.key.empty()) {
+    return failed("--layer: expected only with --key");
   }
   return std::nullopt;
 }
@@ -111,6 +117,9 @@ json body_of(const Override& wanted) {
   if (!wanted.plan.empty()) {
     body["plan"] = wanted.plan;
   }
+  if (!wanted.subject.layer.empty()) {
+    body["layer"] = wanted.subject.layer;
+  }
   if (wanted.exempt) {
     body["exempt"] = true;
   }
@@ -141,7 +150,7 @@ int set_override(const NodeFlags& flags, const Override& wanted) {
   return run(
       flags,
       {.ask = {.method = "PUT", .target = target_of(subject), .body = text_of(body_of(wanted))},
-       .show = [what](const json& answer) { return done_outcome(what, answer); }});
+       .show = [what](const json& answer) { return override_outcome(what, answer); }});
 }
 
 void add_override_set(CLI::App& parent, int& exit_code) {
@@ -185,8 +194,23 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   command->callback([flags, wanted, &exit_code] { exit_code = set_override(*flags, *wanted); });
 }
 
+// A node of an earlier release ignores `layer` in a DELETE, and would clear any override.
+bool lacks_layers(NodeFlags flags, const Subject& subject) {
+  bool lacks = false;
+  flags.as_json = false;
+  run(flags, {.ask = {.target = target_of(subject)},
+              .show =
+                  [&](const json& answer) {
+                    lacks = !at(answer, "layers").is_array();
+                    return Outcome();
+                  },
+              .complains = false});
+  return lacks;
+}
+
 void add_override_clear(CLI::App& parent, int& exit_code) {
-  CLI::App* command = parent.add_subcommand("clear", "end an override");
+  CLI::App* command =
+      parent.add_subcommand("clear", "end an override: all layers of a key, or one");
   const auto subject = std::make_shared<Subject>();
   const auto flags = add_reply_flags(*command);
   add_subject(*command, *subject, *flags);
@@ -195,10 +219,15 @@ void add_override_clear(CLI::App& parent, int& exit_code) {
       exit_code = tell(*mistake);
       return;
     }
+    if (!subject->layer.empty() && lacks_layers(*flags, *subject)) {
+      exit_code = tell(failed("--layer: the node runs an earlier release, which has no layers"));
+      return;
+    }
     const std::string what = text_of(*subject) + " ended";
-    exit_code =
-        run(*flags, {.ask = {.method = "DELETE", .target = target_of(*subject)},
-                     .show = [what](const json& answer) { return done_outcome(what, answer); }});
+    const std::string layer = subject->layer.empty() ? "" : "&layer=" + subject->layer;
+    exit_code = run(
+        *flags, {.ask = {.method = "DELETE", .target = target_of(*subject) + layer},
+                 .show = [what](const json& answer) { return override_outcome(what, answer); }});
   });
 }
 

@@ -1,6 +1,7 @@
 #include "cli/explain_text.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/answer_text.h"
@@ -53,6 +54,20 @@ std::string explained_source(const json& terms) {
     return "the limit's match, " + text_at(terms, "pattern");
   }
   return source == "keys" ? "the limit's keys" : source.empty() ? "" : "the limit";
+}
+
+// Highest first. Nothing if the key has only its limit's terms, or one entry of it.
+std::vector<std::string> explained_layers(const json& terms) {
+  std::vector<std::string> lines;
+  for (const json& layer : list_at(terms, "layers")) {
+    const std::string pattern = text_at(layer, "pattern");
+    lines.push_back(
+        text_at(layer, "layer") + (pattern.empty() ? "" : " " + pattern) + ": " +
+        settings_text(layer) +
+        (at(layer, "reason").is_string() ? " (" + explained_override(layer) + ")" : ""));
+  }
+  return lines.size() > 2 || text_at(terms, "source") == "override" ? lines
+                                                                    : std::vector<std::string>();
 }
 
 std::string explained_tokens(const json& left) {
@@ -157,6 +172,10 @@ Outcome explain_outcome(const json& answer) {
   const json& pin = at(answer, "pin");
   line("terms", explained_terms(at(answer, "terms")));
   line("from", explained_source(at(answer, "terms")));
+  const char* label = "layers";
+  for (const std::string& layer : explained_layers(at(answer, "terms"))) {
+    line(std::exchange(label, ""), layer);
+  }
   line("mode", flag_at(answer, "shadow") ? "shadow: refusals are only counted" : "");
   line("adapts", explained_adaptation(at(answer, "adapt")));
   if (pin.is_object()) {

@@ -27,6 +27,7 @@ brigade_room(node
     admin/survey_step.cc
     admin/transfer_receiver.cc
     admin/usage_command.cc
+    admin/version_check.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
     allocator/load_forecasts.cc
@@ -113,6 +114,7 @@ brigade_room(node
     types/adapt_messages.cc
     types/customers_version.cc
     types/decision.cc
+    types/key_layers.cc
     types/ledger.cc
     types/reservations.cc
     types/slots.cc

@@ -230,6 +230,7 @@ void put(EncodeOptions options, Builder to, const node::OverrideRule& rule) {
   to.setAuthor(text(rule.author));
   to.setReason(text(rule.reason));
   to.setExpiresMs(rule.expires_ms);
+  to.setLayer(static_cast<decltype(to.getLayer())>(rule.layer));
 }
 template <class Reader>
 void get(Reader from, node::OverrideRule& rule, Checks& checks) {
@@ -243,9 +244,17 @@ void get(Reader from, node::OverrideRule& rule, Checks& checks) {
           .no_lend = from.getNoLend(),
           .author = to_text(from.getAuthor()),
           .reason = to_text(from.getReason()),
-          .expires_ms = from.getExpiresMs()};
+          .expires_ms = from.getExpiresMs(),
+          .layer = checks.choice(from.getLayer(), node::KeyLayer::kBlock, "layer")};
   if (from.hasTerms()) {
     get(from.getTerms(), rule.terms.emplace(), checks);
+  }
+}
+template <class List>
+void get_layers(List list, node::KeyLayers& layers, Checks& checks) {
+  get_each(list, layers, checks);
+  for (const node::OverrideRule& layer : layers) {
+    checks.expect(layer.terms.has_value(), "a layer has no terms");
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/types/commands.h"
+#include "wire/command_fields.h"
 #include "wire/common_fields.h"
 
 namespace brigade::wire {
@@ -36,6 +37,10 @@ void put(EncodeOptions options, Builder to, const node::Outcome& outcome) {
   put_each(options, to.initSettled(size_of(outcome.settled)), outcome.settled);
   to.setReason(text(outcome.reason));
   to.setVersion(outcome.version.value());
+  if (!outcome.layers.empty() || !outcome.removed.empty()) {
+    put_each(options, to.initLayers(size_of(outcome.layers)), outcome.layers);
+    put_each(options, to.initRemoved(size_of(outcome.removed)), outcome.removed);
+  }
 }
 template <class Reader>
 void get(Reader from, node::Outcome& outcome, Checks& checks) {
@@ -50,6 +55,8 @@ void get(Reader from, node::Outcome& outcome, Checks& checks) {
   get_each(from.getSettled(), outcome.settled, checks);
   outcome.reason = to_text(from.getReason());
   outcome.version = node::Version(from.getVersion());
+  get_layers(from.getLayers(), outcome.layers, checks);
+  get_layers(from.getRemoved(), outcome.removed, checks);
 }
 
 }  // namespace brigade::wire

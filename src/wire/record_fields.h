@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "node/types/key_layers.h"
 #include "node/types/records.h"
 #include "wire/command_fields.h"
 
@@ -56,7 +57,11 @@ void put(EncodeOptions options, Builder to, const node::KeyRecord& record) {
   if (record.declared) {
     put(options, to.initDeclared(), *record.declared);
   }
-  put(options, to.initByHand(), record.by_hand);
+  if (node::is_old_override(record.by_hand)) {
+    put(options, to.initByHand(), record.by_hand.front());
+  } else if (!record.by_hand.empty()) {
+    put_each(options, to.initLayers(size_of(record.by_hand)), record.by_hand);
+  }
   to.setVersion(record.version.value());
 }
 template <class Reader>
@@ -66,7 +71,10 @@ void get(Reader from, node::KeyRecord& record, Checks& checks) {
   if (from.hasDeclared()) {
     get(from.getDeclared(), record.declared.emplace(), checks);
   }
-  get(from.getByHand(), record.by_hand, checks);
+  if (const auto old = from.getByHand(); old.hasTerms()) {
+    get(old, record.by_hand.emplace_back(), checks);
+  }
+  get_layers(from.getLayers(), record.by_hand, checks);
   record.version = node::Version(from.getVersion());
 }
 

@@ -193,6 +193,9 @@ void RandomLog::change_keys(const LimitSpec& limit) {
       change.rule.terms = some_terms(rng_);
     }
     change.rule.expires_ms = change.act == kOverride ? one_of(rng_, {0, 0, 1000, 2000}) : 0;
+    if (change.act == kOverride && knows(node::kLayersVersion) && rng_.chance(1, 3)) {
+      change.rule.layer = static_cast<node::KeyLayer>(1 + rng_.below(4));
+    }
     command.keys.push_back(change);
   }
   if (rng_.chance(1, 8)) {

@@ -2,6 +2,7 @@ brigade_test(node
   SOURCES
     admin/backup_test.cc
     admin/explain_test.cc
+    admin/layers_test.cc
     admin/limit_copies_test.cc
     admin/many_limits_test.cc
     admin/override_checks_test.cc

@@ -37,7 +37,7 @@ template <class T>
 inline constexpr std::size_t kFields = count_fields<T>();
 // A variant or an optional could be made from AnyField in many ways.
 template <>
-inline constexpr std::size_t kFields<node::OverrideRule> = 9;
+inline constexpr std::size_t kFields<node::OverrideRule> = 10;
 template <>
 inline constexpr std::size_t kFields<adapt::State> = 18;
 template <>

@@ -58,6 +58,9 @@ constexpr auto last(node::Applied) {
 constexpr auto last(node::KeyChange::Act) {
   return node::KeyChange::Act::kReset;
 }
+constexpr auto last(node::KeyLayer) {
+  return node::KeyLayer::kBlock;
+}
 constexpr auto last(node::RecordPosition::Part) {
   return node::RecordPosition::Part::kPlanKeys;
 }
@@ -192,6 +195,13 @@ class Sampler {
   }
 
   // ---- structs with rules ----
+  void fill(node::KeyLayers& value) {
+    value.resize(rng_.below(4));
+    for (node::OverrideRule& layer : value) {
+      fill(layer);
+      layer.terms = make<bucket::KeyTerms>();
+    }
+  }
   void fill(node::CountedWindow& value) {
     fill_fields(value);
     value.number = up_to(std::int64_t{1} << 47);

@@ -11,6 +11,7 @@
 #include "api/http/http_backup.h"
 #include "api/http/http_bans.h"
 #include "api/http/http_explain.h"
+#include "api/http/http_overrides.h"
 #include "api/http/http_usage.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_limits.h"
@@ -27,10 +28,8 @@ using node::AdminReply;
 using node::StatusView;
 using Call = std::variant<AdminCall, HttpResponse>;
 
-constexpr std::size_t kReasonMax = 1024;
 constexpr std::int64_t kTopMax = 10'000;
 constexpr std::int64_t kShardsMax = 1024;
-constexpr std::int64_t kYearMs = 366LL * 86'400'000;
 
 HttpResponse json_response(const ordered_json& value) {
   HttpResponse response;
@@ -61,7 +60,7 @@ bool wants_yaml(const HttpRequest& request) {
 }
 
 HttpResponse yaml_response(std::span<const bucket::LimitSpec> specs) {
-  return {.content_type = "application/yaml", .body = limits_yaml(specs)};
+  return {.content_type = "application/yaml", .body = limits_yaml(specs, Audience::kPeople)};
 }
 
 AdminCall get_limits(const HttpRequest& request) {
@@ -138,179 +137,6 @@ Call get_refused(const std::string& name) {
       .render = rendered<node::RefusedReport>([name](const node::RefusedReport& report) {
         return json_response(refused_json(name, report));
       })};
-}
-
-// "limit/node", split at the last slash because limit names may contain some.
-struct Pair {
-  std::string limit;
-  std::string node;
-  std::string key = {};  // in place of the node
-};
-std::optional<Pair> split_pair(std::string_view rest) {
-  const std::size_t slash = rest.rfind('/');
-  if (slash == std::string_view::npos) {
-    return std::nullopt;
-  }
-  auto limit = percent_decoded(rest.substr(0, slash));
-  auto node = percent_decoded(rest.substr(slash + 1));
-  if (!limit || !node || limit->empty() || node->empty()) {
-    return std::nullopt;
-  }
-  return Pair{.limit = std::move(*limit), .node = std::move(*node)};
-}
-
-// "/v1/overrides/LIMIT?key=KEY" is about a key. With neither a key nor a node it is a pin.
-std::optional<Pair> subject_of(const HttpRequest& request, std::string_view rest) {
-  if (!percent_decoded(request.query)) {
-    return std::nullopt;
-  }
-  const auto key = query_value(request.query, "key");
-  if (!key && rest.find('/') != std::string_view::npos) {
-    return split_pair(rest);
-  }
-  auto limit = percent_decoded(rest);
-  if (!limit || limit->empty() || (key && (key->empty() || key->size() > bucket::kKeyMax))) {
-    return std::nullopt;
-  }
-  return Pair{.limit = std::move(*limit), .node = {}, .key = key.value_or("")};
-}
-
-AdminCall get_overrides(const HttpRequest& request) {
-  using Overrides = std::vector<node::Override>;
-  return {.request = node::ListOverrides{.limit = query_value(request.query, "limit").value_or("")},
-          .render = rendered<Overrides>([](const Overrides& overrides) {
-            ordered_json json;
-            json["overrides"] = ordered_json::array();
-            for (const node::Override& one : overrides) {
-              json["overrides"].push_back(override_json(one));
-            }
-            return json_response(json);
-          })};
-}
-
-AdminCall get_override(Pair pair) {
-  using Overrides = std::vector<node::Override>;
-  return {.request = node::ListOverrides{.limit = pair.limit, .key = pair.key},
-          .render = rendered<Overrides>([pair = std::move(pair)](const Overrides& overrides) {
-            for (const node::Override& one : overrides) {
-              if (one.limit == pair.limit && one.node == pair.node && one.key == pair.key) {
-                return json_response(override_json(one));
-              }
-            }
-            return error_response(404, "not_found", "no such override");
-          })};
-}
-
-// Of one key: its rate and burst, or that it is blocked; its slots; or both. Or else its plan,
-// or that it is exempt.
-void read_key_terms(JsonFields& fields, const bucket::LimitSpec* limit,
-                    std::optional<bucket::KeyTerms>& terms) {
-  std::string rate;
-  bool block = false;
-  WrittenTerms written;
-  fields.text("rate", rate, kNameMax);
-  fields.tokens("burst", written.burst);
-  fields.flag("block", block);
-  fields.flag("exempt", written.exempt);
-  fields.text("plan", written.plan, bucket::kPlanNameMax);
-  std::int64_t slots = 0;
-  fields.integer("in_flight", slots, 1, bucket::kInFlightMax);
-  written.in_flight = static_cast<std::uint32_t>(slots);
-  const bucket::Window window = limit != nullptr ? limit->window : bucket::Window::kNone;
-  if (block || !rate.empty()) {
-    const auto read = read_rate(block ? "0" : rate);
-    if (!read) {
-      fields.fail("rate: " + read.error().message);
-      return;
-    }
-    written.rate = *read;
-  }
-  const bool blocks = written.rate && written.rate->amount == base::Tokens{};
-  const bool only_slots = slots > 0 && !written.rate && !written.burst;
-  const bool complete = blocks || only_slots || written.exempt || !written.plan.empty() ||
-                        (written.burst && (written.rate || window != bucket::Window::kNone));
-  if (!complete || (block && (!rate.empty() || written.burst))) {
-    fields.fail(window == bucket::Window::kNone
-                    ? "expected rate and burst, or block, plan or exempt"
-                    : "expected burst, or block, plan or exempt");
-  } else if (const auto made = key_terms(written, window)) {
-    terms = *made;
-  } else {
-    fields.fail(made.error().message);
-  }
-}
-
-void read_share(JsonFields& fields, node::OverrideRule& rule) {
-  fields.tokens("pin", rule.pin);
-  fields.tokens("min", rule.min);
-  fields.tokens("max", rule.max);
-  fields.flag("freeze", rule.freeze);
-  fields.flag("no_lend", rule.no_lend);
-  const bool says_something = rule.pin || rule.min || rule.max || rule.freeze || rule.no_lend;
-  if (!says_something) {
-    fields.fail("expected pin, min, max, freeze or no_lend");
-  }
-  if (rule.min && rule.max && *rule.min > *rule.max) {
-    fields.fail("expected min <= max");
-  }
-  if (rule.pin.has_value() + rule.freeze + (rule.min || rule.max) > 1) {
-    fields.fail("expected one of pin, freeze, and min or max: each says what the size may be");
-  }
-}
-
-Call put_override(const HttpRequest& request, Pair pair, std::int64_t wall_ms,
-                  const FindLimit& find) {
-  auto object = parse_json_object(request.body);
-  if (object && !request.user.empty()) {
-    (*object)["author"] = request.user;
-  }
-  if (!object) {
-    return bad_request(object.error().message);
-  }
-  node::OverrideRule rule;
-  std::int64_t for_ms = 0;
-  JsonFields fields(*object, "override");
-  for (const char* amount : {"pin", "min", "max", "rate", "burst", "in_flight"}) {
-    const auto text = object->find(amount);
-    if (text != object->end() && text->is_string()) {
-      if (const std::string error = base::sign_error(text->get<std::string>()); !error.empty()) {
-        fields.fail(std::string(amount) + ": " + error);
-      }
-    }
-  }
-  fields.text("author", rule.author, kNameMax);
-  fields.name("reason", rule.reason, kReasonMax);
-  fields.milliseconds("for_ms", for_ms, 1, kYearMs);
-  fields.integer("expires_ms", rule.expires_ms, 0, wall_ms + kYearMs);
-  pair.key.empty() ? read_share(fields, rule)
-                   : read_key_terms(fields, find ? find(pair.limit) : nullptr, rule.terms);
-  if (for_ms != 0 && rule.expires_ms != 0) {
-    fields.fail("expected for_ms or expires_ms, not both");
-  }
-  if (const auto status = fields.done(); !status) {
-    return bad_request(status.error().message);
-  }
-  if (for_ms != 0) {
-    rule.expires_ms = wall_ms + for_ms;
-  }
-  node::Override override_{.limit = std::move(pair.limit),
-                           .node = std::move(pair.node),
-                           .rule = std::move(rule),
-                           .key = std::move(pair.key)};
-  ordered_json set = override_json(override_);
-  return told_call(node::PutOverride{.override_ = std::move(override_)}, std::move(set));
-}
-
-AdminCall delete_override(Pair pair) {
-  ordered_json cleared{{"limit", pair.limit}};
-  const std::string& subject = pair.key.empty() ? pair.node : pair.key;
-  cleared[pair.key.empty() ? "node" : "key"] =
-      subject.empty() ? ordered_json() : ordered_json(subject);
-  cleared["cleared"] = true;
-  return told_call(
-      node::DeleteOverride{
-          .limit = std::move(pair.limit), .node = std::move(pair.node), .key = std::move(pair.key)},
-      std::move(cleared));
 }
 
 Call reset(const HttpRequest& request, bool only_ban) {
@@ -460,18 +286,6 @@ Call named_call(Route route, const HttpRequest& request, std::string name) {
   }
 }
 
-Call paired_call(Route route, const HttpRequest& request, Pair pair, std::int64_t wall_ms,
-                 const FindLimit& find) {
-  switch (route) {
-    case Route::kPutOverride:
-      return put_override(request, std::move(pair), wall_ms, find);
-    case Route::kDeleteOverride:
-      return delete_override(std::move(pair));
-    default:
-      return get_override(std::move(pair));
-  }
-}
-
 }  // namespace
 
 HttpResponse refusal_response(const node::Refusal& refusal) {
@@ -545,15 +359,10 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kPutLimits:
       return put_limits(request);
     case Route::kOverrides:
-      return percent_decoded(request.query) ? Call(get_overrides(request))
-                                            : Call(bad_request("the query is not percent-encoded"));
     case Route::kOverride:
     case Route::kPutOverride:
-    case Route::kDeleteOverride: {
-      auto pair = subject_of(request, routed.rest);
-      return pair ? paired_call(routed.route, request, std::move(*pair), wall_ms, find)
-                  : Call(bad_request("expected /v1/overrides/LIMIT/NODE"));
-    }
+    case Route::kDeleteOverride:
+      return overrides_call(routed, request, wall_ms, find);
     case Route::kReset:
     case Route::kUnban:
       return reset(request, routed.route == Route::kUnban);

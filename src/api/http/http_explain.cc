@@ -90,6 +90,18 @@ ordered_json override_or_null(const std::optional<node::OverrideRule>& rule) {
   return out;
 }
 
+ordered_json explained_layer_json(const node::ExplainedTerms::Layer& layer, bucket::Window window) {
+  if (layer.source == node::ExplainedTerms::Source::kOverride) {
+    return layer_json(layer.rule, window);
+  }
+  ordered_json out = key_terms_json(*layer.rule.terms, window);
+  if (!layer.pattern.empty()) {
+    out["pattern"] = layer.pattern;
+  }
+  out["layer"] = terms_source_name(layer.source);
+  return out;
+}
+
 ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   const bucket::LimitSpec& policy = terms.policy;
   const bool blocked = policy.blocked() && !policy.exempt;
@@ -108,6 +120,10 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   out["exempt"] = policy.exempt;
   out["override"] =
       override_or_null(terms.by_hand.terms ? std::optional(terms.by_hand) : std::nullopt);
+  out["layers"] = ordered_json::array();
+  for (auto layer = terms.layers.rbegin(); layer != terms.layers.rend(); ++layer) {
+    out["layers"].push_back(explained_layer_json(*layer, policy.window));
+  }
   return out;
 }
 

@@ -113,8 +113,7 @@ ordered_json terms_json(const bucket::KeyTerms& terms) {
 // As terms_json(), but a quota has no rate.
 ordered_json group_json(const bucket::KeyTerms& terms, const LimitSpec& spec) {
   ordered_json json = terms_json(terms);
-  if (spec.has_windows() && !terms.blocked() &&
-      terms.rate == DeclaredRate{.amount = terms.burst, .period = usual_length(spec.window)}) {
+  if (spec.has_windows() && !terms.blocked() && !has_stray_rate(terms, spec.window)) {
     json.erase("rate");
   }
   return json;
@@ -140,7 +139,7 @@ ordered_json match_json(const LimitSpec& spec) {
   return match;
 }
 
-void add_terms(const LimitSpec& spec, ordered_json& limit) {
+void add_terms(const LimitSpec& spec, Audience audience, ordered_json& limit) {
   // The object copies its values when it grows.
   auto& fields = limit.get_ref<ordered_json::object_t&>();
   fields.reserve(fields.size() + 4);
@@ -159,8 +158,9 @@ void add_terms(const LimitSpec& spec, ordered_json& limit) {
   if (!spec.keys.empty()) {
     auto& keys = new_object(limit, "keys", spec.keys.size());
     for (const bucket::NamedKeyTerms& one : spec.keys) {
-      keys.push_back(
-          {one.key, one.terms.plan.empty() ? terms_json(one.terms) : ordered_json(one.terms.plan)});
+      keys.push_back({one.key, !one.terms.plan.empty()         ? ordered_json(one.terms.plan)
+                               : audience == Audience::kPeople ? group_json(one.terms, spec)
+                                                               : terms_json(one.terms)});
     }
   }
 }
@@ -320,7 +320,12 @@ std::string duration_text(Duration duration) {
   return ms == 0 ? "0s" : std::to_string(ms) + "ms";
 }
 
-ordered_json limit_json(const LimitSpec& spec) {
+bool has_stray_rate(const bucket::KeyTerms& terms, bucket::Window window) {
+  return window != bucket::Window::kNone && terms.sets_rate() && !terms.blocked() &&
+         terms.rate != DeclaredRate{.amount = terms.burst, .period = usual_length(window)};
+}
+
+ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   ordered_json limit;
   limit["name"] = spec.name;
   if (spec.per_key) {
@@ -378,7 +383,7 @@ ordered_json limit_json(const LimitSpec& spec) {
   if (!spec.keep_keys) {
     limit["keep_keys"] = false;
   }
-  add_terms(spec, limit);
+  add_terms(spec, audience, limit);
   return limit;
 }
 
@@ -391,7 +396,7 @@ std::string limits_json(std::span<const LimitSpec> specs) {
   return file.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
 }
 
-std::string limits_yaml(std::span<const LimitSpec> specs) {
+std::string limits_yaml(std::span<const LimitSpec> specs, Audience audience) {
   if (specs.empty()) {
     return "limits: []\n";
   }
@@ -401,7 +406,7 @@ std::string limits_yaml(std::span<const LimitSpec> specs) {
   }
   std::string out = "limits:\n";
   for (const LimitSpec& spec : specs) {
-    ordered_json limit = limit_json(spec);
+    ordered_json limit = limit_json(spec, audience);
     strip(limit, defaults);
     std::string entry;
     append_yaml(entry, limit, "    ");

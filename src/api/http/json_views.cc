@@ -11,6 +11,7 @@
 #include "base/printable.h"
 #include "bucket/heavy_hitters.h"
 #include "bucket/limit_kind.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::api {
 namespace {
@@ -209,6 +210,51 @@ std::optional<ordered_json> buckets_json(const node::StatusView& status, std::st
   return std::nullopt;
 }
 
+ordered_json key_terms_json(const bucket::KeyTerms& terms, bucket::Window window) {
+  ordered_json out = ordered_json::object();
+  if (terms.sets_rate()) {
+    out["rate"] = rate_text(terms.rate);
+    out["burst"] = terms.burst.as_double();
+  }
+  if (terms.sets_rate() && !terms.blocked() && window != bucket::Window::kNone) {
+    out["window"] = window_text(window);
+  }
+  if (terms.in_flight > 0) {
+    out["in_flight"] = terms.in_flight;
+  }
+  if (terms.exempt) {
+    out["exempt"] = true;
+  }
+  if (!terms.plan.empty()) {
+    out["plan"] = terms.plan;
+  }
+  return out;
+}
+
+ordered_json layer_json(const node::OverrideRule& layer, bucket::Window window,
+                        std::span<const std::string> missing_plans) {
+  ordered_json out = key_terms_json(*layer.terms, window);
+  if (std::ranges::find(missing_plans, layer.terms->plan) != missing_plans.end()) {
+    out["plan_missing"] = true;
+  }
+  out["author"] = layer.author;
+  out["reason"] = layer.reason;
+  out["expires_ms"] = layer.expires_ms;
+  if (layer.layer != node::KeyLayer::kNone) {
+    out["layer"] = node::layer_name(layer.layer);
+  }
+  return out;
+}
+
+ordered_json layers_json(const node::KeyLayers& layers, bucket::Window window,
+                         std::span<const std::string> missing_plans) {
+  ordered_json out = ordered_json::array();
+  for (auto layer = layers.rbegin(); layer != layers.rend(); ++layer) {
+    out.push_back(layer_json(*layer, window, missing_plans));
+  }
+  return out;
+}
+
 ordered_json override_json(const node::Override& override_) {
   const auto amount = [](const std::optional<base::Tokens>& tokens) {
     return tokens ? ordered_json(tokens->as_double()) : ordered_json();
@@ -218,25 +264,10 @@ ordered_json override_json(const node::Override& override_) {
   out["limit"] = override_.limit;
   if (rule.terms) {
     out["key"] = override_.key;
-    if (rule.terms->sets_rate()) {
-      out["rate"] = rate_text(rule.terms->rate);
-      out["burst"] = rule.terms->burst.as_double();
+    out.update(layer_json(rule, override_.window, override_.missing_plans));
+    if (!override_.layers.empty()) {
+      out["layers"] = layers_json(override_.layers, override_.window, override_.missing_plans);
     }
-    if (rule.terms->in_flight > 0) {
-      out["in_flight"] = rule.terms->in_flight;
-    }
-    if (rule.terms->exempt) {
-      out["exempt"] = true;
-    }
-    if (!rule.terms->plan.empty()) {
-      out["plan"] = rule.terms->plan;
-    }
-    if (override_.plan_missing) {
-      out["plan_missing"] = true;
-    }
-    out["author"] = rule.author;
-    out["reason"] = rule.reason;
-    out["expires_ms"] = rule.expires_ms;
     return out;
   }
   out["node"] = override_.node.empty() ? ordered_json() : ordered_json(override_.node);

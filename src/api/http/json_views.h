@@ -25,6 +25,13 @@ nlohmann::ordered_json events_json(const node::StatusView& status);
 std::optional<nlohmann::ordered_json> buckets_json(const node::StatusView& status,
                                                    std::string_view limit);
 nlohmann::ordered_json override_json(const node::Override& override_);
+// The fields that these terms set. In a limit with windows, the burst is a quota.
+nlohmann::ordered_json key_terms_json(const bucket::KeyTerms& terms, bucket::Window window);
+// One layer of a key, or all of them with the highest first.
+nlohmann::ordered_json layer_json(const node::OverrideRule& layer, bucket::Window window,
+                                  std::span<const std::string> missing_plans = {});
+nlohmann::ordered_json layers_json(const node::KeyLayers& layers, bucket::Window window,
+                                   std::span<const std::string> missing_plans = {});
 // {"version","laggards":[...]}
 nlohmann::ordered_json refused_json(const std::string& limit, const node::RefusedReport& report);
 nlohmann::ordered_json done_json(const node::Done& done);

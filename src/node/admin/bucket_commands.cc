@@ -8,6 +8,8 @@
 #include "node/admin/propose_step.h"
 #include "node/admin/survey_step.h"
 #include "node/admin/transfer_receiver.h"
+#include "node/admin/version_check.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 namespace {
@@ -23,7 +25,13 @@ std::optional<Refusal> propose_key_override(const AdminContext& context, const O
       return Refusal::bad_request(wanted.limit + ": " + status.error().message);
     }
   }
-  return mistake_in_key(wanted.limit, spec);
+  if (const auto status = check_layer(wanted.rule); !status) {
+    return Refusal::bad_request(wanted.limit + ": " + status.error().message);
+  }
+  const auto mistake = mistake_in_key(wanted.limit, spec);
+  return mistake || wanted.rule.layer == KeyLayer::kNone
+             ? mistake
+             : refusal_below(kLayersVersion, context.node, "`layer`");
 }
 
 // Sets or clears a pin in every shard that may have a controller of the limit.
@@ -100,8 +108,9 @@ class DeleteOverrideCommand final : public ProposingCommand {
 
   std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
     if (!request_.key.empty()) {
-      return propose_key_override(context_, {.limit = request_.limit, .key = request_.key},
-                                  entries_, now);
+      const Override cleared{
+          .limit = request_.limit, .rule = {.layer = request_.layer}, .key = request_.key};
+      return propose_key_override(context_, cleared, entries_, now);
     }
     if (request_.node.empty()) {
       propose_pin(context_, request_.limit, ClearOverride{.limit = request_.limit, .node = {}},

@@ -9,28 +9,48 @@
 #include "node/admin/limit_views.h"
 #include "node/admin/survey_step.h"
 #include "node/decide/price.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 namespace {
 
-// An override wins, then `keys`, then a pattern. `record` is null if the key has no own terms.
-ExplainedTerms explained_terms(const bucket::LimitSpec& limit, std::string_view key,
+bucket::KeyTerms declared_terms(const bucket::LimitSpec& limit) {
+  constexpr Duration kLong = base::seconds(1000);
+  bucket::KeyTerms terms{
+      .rate = limit.declared, .burst = limit.burst, .in_flight = limit.in_flight};
+  if (limit.has_only_slots()) {
+    terms.rate = {};
+  } else if (terms.rate.period == Duration::zero()) {
+    terms.rate = {.amount = limit.rate.over(kLong), .period = kLong};
+  }
+  return terms;
+}
+
+// `record` is null if the key has no own terms.
+ExplainedTerms explained_terms(const bucket::LimitSpec& limit, std::string_view text,
                                const KeyRecord* record) {
   using Source = ExplainedTerms::Source;
-  ExplainedTerms terms;
-  const bucket::KeyTerms* own = nullptr;
-  if (record != nullptr && record->in_force()) {
-    own = &*record->in_force();
-    terms.source = record->by_hand.terms ? Source::kOverride : Source::kKeys;
-    terms.by_hand = record->by_hand;
-  } else if (const bucket::Pattern* pattern = key.empty() ? nullptr : limit.match.find(key)) {
-    own = &limit.match.terms_of(*pattern);
-    terms.source = Source::kPattern;
-    terms.pattern = pattern->text();
+  const KeyRecord key = record != nullptr ? *record : KeyRecord{.key = std::string(text)};
+  std::vector<ExplainedTerms::Layer> layers{{.rule = {.terms = declared_terms(limit)}}};
+  if (const bucket::Pattern* pattern = text.empty() ? nullptr : limit.match.find(text)) {
+    layers.push_back({.source = Source::kPattern,
+                      .rule = {.terms = limit.match.terms_of(*pattern)},
+                      .pattern = pattern->text()});
   }
-  terms.policy = own != nullptr ? bucket::policy_for(*own, limit) : limit;
-  terms.plan = own != nullptr ? own->plan : "";
-  return terms;
+  if (key.declared) {
+    layers.push_back({.source = Source::kKeys, .rule = {.terms = key.declared}});
+  }
+  for (const OverrideRule& layer : converted(key.by_hand)) {
+    layers.push_back({.source = Source::kOverride, .rule = layer});
+  }
+  const ExplainedTerms::Layer top = layers.back();
+  const std::optional<bucket::KeyTerms> own = terms_of(key, limit);
+  return {.source = top.source,
+          .policy = own ? bucket::policy_for(*own, limit) : limit,
+          .plan = top.rule.terms->plan,
+          .pattern = top.pattern,
+          .by_hand = top.source == Source::kOverride ? top.rule : OverrideRule(),
+          .layers = std::move(layers)};
 }
 
 // `bucket`: the answer to a peek at one token.

@@ -5,6 +5,7 @@
 
 #include "bucket/limit_kind.h"
 #include "node/store/request_ids.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 
@@ -72,8 +73,8 @@ void add_wanted_keys(const KeyLimits& keys, const SurveyRequest& request, Survey
       reply.keys_end = reply.has_more_keys() ? std::min(reply.keys_end, one.id) : one.id;
       return false;
     }
-    const bool wanted = !request.only_overrides || one.by_hand.terms;
-    used += wanted ? kSendCost : 1;
+    const bool wanted = !request.only_overrides || !one.by_hand.empty();
+    used += wanted ? kSendCost * std::max<std::size_t>(1, one.by_hand.size()) : 1;
     if (wanted) {
       reply.keys.push_back(one);
     }
@@ -110,8 +111,12 @@ std::optional<Refusal> mistake_in(const ResetBucket& reset, const bucket::LimitS
 
 void add_overrides(const std::vector<KeyRecord>& keys, std::vector<Override>& out) {
   for (const KeyRecord& one : keys) {
-    if (one.by_hand.terms) {
-      out.push_back({.limit = one.id.limit, .node = {}, .rule = one.by_hand, .key = one.key});
+    if (const KeyLayers layers = converted(one.by_hand); !layers.empty()) {
+      out.push_back({.limit = one.id.limit,
+                     .node = {},
+                     .rule = layers.back(),
+                     .key = one.key,
+                     .layers = layers});
     }
   }
 }

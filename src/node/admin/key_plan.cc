@@ -67,27 +67,27 @@ std::optional<Refusal> KeyPlan::check_count() const {
   // A restore may have left a shard with too many. Those may stay, but no key may join them.
   std::set<std::uint32_t> gain_key;
   std::set<std::uint32_t> gain_own;
-  for_each_key(
-      [&](const std::string& key, const bucket::NamedKeyTerms* wanted, const KnownKey* known) {
-        const bool by_hand = known != nullptr && known->by_hand;
-        if (wanted == nullptr && !by_hand) {
-          return;
-        }
-        const KeyHash hash = known != nullptr ? known->hash : space_.hash(key);
-        const std::uint32_t shard = space_.home(hash, shards_).value();
-        ++all[shard];
-        if (known == nullptr) {
-          gain_key.insert(shard);
-        }
-        if (by_hand && known->by_hand->plan.empty()) {
-          ++own[shard];
-        } else if (wanted != nullptr && wanted->terms.plan.empty()) {
-          ++own[shard];
-          if (known == nullptr || !known->declared || !known->declared->plan.empty()) {
-            gain_own.insert(shard);
-          }
-        }
-      });
+  for_each_key([&](const std::string& key, const bucket::NamedKeyTerms* wanted,
+                   const KnownKey* known) {
+    const bool by_hand = known != nullptr && !known->by_hand.empty();
+    if (wanted == nullptr && !by_hand) {
+      return;
+    }
+    const KeyHash hash = known != nullptr ? known->hash : space_.hash(key);
+    const std::uint32_t shard = space_.home(hash, shards_).value();
+    ++all[shard];
+    if (known == nullptr) {
+      gain_key.insert(shard);
+    }
+    if (by_hand && std::ranges::count(known->by_hand, std::string(), &bucket::KeyTerms::plan) > 0) {
+      ++own[shard];
+    } else if (wanted != nullptr && wanted->terms.plan.empty()) {
+      ++own[shard];
+      if (known == nullptr || !known->declared || !known->declared->plan.empty()) {
+        gain_own.insert(shard);
+      }
+    }
+  });
   const bool too_many_own = std::ranges::any_of(
       gain_own, [&](std::uint32_t shard) { return own[shard] > bucket::kKeyTermsMax; });
   if (!too_many_own && std::ranges::all_of(gain_key, [&](std::uint32_t shard) {
@@ -113,16 +113,17 @@ std::optional<Refusal> KeyPlan::check_plans(const bucket::LimitSpec& before,
     return no_leader_answers(*silent.begin());
   }
   const auto needs_lost_plan = [&](const KnownKeys::value_type& one) {
-    return one.second.by_hand && is_lost(one.second.by_hand->plan);
+    return std::ranges::any_of(one.second.by_hand, is_lost, &bucket::KeyTerms::plan);
   };
   const auto first = std::ranges::find_if(known_, needs_lost_plan);
   if (first == known_.end()) {
     return std::nullopt;
   }
   const auto others = std::count_if(std::next(first), known_.end(), needs_lost_plan);
+  const auto lost = std::ranges::find_if(first->second.by_hand, is_lost, &bucket::KeyTerms::plan);
   return Refusal::conflict(
-      after_.name + " would lose the plan " + first->second.by_hand->plan +
-      ", which the override of the key " + first->first + " names" +
+      after_.name + " would lose the plan " + lost->plan + ", which the override of the key " +
+      first->first + " names" +
       (others > 0 ? " (and " + std::to_string(others) + " more name such a plan)" : "") +
       ": keep the plan, or first change or clear the override (`brigade override list`); nothing "
       "was changed");

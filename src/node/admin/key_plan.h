@@ -19,7 +19,7 @@ namespace brigade::node {
 struct KnownKey {
   KeyHash hash;
   std::optional<bucket::KeyTerms> declared;
-  std::optional<bucket::KeyTerms> by_hand;
+  std::vector<bucket::KeyTerms> by_hand;
 };
 using KnownKeys = std::map<std::string, KnownKey>;  // of one limit, by their text
 

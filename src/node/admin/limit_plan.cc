@@ -6,6 +6,7 @@
 
 #include "bucket/limit_kind.h"
 #include "node/admin/survey_step.h"
+#include "node/admin/version_check.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -58,10 +59,11 @@ std::set<std::string> LimitPlan::keyed_limits() const {
 
 void LimitPlan::heard(std::vector<KeyRecord> keys) {
   for (KeyRecord& record : keys) {
-    keys_[record.id.limit].insert_or_assign(std::move(record.key),
-                                            KnownKey{.hash = record.id.key,
-                                                     .declared = std::move(record.declared),
-                                                     .by_hand = std::move(record.by_hand.terms)});
+    KnownKey known{.hash = record.id.key, .declared = std::move(record.declared), .by_hand = {}};
+    for (OverrideRule& layer : record.by_hand) {
+      known.by_hand.push_back(*std::move(layer.terms));
+    }
+    keys_[record.id.limit].insert_or_assign(std::move(record.key), std::move(known));
   }
 }
 
@@ -89,24 +91,12 @@ void LimitPlan::compare_keys(PlannedLimit& planned) {
 // ---- limits ----
 
 void LimitPlan::check_version(const bucket::LimitSpec& limit) {
-  ClusterVersion version = kOldestVersion;
-  for (const auto& [shard, replica] : node_.replicas) {
-    version = std::max(version, replica->store().meta().version);
-  }
-  // Where all members know a version, the cluster rises to it in a moment.
-  ClusterVersion known_by_all = node_.config.version;
-  for (const auto& [id, peer] : node_.members.peers()) {
-    known_by_all = peer.state == "left" ? known_by_all : std::min(known_by_all, peer.version);
-  }
-  version = std::max(version, known_by_all);
-  if (version >= kNewestVersion) {
+  // Copying a limit's keys is costly, and rarely needed.
+  if (!refusal_below(kNewestVersion, node_, {})) {
     return;
   }
-  if (const ClusterVersion needed = needed_version(Configure{.limits = {limit}});
-      needed > version) {
-    refusal_ = Refusal::conflict(limit.name + " needs version " + std::to_string(needed) +
-                                 " of the cluster, which is at " + std::to_string(version) +
-                                 " until every member runs a newer program: see `brigade members`");
+  if (auto old = refusal_below(needed_version(Configure{.limits = {limit}}), node_, limit.name)) {
+    refusal_ = std::move(old);
   }
 }
 

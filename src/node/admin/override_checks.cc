@@ -1,6 +1,7 @@
 #include "node/admin/override_checks.h"
 
 #include "bucket/limit_kind.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 namespace {
@@ -105,6 +106,10 @@ std::optional<Refusal> mistake_in_pin(const Override& pin, const bucket::LimitSp
 Refusal not_there(const DeleteOverride& clear) {
   if (clear.node.empty() && clear.key.empty()) {
     return Refusal::not_found(clear.limit + " is not pinned");
+  }
+  if (clear.layer != KeyLayer::kNone) {
+    return Refusal::not_found("the key " + clear.key + " of " + clear.limit + " has no layer `" +
+                              std::string(layer_name(clear.layer)) + "`");
   }
   return Refusal::not_found(
       "no override of " + clear.limit +

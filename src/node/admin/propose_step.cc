@@ -49,6 +49,8 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
     omissions_.insert(reply.outcome.reason);
   }
   versions_[shard] = reply.outcome.version;
+  done_.layers = reply.outcome.layers;
+  done_.removed = reply.outcome.removed;
   if (waiting_.empty()) {
     announce(now);
   }
@@ -73,7 +75,7 @@ std::optional<AdminReply> ProposeStep::result(Instant now) {
     return *refused_;
   }
   if (waiting_.empty()) {
-    return Done{};
+    return done_;
   }
   if (timer_.expired(now)) {
     Refusal timeout = no_leader_commits(waiting_.begin()->first);

@@ -46,6 +46,7 @@ class ProposeStep {
   std::map<ShardId, Version> versions_;
   std::set<ShardId> unfinished_;
   std::set<std::string> omissions_;
+  Done done_;
   std::optional<Refusal> refused_;
   bool repeated_ = false;  // an earlier attempt may have committed without a reply
   bool no_effect_ = false;

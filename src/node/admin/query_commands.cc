@@ -164,8 +164,12 @@ class ListOverridesCommand final : public KeyListingCommand {
     all.erase(copies.begin(), copies.end());
     for (Override& one : all) {
       const bucket::LimitSpec* const limit = context_.declared(one.limit);
-      one.plan_missing =
-          one.rule.terms && limit != nullptr && bucket::resolve(*one.rule.terms, *limit) == nullptr;
+      one.window = limit != nullptr ? limit->window : bucket::Window::kNone;
+      for (const OverrideRule& layer : one.layers) {
+        if (limit != nullptr && bucket::resolve(*layer.terms, *limit) == nullptr) {
+          one.missing_plans.push_back(layer.terms->plan);
+        }
+      }
     }
     return all;
   }

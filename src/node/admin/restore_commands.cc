@@ -8,6 +8,7 @@
 #include "node/admin/propose_step.h"
 #include "node/admin/restore_plan.h"
 #include "node/admin/served_versions.h"
+#include "node/admin/version_check.h"
 
 namespace brigade::node {
 namespace {
@@ -67,7 +68,7 @@ class ClearCommand final : public RestoreCommand {
       if (!summaries_.answered()) {
         return summaries_.retry(now);
       }
-      if (auto refusal = would_lose_state()) {
+      if (auto refusal = too_new_ ? too_new_ : would_lose_state()) {
         return refusal;
       }
       clear(next_number(), now);
@@ -76,8 +77,11 @@ class ClearCommand final : public RestoreCommand {
   }
 
  private:
-  void begin(BackupPage /*page*/, Instant now) override {
+  void begin(BackupPage page, Instant now) override {
     if (request().step == RestoreBackup::Step::kBegin) {
+      if (page.version >= kLayersVersion) {
+        too_new_ = refusal_below(page.version, context_.node, "this backup");
+      }
       summaries_.ask_all_for_summaries(now);
     } else {
       clear(request().number, now);
@@ -126,6 +130,7 @@ class ClearCommand final : public RestoreCommand {
   }
 
   BackupStep summaries_{context_, timer_};
+  std::optional<Refusal> too_new_;
   std::uint64_t number_ = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -52,6 +53,35 @@ void refill_saved(SavedBuckets& saved, Duration elapsed, int windows) {
   }
 }
 
+// These keys were saved in tables that they shared, and now have terms of their own. Of several
+// records of a key, the one that has spent most counts.
+void give_own_tables(const std::set<KeyHash>& keys, std::vector<SavedBuckets>& tables) {
+  const auto total = [](const bucket::KeyListing::Key& one) {
+    return one.spent.spent + one.spent.owed;
+  };
+  std::map<KeyHash, SavedBuckets> own;
+  for (SavedBuckets& table : tables) {
+    std::vector<bucket::KeyListing::Key> listed = std::exchange(table.buckets.keys, {});
+    std::erase_if(listed, [&](const bucket::KeyListing::Key& one) {
+      if (!keys.contains(one.key)) {
+        return false;
+      }
+      SavedBuckets& kept = own[one.key];
+      if (kept.buckets.keys.empty() || total(one) > total(kept.buckets.keys.front())) {
+        kept = table;
+        kept.own_terms = true;
+        kept.group = 0;
+        kept.buckets = {.fresh = {}, .keys = {one}};
+      }
+      return true;
+    });
+    table.buckets.keys = std::move(listed);
+  }
+  for (auto& [key, table] : own) {
+    tables.push_back(std::move(table));
+  }
+}
+
 // Collects the entries for one page.
 class LoadSteps {
  public:
@@ -78,7 +108,9 @@ class LoadSteps {
       }
     };
     change(KeyChange::Act::kDeclare, {.terms = key.declared});
-    change(KeyChange::Act::kOverride, key.by_hand);
+    for (const OverrideRule& layer : key.by_hand) {
+      change(KeyChange::Act::kOverride, layer);
+    }
   }
   void add(const SavedBuckets& saved) {
     SavedBuckets without_keys = saved;
@@ -166,12 +198,18 @@ void bring_forward(BackupPage& page, std::int64_t wall_ms, Drift drift) {
     return rule.expires_ms > 0 && rule.expires_ms <= wall_ms;
   };
   std::erase_if(page.overrides, [&](const SavedOverride& one) { return expired(one.rule); });
-  for (KeyRecord& key : page.keys) {
-    key.by_hand = expired(key.by_hand) ? OverrideRule{} : key.by_hand;
-  }
   for (SavedBuckets& saved : page.buckets) {
     refill_saved(saved, elapsed, pass_windows(saved, page.taken_ms, wall_ms));
   }
+  std::set<KeyHash> left_plan;
+  for (KeyRecord& key : page.keys) {
+    const bool had_plan = key.in_force() && !key.in_force()->plan.empty();
+    std::erase_if(key.by_hand, expired);
+    if (had_plan && key.in_force() && key.in_force()->plan.empty()) {
+      left_plan.insert(key.id.key);
+    }
+  }
+  give_own_tables(left_plan, page.buckets);
   std::erase_if(page.bans, [&](const BanRecord& ban) { return ban.ends_ms <= wall_ms; });
   std::erase_if(page.ids,
                 [&](const SavedId& id) { return id.age + elapsed > RequestIds::kWindow; });

@@ -328,12 +328,17 @@ class PageReader {
   }
 
   void read_own_key(const KeyRecord& own, std::vector<SourceTable>& tables) {
-    if (bug_ != Bug::kBackupWithoutTerms || !own.by_hand.terms) {
+    if (bug_ != Bug::kBackupWithoutTerms || own.by_hand.empty()) {
       reply_.page.keys.push_back(own);
     }
     const bool has_plan = !own.in_force()->plan.empty();
-    used_ += (has_plan ? kTermsCost : kOwnKeyCost) +
-             (own.key.size() + own.by_hand.reason.size()) / kBytesPerCost;
+    std::size_t bytes = own.key.size();
+    for (const OverrideRule& layer : own.by_hand) {
+      bytes += layer.reason.size();
+    }
+    // A restore sets the layers one by one.
+    used_ += (has_plan ? kTermsCost : kOwnKeyCost) * std::max<std::size_t>(1, own.by_hand.size()) +
+             bytes / kBytesPerCost;
     if (has_plan) {
       // Also at the default level: restoring its plan may give it a record with less.
       const auto table =

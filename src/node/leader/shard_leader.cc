@@ -536,7 +536,8 @@ void ShardLeader::expire_overrides(std::int64_t wall_ms) {
           ClearOverride{.limit = one.limit, .node = one.node, .expires_ms = expires_ms});
     }
   }
-  Configure change{.keys = context_.store.key_limits().ended(wall_ms)};
+  const TokenStore& store = context_.store;
+  Configure change{.keys = store.key_limits().ended(wall_ms, store.meta().version)};
   if (!change.keys.empty() && changes_.empty() && !owned_.change_under_way()) {
     changes_.emplace_back(std::nullopt, std::move(change));
   }

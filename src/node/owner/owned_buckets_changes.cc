@@ -5,12 +5,29 @@
 #include <set>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/owner/owned_buckets.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
+namespace {
+
+// The keys with a policy of their own that may follow a change of the limit's plans or patterns.
+std::vector<KeyHash> inheriting_keys(const TokenStore& store, const bucket::LimitSpec& next) {
+  const ConfigRecord* known = store.limit(next.name);
+  if (known == nullptr || (known->spec.plans == next.plans && known->spec.match == next.match)) {
+    return {};
+  }
+  std::vector<KeyHash> keys = store.key_limits().of(next.name);
+  std::erase_if(
+      keys, [&](const KeyHash& key) { return !inherits_rate(*store.key_limits().record(key)); });
+  return keys;
+}
+
+}  // namespace
 
 OwnedBuckets::Names OwnedBuckets::changed_by(const Configure& entry) const {
   const std::vector<std::string> deleted = store_.deleted_by(entry);
@@ -51,11 +68,19 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
     changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key,
                                                     store_.bucket_of(change.id, change.key).limit});
   }
-  for (const std::string& name : *changed_) {
-    // Keys with terms of their own follow their limit when it ends or changes its kind.
-    for (const KeyHash& key : store_.key_limits().of(name)) {
+  const auto hold_own = [&](const std::string& name, const std::vector<KeyHash>& keys) {
+    for (const KeyHash& key : keys) {
       changed_keys_.emplace(key,
                             ChangedKey{name, {}, KeyLimits::name_of({.limit = name, .key = key})});
+    }
+  };
+  for (const std::string& name : *changed_) {
+    // Keys with terms of their own follow their limit when it ends or changes its kind.
+    hold_own(name, store_.key_limits().of(name));
+  }
+  for (const bucket::LimitSpec& spec : entry.limits) {
+    if (bug_ != Bug::kInheritingKeyNotHeld) {
+      hold_own(spec.name, inheriting_keys(store_, spec));
     }
   }
   guarded_.clear();

@@ -5,6 +5,7 @@
 
 #include "base/hex.h"
 #include "bucket/key_policy.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 namespace {
@@ -13,7 +14,7 @@ constexpr int kHashDigits = 16;
 constexpr std::size_t kSuffix = 1 + 2 * kHashDigits;
 
 bucket::LimitSpec policy_of(const KeyRecord& record, const bucket::LimitSpec& limit) {
-  bucket::LimitSpec policy = bucket::policy_for(*record.in_force(), limit);
+  bucket::LimitSpec policy = bucket::policy_for(*terms_of(record, limit), limit);
   policy.name = KeyLimits::name_of(record.id);
   return policy;
 }
@@ -29,10 +30,20 @@ std::shared_ptr<const ConfigRecord> policy_of_plan(const std::string& plan,
   return std::make_shared<const ConfigRecord>(std::move(policy));
 }
 
-// When an override ends, the declared terms hold again without a check for room.
+// When a layer ends, the terms below it hold again without a check for room.
 bool has_terms(const KeyRecord& record) {
   return (record.declared && record.declared->plan.empty()) ||
-         (record.by_hand.terms && record.by_hand.terms->plan.empty());
+         std::ranges::any_of(record.by_hand,
+                             [](const auto& one) { return one.terms->plan.empty(); });
+}
+
+// 0: no layer ends.
+std::int64_t first_end(const KeyRecord& record) {
+  std::int64_t first = 0;
+  for (const OverrideRule& one : record.by_hand) {
+    first = one.expires_ms > 0 && (first == 0 || one.expires_ms < first) ? one.expires_ms : first;
+  }
+  return first;
 }
 
 std::uint64_t read_hex(std::string_view digits) {
@@ -84,11 +95,14 @@ void KeyLimits::put(const KeyRecord& record, const ConfigRecord& limit) {
     one.own = std::make_shared<const ConfigRecord>(
         ConfigRecord{.spec = policy_of(record, limit.spec), .version = record.version});
     keys.own.insert(key);
+    if (is_old_override(record.by_hand)) {
+      old_overrides_.insert(key);
+    }
   } else {
     one.plan = use_plan(keys, plan, limit);
   }
-  if (record.by_hand.terms && record.by_hand.expires_ms > 0) {
-    ends_.emplace(record.by_hand.expires_ms, key);
+  if (const std::int64_t end = first_end(record); end > 0) {
+    ends_.emplace(end, key);
   }
 }
 
@@ -98,7 +112,8 @@ void KeyLimits::erase(const KeyHash& key) {
     return;
   }
   const KeyRecord& record = found->second.record;
-  ends_.erase({record.by_hand.expires_ms, key});
+  ends_.erase({first_end(record), key});
+  old_overrides_.erase(key);
   const auto limit = by_limit_.find(record.id.limit);
   OfLimit& keys = limit->second;
   keys.all.erase(key);
@@ -185,16 +200,24 @@ bool KeyLimits::visit_plan_records(RecordPosition::Bucket& from, std::size_t& mo
   return more;
 }
 
-std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms) const {
+std::vector<KeyChange> KeyLimits::ended(std::int64_t wall_ms, ClusterVersion version) const {
+  const bool layered = version >= kLayersVersion && wall_ms > 0;
   std::vector<KeyChange> all;
-  for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms; ++it) {
-    const KeyRecord& record = look_up(it->second)->record;
+  const auto add = [&](const KeyHash& key, std::int64_t end) {
+    const KeyRecord& known = *record(key);
     all.push_back({.act = KeyChange::Act::kOverride,
-                   .id = record.id,
-                   .key = record.key,
-                   .rule = {.author = {}, .reason = {}, .expires_ms = it->first}});
-    if (all.size() == kEndedMax) {
-      break;
+                   .id = known.id,
+                   .key = known.key,
+                   .rule = {.author = {}, .reason = {}, .expires_ms = end}});
+  };
+  for (auto it = ends_.begin(); it != ends_.end() && it->first <= wall_ms && all.size() < kEndedMax;
+       ++it) {
+    add(it->second, layered ? wall_ms : it->first);
+  }
+  if (layered && all.empty()) {
+    for (auto it = old_overrides_.begin(); it != old_overrides_.end() && all.size() < kEndedMax;
+         ++it) {
+      add(*it, wall_ms);
     }
   }
   return all;

@@ -1,7 +1,7 @@
 // Keys with a plan or with terms of their own (protocol 4.9), in the shard of each.
 //
 // To its shard a key with terms of its own is a limit that has this one key: it has a name, a
-// policy made from its limit's, and a bucket that is kept, changed and handed over as those of
+// policy made from its layers, and a bucket that is kept, changed and handed over as those of
 // other limits are. A key with a plan has only a record here. Its bucket is in the table of the
 // plan's group (key_groups.h), so a change of the plan touches no key.
 //
@@ -97,9 +97,10 @@ class KeyLimits {
     }
   }
   [[nodiscard]] std::size_t size() const { return keys_.size(); }
-  // Ends what was said by hand until this time, of at most kEndedMax keys.
+  // Ends what was said by hand until this time, of at most kEndedMax keys. From kLayersVersion on
+  // the same changes convert old overrides.
   static constexpr std::size_t kEndedMax = 1024;
-  [[nodiscard]] std::vector<KeyChange> ended(std::int64_t wall_ms) const;
+  [[nodiscard]] std::vector<KeyChange> ended(std::int64_t wall_ms, ClusterVersion version) const;
 
  private:
   using Policy = std::shared_ptr<const ConfigRecord>;
@@ -115,7 +116,7 @@ class KeyLimits {
   struct OfLimit {
     std::set<KeyHash> all;
     std::set<KeyHash> own;
-    std::size_t with_terms = 0;  // in force, or declared beneath an override with a plan
+    std::size_t with_terms = 0;                // in force, or beneath a plan
     std::map<std::string, std::size_t> plans;  // that its keys name, with their places in plans_
   };
   // Counts one more key of the plan, and returns its place.
@@ -128,8 +129,9 @@ class KeyLimits {
   std::unordered_map<KeyHash, One, base::KeyHashed> keys_;
   std::map<std::string, OfLimit, std::less<>> by_limit_;
   std::vector<PlanUse> plans_;
-  std::vector<std::size_t> free_plans_;  // places in plans_
-  std::set<std::pair<std::int64_t, KeyHash>> ends_;
+  std::vector<std::size_t> free_plans_;              // places in plans_
+  std::set<std::pair<std::int64_t, KeyHash>> ends_;  // of each key's layer that ends first
+  std::set<KeyHash> old_overrides_;  // but for those with a plan, which act as layers do
 };
 
 }  // namespace brigade::node

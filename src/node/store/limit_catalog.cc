@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "node/types/key_layers.h"
+
 namespace brigade::node {
 
 const ConfigRecord* LimitCatalog::declared(std::string_view name) const {
@@ -55,12 +57,12 @@ std::vector<std::string> LimitCatalog::deleted_by(const Configure& command) cons
   return names;
 }
 
-std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command,
-                                                 const RequestIds& done) const {
+std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command, const RequestIds& done,
+                                                 ClusterVersion version) const {
   const auto changes = [&](const KeyChange& one) {
     const KeyRecord* known = key_limits_.record(one.id.key);
-    const OverrideRule none;
-    const OverrideRule& by_hand = known == nullptr ? none : known->by_hand;
+    const KeyLayers none;
+    const KeyLayers& by_hand = known == nullptr ? none : known->by_hand;
     switch (one.act) {
       case KeyChange::Act::kReset:
         return !done.find(one.request) || bug_ == Bug::kResetTwice;
@@ -69,9 +71,12 @@ std::vector<KeyChange> LimitCatalog::key_changes(const Configure& command,
       case KeyChange::Act::kOverride:
         break;
     }
-    return one.rule.terms ? by_hand != one.rule
-                          : by_hand.terms && (one.rule.expires_ms == 0 ||
-                                              one.rule.expires_ms == by_hand.expires_ms);
+    if (version >= kLayersVersion) {
+      return after_command(by_hand, one.rule) != by_hand;
+    }
+    return one.rule.terms ? by_hand != KeyLayers{one.rule}
+                          : !by_hand.empty() && (one.rule.expires_ms == 0 ||
+                                                 one.rule.expires_ms == by_hand.front().expires_ms);
   };
   std::vector<KeyChange> all;
   std::set<KeyHash> declared;

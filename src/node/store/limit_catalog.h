@@ -71,8 +71,8 @@ class LimitCatalog {
   [[nodiscard]] std::vector<std::string> deleted_by(const Configure& command) const;
   // Its changes of single keys that have an effect, and the declared terms that it ends by leaving
   // them out. `done` has the ids of resets that were applied before.
-  [[nodiscard]] std::vector<KeyChange> key_changes(const Configure& command,
-                                                   const RequestIds& done) const;
+  [[nodiscard]] std::vector<KeyChange> key_changes(const Configure& command, const RequestIds& done,
+                                                   ClusterVersion version) const;
 
   // ---- changes ----
 

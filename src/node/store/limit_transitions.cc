@@ -9,6 +9,7 @@
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 
@@ -61,6 +62,20 @@ bool is_unchanged_slow_table(const LoggedBuckets& buckets, const bucket::LimitSp
       buckets.find(spec.name, {.high = spec.per_key ? 1U : 0U, .low = 0});
   return table != nullptr && table->ahead && terms.ahead && !table->implicit &&
          table->keys.terms() == terms.bucket;
+}
+
+// The rate at which a key drains whose policy mints nothing. Under a blocked plan or pattern, its
+// record is still in the table from which it last spent.
+Rate draining_rate(const LoggedBuckets& buckets, const std::string& policy, const KeyHash& key) {
+  const LoggedBuckets::Limit* const own = buckets.find(policy, key);
+  if (!KeyLimits::is_one(policy) && (own == nullptr || !own->keys.contains(key))) {
+    for (const std::string& name : buckets.tables_of(KeyLimits::limit_of(policy))) {
+      if (const bucket::KeyBuckets& keys = buckets.find(name, key)->keys; keys.contains(key)) {
+        return keys.terms().rate;
+      }
+    }
+  }
+  return own != nullptr ? own->keys.terms().rate : Rate{};
 }
 
 }  // namespace
@@ -242,9 +257,15 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
 
 void LimitTransitions::change_keys(std::uint64_t index, const Configure& command,
                                    Outcome& outcome) {
-  const std::vector<KeyChange> changes = catalog_.key_changes(command, strict_.ids());
+  const std::vector<KeyChange> changes =
+      catalog_.key_changes(command, strict_.ids(), meta_.version);
   if (changes.empty() && !command.keys.empty() && command.limits.empty()) {
     outcome.applied = Applied::kDuplicate;
+  }
+  const bool reports_layers = meta_.version >= kLayersVersion && command.keys.size() == 1 &&
+                              command.keys.front().act == KeyChange::Act::kOverride;
+  if (reports_layers) {
+    outcome.removed = layers_of(command.keys.front().id.key);
   }
   for (const KeyChange& change : changes) {
     std::string why =
@@ -254,6 +275,17 @@ void LimitTransitions::change_keys(std::uint64_t index, const Configure& command
       outcome.reason = std::move(why);
     }
   }
+  if (reports_layers) {
+    outcome.layers = layers_of(command.keys.front().id.key);
+    for (const OverrideRule& kept : outcome.layers) {
+      std::erase(outcome.removed, kept);
+    }
+  }
+}
+
+KeyLayers LimitTransitions::layers_of(const KeyHash& key) const {
+  const KeyRecord* known = catalog_.key_limits().record(key);
+  return known != nullptr ? converted(known->by_hand) : KeyLayers();
 }
 
 std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& change) {
@@ -263,7 +295,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   if (whole == nullptr || !whole->spec.per_key) {
     return "no limit with `per: key` is named " + limit;
   }
-  if (terms && !bucket::validate(*terms)) {
+  if (terms && (!bucket::validate(*terms) || !check_layer(change.rule))) {
     return "the key's terms make no sense";
   }
   // A backup may hold an override whose plan is missing.
@@ -275,8 +307,11 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   KeyRecord next = known != nullptr ? *known : KeyRecord{.id = change.id, .key = change.key};
   if (change.act == KeyChange::Act::kDeclare) {
     next.declared = terms;
+  } else if (meta_.version < kLayersVersion) {
+    next.by_hand = terms ? KeyLayers{change.rule} : KeyLayers();
   } else {
-    next.by_hand = terms ? change.rule : OverrideRule{};
+    const bool replaces = terms && bug_ == Bug::kLowerLayersLost;
+    next.by_hand = after_command(replaces ? KeyLayers() : next.by_hand, change.rule);
   }
   // A restore may bring the keys of several shards into one.
   const bool unbounded = meta_.restore.unfinished() && meta_.version >= kKeptRecordsVersion;
@@ -366,11 +401,9 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
   LoggedBuckets::Terms terms = terms_of(to);
   if (mints_nothing(to)) {
     terms.ahead = true;  // so that shard time goes on until it has drained
-    // A key that spent nothing before either goes on draining as it did.
-    const LoggedBuckets::Limit* const last = buckets_.find(from.name, key);
-    const bool was_idle =
-        meta_.version >= kKeptRecordsVersion && last != nullptr && from.rate == Rate{};
-    terms.bucket = {.rate = was_idle ? last->keys.terms().rate : from.rate, .size = {}};
+    const bool was_idle = meta_.version >= kKeptRecordsVersion && mints_nothing(from);
+    terms.bucket = {.rate = was_idle ? draining_rate(buckets_, from.name, key) : from.rate,
+                    .size = {}};
   }
   if (buckets_.find(to.name, key) == nullptr) {
     buckets_.declare(to.name, terms, meta_.stamp);

@@ -55,6 +55,7 @@ class LimitTransitions {
   void change_buckets(const bucket::LimitSpec* before, const bucket::LimitSpec* after);
 
   void change_keys(std::uint64_t index, const Configure& command, Outcome& outcome);
+  [[nodiscard]] KeyLayers layers_of(const KeyHash& key) const;
   // These two return why the change is refused, or an empty string.
   std::string change_key(std::uint64_t index, const KeyChange& change);
   std::string reset_bucket(const KeyChange& change);

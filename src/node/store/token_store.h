@@ -118,7 +118,7 @@ class TokenStore {
   }
   // What this would change of single keys, and of which others it would end the declared terms.
   [[nodiscard]] std::vector<KeyChange> key_changes(const Configure& command) const {
-    return catalog_.key_changes(command, strict_.ids());
+    return catalog_.key_changes(command, strict_.ids(), meta_.version);
   }
   // Why it would be refused as a whole. A leader looks before it proposes one: what it says of its
   // buckets would be lost with it.

@@ -140,7 +140,10 @@ struct Override {
   std::string node;  // a member's name; empty: it is about a key
   OverrideRule rule;
   std::string key = {};
-  bool plan_missing = false;  // in a listing: it names a plan that the limit does not have
+  bucket::Window window = bucket::Window::kNone;  // of the limit: a key's burst is then a quota
+  // Of a key, in a listing. `rule` is its highest layer.
+  KeyLayers layers = {};
+  std::vector<std::string> missing_plans = {};  // that they name, and the limit does not have
 };
 struct PutOverride {
   Override override_;
@@ -148,7 +151,8 @@ struct PutOverride {
 struct DeleteOverride {
   std::string limit;
   std::string node;
-  std::string key = {};  // in place of a node
+  std::string key = {};              // in place of a node
+  KeyLayer layer = KeyLayer::kNone;  // the only one that is removed
 };
 // Of keys: all of them, one limit's, or one.
 struct ListOverrides {
@@ -254,6 +258,9 @@ struct Done {
   std::vector<std::string> laggards;
   ChangedLimits changed = {};
   bool only_ban = false;  // a reset lifted a ban, and the key has no bucket
+  // After an override of a key was set or cleared, from kLayersVersion on.
+  KeyLayers layers = {};
+  KeyLayers removed = {};
 };
 struct Transferred {
   base::Tokens amount;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "node/types/key_layers.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -23,10 +24,8 @@ bool is_storable_name(std::string_view name) {
 }
 
 bool has_valid_terms(const KeyRecord& key) {
-  const auto valid = [](const std::optional<bucket::KeyTerms>& terms) {
-    return !terms || bucket::validate(*terms).has_value();
-  };
-  return key.in_force() && valid(key.declared) && valid(key.by_hand.terms);
+  return key.in_force() && (!key.declared || bucket::validate(*key.declared)) &&
+         are_valid(key.by_hand);
 }
 
 }  // namespace

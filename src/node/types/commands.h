@@ -121,7 +121,7 @@ struct KeyChange {
   Act act = Act::kDeclare;
   LedgerId id;
   std::string key;  // as clients write it
-  // Without `terms` what was said before ends; with a time all the same: only what ends then.
+  // Without `terms` what was said before ends. For kOverride see after_command() in key_layers.h.
   OverrideRule rule;
   KeyHash request;  // kReset: one effect for each
 };
@@ -355,6 +355,11 @@ inline ClusterVersion needed_version(const Command& command) {
       (!last->charges.empty() || !last->forgotten.empty() || !last->waiting.empty())) {
     return kHandedChargesVersion;
   }
+  const auto* change = std::get_if<Configure>(&command);
+  const auto names_layer = [](const KeyChange& one) { return one.rule.layer != KeyLayer::kNone; };
+  if (change != nullptr && std::any_of(change->keys.begin(), change->keys.end(), names_layer)) {
+    return kLayersVersion;
+  }
   if (needs_customers_version(command)) {
     return kCustomersVersion;
   }
@@ -365,7 +370,6 @@ inline ClusterVersion needed_version(const Command& command) {
   if (ahead != nullptr && (!ahead->spent.empty() || !ahead->allowances.empty())) {
     return kAllowanceVersion;
   }
-  const auto* change = std::get_if<Configure>(&command);
   if (change != nullptr && change->restore) {
     return kBackupVersion;
   }
@@ -425,6 +429,9 @@ struct Outcome {
   std::vector<Settled> settled;       // StrictBatch: one per settlement
   std::string reason;                 // Configure: why it, or a part of it, was refused
   Version version;                    // Configure: the shard's configuration now
+  // Of a Configure that only overrides one key, from kLayersVersion on.
+  KeyLayers layers = {};
+  KeyLayers removed = {};
 };
 
 }  // namespace brigade::node

@@ -24,6 +24,13 @@ struct ExplainedTerms {
   std::string plan = {};      // empty: none
   std::string pattern = {};   // of kPattern, such as "prefix trial-"
   OverrideRule by_hand = {};  // of kOverride
+
+  struct Layer {
+    Source source = Source::kLimit;
+    OverrideRule rule;  // has only terms, unless it was set by hand
+    std::string pattern = {};
+  };
+  std::vector<Layer> layers = {};  // lowest first; the fields above describe the last
 };
 
 // A member is missing if it does not apply to the limit, or is not known.

@@ -70,6 +70,8 @@ enum class Bug : std::uint8_t {
   kResetTwice,          // a reset that is repeated is another one
   kKeySpentWhileChanging,  // and is spent while that is on its way to the log
   kChunkBesideKeyChange,   // or gets a chunk meanwhile, in the table that it leaves
+  kLowerLayersLost,        // an override removes the layers below its own
+  kInheritingKeyNotHeld,   // a plan changes, and a key with an override on top is decided meanwhile
   kSameRequestId,          // all requests about limits that were not strict yet have the same id
   kDebtUnbounded,          // a cost known afterwards is charged however deep the debt is
   kWindowAgain,            // a window that began before begins again

@@ -100,10 +100,11 @@ struct KeyRecord {
   LedgerId id;
   std::string key;  // as clients write it
   std::optional<bucket::KeyTerms> declared;
-  OverrideRule by_hand;  // wins; without `terms` there is none
-  Version version;       // index of the command that said so
+  KeyLayers by_hand;
+  Version version;  // index of the command that said so
+  // Those of the highest layer. If they name a plan, the key shares that plan's policy.
   [[nodiscard]] const std::optional<bucket::KeyTerms>& in_force() const {
-    return by_hand.terms ? by_hand.terms : declared;
+    return by_hand.empty() ? declared : by_hand.back().terms;
   }
   friend bool operator==(const KeyRecord&, const KeyRecord&) = default;
 };

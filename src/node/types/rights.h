@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/key_hash.h"
@@ -51,6 +52,9 @@ struct Rights {
   Epoch epoch;     // G
 };
 
+// Where terms that were set by hand lie among those of their key, lowest first (protocol 4.9).
+enum class KeyLayer : std::uint8_t { kNone, kPlan, kOverride, kTimed, kBlock };
+
 // What an operator says about the size of one member's share (protocol 7.4), or about one key
 // (protocol 4.9): wins over the algorithm, and over the limits file, inside the guarantee.
 struct OverrideRule {
@@ -64,8 +68,11 @@ struct OverrideRule {
   std::string reason;
   // Wall clock of the requester, 0: never. Only ends an override, never a right.
   std::int64_t expires_ms = 0;
+  KeyLayer layer = KeyLayer::kNone;
   friend bool operator==(const OverrideRule&, const OverrideRule&) = default;
 };
+// What was set by hand for one key, lowest first. Each has terms (key_layers.h).
+using KeyLayers = std::vector<OverrideRule>;
 
 // What became of one limit's tokens at one node since its process started.
 struct BucketTotals {

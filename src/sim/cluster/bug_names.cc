@@ -18,6 +18,8 @@ constexpr std::array kBugs{
     std::pair{"mixed-record-unlisted", node::Bug::kMixedRecordUnlisted},
     std::pair{"same-terms-declared", node::Bug::kSameTermsDeclared},
     std::pair{"chunk-beside-key-change", node::Bug::kChunkBesideKeyChange},
+    std::pair{"lower-layers-lost", node::Bug::kLowerLayersLost},
+    std::pair{"inheriting-key-not-held", node::Bug::kInheritingKeyNotHeld},
     std::pair{"default-level-spread", node::Bug::kDefaultLevelSpread},
     std::pair{"removed-quota-drains", node::Bug::kRemovedQuotaDrains},
     std::pair{"renew-after-reclaim", node::Bug::kRenewAfterReclaim},

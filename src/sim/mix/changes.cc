@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "node/types/key_layers.h"
 #include "sim/mix/declaration.h"
 
 namespace brigade::sim::mix {
@@ -21,6 +22,20 @@ constexpr double kRefilled = 20;
 
 std::string member(const Stage& stage, std::int64_t number) {
   return "n" + std::to_string(stage.running(number).value_or(0) + 1);
+}
+
+node::KeyLayer layer_in(const Fields& step) {
+  const auto layer = node::parse_layer(step.text("layer"));
+  return layer ? *layer : node::KeyLayer::kNone;
+}
+
+std::optional<Settings::Layer> model_layer_in(const Fields& step) {
+  const std::string name = step.text("layer");
+  return name == "plan"       ? std::optional(Settings::kPlan)
+         : name == "override" ? std::optional(Settings::kLasting)
+         : name == "timed"    ? std::optional(Settings::kTimed)
+         : name == "block"    ? std::optional(Settings::kBlock)
+                              : std::nullopt;
 }
 
 }  // namespace
@@ -50,6 +65,38 @@ bool Changes::perform(const Step& step, const std::function<void()>& done) {
     done();
   }
   return true;
+}
+
+std::function<void()> Changes::follow(const Step& step, std::function<void()> done) {
+  if (step.verb != "upgrade" || old_overrides_.empty()) {
+    return done;
+  }
+  const auto keys = std::exchange(old_overrides_, {});
+  const auto each_key = [this, keys](const std::function<void(model::Key&)>& visit) {
+    stage_.each_key("", [&](const Bucket& bucket, model::Key& key) {
+      if (keys.contains(bucket)) {
+        visit(key);
+      }
+    });
+  };
+  each_key([](model::Key& key) {
+    key.begin({.edit = [](Settings& settings) { settings.old_override = false; }});
+  });
+  const auto end = [=] {
+    each_key([](model::Key& key) { key.end(Effect::kDone); });
+    done();
+  };
+  return [this, end] { when_converted(end); };
+}
+
+// A fault may keep a leader from converting them, so the wait then begins again.
+void Changes::when_converted(const std::function<void()>& then) {
+  console_.when_calm([=, this] {
+    const double calm_from = stage_.conditions.calm_from;
+    stage_.after(kCopiedWithin, [=, this] {
+      stage_.conditions.calm_from > calm_from ? when_converted(then) : then();
+    });
+  });
 }
 
 std::optional<Changes::Change> Changes::apply(const Fields& step) {
@@ -114,17 +161,23 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   if (key.empty()) {
     return std::nullopt;
   }
+  // An old cluster must refuse `layer`, so the model then expects no change.
+  const bool old = stage_.conditions.old_version;
+  const std::optional<Settings::Layer> only = model_layer_in(step.fields);
   if (step.verb == "clear") {
-    return Change{.request = node::DeleteOverride{.limit = limit, .key = key},
-                  .command = {.edit = [](Settings& settings) { settings.layers = {}; }},
-                  .key = key};
+    const auto edit = [only](Settings& settings) { settings.clear(only); };
+    return Change{
+        .request = node::DeleteOverride{.limit = limit, .key = key, .layer = layer_in(step.fields)},
+        .command = old && only ? model::Command() : model::Command{.edit = edit},
+        .key = key};
   }
   model::Override wanted{.terms = step.fields.text("terms")};
   const bucket::LimitSpec spec = *spec_of(declared->second);
   if (wanted.terms.empty() || !fits(wanted.terms, spec.window)) {
     return std::nullopt;
   }
-  node::OverrideRule rule{.terms = key_terms_of(wanted.terms, spec.window)};
+  node::OverrideRule rule{.terms = key_terms_of(wanted.terms, spec.window),
+                          .layer = layer_in(step.fields)};
   if (spec.has_windows() && rule.terms->burst > Tokens{}) {
     // If the limit loses its window, the key has the average rate of its quota.
     wanted.terms.insert(0, std::to_string(rule.terms->burst.floor()) + "/" +
@@ -135,11 +188,14 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
     rule.expires_ms = console_.wall_ms() + step.fields.number("for");
     wanted.until = static_cast<double>(rule.expires_ms) / 1000;
   }
-  const auto edit = [wanted, this](Settings& settings) {
-    settings.put(wanted, stage_.conditions.excuses);
+  if (old && !only) {
+    old_overrides_.insert({.limit = limit, .key = key});
+  }
+  const auto edit = [wanted, only, old](Settings& settings) {
+    old ? settings.replace(wanted) : settings.put(wanted, only);
   };
   return Change{.request = node::PutOverride{{.limit = limit, .rule = rule, .key = key}},
-                .command = {.edit = edit},
+                .command = old && only ? model::Command() : model::Command{.edit = edit},
                 .key = key};
 }
 

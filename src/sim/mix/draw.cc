@@ -17,7 +17,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 48> kFeatures{{
+constexpr std::array<Feature, 49> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -51,6 +51,7 @@ constexpr std::array<Feature, 48> kFeatures{{
     // operators
     {"changes", 65},
     {"overrides", 50},
+    {"layers", 50},
     {"resets", 30},
     {"deletes", 25},
     {"shares", 12},
@@ -267,6 +268,39 @@ class Author {
     add_for_limit(verb, verb == std::string_view("explain"));
   }
 
+  void write_override() {
+    Fields& limit = limits_[limit_];
+    if (limit.has("in_flight") && limit.has("terms") && dice_.uses("layers", 30)) {
+      write_change_below_override();
+      return;
+    }
+    Fields& fields = add_for_limit(dice_.chance(70) ? "override" : "clear", true);
+    std::string layer = dice_.pick({"plan", "override", "timed", "block"});
+    if (story_.back().verb == "override") {
+      fields.set("terms", draw_key_terms(dice_, limit));
+      maybe(fields, "for", dice_.chance(30), {600, 2500});
+      const model::Amounts amounts(fields.text("terms"));
+      layer = amounts.plan.empty() ? "override" : "plan";
+      layer = amounts.blocked ? "block" : fields.has("for") && dice_.chance(70) ? "timed" : layer;
+    }
+    if (dice_.uses("layers", 40)) {
+      fields.set("layer", layer);
+    }
+  }
+
+  // A key has slots of its own and its plan's rate. It spends, and the plans change.
+  void write_change_below_override() {
+    Fields& limit = limits_[limit_];
+    add_for_limit("override", true).set("terms", draw_key_terms(dice_, limit));
+    add_for_limit("override", true).set("terms", ",,8");
+    now_ms_ += 300;
+    write_ask();
+    now_ms_ += 40;
+    add("apply").fields = limit = draw_plan_change(dice_, limit);
+    now_ms_ += 150;
+    write_ask();
+  }
+
   void write_change() {
     Fields& limit = limits_[limit_];
     if (limit.text("limit") == kThrottle) {
@@ -275,11 +309,7 @@ class Author {
     if (limit.has("window") && dice_.chance(20)) {
       maybe(add_for_limit("midnight", false), "in", true, {0, 30, 600});
     } else if (limit.has("per") && dice_.uses("overrides", 45)) {
-      Fields& fields = add_for_limit(dice_.chance(70) ? "override" : "clear", true);
-      if (story_.back().verb == "override") {
-        fields.set("terms", draw_key_terms(dice_, limit));
-        maybe(fields, "for", dice_.chance(30), {600, 2500});
-      }
+      write_override();
     } else if (dice_.uses("resets", 20)) {
       add_for_limit(limit.has("ban") && dice_.chance(50) ? "unban" : "reset", true);
     } else if (dice_.uses("deletes", 10)) {

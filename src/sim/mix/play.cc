@@ -138,7 +138,7 @@ class Play {
         operate();
       });
     };
-    if (!changes_.perform(step, done) && !upkeep_.perform(step, done)) {
+    if (!changes_.perform(step, done) && !upkeep_.perform(step, changes_.follow(step, done))) {
       stage_.fail("the story says " + step.verb, "there is no such verb");
     }
   }

@@ -142,7 +142,7 @@ void Balance::follow_calendar(const Settings& before, double wall) {
 
 void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
-  const Terms from = std::exchange(terms_, terms_of(settings_, key_, conditions_->excuses));
+  const Terms from = std::exchange(terms_, terms_of(settings_, key_));
   follow_calendar(before, wall);
   changed_at_ = conditions_->now;
   idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);

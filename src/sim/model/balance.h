@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/model/known_failures.h"
 #include "sim/model/terms.h"
 
 namespace brigade::sim::model {

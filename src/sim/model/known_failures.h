@@ -19,8 +19,6 @@ enum class Known : std::uint8_t {
   // With `overdraft: charge`, use above a lowered quota becomes a debt for the next window. A
   // refund of it then lowers the use of that window.
   kDowngradeDebt,
-  // An override replaces the key's earlier one, and fills its gaps from the limit.
-  kOverrideReplaces,
   // Use counts what the bucket took or gave back, and not what was settled or charged. A late
   // refund that pays off a debt lowers the use of the new window.
   kUseAsTaken,
@@ -29,9 +27,9 @@ enum class Known : std::uint8_t {
   // A refund to a key that has used more than its lowered quota can be spent.
   kRefundAboveQuota,
 };
-constexpr std::array<std::string_view, 6> kKnownNames{"blocked-quota",        "downgrade-debt",
-                                                      "override-replaces",    "use-as-taken",
-                                                      "window-rewrites-keys", "refund-above-quota"};
+constexpr std::array<std::string_view, 5> kKnownNames{"blocked-quota", "downgrade-debt",
+                                                      "use-as-taken", "window-rewrites-keys",
+                                                      "refund-above-quota"};
 
 class Excuses {
  public:

@@ -32,10 +32,7 @@ std::string pattern_for(const Fields& limit, std::string key) {
   return found;
 }
 
-// Changes only the fields that `text` names. Rate and burst are one field.
-void lay(Terms& terms, const Fields& limit, const std::string& text) {
-  const std::string plan = Amounts(text).plan;
-  const Amounts amounts(plan.empty() ? text : limit.text("plans." + plan));
+void set_amounts(Terms& terms, const Amounts& amounts) {
   if (amounts.blocked || amounts.exempt) {
     terms.state = amounts.blocked ? Terms::State::kBlocked : Terms::State::kExempt;
   } else if (amounts.burst > 0) {
@@ -56,8 +53,22 @@ Terms own_terms_of(const Fields& limit) {
               .quota = limit.has("window"),
               .charges = limit.has("charge"),
               .priced = limit.has("adapt") && !limit.has("in_flight")};
-  lay(terms, limit, limit.text("terms"));
+  set_amounts(terms, Amounts(limit.text("terms")));
   return terms;
+}
+
+// Changes only the fields that `text` names. Rate and burst are one field. An exempt key has those
+// of its limit, and any other terms end its exemption.
+void lay(Terms& terms, const Fields& limit, const std::string& text) {
+  const std::string plan = Amounts(text).plan;
+  const Amounts amounts(plan.empty() ? text : limit.text("plans." + plan));
+  if (amounts.blocked || amounts.exempt ||
+      (!text.empty() && terms.state == Terms::State::kExempt)) {
+    const double slots = terms.slots;
+    terms = own_terms_of(limit);
+    terms.slots = slots;
+  }
+  set_amounts(terms, amounts);
 }
 
 // The table "Kinds of limit" of docs/concepts.md.
@@ -116,28 +127,42 @@ Amounts::Amounts(std::string_view text) : blocked(text == "blocked"), exempt(tex
 
 void Settings::declare(std::shared_ptr<const Fields> next) {
   if (!next || !limit || next->has("per") != limit->has("per")) {
-    layers = {};
+    clear(std::nullopt);
     shares_by_hand = false;
   }
   limit = std::move(next);
 }
 
-void Settings::put(const Override& wanted, const Excuses& excuses) {
+void Settings::put(const Override& wanted, std::optional<Layer> only) {
   const Amounts amounts(wanted.terms);
   Layer layer = amounts.blocked ? kBlock : amounts.plan.empty() ? kLasting : kPlan;
   const bool repeats = layers[layer] && layers[layer]->terms == wanted.terms;
   if (wanted.until != kEndless && layer != kBlock && !repeats) {
     layer = kTimed;
   }
-  const Layer from = excuses.has(Known::kOverrideReplaces) ? kPlan : layer;
-  std::fill(layers.begin() + from, layers.end(), std::nullopt);
-  layers[layer] = wanted;
+  if (!only) {
+    std::fill(layers.begin() + layer, layers.end(), std::nullopt);
+  }
+  layers[only.value_or(layer)] = wanted;
+  old_override = false;
+}
+
+void Settings::replace(const Override& wanted) {
+  layers = {};
+  put(wanted, std::nullopt);
+  old_override = Amounts(wanted.terms).plan.empty();
+}
+
+void Settings::clear(std::optional<Layer> only) {
+  std::fill_n(layers.begin() + only.value_or(kPlan), only ? 1 : int{kLayers}, std::nullopt);
+  old_override = false;
 }
 
 void Settings::expire(double wall) {
   for (std::optional<Override>& layer : layers) {
     if (layer && layer->until <= wall) {
       layer.reset();
+      old_override = false;
     }
   }
 }
@@ -150,7 +175,7 @@ double Settings::next_expiry() const {
   return next;
 }
 
-Terms terms_of(const Settings& settings, const std::string& key, const Excuses& excuses) {
+Terms terms_of(const Settings& settings, const std::string& key) {
   if (!settings.limit || settings.limit->has("per") == key.empty()) {
     return {};
   }
@@ -161,13 +186,13 @@ Terms terms_of(const Settings& settings, const std::string& key, const Excuses& 
   const bool timed_plan = !Amounts(layer(Settings::kTimed)).plan.empty();
   const std::string above = layer(Settings::kLasting) + layer(Settings::kTimed);
   std::string base = layer(timed_plan ? Settings::kTimed : Settings::kPlan);
-  if (base.empty() && (above.empty() || !excuses.has(Known::kOverrideReplaces))) {
-    base = limit.text("keys." + key);
+  base = base.empty() ? limit.text("keys." + key) : base;
+  if (const std::string plan = Amounts(base).plan; !plan.empty() && !limit.has("plans." + plan)) {
+    base.clear();
   }
-  const bool by_name = !(base + above + layer(Settings::kBlock)).empty();
-  if (!by_name || (base.empty() && !excuses.has(Known::kOverrideReplaces))) {
-    base = pattern_for(limit, key);
-  }
+  const bool overridden = !layer(Settings::kBlock).empty() || (!timed_plan && !above.empty());
+  const bool own_terms = overridden || (!base.empty() && Amounts(base).plan.empty());
+  base = settings.old_override ? "" : base.empty() ? pattern_for(limit, key) : base;
   Terms terms = own_terms_of(limit);
   lay(terms, limit, base);
   if (!timed_plan) {
@@ -175,9 +200,7 @@ Terms terms_of(const Settings& settings, const std::string& key, const Excuses& 
     lay(terms, limit, layer(Settings::kTimed));
   }
   lay(terms, limit, layer(Settings::kBlock));
-  const bool by_plan = !Amounts(base).plan.empty() && layer(Settings::kBlock).empty() &&
-                       (timed_plan || above.empty());
-  terms.own_terms = by_name && !by_plan;
+  terms.own_terms = own_terms;
   terms.grouped = !terms.own_terms && !base.empty();
   terms.kind = kind_for(terms, limit, settings.shares_by_hand);
   return terms;

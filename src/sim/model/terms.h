@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "sim/model/fields.h"
-#include "sim/model/known_failures.h"
 #include "sim/model/range.h"
 
 namespace brigade::sim::model {
@@ -41,12 +40,16 @@ struct Settings {
 
   std::shared_ptr<const Fields> limit;  // null: it is not declared
   std::array<std::optional<Override>, kLayers> layers = {};
+  bool old_override = false;    // from before cluster version 10: it hides all other terms
   bool shares_by_hand = false;  // a node override or a transfer was asked for
   friend bool operator==(const Settings&, const Settings&) = default;
 
   void declare(std::shared_ptr<const Fields> next);
-  // The terms are in force at once: the layers above theirs are removed.
-  void put(const Override& wanted, const Excuses& excuses);
+  // Without a layer, the terms are in force at once: the layers above theirs are removed.
+  void put(const Override& wanted, std::optional<Layer> only);
+  // As below cluster version 10.
+  void replace(const Override& wanted);
+  void clear(std::optional<Layer> only);
   void expire(double wall);
   [[nodiscard]] double next_expiry() const;
 };
@@ -72,7 +75,7 @@ struct Terms {
 };
 
 // The empty key stands for the one bucket of a limit without `per`.
-Terms terms_of(const Settings& settings, const std::string& key, const Excuses& excuses);
+Terms terms_of(const Settings& settings, const std::string& key);
 // The limit's own terms, and those of its plans and patterns, if they have a bucket.
 std::vector<Terms> tables_of(const Fields& limit);
 

@@ -239,7 +239,7 @@ TEST_CASE("a key is overridden by a plan or an exemption, and by nothing beside 
                            R"({"exempt":true,"burst":5,"reason":"x"})"}) {
     CHECK(refused("PUT", "/v1/overrides/a", body, "key=k").ends_with("no other terms beside it"));
   }
-  one.plan_missing = true;
+  one.missing_plans = {one.rule.terms->plan};
   const json shown =
       json::parse(rendered(std::vector{one}, "GET", "/v1/overrides/a", "", "key=k").body);
   CHECK(shown["plan"] == "gold");

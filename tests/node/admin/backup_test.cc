@@ -213,6 +213,31 @@ TEST_CASE("every kind of limit has what it had, in any number of shards") {
   }
 }
 
+TEST_CASE("a restore keeps a key's layers, and what it has spent if the highest has ended") {
+  bucket::LimitSpec limit = quota("month", bucket::Window::kMonth);
+  const bucket::KeyTerms gold{.rate = limit.declared, .burst = Tokens::whole(5000)};
+  limit.plans = bucket::Plans({{"gold", gold}});
+  Site old(2, 1);
+  old.declare({limit});
+  old.set_terms("month", "acme", 2000);
+  const OverrideRule trial{.terms = bucket::KeyTerms{.plan = "gold"},
+                           .expires_ms = kNoon + kHourMs};
+  old.admin(PutOverride{{.limit = "month", .rule = trial, .key = "acme"}});
+  old.spend("month", "acme", 700);
+  const Pages pages = old.back_up();
+
+  Site soon(3, 2, kNoon + 60'000);
+  soon.restore(pages);
+  CHECK(soon.left("month", "acme") == 4300);
+  soon.node().wall_clock(kNoon + kHourMs, soon.now());
+  soon.run(50);
+  CHECK(soon.left("month", "acme") == 1300);
+
+  Site later(3, 2, kNoon + 2 * kHourMs);
+  later.restore(pages);
+  CHECK(later.left("month", "acme") == 1300);
+}
+
 TEST_CASE("a restore counts the time since the backup") {
   const Pages pages = backup_of_every_kind();
   SUBCASE("six hours: buckets refill, and overrides and request ids expire") {

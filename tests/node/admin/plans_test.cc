@@ -205,7 +205,7 @@ TEST_CASE("an override that loses its plan in a race says so, and holds when the
   REQUIRE(shop.spend("acme", 30));
   shop.log({.limits = {planned({})}});
   shop.run(1000);
-  CHECK(shop.overrides().at(0).plan_missing);
+  CHECK(shop.overrides().at(0).missing_plans.size() == 1);
   REQUIRE(shop.spend("acme", 20));
   CHECK(shop.left("acme") == 50);
 
@@ -218,7 +218,7 @@ TEST_CASE("an override that loses its plan in a race says so, and holds when the
   TokenStore again(ShardId(0), 1);
   REQUIRE(again.restore(shop.store().records()));
   REQUIRE(shop.put(with) == "");
-  CHECK_FALSE(shop.overrides().at(0).plan_missing);
+  CHECK(shop.overrides().at(0).missing_plans.empty());
   CHECK(shop.left("acme") == 950);
 }
 

@@ -210,7 +210,7 @@ TEST_CASE("kept records: a shard with too many keys takes the same file again, b
   spec.keys = {{.key = "declared", .terms = terms}};
   KnownKeys known{{"declared", {.declared = terms}}};
   for (std::size_t i = 0; i < bucket::kKeyTermsMax; ++i) {
-    known[std::to_string(i)].by_hand = terms;
+    known[std::to_string(i)].by_hand = {terms};
   }
   CHECK_FALSE(KeyPlan(spec, known, 0, 1).check_count());
   spec.keys.push_back({.key = "new", .terms = terms});

@@ -106,7 +106,8 @@ function overrideText(override, limit) {
 /** @param {Reply<{overrides: Override[]}> | undefined} reply @param {Limit} limit @param {number} now */
 export function overridesPanel(reply, limit, now) {
   return replyPanel('Overrides', reply, ({overrides}) => {
-    const active = overrides.filter((one) => !one.expires_ms || one.expires_ms > now);
+    const layers = overrides.flatMap((one) => one.layers?.map((layer) => ({...layer, key: one.key})) ?? [one]);
+    const active = layers.filter((one) => !one.expires_ms || one.expires_ms > now);
     const rows = active.slice(0, ROWS).map((one) => [
       one.key ? keyLink(one.key) : one.node ? `node ${one.node}` : 'whole limit', termsCell(overrideText(one, limit)), authorText(one)]);
     return !rows.length ? [] : [table([['for', 'wraps'], ['terms', 'wraps'], ['why', 'wraps']], rows), restNote(active.length, 'brigade override list')];

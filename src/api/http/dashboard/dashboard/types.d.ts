@@ -152,6 +152,7 @@ export interface Override extends Terms, Authored {
   freeze?: boolean;
   no_lend?: boolean;
   plan_missing?: boolean;
+  layers?: Override[];
 }
 
 export interface Refused {

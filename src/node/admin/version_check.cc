@@ -1,0 +1,25 @@
+#include "node/admin/version_check.h"
+
+#include <algorithm>
+
+namespace brigade::node {
+
+std::optional<Refusal> refusal_below(ClusterVersion needed, const NodeContext& node,
+                                     const std::string& subject) {
+  // Where all members know a version, the cluster rises to it in a moment.
+  ClusterVersion version = node.config.version;
+  for (const auto& [id, peer] : node.members.peers()) {
+    version = peer.state == "left" ? version : std::min(version, peer.version);
+  }
+  for (const auto& [shard, replica] : node.replicas) {
+    version = std::max(version, replica->store().meta().version);
+  }
+  if (needed <= std::max(version, kOldestVersion)) {
+    return std::nullopt;
+  }
+  return Refusal::conflict(subject + " needs version " + std::to_string(needed) +
+                           " of the cluster, which is at " + std::to_string(version) +
+                           " until every member runs a newer program: see `brigade members`");
+}
+
+}  // namespace brigade::node

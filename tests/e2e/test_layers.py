@@ -1,0 +1,104 @@
+"""A key's layers, and a quota's texts, as the commands and the HTTP routes show them."""
+
+import json
+import urllib.error
+import urllib.request
+from typing import Any
+
+from nodes import PATIENCE, cluster, until
+
+
+def declare(node: Any, name: str, more: str = "") -> tuple[int, str, str]:
+    limit = f"{{name: {name}, per: key, window: month, burst: 100, in_flight: 2, {more}}}"
+    code, said, warning = node.run("limit", "apply", "-", stdin=f"limits: [{limit}]")
+    return code, said, warning
+
+
+def override(node: Any, verb: str, limit: str, words: str = "") -> tuple[int, str]:
+    reason = ["--reason", "why", "--author", "ann"] if verb == "set" else []
+    code, said, warning = node.run("override", verb, limit, "--key", "acme", *words.split(), *reason)
+    return code, said + warning
+
+
+def call(node: Any, method: str, target: str, body: dict[str, Any] | None = None) -> tuple[int, Any]:
+    request = urllib.request.Request(f"http://{node.http}/v1/{target}", method=method, data=json.dumps(body).encode() if body else None)
+    try:
+        with urllib.request.urlopen(request, timeout=PATIENCE) as reply:
+            return reply.status, json.load(reply)
+    except urllib.error.HTTPError as refusal:
+        with refusal:
+            return refusal.code, json.load(refusal)
+
+
+def terms(node: Any, limit: str) -> Any:
+    return call(node, "GET", f"explain/{limit}?key=acme")[1]["terms"] or {}
+
+
+def names(layers: list[dict[str, Any]]) -> list[str]:
+    return [layer["layer"] for layer in layers]
+
+
+def test_commands_show_and_change_single_layers(shared_nodes: Any) -> None:
+    node, limit = shared_nodes[0], "layers-cli"
+    declare(node, limit, "plans: {gold: {burst: 5000, in_flight: 20}}, match: [{prefix: ac, burst: 7}]")
+    override(node, "set", limit, "--plan gold")
+    override(node, "set", limit, "--burst 9000 --for 1h")
+    assert "kept the layer timed: quota 9000/month (why)" in override(node, "set", limit, "--block")[1]
+    assert names(terms(shared_nodes[1], limit)["layers"]) == ["block", "timed", "plan", "pattern", "limit"]
+    explained = node.cli("explain", limit, "--key", "acme")
+    assert "plan: plan gold (an override by ann, without expiry: why)" in explained
+    assert "pattern prefix ac: quota 7/month" in explained
+    assert "timed: quota 9000/month" in node.cli("override", "list")
+    assert "blocked (ann: why) over quota 9000/month (ann: why) over plan gold" in call(node, "GET", "events")[1]["events"][-1]["to"]
+
+    assert "removed the layer block" in override(node, "clear", limit, "--layer block")[1]
+    assert (terms(node, limit)["burst"], terms(node, limit)["in_flight"]) == (9000, 20)
+    assert "has no layer `block`" in override(node, "clear", limit, "--layer block")[1]
+    assert "needs an expiry" in override(node, "set", limit, "--burst 5 --layer timed")[1]
+    override(node, "set", limit, "--burst 8000 --for 100ms")
+    until(lambda: terms(node, limit).get("burst") == 5000, "the key is on its plan again")
+
+
+def test_routes_keep_their_fields_for_the_highest_layer(shared_nodes: Any) -> None:
+    node, target = shared_nodes[0], "overrides/layers-http?key=acme"
+    declare(node, "layers-http", "plans: {gold: {burst: 5000}}")
+    call(node, "PUT", target, {"block": True, "reason": "abuse"})
+    reply = call(node, "PUT", target, {"plan": "gold", "layer": "plan", "reason": "paid"})[1]
+    assert (reply["plan"], reply["layer"], names(reply["layers"]), reply["removed"]) == ("gold", "plan", ["block", "plan"], [])
+    reply = call(node, "GET", target)[1]
+    assert (reply["rate"], reply["reason"], names(reply["layers"])) == ("0", "abuse", ["block", "plan"])
+    reply = call(node, "PUT", target, {"in_flight": 9, "reason": "batch"})[1]
+    assert (reply["layer"], names(reply["removed"])) == ("override", ["block"])
+    assert names(call(node, "DELETE", target)[1]["removed"]) == ["override", "plan"]
+    for method, wrong, body in (("DELETE", f"{target}&layer=top", None), ("DELETE", f"{target}&layer=", None),
+                                ("DELETE", "overrides/layers-http?layer=block", None),
+                                ("PUT", f"{target}&layer=block", {"block": True, "reason": "abuse"}),
+                                ("PUT", target, {"block": True, "layer": "plan", "reason": "abuse"})):
+        status, reply = call(node, method, wrong, body)
+        assert status == 400 and "layer: " in json.dumps(reply), (method, wrong)
+
+
+def test_a_quota_is_never_shown_as_a_rate(shared_nodes: Any) -> None:
+    node, limit = shared_nodes[0], "layers-quota"
+    declare(node, limit)
+    _, said, warning = declare(node, limit, "keys: {bob: {burst: 300}}")
+    override(node, "set", limit, "--burst 1500")
+    texts = [node.cli(*words.split()) for words in ("override list", "events", f"limit get {limit}", f"explain {limit} --key acme")]
+    assert not warning and not [text for text in (said, *texts) if "/30d" in text]
+
+
+def test_an_old_cluster_refuses_layer_and_converts_its_overrides_later(monkeypatch: Any) -> None:
+    monkeypatch.setenv("BRIGADE_TEST_VERSION", "9")
+    with cluster(1, "--shards", "1") as (node,):
+        declare(node, "old", "plans: {gold: {burst: 5000}}, keys: {acme: gold}")
+        override(node, "set", "old", "--in-flight 9")
+        for verb, words in (("set", "--block --layer block"), ("clear", "--layer override")):
+            code, said = override(node, verb, "old", words)
+            assert code != 0 and "`layer` needs version 10" in said
+        assert (terms(node, "old")["burst"], terms(node, "old")["in_flight"]) == (100, 9)
+        node.end()
+        monkeypatch.delenv("BRIGADE_TEST_VERSION")
+        node.start()
+        node.await_ready()
+        until(lambda: terms(node, "old").get("burst") == 5000, "the override lies on the plan")
+        assert terms(node, "old")["in_flight"] == 9
