@@ -42,7 +42,10 @@ Status validate_amounts(const LimitSpec& spec) {
   if (spec.has_windows() &&
       static_cast<base::Wide>(spec.burst.micro()) * 1000 <=
           static_cast<base::Wide>(spec.rate.nano_per_second()) * kTooShortSeconds) {
-    return Error{"rate: expected none with `window`, which is a quota"};
+    return Error{spec.burst > Tokens{}
+                     ? "rate: expected none with `window`, which is a quota"
+                     : "burst: expected a quota of at least 1; to block the limit, write `rate: 0` "
+                       "in place of `window`"};
   }
   if (auto status = validate_rate(spec.rate); !status) {
     return status;

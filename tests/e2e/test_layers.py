@@ -87,6 +87,13 @@ def test_a_quota_is_never_shown_as_a_rate(shared_nodes: Any) -> None:
     assert not warning and not [text for text in (said, *texts) if "/30d" in text]
 
 
+def test_mistakes_in_a_quota_are_named(shared_nodes: Any) -> None:
+    node, limit = shared_nodes[0], "layers-mistakes"
+    assert "the rate 5/d of the plan free has no effect" in declare(node, limit, "plans: {free: {rate: 5/d, burst: 5}}")[2]
+    assert "the rate 5/d of the key acme has no effect" in override(node, "set", limit, "--rate 5/d --burst 5")[1]
+    assert "burst: expected a quota" in node.run("limit", "apply", "-", stdin="limits: [{name: none, window: day, burst: 0}]")[2]
+
+
 def test_an_old_cluster_refuses_layer_and_converts_its_overrides_later(monkeypatch: Any) -> None:
     monkeypatch.setenv("BRIGADE_TEST_VERSION", "9")
     with cluster(1, "--shards", "1") as (node,):

@@ -12,6 +12,7 @@
 
 #include "api/http/check_options.h"
 #include "api/http/http_message.h"
+#include "api/http/json_limits.h"
 #include "api/http/visitor_keys.h"
 #include "api/limit_names.h"
 #include "base/one_of.h"
@@ -266,6 +267,38 @@ std::vector<std::string> retired_warnings(std::span<const bucket::LimitSpec> lim
   return all;
 }
 
+std::string stray_rate_warning(const std::string& limit, const std::string& whose,
+                               const bucket::KeyTerms& terms, bucket::Window window) {
+  bucket::LimitSpec quota;
+  quota.window = window;
+  quota.set_quota(terms.burst);
+  return limit + ": the rate " + rate_text(terms.rate) + " of " + whose +
+         " has no effect with `window`: its burst is its quota, " + rate_text(quota);
+}
+
+void add_stray_rates(std::span<const bucket::LimitSpec> limits, std::vector<std::string>& out) {
+  std::size_t count = 0;
+  for (const bucket::LimitSpec& limit : limits) {
+    const auto review = [&](const bucket::KeyTerms& terms, const auto& whose) {
+      if (has_stray_rate(terms, limit.window) && ++count <= kWarningsMax) {
+        out.push_back(stray_rate_warning(limit.name, whose(), terms, limit.window));
+      }
+    };
+    for (const bucket::Plan& plan : limit.plans.list()) {
+      review(plan.terms, [&] { return "the plan " + plan.name; });
+    }
+    for (const bucket::Pattern& pattern : limit.match.list()) {
+      review(limit.match.terms_of(pattern), [&] { return "the " + pattern.text(); });
+    }
+    for (const bucket::NamedKeyTerms& one : limit.keys) {
+      review(one.terms, [&] { return "the key " + one.key; });
+    }
+  }
+  if (count > kWarningsMax) {
+    out.push_back(std::to_string(count - kWarningsMax) + " more such rates are not listed");
+  }
+}
+
 class KeyWarnings {
  public:
   explicit KeyWarnings(const OpenLevels& levels) : levels_(levels) {}
@@ -358,7 +391,15 @@ std::vector<std::string> key_warnings(const node::AdminRequest& request, const O
   }
   KeyWarnings warnings(levels);
   warnings.review(one->first, one->second);
-  return warnings.take();
+  std::vector<std::string> all = warnings.take();
+  if (const auto* put = std::get_if<node::PutOverride>(&request)) {
+    const node::Override& set = put->override_;
+    if (set.rule.terms && has_stray_rate(*set.rule.terms, set.window)) {
+      all.push_back(
+          stray_rate_warning(set.limit, "the key " + set.key, *set.rule.terms, set.window));
+    }
+  }
+  return all;
 }
 
 std::vector<std::string> key_warnings(std::span<const bucket::LimitSpec> limits,
@@ -372,6 +413,7 @@ std::vector<std::string> key_warnings(std::span<const bucket::LimitSpec> limits,
   }
   std::vector<std::string> all = warnings.take();
   std::ranges::move(retired_warnings(limits), std::back_inserter(all));
+  add_stray_rates(limits, all);
   return all;
 }
 
