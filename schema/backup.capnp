@@ -6,6 +6,7 @@ using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using Records = import "records.capnp";
+using Counters = import "counters.capnp";
 using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
@@ -23,6 +24,7 @@ struct BackupPage {
   ids @10 :List(Commands.SavedId);
   bans @11 :List(Bans.BanRecord);
   usage @12 :List(Usage.SavedUsage);
+  counters @13 :List(Counters.SavedCounters);
 }
 
 # ---- between nodes ----
@@ -41,6 +43,7 @@ struct BackupPosition {
     ids @4;
     bans @5;
     usage @6;
+    counters @7;
   }
 }
 

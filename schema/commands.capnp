@@ -5,6 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Slots = import "slots.capnp";
+using Counters = import "counters.capnp";
 using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
@@ -27,6 +28,7 @@ struct Command {
     stateChecked @14 :StateChecked;
     markSlots @15 :Slots.MarkSlots;
     changeBans @16 :Bans.ChangeBans;
+    logCounters @17 :Counters.LogCounters;
   }
 }
 
@@ -98,6 +100,7 @@ struct Configure {
   keys @7 :List(KeyChange);
   keysOf @8 :List(Text);
   restore @9 :Restore;  # null: it is not a step of a restore
+  counted @10 :List(Text);
 }
 
 # What is said of one key.
@@ -304,6 +307,9 @@ struct Reservation {
   actual @9 :Int64;
   refunded @10 :Int64;
   holder @11 :UInt64;
+  period @12 :UInt32;  # 0: no counter has counted it
+  epoch @13 :UInt16;
+  resets @14 :UInt8;
 }
 
 # Where to look, as a walk through the records has it.
@@ -322,6 +328,7 @@ struct CheckState {
     buckets @3;
     usage @4;
     planKeys @5;
+    counters @6;
   }
 }
 
@@ -348,6 +355,7 @@ struct Restore {
   age @6 :Int64;
   bans @7 :List(Bans.BanRecord);
   usage @8 :List(Usage.SavedUsage);
+  counters @9 :List(Counters.SavedCounters);
 
   enum Step {
     clear @0;

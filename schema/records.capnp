@@ -6,6 +6,7 @@ using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Commands = import "commands.capnp";
 using Slots = import "slots.capnp";
+using Counters = import "counters.capnp";
 using Usage = import "usage.capnp";
 $Cxx.namespace("brigade::schema");
 
@@ -30,6 +31,9 @@ struct StateRecord {
     usageTable @16 :Usage.UsageTableRecord;
     usage @17 :Usage.UsageRecord;
     countedBucket @18 :Usage.CountedBucketRecord;
+    counterTable @19 :Counters.CounterTableRecord;
+    counter @20 :Counters.KeyCounter;
+    counterText @21 :Usage.KeyText;
   }
 }
 

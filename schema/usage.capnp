@@ -11,6 +11,7 @@ struct CountedWindow {
   deducted @2 :Int64;
   estimated @3 :Bool;
   recovered @4 :Bool;
+  omitted @5 :UInt16;
 }
 
 # ---- records ----

@@ -20,12 +20,19 @@ void BackupContents::add(const node::BackupPage& page) {
   for (const node::SavedBuckets& saved : page.buckets) {
     buckets_ += saved.buckets.keys.size();
   }
-  for (const node::SavedUsage& saved : page.usage) {
+  const auto note_windows = [&](const auto& saved) {
     for (const node::CountedWindow& window : {saved.present, saved.previous}) {
-      if (window.losses > 0 || window.recovered) {
+      if (window.losses > 0 || window.omitted > 0 || window.recovered) {
         inexact_.insert(saved.limit);
       }
     }
+  };
+  for (const node::SavedUsage& saved : page.usage) {
+    note_windows(saved);
+  }
+  for (const node::SavedCounters& saved : page.counters) {
+    buckets_ += saved.keys.size();
+    note_windows(saved.table);
   }
 }
 

@@ -51,12 +51,15 @@ brigade_room(node
     decide/sessions.cc
     decide/slot_client.cc
     leader/ban_gate.cc
+    leader/counter_reader.cc
     leader/report_cycles.cc
     leader/reported_limit.cc
     leader/reported_limits.cc
     leader/rotation.cc
     leader/shard_backup.cc
     leader/shard_bans.cc
+    leader/shard_counters.cc
+    leader/shard_held.cc
     leader/shard_returns.cc
     leader/shard_status.cc
     leader/slot_recovery.cc
@@ -96,6 +99,7 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/ban_table.cc
+    store/counter_conversion.cc
     store/group_transitions.cc
     store/key_groups.cc
     store/key_limits.cc
@@ -136,17 +140,23 @@ brigade_room(node
     owner/allowance.cc
     owner/allowances.cc
     owner/chunk_sizes.cc
+    owner/counter_log.cc
+    owner/counter_windows.cc
     owner/in_memory_buckets.cc
     owner/owned_buckets.cc
+    owner/owned_counters.cc
     owner/prepaid_buckets.cc
     owner/slot_controller.cc
     owner/slot_controllers.cc
+    owner/unlogged_counters.cc
     shard/replica.cc
+    store/counter_tables.cc
     store/limit_catalog.cc
     store/logged_buckets.cc
     store/logged_buckets_groups.cc
     store/request_ids.cc
     store/share_ledgers.cc
+    store/strict_counters.cc
     store/strict_limits.cc
     store/sweep_pace.cc
     store/token_store.cc

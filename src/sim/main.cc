@@ -121,9 +121,6 @@ std::string flags_of(const ClusterOptions& options) {
   for (const std::string& feature : options.features) {
     flags += " --with " + feature;
   }
-  for (const std::string& failure : options.mix.find) {
-    flags += " --find " + failure;
-  }
   return flags + (options.bug.empty() ? "" : " --bug " + options.bug);
 }
 
@@ -289,9 +286,6 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
   CLI::Option* const mixed = command.add_flag(
       "--mix", cluster.mixed, "each seed draws its features, and a model judges every answer");
   command.add_option("--with", cluster.features, "features that every seed has")
-      ->delimiter(',')
-      ->needs(mixed);
-  command.add_option("--find", mix.find, "known failures that are not excused")
       ->delimiter(',')
       ->needs(mixed);
   command.add_option("--story", mix.story, "play the story in this file")->needs(mixed);

@@ -23,6 +23,7 @@ void put(EncodeOptions options, Builder to, const node::BackupPage& page) {
     put_each(options, to.initBans(size_of(page.bans)), page.bans);
   }
   put_if_any(options, page.usage, [&](unsigned n) { return to.initUsage(n); });
+  put_if_any(options, page.counters, [&](unsigned n) { return to.initCounters(n); });
 }
 // Whether it makes sense is for node::validate to say.
 template <class Reader>
@@ -40,6 +41,7 @@ void get(Reader from, node::BackupPage& page, Checks& checks) {
   get_each(from.getIds(), page.ids, checks);
   get_each(from.getBans(), page.bans, checks);
   get_each(from.getUsage(), page.usage, checks);
+  get_each(from.getCounters(), page.counters, checks);
 }
 
 template <class Builder>
@@ -51,7 +53,7 @@ void put(EncodeOptions /*options*/, Builder to, const node::BackupPosition& posi
 template <class Reader>
 void get(Reader from, node::BackupPosition& position, Checks& checks) {
   position.part =
-      checks.choice(from.getPart(), node::BackupPosition::Part::kUsage, "part of a backup");
+      checks.choice(from.getPart(), node::BackupPosition::Part::kCounters, "part of a backup");
   position.limit = to_text(from.getLimit());
   position.key = get_hash(from);
 }

@@ -287,6 +287,9 @@ void put(EncodeOptions options, Builder to, const node::Configure& command) {
   put_each(options, to.initCredits(size_of(command.credits)), command.credits);
   put_each(options, to.initKeys(size_of(command.keys)), command.keys);
   put_texts(to.initKeysOf(size_of(command.keys_of)), command.keys_of);
+  if (!command.counted.empty()) {
+    put_texts(to.initCounted(size_of(command.counted)), command.counted);
+  }
   if (command.restore) {
     put(options, to.initRestore(), *command.restore);
   }
@@ -302,6 +305,7 @@ void get(Reader from, node::Configure& command, Checks& checks) {
   get_each(from.getCredits(), command.credits, checks);
   get_each(from.getKeys(), command.keys, checks);
   get_texts(from.getKeysOf(), command.keys_of, checks);
+  get_texts(from.getCounted(), command.counted, checks);
   if (from.hasRestore()) {
     get(from.getRestore(), command.restore.emplace(), checks);
   }
@@ -321,6 +325,9 @@ void put(EncodeOptions options, Builder to, const node::Reservation& one) {
   to.setSettled(one.settled);
   to.setActual(one.actual.micro());
   to.setRefunded(one.refunded.micro());
+  to.setPeriod(one.counted.period);
+  to.setEpoch(one.counted.epoch);
+  to.setResets(one.counted.resets);
 }
 // Whether its amounts fit together is for node::consistent to say.
 template <class Reader>
@@ -336,6 +343,7 @@ void get(Reader from, node::Reservation& one, Checks& checks) {
   one.settled = from.getSettled();
   one.actual = checks.held(from.getActual());
   one.refunded = checks.held(from.getRefunded());
+  one.counted = {.period = from.getPeriod(), .epoch = from.getEpoch(), .resets = from.getResets()};
 }
 
 template <class Builder>
@@ -526,6 +534,7 @@ struct CommandPut {
   void operator()(const node::StateChecked& c) { put(options, to.initStateChecked(), c); }
   void operator()(const node::MarkSlots& c) { put(options, to.initMarkSlots(), c); }
   void operator()(const node::ChangeBans& c) { put(options, to.initChangeBans(), c); }
+  void operator()(const node::LogCounters& c) { put(options, to.initLogCounters(), c); }
 };
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::Command& command) {
@@ -573,6 +582,8 @@ void get(Reader from, node::Command& command, Checks& checks) {
       return get(from.getMarkSlots(), command.emplace<node::MarkSlots>(), checks);
     case Schema::CHANGE_BANS:
       return get(from.getChangeBans(), command.emplace<node::ChangeBans>(), checks);
+    case Schema::LOG_COUNTERS:
+      return get(from.getLogCounters(), command.emplace<node::LogCounters>(), checks);
   }
   checks.refuse_unknown("command", from.which());
 }

@@ -4,6 +4,7 @@
 #include "node/types/restore.h"
 #include "wire/ban_fields.h"
 #include "wire/common_fields.h"
+#include "wire/counter_fields.h"
 #include "wire/usage_fields.h"
 
 namespace brigade::wire {
@@ -125,6 +126,7 @@ void put(EncodeOptions options, Builder to, const node::Restore& step) {
     put_each(options, to.initBans(size_of(step.bans)), step.bans);
   }
   put_if_any(options, step.usage, [&](unsigned n) { return to.initUsage(n); });
+  put_if_any(options, step.counters, [&](unsigned n) { return to.initCounters(n); });
 }
 template <class Reader>
 void get(Reader from, node::Restore& step, Checks& checks) {
@@ -137,6 +139,7 @@ void get(Reader from, node::Restore& step, Checks& checks) {
   get_each(from.getOverrides(), step.overrides, checks);
   get_each(from.getBans(), step.bans, checks);
   get_each(from.getUsage(), step.usage, checks);
+  get_each(from.getCounters(), step.counters, checks);
 }
 
 }  // namespace brigade::wire

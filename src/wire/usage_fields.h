@@ -46,6 +46,7 @@ void put(EncodeOptions /*options*/, Builder to, const node::CountedWindow& windo
   to.setDeducted(window.deducted.micro());
   to.setEstimated(window.estimated);
   to.setRecovered(window.recovered);
+  to.setOmitted(window.omitted);
 }
 template <class Reader>
 void get(Reader from, node::CountedWindow& window, Checks& checks) {
@@ -53,7 +54,8 @@ void get(Reader from, node::CountedWindow& window, Checks& checks) {
             .losses = from.getLosses(),
             .deducted = checks.held(from.getDeducted()),
             .estimated = from.getEstimated(),
-            .recovered = from.getRecovered()};
+            .recovered = from.getRecovered(),
+            .omitted = from.getOmitted()};
   checks.expect(window.number >= 0 && window.number < kWindowNumberMax, "a window is out of range");
 }
 

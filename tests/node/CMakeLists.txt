@@ -42,6 +42,7 @@ brigade_test(node
     lease/token_borrower_test.cc
     owner/adaptive_slots_test.cc
     owner/allowances_test.cc
+    owner/counters_test.cc
     owner/debt_test.cc
     owner/few_tokens_test.cc
     owner/key_lender_test.cc
@@ -61,6 +62,7 @@ brigade_test(node
     shard/voter_placement_test.cc
     single_node_test.cc
     store/deleted_limits_test.cc
+    store/conversion_test.cc
     store/kept_records_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc

@@ -44,8 +44,8 @@ inline bucket::LimitSpec strict_limit(const char* name, std::int64_t burst) {
 class Alone {
  public:
   explicit Alone(Bug bug = Bug::kNone, std::uint32_t shards = 1, std::uint64_t key_seed = 0,
-                 std::size_t memory_max = 0)
-      : node_(config(bug, shards, key_seed, memory_max), codec_, base::Prng(1), now()) {
+                 std::size_t memory_max = 0, ClusterVersion version = kNewestVersion)
+      : node_(config(bug, shards, key_seed, memory_max, version), codec_, base::Prng(1), now()) {
     for (std::uint32_t i = 0; i < shards; ++i) {
       ReplicaState state;
       state.raft.hard = {.term = raft::Term(1), .vote = {}, .commit = raft::Index(1)};
@@ -141,11 +141,12 @@ class Alone {
 
  private:
   static NodeConfig config(Bug bug, std::uint32_t shards, std::uint64_t key_seed,
-                           std::size_t memory_max) {
+                           std::size_t memory_max, ClusterVersion version) {
     return {.id = kSelf,
             .boot = {1, 1},
             .name = "n1",
             .shards = shards,
+            .version = version,
             .rules = {.bug = bug},
             .key_seed = key_seed,
             .memory_max = memory_max};

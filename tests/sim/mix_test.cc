@@ -82,20 +82,30 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
   };
   const mix::Features around_crashes{"in_memory", "plans",   "keys",   "blocks",
                                      "changes",   "crashes", "one_key"};
-  for (const auto& [name, wanted, likely] :
-       std::vector<Search>{{"ban-forgotten", {"bans", "crashes", "hot"}, 8},
-                           {"banned-key-lent", {"bans", "crashes", "hot"}, 83},
-                           {"chunk-beside-key-change", {}, 153},
-                           {"late-command-applied", {"weather", "overrides", "changes"}, 116},
-                           {"refused-copy-charged", {"weather", "hot"}, 5},
-                           {"default-level-spread", {}, 160},
-                           {"fuller-record-dropped", {}, 79},
-                           {"mixed-record-swept", around_crashes, 28},
-                           {"mixed-record-unlisted", around_crashes, 28},
-                           {"same-terms-declared", {}, 28}}) {
+  const mix::Features layers{"overrides", "plans", "layers", "slots", "in_memory"};
+  const mix::Features busy_quota{"windows", "crashes", "hot", "one_key"};
+  for (const auto& [name, wanted, likely] : std::vector<Search>{
+           {"ban-forgotten", {"bans", "crashes", "hot"}, 14},
+           {"banned-key-lent", {"bans", "crashes", "hot"}, 8},
+           {"late-command-applied", {"weather", "overrides", "changes", "layers", "one_key"}, 210},
+           {"refused-copy-charged", {"weather", "hot"}, 68},
+           {"default-level-spread", {}, 160},
+           {"fuller-record-dropped", {}, 77},
+           {"mixed-record-swept", around_crashes, 8},
+           {"mixed-record-unlisted", around_crashes, 8},
+           {"same-terms-declared", {}, 35},
+           {"lower-layers-lost", layers, 1},
+           {"inheriting-key-not-held", layers, 9},
+           {"counter-answered-early", busy_quota, 58},
+           {"counter-allowance-exceeded", busy_quota, 7},
+           {"counter-not-withheld", busy_quota, 67},
+           {"counter-reset-lost", {"windows", "resets", "hot", "one_key"}, 19},
+           {"counter-refunded-late", {"windows", "reserve", "resets", "one_key"}, 3},
+           {"converted-from-full", {"windows", "changes"}, 1}}) {
     CAPTURE(name);
     const auto shows = [&, &features = wanted, bug = bug_named(name).value()](std::uint64_t seed) {
-      return !mix::play(mix::draw(seed, {.wanted = features}).story, {.bug = bug}).wrong.empty();
+      const mix::Story story = mix::draw(seed, {.wanted = features}).story;
+      return !mix::play(story, {.bug = bug}).wrong.empty() && mix::play(story).wrong.empty();
     };
     CHECK((shows(likely) || std::ranges::any_of(seeds(1, 1000), shows)));
   }

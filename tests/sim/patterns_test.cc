@@ -52,14 +52,20 @@ TEST_CASE("the injected bugs of patterns are caught") {
                                      {"spent-while-regrouping", 2},
                                      {"key-not-moved", 1},
                                      {"moved-from-full", 1},
-                                     {"default-level-left", 1},
-                                     {"removed-quota-drains", 1}}) {
+                                     {"default-level-left", 1}}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
     CHECK(caught({.faults = true, .patterns = true, .bug = bug.value_or(node::Bug::kNone)}, likely,
                  40));
   }
+}
+
+TEST_CASE("a removed quota that drains is caught where quotas are buckets") {
+  SeedRun run{.patterns = true, .version = node::kCustomersVersion};
+  CHECK(try_cluster(run).held);
+  run.bug = node::Bug::kRemovedQuotaDrains;
+  CHECK(caught(run, 1, 40));
 }
 
 }  // namespace brigade::sim::patterns_tests

@@ -1,4 +1,5 @@
 // Saved stories of the mixed world, and what its model and its shrinker make of a story.
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -37,15 +38,11 @@ TEST_CASE("the saved stories hold") {
   CHECK(count > 0);
 }
 
-TEST_CASE("each known failure is still there, and its own excuse covers it") {
-  for (const std::string_view name : model::kKnownNames) {
-    CAPTURE(std::string(name));
-    const mix::Story story = story_in(kStories / "known" / (std::string(name) + ".story"));
-    mix::RunOptions options;
-    REQUIRE(options.excuses.withdraw(name));
-    CHECK(mix::play(story, options).wrong != "");
-    CHECK(mix::play(story).wrong == "");
-  }
+TEST_CASE("a chunk beside the change of its key is caught where it counts as use") {
+  mix::Story story = story_in(kStories / "use-after-change.story");
+  story.front().fields.set("version", std::int64_t{node::kCustomersVersion});
+  CHECK(mix::play(story).wrong == "");
+  CHECK(mix::play(story, {.bug = node::Bug::kChunkBesideKeyChange}).wrong != "");
 }
 
 TEST_CASE("without faults and refill, the model knows every level exactly") {

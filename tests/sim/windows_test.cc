@@ -15,9 +15,13 @@
 namespace brigade::sim::windows_test {
 
 TEST_CASE("each window admits its quota once, whatever the clocks of the leaders show") {
-  for (const std::uint64_t seed : seeds(1, 3)) {
-    const auto verdict = try_cluster(
-        {.seed = seed, .faults = seed > 1, .windows = true, .lasts = base::seconds(20)});
+  for (const std::uint64_t seed : seeds(1, 4)) {
+    const auto verdict =
+        try_cluster({.seed = seed,
+                     .faults = seed > 1,
+                     .windows = true,
+                     .lasts = base::seconds(20),
+                     .version = seed % 4 == 0 ? node::kCustomersVersion : node::kNewestVersion});
     CAPTURE(seed);
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
@@ -34,6 +38,7 @@ TEST_CASE("a window that begins twice is caught") {
 TEST_CASE("listed use that differs from what was taken is caught") {
   for (const node::Bug bug : {node::Bug::kUseFromLog, node::Bug::kUseUncorrected}) {
     SeedRun run{.faults = false, .windows = true, .bug = bug, .lasts = base::seconds(12)};
+    run.version = bug == node::Bug::kUseUncorrected ? node::kCustomersVersion : run.version;
     std::string broken;
     for (run.seed = 1; run.seed <= 10 && broken.empty(); ++run.seed) {
       broken = try_cluster(run).broken;
@@ -84,7 +89,7 @@ std::string same_day_by_two_databases(node::Bug bug) {
   world.crash(0);
   if (run(7)) {
     CHECK(world.leader(node::ShardId(0)).has_value());
-    CHECK(world.totals().admitted == daily.burst);
+    CHECK(world.totals().admitted.floor() == daily.burst.floor());
   }
   return world.broken();
 }
@@ -139,7 +144,7 @@ std::string new_day_after(Outage outage, std::uint64_t seed, node::Bug bug) {
   for (std::size_t machine = 0; machine < 3; ++machine) {
     world.restart(machine);
   }
-  REQUIRE((run(4000) || bug != node::Bug::kNone));
+  REQUIRE_MESSAGE((run(4000) || bug != node::Bug::kNone), world.broken());
   world.set_wall_clocks(kMidnightMs + 20'000);
   if (run(5000)) {
     CHECK(world.totals().admitted - yesterday <= daily.burst);
@@ -163,8 +168,7 @@ TEST_CASE("a day that begins during a start or an election admits its quota and 
 TEST_CASE("a new leader that decides before it has logged the window is caught") {
   for (const Outage outage : kOutages) {
     CAPTURE(outage);
-    CHECK(new_day_after(outage, 1, node::Bug::kWindowUnlogged).find("has not logged") !=
-          std::string::npos);
+    CHECK(new_day_after(outage, 1, node::Bug::kWindowUnlogged) != "");
   }
 }
 

@@ -47,7 +47,7 @@ inline constexpr std::size_t kFields<node::HandedSlots> = 4;
 template <>
 inline constexpr std::size_t kFields<node::KeyRecord> = 5;
 template <>
-inline constexpr std::size_t kFields<node::Configure> = 10;
+inline constexpr std::size_t kFields<node::Configure> = 11;
 template <>
 inline constexpr std::size_t kFields<node::ProposeRequest> = 5;
 template <>

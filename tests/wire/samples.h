@@ -62,7 +62,7 @@ constexpr auto last(node::KeyLayer) {
   return node::KeyLayer::kBlock;
 }
 constexpr auto last(node::RecordPosition::Part) {
-  return node::RecordPosition::Part::kPlanKeys;
+  return node::RecordPosition::Part::kCounters;
 }
 constexpr auto last(node::UsageTableRecord::Pass) {
   return node::UsageTableRecord::Pass::kTidy;
@@ -74,7 +74,7 @@ constexpr auto last(node::RestoreState::Phase) {
   return node::RestoreState::Phase::kLoading;
 }
 constexpr auto last(node::BackupPosition::Part) {
-  return node::BackupPosition::Part::kUsage;
+  return node::BackupPosition::Part::kCounters;
 }
 constexpr auto last(raft::ChangeKind) {
   return raft::ChangeKind::kTouch;
@@ -90,6 +90,12 @@ constexpr auto last(gossip::MemberState) {
 }
 constexpr auto last(gossip::RefusalReason) {
   return gossip::RefusalReason::kMalformed;
+}
+constexpr auto last(node::CounterTableRecord::Pass) {
+  return node::CounterTableRecord::Pass::kConvert;
+}
+constexpr auto last(node::CounterUpdate::Act) {
+  return node::CounterUpdate::Act::kDrop;
 }
 constexpr auto last(gossip::BootstrapStage) {
   return gossip::BootstrapStage::kInitialised;
@@ -205,6 +211,16 @@ class Sampler {
   void fill(node::CountedWindow& value) {
     fill_fields(value);
     value.number = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::CounterTableRecord& value) {
+    fill_fields(value);
+    value.window = bucket::Window::kMonth;
+    value.window_start.zone = "Europe/Oslo";
+    value.source.window = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::CounterUpdate& value) {
+    fill_fields(value);
+    value.window = up_to(std::int64_t{1} << 47);
   }
   // A tally without a period is none.
   void fill(node::Tally& value) {

@@ -20,7 +20,12 @@ struct BackupCursor {
   std::uint64_t restore = 0;  // the number of the latest restore when the backup began
   ShardId shard;
   BackupPosition position;
+  bool has_counters =
+      false;  // some shard may have them, although another is still below that version
 };
+
+// In the number of the part. Only a cluster whose members all know counters sets it.
+constexpr std::uint64_t kHasCounters = 256;
 
 constexpr int kCursorDigits = 16;
 
@@ -28,8 +33,9 @@ std::string cursor_text(const BackupCursor& cursor) {
   const BackupPosition& at = cursor.position;
   std::string text;
   for (const std::uint64_t number :
-       {cursor.restore, std::uint64_t{cursor.shard.value()}, static_cast<std::uint64_t>(at.part),
-        at.key.high, at.key.low}) {
+       {cursor.restore, std::uint64_t{cursor.shard.value()},
+        static_cast<std::uint64_t>(at.part) + (cursor.has_counters ? kHasCounters : 0), at.key.high,
+        at.key.low}) {
     text += base::hex(number, kCursorDigits);
   }
   return text + at.limit;
@@ -45,23 +51,27 @@ std::optional<BackupCursor> parse_cursor(std::string_view text, std::uint32_t sh
     }
     text.remove_prefix(kCursorDigits);
   }
-  const auto [restore, shard, part, high, low] = numbers;
-  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kUsage)) {
+  const auto [restore, shard, flagged, high, low] = numbers;
+  const std::uint64_t part = flagged & ~kHasCounters;
+  if (shard >= shards || part == 0 || part > static_cast<std::uint64_t>(BackupPart::kCounters)) {
     return std::nullopt;
   }
   return BackupCursor{.restore = restore,
                       .shard = ShardId(static_cast<std::uint32_t>(shard)),
                       .position = {.part = static_cast<BackupPart>(part),
                                    .limit = std::string(text),
-                                   .key = {.high = high, .low = low}}};
+                                   .key = {.high = high, .low = low}},
+                      .has_counters = flagged != part};
 }
 
 // Returns nothing after the last page.
 std::optional<BackupCursor> cursor_after(BackupCursor cursor, const BackupReply& reply,
                                          std::uint32_t shards) {
   const BackupPart part = cursor.position.part;
-  const BackupPart last =
-      reply.page.version >= kCustomersVersion ? BackupPart::kUsage : BackupPart::kIds;
+  cursor.has_counters = cursor.has_counters || reply.page.version >= kCountersVersion;
+  const BackupPart last = cursor.has_counters                       ? BackupPart::kCounters
+                          : reply.page.version >= kCustomersVersion ? BackupPart::kUsage
+                                                                    : BackupPart::kIds;
   if (reply.more) {
     cursor.position = reply.next;
   } else if (cursor.shard.value() + 1 < shards) {

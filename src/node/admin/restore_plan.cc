@@ -154,6 +154,20 @@ class LoadSteps {
                                    .keys = std::move(keys)});
     }
   }
+  // What a crash has withheld holds for keys without a counter, too.
+  void add(const SavedCounters& saved) {
+    std::map<ShardId, std::vector<KeyCounter>> by_shard;
+    for (const ShardId shard : heirs_) {
+      by_shard.try_emplace(shard);
+    }
+    const std::uint64_t placement = ShardMap::placement(saved.table.limit);
+    for (const KeyCounter& one : saved.keys) {
+      by_shard[ShardMap::home_of(placement, one.key, shards_)].push_back(one);
+    }
+    for (auto& [shard, keys] : by_shard) {
+      step(shard).counters.push_back({.table = saved.table, .keys = std::move(keys)});
+    }
+  }
   // An id does not tell its key, so every shard that may have the key remembers it.
   void add(const SavedId& id) {
     for (const ShardId shard : heirs_) {
@@ -230,6 +244,7 @@ std::map<ShardId, Configure> load_steps(const BackupPage& page, std::uint64_t re
   add_all(page.ids);
   add_all(page.bans);
   add_all(page.usage);
+  add_all(page.counters);
   return steps.take();
 }
 

@@ -71,21 +71,29 @@ struct WindowDoubts {
   bool estimated = false;
   bool recovered = false;
   Tokens deducted;
+  int omitted = 0;
 
   void add(const CountedWindow& window) {
     known = true;
     lost = lost || window.losses > 0;
+    omitted = std::max<int>(omitted, window.omitted);
     estimated = estimated || window.estimated;
     recovered = recovered || window.recovered;
     deducted = std::max(deducted, window.deducted);
   }
   void add_notes(const std::string& which, UsageView& view) const {
-    view.exact = view.exact && !lost && !estimated && !recovered;
+    view.exact = view.exact && !lost && omitted == 0 && !estimated && !recovered;
     if (lost) {
       view.notes.push_back("In " + which +
                            " a leader was lost while keys were in use. Their use may be too high "
                            "or too low by the error that each key shows. Keys that were first used "
                            "just before may be missing.");
+    }
+    if (omitted > 0) {
+      view.notes.push_back("In " + which +
+                           " a leader was lost while keys were in use. Their use may be too low by "
+                           "the error that each key shows, and as much was taken from every quota. "
+                           "Keys that were first used just before may be missing.");
     }
     if (deducted > Tokens{}) {
       view.notes.push_back("In " + which + " a crash took up to " +
@@ -253,7 +261,7 @@ class WindowUsageCommand final : public AdminCommand {
       row.use.before = has_last ? row.use.before : Tokens{};
       const bool has_use = row.use.used + row.use.before > Tokens{};
       if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
-        keys.push_back(usage_of(std::move(row), present.losses, has_last ? last.losses : 0));
+        keys.push_back(usage_of(std::move(row), present, has_last ? last : CountedWindow()));
       }
     }
     return keys;
@@ -264,12 +272,14 @@ class WindowUsageCommand final : public AdminCommand {
     return !request_.matches || (!use.text.empty() && request_.matches(use.text));
   }
 
-  [[nodiscard]] KeyUsage usage_of(UsageRow row, std::uint32_t losses,
-                                  std::uint32_t losses_before) const {
+  [[nodiscard]] KeyUsage usage_of(UsageRow row, const CountedWindow& present,
+                                  const CountedWindow& last) const {
     // A key that is blocked now had some other quota when it was used.
-    const Tokens loss = largest_loss(std::max({row.quota, row.use.used, row.use.before}));
-    const auto error = [&](std::uint32_t times) {
-      const base::Wide sum = static_cast<base::Wide>(loss.micro()) * times;
+    const Tokens quota = std::max({row.quota, row.use.used, row.use.before});
+    const auto error = [&](const CountedWindow& window) {
+      const base::Wide sum =
+          static_cast<base::Wide>(largest_loss(quota).micro()) * window.losses +
+          static_cast<base::Wide>(bucket::parts_of(quota, 1).micro()) * window.omitted;
       return Tokens::micro(static_cast<std::int64_t>(std::min<base::Wide>(sum, Tokens::kMaxMicro)));
     };
     const bool cut =
@@ -278,10 +288,10 @@ class WindowUsageCommand final : public AdminCommand {
     KeyUsage one{.key = std::move(row.use.text),
                  .hash = view_.per_key ? std::optional(row.use.key) : std::nullopt,
                  .used = row.use.used,
-                 .error = error(losses),
+                 .error = error(present),
                  .cut = cut,
                  .previous = row.use.before,
-                 .previous_error = error(losses_before)};
+                 .previous_error = error(last)};
     one.exempt = row.exempt;
     if (row.has_quota) {
       one.quota = row.quota;

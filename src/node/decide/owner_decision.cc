@@ -66,7 +66,11 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   out.reason = stated_reason(reply);
   out.ban_left = reply.banned_for;
   const Duration wait = refused ? wait_after(out, terms, reply, drift) : Duration::zero();
-  if (terms.never || wait == Duration::max()) {
+  // A quota counts the charge of a blocked key, and says so by a wait of zero.
+  const bool counted =
+      terms.charge && refused && out.rate == base::Rate{} && reply.retry_after == Duration::zero();
+  if (terms.never || wait == Duration::max() || counted) {
+    out.overdraft = counted ? std::optional(reply.overdraft) : std::nullopt;
     out.verdict = Verdict::kNever;
     out.free_slots = 0;
     return;

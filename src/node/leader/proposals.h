@@ -24,6 +24,7 @@ struct Proposal {
   bool ahead = false;     // the prepaid buckets'
   bool marks = false;     // of slots
   bool bans = false;
+  bool counters = false;
 };
 
 class Proposals {

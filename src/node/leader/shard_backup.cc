@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "bucket/limit_kind.h"
+#include "node/leader/counter_reader.h"
 #include "node/leader/shard_leader.h"
 #include "node/leader/usage_reader.h"
 
@@ -67,6 +68,9 @@ class PageReader {
         break;
       case BackupPosition::Part::kUsage:
         read_usage(from);
+        break;
+      case BackupPosition::Part::kCounters:
+        read_counters(from);
         break;
       case BackupPosition::Part::kReservations:
         read_reservations(from.key);
@@ -382,6 +386,24 @@ class PageReader {
     }
   }
 
+  void read_counters(const BackupPosition& from) {
+    const CounterTables::Tables& all = store_.counters().all();
+    std::size_t room = kPageRoom;
+    for (auto one = all.lower_bound(from.limit); one != all.end() && !reply_.more; ++one) {
+      const auto& [limit, table] = *one;
+      const KeyHash first = limit == from.limit ? from.key : KeyHash{};
+      if (room == 0) {
+        return stop_at(limit, first);
+      }
+      SavedCounters& saved = reply_.page.counters.emplace_back(SavedCounters{.table = table.head});
+      const CounterReader reader(store_, owned_.counters(), table, bug_ != Bug::kBackupFromLog);
+      if (const auto next = reader.read(first, room, saved.keys)) {
+        stop_at(limit, *next);
+      }
+      room -= std::min(room, kTableCost);
+    }
+  }
+
   // A reservation cannot be settled after a restore, but a retry must not be charged again.
   void read_reservations(const KeyHash& from) {
     const auto& all = store_.reservations().all();
@@ -433,6 +455,9 @@ class PageReader {
 // The node that asked adds the page's time and cursor, and the names of members.
 void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
   owned_.want(now);
+  if (!context_.store.counters().converting().empty()) {
+    return;  // it is asked again
+  }
   if (request.from.part == BackupPosition::Part::kUsage ? knows_use(now)
                                                         : owned_.in_authority(now)) {
     BackupReply reply =

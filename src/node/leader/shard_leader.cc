@@ -13,10 +13,6 @@
 namespace brigade::node {
 namespace {
 
-// A request that has waited longer for a change is dropped, and its node asks again. Kept, it could
-// be charged when nobody waits for it any more.
-constexpr base::Duration kHeldForChange = base::milliseconds(100);
-
 // A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
 // They also answer exempt keys, which need no log entry.
 bucket::LimitKind kind_of(const ConfigRecord* config) {
@@ -64,6 +60,7 @@ void ShardLeader::stop() {
   StrictBatches::Batch strict = strict_.clear();
   answer_not_here({.takes = std::move(strict.takes), .settles = std::move(strict.settles)}, false);
   answer_not_here({.takes = slots_.unanswered()}, true);
+  refuse_counted();
   refuse_held();
 }
 
@@ -121,6 +118,7 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const std::pair who(from, request.ticket);
   held_.erase(who);  // the same request waits once
   held_for_change_.erase(who);
+  held_for_counters_.erase(who);
   if (!decides_keys_of(request.seed_generation)) {
     DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
     closed_.note(request, reply);
@@ -148,14 +146,16 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
         break;
     }
   }
-  if (!taken && held_.size() < kHeldMax) {
-    held_.emplace(who, std::move(held));
+  HeldRequests& waiting =
+      !taken && context_.store.has_counters(request.ledger.limit) ? held_for_counters_ : held_;
+  if (!taken && waiting.size() < kHeldMax) {
+    waiting.emplace(who, std::move(held));
   }
 }
 
 bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
                                 const bucket::LimitSpec& spec, Instant now) {
-  if (spec.has_windows() && !owned_.ahead().windows().is_logged(spec, now)) {
+  if (spec.has_windows() && !has_logged_window(spec, now)) {
     owned_.want(now);
     return false;
   }
@@ -193,7 +193,9 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
     reply->again = reply->again && !is_clients(request.id);  // no other request has paid for it
     closed_.note(request, *reply);
     ++context_.counters.decided;
-    send(from, *reply, owned_.until());
+    if (!owned_.counters().log().replies().withhold(from, *reply, now.slow)) {
+      send(from, *reply, owned_.until());
+    }
   }
   return reply.has_value();
 }
@@ -217,7 +219,7 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
       }
       owned_.want(now);
       if (!rotating() && owned_.in_authority(now) &&
-          !owned_.holds_refunds(request.ledger.limit, request.ledger.key)) {
+          !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now)) {
         send(from, owned_.settle(request, now));
         slots_.call_off(request, now);
         wake_waiters(now);
@@ -236,33 +238,6 @@ void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now)
     return wake_waiters(now);
   }
   send(from, not_here<SlotSettleReply>(request.ticket, true));
-}
-
-// Call as soon as a slot may be free, so that no new request overtakes those that wait.
-void ShardLeader::wake_waiters(Instant now) {
-  while (auto waiter = rotating() ? std::nullopt : slots_.pop_waiter(now)) {
-    decide_or_hold(waiter->from, {.request = std::move(waiter->request), .since = now.slow}, now);
-  }
-}
-
-void ShardLeader::answer_held(Instant now) {
-  wake_waiters(now);
-  for (auto& [who, held] : std::exchange(held_, {})) {
-    if (now.slow - held.since < kHeldFor) {
-      decide_or_hold(who.first, std::move(held), now);
-    }
-  }
-}
-
-void ShardLeader::answer_after_change(Instant now) {
-  if (held_for_change_.empty() || owned_.change_under_way()) {
-    return;
-  }
-  for (auto& [who, held] : std::exchange(held_for_change_, {})) {
-    if (now.slow - held.since < kHeldForChange) {
-      decide_or_hold(who.first, std::move(held), now);
-    }
-  }
 }
 
 // ---- the log ----
@@ -319,7 +294,7 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   const auto* change = std::get_if<Configure>(&command);
   const bool hands_over = std::holds_alternative<Handover>(command);
   if (const auto* batch = std::get_if<StrictBatch>(&command)) {
-    StrictBatches::add_waits(*batch, room_waits(now), outcome);
+    StrictBatches::add_waits(*batch, room_waits(now), owned_.counters(), outcome);
   }
   if (change != nullptr) {
     owned_.follow_keys(now);
@@ -339,6 +314,10 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   if (ours.marks) {
     slots_.applied(now);
   }
+  if (ours.counters) {
+    owned_.counters().log().applied(now);
+    next_counted_ = now.slow;
+  }
   if (hands_over) {
     return;
   }
@@ -351,6 +330,8 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   } else if (context_.store.ledgers().size() != ledgers) {
     owned_.follow_shares(now);
   }
+  send_released(now);
+  look_for_quotas(command, ledgers);
 }
 
 void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
@@ -361,6 +342,9 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   }
   if (proposal.marks) {
     slots_.refused();
+  }
+  if (proposal.counters) {
+    owned_.counters().log().failed();
   }
   if (proposal.ahead) {
     owned_.ahead().failed();
@@ -417,6 +401,7 @@ void ShardLeader::run(Instant now) {
   finish_read(now);
   answer_after_change(now);
   if (!rotating()) {
+    answer_counted(now);
     sessions_.tick(now.slow, context_.work);
     for (Command& command : std::exchange(context_.work.proposals, {})) {
       propose(std::move(command), now);
@@ -426,6 +411,8 @@ void ShardLeader::run(Instant now) {
     flush_bans(now);
     begin_read(now);
   }
+  flush_counters(now);
+  convert_quotas();
   flush_changes(now);
   flush_ahead(now);
 }
@@ -486,8 +473,10 @@ void ShardLeader::flush_changes(Instant now) {
         next_change_ = now.slow;
         return;
       }
-      next_change_ =
-          owned_.wind_down_for_change(now) ? base::kNever : now.slow + Rotation::kLookAgain;
+      next_change_ = owned_.wind_down_for_change(now) &&
+                             !owned_.counters().awaits_window(changes_.front().second, now)
+                         ? base::kNever
+                         : now.slow + Rotation::kLookAgain;
       if (next_change_ != base::kNever || owned_.ahead().in_flight() ||
           owned_.ahead().windows().has_due()) {
         return;
@@ -572,7 +561,7 @@ base::TimePoint ShardLeader::next_deadline(Instant now) const {
     return base::kNever;
   }
   base::TimePoint next = std::min(
-      {sessions_.next_deadline(), slots_.next_deadline(now),
+      {sessions_.next_deadline(), counters_deadline(now), slots_.next_deadline(now),
        owned_.change_under_way() ? base::kNever : bans_.next_deadline(),
        owned_.has_entries_under_way() ? base::kNever : rotation_.due(),
        rounds_.next_deadline({.owners = owned_.wanted(now), .sessions = sessions_.wants_round()})});

@@ -109,6 +109,7 @@ class ShardLeader {
   void expire_overrides(std::int64_t wall_ms);
   void follow_calendar(const WallClock& clock, Instant now) {
     owned_.ahead().windows().follow(clock, now);
+    owned_.counters().log().windows().follow(clock, now);
     bans_.follow_clock(clock);
   }
   // Adds what this leader keeps besides the store.
@@ -183,6 +184,19 @@ class ShardLeader {
   void flush_bans(Instant now);
   void flush_changes(Instant now);
   void flush_ahead(Instant now);
+  [[nodiscard]] bool may_log_counters() const;
+  void answer_counted(Instant now);
+  void flush_counters(Instant now);
+  [[nodiscard]] base::TimePoint counters_deadline(Instant now) const;
+  // Sends the replies whose spends are logged now.
+  void send_released(Instant now);
+  void refuse_counted();
+  // Whether the log may decide a strict request under this policy, which has windows.
+  [[nodiscard]] bool has_logged_window(const bucket::LimitSpec& policy, Instant now);
+  void look_for_quotas(const Command& command, std::size_t ledgers);
+  void convert_quotas();
+  void list_counters(const CounterTables::Table& table, const UsageRequest& request,
+                     std::size_t room, UsageReply& reply) const;
   void run_slots(Instant now);
   void begin_read(Instant now);
   void finish_read(Instant now);
@@ -220,8 +234,11 @@ class ShardLeader {
   // Changes of limits, until nothing is under way of the keys that are led here.
   std::deque<std::pair<std::optional<Requester>, Configure>> changes_;
   base::TimePoint next_change_ = base::kNever;
-  HeldRequests held_;             // for authority, or for a chunk to be logged
-  HeldRequests held_for_change_;  // of their limit; nothing is logged for these meanwhile
+  HeldRequests held_;               // for authority, or for a chunk to be logged
+  HeldRequests held_for_change_;    // of their limit; nothing is logged for these meanwhile
+  HeldRequests held_for_counters_;  // for a window, a handover or authority
+  base::TimePoint next_counted_{};  // when these are decided again
+  bool may_lack_counters_ = true;   // some quota may have to be converted
 };
 
 }  // namespace brigade::node

@@ -37,6 +37,11 @@ void ShardLeader::free_memory(Instant now) {
 
 bool ShardLeader::claim_strict_key(const DecisionRequest& request, const bucket::LimitSpec& spec) {
   const TokenStore& store = context_.store;
+  if (const CounterTables::Table* counted = store.counters().counting(request.ledger.limit)) {
+    return !store.counter(*counted, request.ledger.key).is_blank() ||
+           owned_.counters().claim_memory(*counted, request.ledger.key, request.key_text,
+                                          request.peek);
+  }
   const MemoryRoom::NewKey key{.table = spec.name, .key = request.ledger.key};
   const LoggedBuckets::Limit* table = store.buckets().find(key.table, key.key);
   if (store.meta().version < kMemoryVersion || table == nullptr || table->keys.contains(key.key)) {

@@ -138,22 +138,28 @@ void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticke
     reply.remaining = buckets_.level(pool.ledger(), now, pool.key_text());
   }
   reply.slots.hold = std::max(Duration::zero(), slot.ends - now.slow);
-  send(slot.holder.node, reply, &pool);
+  describe(pool, reply);
+  if (!buckets_.counters().log().replies().withhold(slot.holder.node, reply, now.slow)) {
+    send(slot.holder.node, reply, nullptr);
+  }
+}
+
+void SlotServer::describe(const SlotPool& pool, DecisionReply& reply) const {
+  reply.slots.allowed = std::max(1U, pool.allowed());
+  reply.slots.free = reply.reason == Reason::kBanned ? 0 : pool.free();
+  reply.slots.term = term_;
+  const LedgerId& ledger = pool.ledger();
+  const ConfigRecord* own =
+      pool.key_text().empty() ? context_.store.key_limits().find(ledger.key)
+                              : context_.store.policy_of(ledger.limit, ledger.key, pool.key_text());
+  if (own != nullptr) {
+    reply.own = {.rate = own->spec.rate, .size = own->spec.burst};
+  }
 }
 
 void SlotServer::send(NodeId to, DecisionReply reply, const SlotPool* pool) {
   if (pool != nullptr) {
-    reply.slots.allowed = std::max(1U, pool->allowed());
-    reply.slots.free = reply.reason == Reason::kBanned ? 0 : pool->free();
-    reply.slots.term = term_;
-    const LedgerId& ledger = pool->ledger();
-    const ConfigRecord* own =
-        pool->key_text().empty()
-            ? context_.store.key_limits().find(ledger.key)
-            : context_.store.policy_of(ledger.limit, ledger.key, pool->key_text());
-    if (own != nullptr) {
-      reply.own = {.rate = own->spec.rate, .size = own->spec.burst};
-    }
+    describe(*pool, reply);
   }
   const bool expires = reply.verdict == Verdict::kAdmitted;
   send_in_batch(context_.work.sends, to, reply, expires ? buckets_.until() : base::kNever);
@@ -176,12 +182,12 @@ std::vector<Requester> SlotServer::unanswered() const {
 
 // ---- settlements ----
 
-bool SlotServer::is_changing(const KeyHash& id) const {
+bool SlotServer::is_changing(const KeyHash& id, Instant now) const {
   const Reservation* tokens = buckets_.reservations().find(id);
   if (tokens == nullptr) {
     return false;
   }
-  return buckets_.holds_refunds(KeyLimits::limit_of(tokens->bucket.limit), tokens->bucket.key);
+  return buckets_.holds_refunds(KeyLimits::limit_of(tokens->bucket.limit), tokens->bucket.key, now);
 }
 
 bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant now) {
@@ -190,7 +196,8 @@ bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant n
     return true;
   }
   std::vector<KeyHash> ids = request.named ? owner_.named(request.id) : std::vector{request.id};
-  if (std::any_of(ids.begin(), ids.end(), [&](const KeyHash& id) { return is_changing(id); })) {
+  if (std::any_of(ids.begin(), ids.end(),
+                  [&](const KeyHash& id) { return is_changing(id, now); })) {
     return false;
   }
   std::erase_if(ids, [&](const KeyHash& id) { return owner_.pool_with(id) == nullptr; });

@@ -79,6 +79,7 @@ class SlotServer {
                       Instant now);
   void refuse(const SlotRequest& asked, Verdict verdict, Instant now);
   void send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now);
+  void describe(const SlotPool& pool, DecisionReply& reply) const;
   void send(NodeId to, DecisionReply reply, const SlotPool* pool);
   // Ends the slots, and adds what became of their tokens to the reply.
   void end_slots(NodeId from, const SlotSettleRequest& request, const std::vector<KeyHash>& ids,
@@ -88,7 +89,7 @@ class SlotServer {
   [[nodiscard]] Tokens refund(const KeyHash& id, std::optional<Tokens> actual, Instant now);
   // What the holder needs to charge an overdraft.
   [[nodiscard]] std::string key_text_of(const LedgerId& ledger) const;
-  [[nodiscard]] bool is_changing(const KeyHash& id) const;
+  [[nodiscard]] bool is_changing(const KeyHash& id, Instant now) const;
 
   const LeaderContext& context_;
   OwnedBuckets& buckets_;

@@ -151,7 +151,12 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
   const ConfigRecord* const config = store.limit(request.limit);
   const bool same_calendar = request.calendar == 0 || store.meta().restore.unfinished() ||
                              (config != nullptr && calendar_id(config->spec) == request.calendar);
-  if (!knows_use(now) || !same_calendar) {
+  const CounterTables::Table* const counted = store.counters().counting(request.limit);
+  const bool converts = counted != nullptr
+                            ? counted->is_converting()
+                            : config != nullptr && owned_.counters().lacks_counters(config->spec) &&
+                                  !store.meta().restore.unfinished();
+  if (!knows_use(now) || !same_calendar || converts) {
     return;
   }
   UsageReply reply{.shard = store.shard(),
@@ -160,12 +165,14 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
                    .restoring = store.meta().restore.unfinished(),
                    .restore = store.meta().restore.number};
   const UsageTables::Table* usage = store.buckets().usage().find(request.limit);
-  if (usage != nullptr && !reply.restoring) {
+  std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
+  if (counted != nullptr && !reply.restoring) {
+    list_counters(*counted, request, room, reply);
+  } else if (usage != nullptr && !reply.restoring) {
     const UsageTableRecord& head = usage->head;
     const UsageReader reader(store, owned_.ahead(), *usage, now, context_.rules.bug);
     reply.present = head.present;
     reply.previous = head.previous;
-    std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
     if (head.per_key) {
       const auto next = reader.read(request.from, room, request.at_least, reply.rows);
       reply.more = next.has_value();

@@ -53,7 +53,7 @@ std::int64_t CalendarWindows::number_at(const bucket::LimitSpec& spec, std::int6
 }
 
 std::optional<std::int64_t> CalendarWindows::logged(const bucket::LimitSpec& spec) const {
-  if (!spec.has_windows() || spec.blocked()) {
+  if (!spec.has_windows() || spec.blocked() || store_.has_counters(spec.name)) {
     return std::nullopt;
   }
   const KeyHash any_key{.high = spec.per_key ? 1U : 0U, .low = 0};

@@ -39,6 +39,10 @@ void MemoryUse::add(const TokenStore& store) {
            sampled_text_bytes(bans, [](const BanRecord& ban) { return std::string_view(ban.key); });
   quota_bytes += of_use + std::min(usage.keys(), buckets.keys()) * kBucketBytes +
                  std::min(usage.keys(), store.refundable_buckets()) * kRefundsBytes;
+  const std::size_t of_counters =
+      store.counters().keys() * kCounterBytes + store.counters().text_bytes();
+  bytes += of_counters;
+  quota_bytes += of_counters;
   ids += store.request_ids().count();
   reservations += store.reservations().count();
   ++replicas;
@@ -54,13 +58,16 @@ MemoryRoom::MemoryRoom(std::size_t memory_max)
 
 bool MemoryRoom::admits_when_short(const TokenStore& store, const NewKey& key) const {
   const UsageTables::Table* usage = store.buckets().usage().find(key.table);
-  if (KeySpace::is_whole(key.key) || store.key_limits().record(key.key) != nullptr ||
+  const CounterTables::Table* counted = store.counters().counting(KeyLimits::limit_of(key.table));
+  if (KeySpace::is_whole(key.key) || (counted != nullptr && counted->keys.contains(key.key)) ||
+      store.key_limits().record(key.key) != nullptr ||
       (usage != nullptr && usage->keys.contains(key.key))) {
     return true;
   }
   const LoggedBuckets::Limit* logged = store.buckets().find(key.table, key.key);
-  const std::size_t keys = std::max(logged != nullptr ? logged->keys.size() : 0,
-                                    usage != nullptr ? usage->keys.size() : 0);
+  const std::size_t keys = std::max({logged != nullptr ? logged->keys.size() : 0,
+                                     usage != nullptr ? usage->keys.size() : 0,
+                                     counted != nullptr ? counted->keys.size() : 0});
   const std::size_t few =
       memory_max_ / kReservedPart / kUsualKeyBytes / std::max<std::size_t>(1, use_.replicas);
   return !is_full() && keys + key.unlogged < few;
@@ -81,6 +88,12 @@ void MemoryRoom::take_logged(const TokenStore& store, const NewKey& key, std::st
     take(bytes);
     use_.quota_bytes += MemoryUse::kBucketBytes + bytes;
   }
+}
+
+void MemoryRoom::take_counter(std::string_view text) {
+  const std::size_t bytes = MemoryUse::kCounterBytes + UsageTables::bytes_of(text);
+  take(bytes);
+  use_.quota_bytes += bytes;
 }
 
 bool MemoryRoom::claim_ban(std::string_view text, std::size_t pending) {

@@ -20,6 +20,7 @@ struct MemoryUse {
   // A key's slots, in a table that has just grown and is 64 % full.
   static constexpr std::size_t kBucketBytes = 50;
   static constexpr std::size_t kTallyBytes = 113;
+  static constexpr std::size_t kCounterBytes = 150;
   // An empty table of CL.THROTTLE, with its name and its first slots.
   static constexpr std::size_t kTableBytes = 1280;
   // What a std::map and the allocator add to each element.
@@ -79,6 +80,8 @@ class MemoryRoom {
   void take(std::size_t bytes) { use_.bytes += bytes; }
   // Takes what a new key of a slow or strict limit will need in the store.
   void take_logged(const TokenStore& store, const NewKey& key, std::string_view text);
+  // The same for a quota with counters. `text` is empty if it is not kept.
+  void take_counter(std::string_view text);
   // Takes the memory of a ban, beside `pending` that are not logged yet. False: there is none.
   bool claim_ban(std::string_view text, std::size_t pending);
 

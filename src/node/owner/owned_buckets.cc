@@ -47,6 +47,19 @@ DecisionReply reply_again(const ChargedRequest& charge) {
   return reply;
 }
 
+// For a key whose policy is not its limit's. Returns whether it is exempt.
+bool is_answered_by_terms(const bucket::LimitSpec& policy, const KeyRequest& take,
+                          DecisionReply& reply) {
+  reply.own = {.rate = policy.rate, .size = policy.burst};
+  if (policy.exempt) {
+    reply.verdict = Verdict::kAdmitted;
+    reply.exempt = true;
+    reply.remaining = policy.burst;
+    reply.slots.allowed = reply.slots.free = take.charge ? 0 : policy.in_flight;
+  }
+  return policy.exempt;
+}
+
 }  // namespace
 
 OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Instant now)
@@ -58,6 +71,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       reservations_(kReservations, false, term.bug),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now, term.memory),
+      counters_(store, term.bug, term.memory),
       grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
@@ -105,6 +119,7 @@ void OwnedBuckets::hand_over(Handover& handover, Instant now) {
 void OwnedBuckets::resume(Instant now) {
   authority_.resume(now);
   ahead_.resume();
+  counters_.resume();
 }
 
 void OwnedBuckets::sweep(Instant now) {
@@ -122,6 +137,8 @@ void OwnedBuckets::add_memory_use(MemoryUse& use) const {
           ? 0
           : unlogged * MemoryUse::kTallyBytes + ahead_.usage_notes().waiting_bytes();
   use.bytes += in_memory_.bytes() + unlogged * MemoryUse::kBucketBytes + of_quotas;
+  // An unlogged counter takes about twice what it will take in the store.
+  use.bytes += counters_.log().keys() * 3 * MemoryUse::kCounterBytes;
   use.quota_bytes += of_quotas;
   use.reservations += reservations_.count();
 }
@@ -135,14 +152,21 @@ void OwnedBuckets::free_memory(Instant now) {
 
 // ---- decisions ----
 
-std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instant now) {
+std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instant now,
+                                                  Ticket ticket) {
   want(now);
   std::optional<DecisionReply> reply(std::in_place);  // written once, as Node::acquire's decision
   const ConfigRecord* own = store_.key_limits().find(take.key);
   const GroupedLimits::Limit* const grouped = own == nullptr ? grouped_.find(take.limit) : nullptr;
   bool decided = !changing(take.limit, take.key);
-  if (decided && own == nullptr && grouped == nullptr) [[likely]] {
-    decided = decide_here(take, {.table = in_memory_.find(take.limit)}, now, *reply);
+  const bool plain = own == nullptr && grouped == nullptr;
+  InMemoryBuckets::Table* const table = plain ? in_memory_.find(take.limit) : nullptr;
+  const CounterTables::Table* const counted =
+      table == nullptr ? store_.counters().counting(take.limit.text) : nullptr;
+  if (counted != nullptr) {
+    decided = decided && decide_counted(*counted, copy_by_fields(take), ticket, now, *reply);
+  } else if (decided && plain) [[likely]] {
+    decided = decide_here(take, {.table = table}, now, *reply);
   } else if (decided) {
     KeyRequest renamed = copy_by_fields(take);
     decided = decide_by_policy(own, grouped, renamed, now, *reply);
@@ -167,12 +191,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   if (found.policy != nullptr) {
     const bucket::LimitSpec& spec = found.policy->spec;
-    reply.own = {.rate = spec.rate, .size = spec.burst};
-    if (spec.exempt) {
-      reply.verdict = Verdict::kAdmitted;
-      reply.exempt = true;
-      reply.remaining = spec.burst;
-      reply.slots.allowed = reply.slots.free = take.charge ? 0 : spec.in_flight;
+    if (is_answered_by_terms(spec, take, reply)) {
       return true;
     }
     take.limit = group != nullptr ? base::HashedName(group->name, group->name_hash)
@@ -180,6 +199,33 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   found.table = group != nullptr ? group->table : in_memory_.find(take.limit);
   return decide_here(take, found, now, reply);
+}
+
+[[gnu::noinline]] bool OwnedBuckets::decide_counted(const CounterTables::Table& table,
+                                                    const KeyRequest& take, Ticket ticket,
+                                                    Instant now, DecisionReply& reply) {
+  const bucket::LimitSpec& policy = store_.policy_of(take.limit.text, take.key, take.text)->spec;
+  if (policy.name.size() != take.limit.text.size() && is_answered_by_terms(policy, take, reply)) {
+    return true;
+  }
+  if (!bucket::is_owned(bucket::kind_of(policy)) ||
+      policy.per_key == KeySpace::is_whole(take.key)) {
+    reply.verdict = Verdict::kNoRights;  // its node will soon know better
+    return true;
+  }
+  const OwnedCounters::Ask ask{.table = table, .policy = policy, .take = take, .ticket = ticket};
+  if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
+    reply.remaining = made->remaining;
+    reply.verdict = made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused;
+    return made->reserved == Tokens{} || counters_.confirm(ask, now);
+  }
+  if (!counters_.decide(ask, now, reply)) {
+    return false;
+  }
+  if (take.reserve) {
+    note_reservation(take, reply, now, counters_.counter(table, take.key).mark());
+  }
+  return true;
 }
 
 [[gnu::noinline]] bool OwnedBuckets::must_move(const ConfigRecord* policy, const KeyHash& key,
@@ -259,15 +305,16 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
   return true;
 }
 
-void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& reply,
-                                    Instant now) {
+void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
+                                    const bucket::CounterMark& mark) {
   if (take.reserve && reply.verdict == Verdict::kAdmitted && take.cost > Tokens{}) {
     reservations_.add({.id = take.id,
                        .bucket = {.limit = std::string(take.limit), .key = take.key},
                        .since = clock_of(now),
                        .reserved = take.cost,
                        .remaining = reply.remaining,
-                       .refundable = take.cost});
+                       .refundable = take.cost,
+                       .counted = mark});
   }
 }
 
@@ -301,7 +348,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .id = request.id,
                                  .charge = request.charge,
                                  .text = request.key_text},
-                      now);
+                      now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;
     const bool charged = reply->verdict == Verdict::kAdmitted ||
@@ -318,6 +365,9 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
 void OwnedBuckets::applied(const SpendAhead& command, const Outcome& outcome, Instant now) {
   ahead_.applied(command, outcome, now);
   for (const auto& [from, planned] : ahead_.moves().planned()) {
+    if (store_.has_counters(from.limit)) {
+      continue;
+    }
     // Reservations from an earlier stay in the new table must not refund what the key brings.
     reservations_.cut(planned.move.to, from.key, Tokens{});
     reservations_.cut(from.limit, from.key, planned.spent);
@@ -330,7 +380,7 @@ void OwnedBuckets::applied(const SpendAhead& command, const Outcome& outcome, In
 // ---- reservations ----
 
 void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant now) {
-  if (!reservations_.empty()) {
+  if (!reservations_.empty() && !store_.has_counters(limit)) {
     reservations_.cut(limit, key, ahead_.room(limit, key, now));
   }
 }
@@ -340,6 +390,11 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
   const Reservation* one = reservations_.find(request.id);
   if (one == nullptr) {
     reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
+    return reply;
+  }
+  if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {
+    reply.settled = counters_.settle(*counted, reservations_, request.id,
+                                     std::max(Tokens{}, request.actual), now);
     return reply;
   }
   const LedgerId bucket = one->bucket;
@@ -381,6 +436,10 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
 // ---- state ----
 
 Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
+  if (const CounterTables::Table* table = store_.counters().counting(of.limit)) {
+    return counters_.counter(*table, of.key)
+        .left(store_.policy_of(of.limit, of.key, text)->spec, table->head.age);
+  }
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
   Tokens level = in_memory ? *in_memory : ahead_.spendable(id, now);
@@ -398,6 +457,10 @@ Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view tex
 }
 
 bool OwnedBuckets::has_bucket(const std::string& table, const KeyHash& key) const {
+  if (const CounterTables::Table* counted =
+          store_.counters().counting(KeyLimits::limit_of(table))) {
+    return !counters_.counter(*counted, key).is_blank();
+  }
   const auto held = in_memory_.tables().find(table);
   if (held != in_memory_.tables().end()) {
     return held->second.keys.contains(key);

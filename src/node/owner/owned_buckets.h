@@ -1,9 +1,9 @@
 // The buckets that a shard's leader decides by itself: keys of `per: key` limits, and the only
 // bucket of a limit that is not spread (protocol 3.8, 3.9 and 6.8).
 //
-// This class routes each request to the owner of its kind, InMemoryBuckets or PrepaidBuckets, and
-// keeps what both share: the authority, reservations, answers to repeated requests, and which
-// limits are being changed.
+// This class routes each request to the owner of its kind, InMemoryBuckets, PrepaidBuckets or
+// OwnedCounters, and keeps what they share: the authority, reservations, answers to repeated
+// requests, and which limits are being changed.
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: kReservations; kHandoverKeys and
 // kHandoverReservations in a handover.
@@ -24,6 +24,7 @@
 #include "node/owner/charged_requests.h"
 #include "node/owner/grouped_limits.h"
 #include "node/owner/in_memory_buckets.h"
+#include "node/owner/owned_counters.h"
 #include "node/owner/prepaid_buckets.h"
 #include "node/store/token_store.h"
 #include "node/types/injected_bugs.h"
@@ -78,7 +79,8 @@ class OwnedBuckets {
   // Decides one take. Requires: in_authority(now). The caller reads its clock again before the
   // answer leaves; past until() it must not. Allocates only for keys and limits not seen before.
   // Nothing: it waits for the log, for a chunk, a move to the key's group or a change of its limit.
-  std::optional<DecisionReply> decide(const KeyRequest& take, Instant now);
+  // With a ticket, the reply may be one that counters().log().replies() withholds.
+  std::optional<DecisionReply> decide(const KeyRequest& take, Instant now, Ticket ticket = 0);
   // Another node's, which is charged once however often it is repeated.
   std::optional<DecisionReply> decide(const DecisionRequest& request, Instant now);
   // Whether decide() will answer this request without charging it, whatever its limit is now.
@@ -107,12 +109,11 @@ class OwnedBuckets {
   // Before a handover or a change of limits: lends nothing and opens no allowance for a while.
   // Returns whether all leases have ended and all allowances are closed; call again until then.
   bool wind_down_for_handover(Instant now) {
-    const bool closed = ahead_.allowances().close_all(now);
-    return in_memory_.stop_lending(now) && closed;
+    const bool ready = wind_down(now);
+    return counters_.wind_down(ready, now) && ready;
   }
   bool wind_down_for_change(Instant now) {
-    return bug_ == Bug::kAllowanceBesideChange ? in_memory_.stop_lending(now)
-                                               : wind_down_for_handover(now);
+    return bug_ == Bug::kAllowanceBesideChange ? in_memory_.stop_lending(now) : wind_down(now);
   }
   // What other nodes may still spend of this key.
   [[nodiscard]] Tokens lent(const KeyHash& key) const { return in_memory_.lent(key); }
@@ -139,9 +140,11 @@ class OwnedBuckets {
            (!changed_keys_.empty() && changed_keys_.contains(key) &&
             bug_ != Bug::kKeySpentWhileChanging);
   }
-  // Whether a refund must wait, because the key's terms are changing or its record is moving.
-  [[nodiscard]] bool holds_refunds(std::string_view limit, const KeyHash& key) {
-    return changing(limit, key) || (ahead_.in_flight() && ahead_.moves().is_planned(key));
+  // Whether a refund must wait: the key's terms are changing, its record is moving, or a Handover
+  // waits for its counter.
+  [[nodiscard]] bool holds_refunds(std::string_view limit, const KeyHash& key, Instant now) {
+    return changing(limit, key) || (counters_.is_paused(now) && store_.has_counters(limit)) ||
+           (ahead_.in_flight() && ahead_.moves().is_planned(key));
   }
   // This leader's entry is applied: the requests that waited for it can be decided.
   void applied(const SpendAhead& command, const Outcome& outcome, Instant now);
@@ -173,6 +176,8 @@ class OwnedBuckets {
 
   [[nodiscard]] bool has_bucket(const std::string& table, const KeyHash& key) const;
   [[nodiscard]] const InMemoryBuckets& in_memory() const { return in_memory_; }
+  [[nodiscard]] OwnedCounters& counters() { return counters_; }
+  [[nodiscard]] const OwnedCounters& counters() const { return counters_; }
   [[nodiscard]] PrepaidBuckets& ahead() { return ahead_; }
   [[nodiscard]] const PrepaidBuckets& ahead() const { return ahead_; }
   // A key's level (and credit), below zero in debt; zero where the limit is unknown.
@@ -192,11 +197,18 @@ class OwnedBuckets {
     std::string former;  // the name of its policy before the change
   };
 
+  bool wind_down(Instant now) {
+    const bool closed = ahead_.allowances().close_all(now);
+    return in_memory_.stop_lending(now) && closed;
+  }
+  bool decide_counted(const CounterTables::Table& table, const KeyRequest& take, Ticket ticket,
+                      Instant now, DecisionReply& reply);
   void inherit(const Handover& handover, Instant now);
   [[nodiscard]] Names changed_by(const Configure& entry) const;
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
-  void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now);
+  void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
+                        const bucket::CounterMark& mark = {});
   void follow_limits(bool known, Instant now);
   void reload_regrouped(Instant now);
   void forget_ended_reservations();
@@ -229,6 +241,7 @@ class OwnedBuckets {
   Names awaiting_shares_;
   InMemoryBuckets in_memory_;
   PrepaidBuckets ahead_;
+  OwnedCounters counters_;
   GroupedLimits grouped_;
   std::optional<Names> changed_;  // limits whose buckets the change under way changes
   // Keys whose buckets it moves or changes.

@@ -61,7 +61,10 @@ OwnedBuckets::Names OwnedBuckets::regrouped_by(const Configure& entry) const {
 }
 
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
+  counters_.begin_change(entry, now);
+  Names converted(entry.counted.begin(), entry.counted.end());
   changed_ = changed_by(entry);
+  changed_->insert(converted.begin(), converted.end());
   ahead_.windows().begin_change(now);
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
@@ -91,6 +94,7 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
     }
   }
   regrouped_ = regrouped_by(entry);
+  regrouped_.merge(converted);
   for (const std::string& limit : regrouped_) {
     changed_->insert(limit);
     for (const ConfigRecord& group : store_.key_groups().of(limit)) {
@@ -157,6 +161,9 @@ void OwnedBuckets::follow_keys(Instant now) {
 
 // Its bucket is where the log has it now, and has spent what the log says.
 void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Instant now) {
+  if (store_.has_counters(id.limit)) {
+    return;
+  }
   const std::string& text = changed.text;
   const LedgerId next = store_.bucket_of(id, text);
   if (!KeyLimits::is_one(changed.former) && takes_no_keys(next.limit)) {
@@ -198,6 +205,7 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
+  counters_.follow(change, reservations_);
   if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
     ahead_.windows().scan_now(now);
   }

@@ -50,10 +50,13 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
                  .no_room = no_room});
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
+  const CounterTables::Table* counted = store.counters().counting(request.ledger.limit);
   if (limit != nullptr &&
       (!limit->spec.match.empty() ||
        (!request.peek && !no_room &&
-        store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key)))) {
+        (counted != nullptr
+             ? counted->lacks_text(request.ledger.key)
+             : store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key))))) {
     takes_.back().second.key_text = request.key_text;
   }
 }
@@ -104,7 +107,8 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
   return reply;
 }
 
-void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits, Outcome& outcome) {
+void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
+                              const OwnedCounters& counters, Outcome& outcome) {
   for (std::size_t i = 0; i < batch.takes.size(); ++i) {
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
@@ -112,6 +116,15 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits, 
         one.retry_after == base::Duration::max() || one.applied == Applied::kNoRoom
             ? waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text)
             : nullptr;
+    if (const auto* table =
+            config != nullptr ? waits.store.counters().counting(take.ledger.limit) : nullptr) {
+      const Tokens needed = config->spec.needed(take.charge ? Tokens{} : take.cost) + take.floor;
+      one.retry_after =
+          one.applied == Applied::kNoRoom
+              ? counters.wait_for_room(*table, config->spec, waits.now)
+              : counters.wait_for(*table, config->spec, take.ledger.key, needed, waits.now);
+      continue;
+    }
     if (config != nullptr && one.applied == Applied::kNoRoom) {
       one.retry_after = waits.of(config->spec, config->spec.name, take.ledger.key);
       continue;

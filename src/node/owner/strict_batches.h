@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/owner/held_requests.h"
+#include "node/owner/owned_counters.h"
 #include "node/owner/room_waits.h"
 #include "node/types/commands.h"
 #include "node/types/messages.h"
@@ -49,7 +50,8 @@ class StrictBatches {
   [[nodiscard]] static DecisionReply reply_to(Ticket ticket, const StrictAnswer& answer);
   // The store has no calendar: adds to its refusals when a window brings what they lack, or when
   // there is room for their keys.
-  static void add_waits(const StrictBatch& batch, const RoomWaits& waits, Outcome& outcome);
+  static void add_waits(const StrictBatch& batch, const RoomWaits& waits,
+                        const OwnedCounters& counters, Outcome& outcome);
 
  private:
   std::deque<std::pair<Requester, StrictTake>> takes_;

@@ -208,25 +208,10 @@ void GroupTransitions::begin_window(const Parts& shard, std::string_view limit,
       continue;
     }
     const bool known = table->window != 0;
-    if (known && shard.version >= kWindowEdgesVersion && declared->spec.has_windows()) {
-      const bucket::Calendar dates{declared->spec.window, declared->spec.window_start.day};
-      shard.buckets.begin_window(name, true, dates.numbered(window - 1).number, shard.now);
-    }
     if (shard.buckets.begin_window(name, true, window, shard.now) && known) {
       COVERED("the quota of a removed group ends with its window");
       shard.buckets.forget_owed(name, shard.now);
       end_quota(shard, name, declared->spec.window);
-    }
-  }
-}
-
-void GroupTransitions::forgive_removed(const Parts& shard, std::string_view limit,
-                                       std::int64_t window) {
-  for (const std::string& name : shard.buckets.tables_of(limit)) {
-    const LoggedBuckets::Limit& table = *keyed_table(shard.buckets, name);
-    if (table.keys.terms().size == Tokens{} && table.window != window &&
-        shard.catalog.limit(name) == nullptr) {
-      shard.buckets.forgive(name, shard.now);
     }
   }
 }

@@ -52,9 +52,6 @@ class GroupTransitions {
   }
   // Call when a table of the limit has logged this window. Tables of removed groups end with it.
   static void begin_window(const Parts& shard, std::string_view limit, std::int64_t window);
-  // Call when this window has refilled the limit's own table. What still drains in the tables of
-  // removed groups was spent before it.
-  static void forgive_removed(const Parts& shard, std::string_view limit, std::int64_t window);
   // Call when a restore has loaded all tables. Patterns may have changed during the backup.
   static void finish_restore(const Parts& shard);
 

@@ -58,13 +58,17 @@ std::string KeyLimits::name_of(const LedgerId& id) {
   return id.limit + '#' + base::hex(id.key.high, kHashDigits) + base::hex(id.key.low, kHashDigits);
 }
 
+KeyHash KeyLimits::key_of(std::string_view name) {
+  const std::string_view digits = name.substr(name.size() - kSuffix + 1);
+  return {.high = read_hex(digits.substr(0, kHashDigits)),
+          .low = read_hex(digits.substr(kHashDigits))};
+}
+
 const ConfigRecord* KeyLimits::named(std::string_view name) const {
   if (keys_.empty() || name.size() <= kSuffix || name[name.size() - kSuffix] != '#') {
     return nullptr;
   }
-  const std::string_view digits = name.substr(name.size() - kSuffix + 1);
-  const ConfigRecord* found = find({.high = read_hex(digits.substr(0, kHashDigits)),
-                                    .low = read_hex(digits.substr(kHashDigits))});
+  const ConfigRecord* found = find(key_of(name));
   return found != nullptr && found->spec.name == name ? found : nullptr;
 }
 

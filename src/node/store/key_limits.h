@@ -43,6 +43,8 @@ class KeyLimits {
   [[nodiscard]] const ConfigRecord* named(std::string_view name) const;
   // The name that a key's policy has, or would have. No declared limit's contains a '#'.
   [[nodiscard]] static std::string name_of(const LedgerId& id);
+  // Requires: is_one(name).
+  [[nodiscard]] static KeyHash key_of(std::string_view name);
   // The declared limit's name, of a key's or a group's policy, or of the limit itself.
   [[nodiscard]] static std::string_view limit_of(std::string_view name) {
     return name.substr(0, name.find('#'));

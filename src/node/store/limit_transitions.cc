@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -83,6 +84,7 @@ Rate draining_rate(const LoggedBuckets& buckets, const std::string& policy, cons
 Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
   const bool copies = !command.versions.empty();
   load_buckets(command);
+  convert_quotas(command);
   std::set<std::string> gone;
   for (const std::string& name : catalog_.deleted_by(command)) {
     if (drop_limit(index, name)) {
@@ -94,6 +96,9 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
   for (std::size_t i = 0; i < command.limits.size(); ++i) {
     copies ? copy_limit({.spec = command.limits[i], .version = command.versions[i]})
            : put_limit(index, command.limits[i]);
+  }
+  if (converted_) {
+    strict_.follow_counters({catalog_, ledgers_, buckets_, counters_, meta_.stamp});
   }
   Outcome outcome{.version = meta_.config_version};
   change_keys(index, command, outcome);
@@ -153,8 +158,73 @@ void LimitTransitions::copy_limit(const ConfigRecord& decided) {
   }
 }
 
+void LimitTransitions::follow_settings(const bucket::LimitSpec& before,
+                                       const bucket::LimitSpec& after) {
+  if (kept_for(before).reservations != kept_for(after).reservations ||
+      before.per_key != after.per_key) {
+    strict_.forget_limits({after.name});
+  }
+  const bool returns = after.blocked() && meta_.version >= kFreshWindowVersion;
+  if (!kept_for(after).ledger && !returns) {
+    overrides_.drop_all(after.name);
+  }
+  if (before.adapts_slots() != after.adapts_slots() ||
+      before.adapts_rate() != after.adapts_rate() || before.per_key != after.per_key) {
+    overrides_.clear({.limit = after.name, .node = {}});  // the pin
+  }
+}
+
+// A quota is converted as it is, before the command changes it.
+void LimitTransitions::convert_quotas(const Configure& command) {
+  for (const std::string& limit : command.counted) {
+    if (meta_.version < kCountersVersion || ledgers_.find({.limit = limit, .key = {}}) != nullptr) {
+      continue;
+    }
+    counted_.insert(limit);
+    const ConfigRecord* const known = catalog_.declared(limit);
+    if (known != nullptr && known->spec.has_windows() && !has_counters(limit)) {
+      conversion().begin(&known->spec, known->spec);
+      converted_ = true;
+    }
+  }
+}
+
+void LimitTransitions::set_counted_limit(const ConfigRecord& config) {
+  const bucket::LimitSpec& spec = config.spec;
+  const ConfigRecord* const known = catalog_.declared(spec.name);
+  const std::optional<bucket::LimitSpec> before =
+      known != nullptr ? std::optional(known->spec) : std::nullopt;
+  for (const KeyHash& key :
+       spec.per_key ? std::vector<KeyHash>() : catalog_.key_limits().all_of(spec.name)) {
+    catalog_.erase_key(key);
+  }
+  catalog_.put(config);
+  if (has_counters(spec.name)) {
+    counters_.declare(spec, meta_.stamp);
+  } else {
+    std::size_t all = SIZE_MAX;
+    conversion().work(spec.name, all);  // of the limit as it was before it was deleted
+    conversion().begin(before ? &*before : nullptr, spec);
+    converted_ = true;
+    if (before && kept_for(*before).reservations && !kept_for(spec).reservations) {
+      strict_.follow_counters({catalog_, ledgers_, buckets_, counters_, meta_.stamp});
+    }
+  }
+  if (before) {
+    follow_settings(*before, spec);
+  }
+  follow_limit(config);
+}
+
 void LimitTransitions::set_limit(const ConfigRecord& config) {
   const bucket::LimitSpec& spec = config.spec;
+  if (spec.has_windows() && (has_counters(spec.name) || counted_.contains(spec.name))) {
+    return set_counted_limit(config);
+  }
+  // The buckets of a conversion must not be taken for the limit's new ones.
+  std::size_t all = SIZE_MAX;
+  conversion().work(spec.name, all);
+  counters_.end(spec.name, meta_.stamp);
   const ConfigRecord* known = catalog_.declared(spec.name);
   GroupTransitions groups(group_parts(), spec.name, &spec);
   if (known == nullptr) {
@@ -165,18 +235,7 @@ void LimitTransitions::set_limit(const ConfigRecord& config) {
       end_keys(spec.name);
     }
     change_buckets(&before, &spec);
-    if (kept_for(before).reservations != kept_for(spec).reservations ||
-        before.per_key != spec.per_key) {
-      strict_.forget_limits({spec.name});
-    }
-    const bool returns = spec.blocked() && meta_.version >= kFreshWindowVersion;
-    if (!kept_for(spec).ledger && !returns) {
-      overrides_.drop_all(spec.name);
-    }
-    if (before.adapts_slots() != spec.adapts_slots() ||
-        before.adapts_rate() != spec.adapts_rate() || before.per_key != spec.per_key) {
-      overrides_.clear({.limit = spec.name, .node = {}});  // the pin
-    }
+    follow_settings(before, spec);
   }
   catalog_.put(config);
   groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
@@ -189,11 +248,17 @@ bool LimitTransitions::drop_limit(std::uint64_t index, const std::string& name) 
     return false;
   }
   const bucket::LimitSpec before = found->spec;
-  GroupTransitions groups(group_parts(), name, nullptr);
-  end_keys(name);
-  catalog_.erase(name);
-  change_buckets(&before, nullptr);
-  groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
+  if (has_counters(name)) {
+    end_keys(name);
+    catalog_.erase(name);
+    counters_.end(name, meta_.stamp);
+  } else {
+    GroupTransitions groups(group_parts(), name, nullptr);
+    end_keys(name);
+    catalog_.erase(name);
+    change_buckets(&before, nullptr);
+    groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
+  }
   overrides_.drop_all(name);
   overrides_.clear({.limit = name, .node = {}});
   if (catalog_.is_home(name)) {
@@ -320,6 +385,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
     return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
            " keys, or plans for " + std::to_string(bucket::kPlanKeysMax) + ": no more have a place";
   }
+  conversion().move(limit, change.id.key);  // while its terms still say what its bucket means
   const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (next.in_force()) {
     next.version = Version(index);
@@ -328,6 +394,9 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
     catalog_.erase_key(change.id.key);
   }
   const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key, next.key)->spec;
+  if (has_counters(limit)) {
+    return {};
+  }
   if (!KeyLimits::is_one(before.name) && !KeyLimits::is_one(after.name)) {
     change_group(change.id.key, before, after);
   } else if (before.name != after.name) {
@@ -358,6 +427,11 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
            "settled, or after `hold`; until then a higher `in_flight` admits more (for one key: "
            "`brigade override set --in-flight`)";
   }
+  if (has_counters(change.id.limit)) {
+    conversion().move(change.id.limit, change.id.key);
+    counters_.reset(change.id.limit, change.id.key, meta_.stamp);
+    return {};
+  }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
   buckets_.reset(bucket, meta_.stamp);
   leave_other_tables(bucket, nullptr);
@@ -367,15 +441,6 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
 std::int64_t LimitTransitions::window_of(const std::string& limit, const KeyHash& key) const {
   const LoggedBuckets::Limit* known = buckets_.find(limit, key);
   return known == nullptr ? 0 : known->window;
-}
-
-// Begins the window in a table of keys, as the window's own entry would.
-void LimitTransitions::catch_up(const std::string& table, std::int64_t window) {
-  const bool refills = window_of(table, {.high = 1, .low = 0}) != 0;
-  if (buckets_.begin_window(table, true, window, meta_.stamp) && refills &&
-      meta_.version >= kWindowEdgesVersion) {
-    buckets_.forget_owed(table, meta_.stamp);
-  }
 }
 
 // `complete`: the key comes from a table of its own, so no other record of it counts.
@@ -411,9 +476,9 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
   const std::int64_t window = std::max(window_of(from.name, key), window_of(to.name, key));
   if (window != 0 && meta_.version >= kFreshWindowVersion) {
     // One of both may not have heard yet that it has begun.
-    catch_up(from.name, window);
+    buckets_.begin_window(from.name, true, window, meta_.stamp);
     if (!mints_nothing(to)) {
-      catch_up(to.name, window);
+      buckets_.begin_window(to.name, true, window, meta_.stamp);
     }
   }
   bucket::Spent spent;
@@ -486,7 +551,7 @@ void LimitTransitions::follow_limit(const ConfigRecord& limit) {
     const ConfigRecord before = *catalog_.key_limits().find(key);
     catalog_.refresh_key(key, limit);
     const bucket::LimitSpec& after = catalog_.key_limits().find(key)->spec;
-    if (!keeps_buckets(before.spec, after)) {
+    if (!keeps_buckets(before.spec, after) && !has_counters(after.name)) {
       COVERED("a key with terms of its own follows its limit to another kind");
       change_buckets(&before.spec, &after);
     }
@@ -497,7 +562,9 @@ void LimitTransitions::end_keys(const std::string& limit) {
   for (const KeyHash& key : catalog_.key_limits().of(limit)) {
     const bucket::LimitSpec own = catalog_.key_limits().find(key)->spec;
     catalog_.erase_key(key);
-    move_bucket(key, own, catalog_.limit(limit)->spec);
+    if (!has_counters(limit)) {
+      move_bucket(key, own, catalog_.limit(limit)->spec);
+    }
   }
   // The buckets of keys with a plan stay in its table, which GroupTransitions marks as mixed.
   for (const KeyHash& key : catalog_.key_limits().all_of(limit)) {

@@ -5,8 +5,11 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
+#include <string_view>
 
+#include "node/store/counter_conversion.h"
 #include "node/store/group_transitions.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
@@ -22,12 +25,14 @@ class LimitTransitions {
  public:
   // The caller stores `meta` afterwards.
   LimitTransitions(MetaRecord& meta, LimitCatalog& catalog, OverrideTable& overrides,
-                   ShareLedgers& ledgers, LoggedBuckets& buckets, StrictLimits& strict, Bug bug)
+                   ShareLedgers& ledgers, LoggedBuckets& buckets, CounterTables& counters,
+                   StrictLimits& strict, Bug bug)
       : meta_(meta),
         catalog_(catalog),
         overrides_(overrides),
         ledgers_(ledgers),
         buckets_(buckets),
+        counters_(counters),
         strict_(strict),
         bug_(bug) {}
 
@@ -54,6 +59,18 @@ class LimitTransitions {
   // `before` is null for a new limit, `after` for a deleted one.
   void change_buckets(const bucket::LimitSpec* before, const bucket::LimitSpec* after);
 
+  [[nodiscard]] CounterConversion conversion() const {
+    return {counters_, buckets_, strict_, catalog_, meta_.stamp};
+  }
+  // Whether the policy's limit has counters, which no change of terms touches.
+  [[nodiscard]] bool has_counters(std::string_view policy) const {
+    return counters_.counting(KeyLimits::limit_of(policy)) != nullptr;
+  }
+  void convert_quotas(const Configure& command);
+  // Instead of set_limit(), for a limit that has counters or gets them now.
+  void set_counted_limit(const ConfigRecord& config);
+  void follow_settings(const bucket::LimitSpec& before, const bucket::LimitSpec& after);
+
   void change_keys(std::uint64_t index, const Configure& command, Outcome& outcome);
   [[nodiscard]] KeyLayers layers_of(const KeyHash& key) const;
   // These two return why the change is refused, or an empty string.
@@ -61,7 +78,6 @@ class LimitTransitions {
   std::string reset_bucket(const KeyChange& change);
   void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
   void change_group(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
-  void catch_up(const std::string& table, std::int64_t window);
   void arrive(const LedgerId& bucket, bucket::Spent spent, bool complete);
   // Erases the key's records in the other tables of a limit with groups. If `heir` is not null, it
   // is the bucket's policy, and the bucket takes over what they have spent.
@@ -80,8 +96,11 @@ class LimitTransitions {
   OverrideTable& overrides_;
   ShareLedgers& ledgers_;
   LoggedBuckets& buckets_;
+  CounterTables& counters_;
   StrictLimits& strict_;
   Bug bug_;
+  std::set<std::string> counted_;  // Configure::counted
+  bool converted_ = false;         // some limit has got counters
   std::size_t deleted_ = 0;
   bool lacked_room_ = false;
 };

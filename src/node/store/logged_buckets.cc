@@ -135,15 +135,6 @@ void LoggedBuckets::drop(std::string_view limit, bool per_key) {
   }
 }
 
-void LoggedBuckets::forgive(std::string_view limit, ShardTime now) {
-  if (const auto found = limits_.find(View(limit, true)); found != limits_.end()) {
-    touch(*found, [&](bucket::KeyBuckets& keys) {
-      const Tokens most = Tokens::micro(keys.base().most_spent) + keys.most_owed(at(now));
-      keys.mint(std::min(most, Tokens::micro(2 * Tokens::kMaxMicro)), at(now));
-    });
-  }
-}
-
 void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::KeyListing& listing,
                          ShardTime now) {
   const auto found = limits_.find(View(limit, per_key));

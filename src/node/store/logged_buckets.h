@@ -115,11 +115,6 @@ class LoggedBuckets {
   // last changes nothing, and so does the first one: nobody knows what was spent in it. 0: the next
   // one is the first.
   bool begin_window(std::string_view limit, bool per_key, std::int64_t window, ShardTime now);
-  // Call after a window has begun. Credit that was logged as a debt still fits into its bucket, so
-  // it counts as use of the new window (U3).
-  void count_kept_credit(const WindowCorrections& ended, ShardTime now);
-  // Pays all that the keys of a `per: key` table have spent. The sweep then drops their records.
-  void forgive(std::string_view limit, ShardTime now);
   // Forgets what was spent: it is known elsewhere from now on.
   void drop(std::string_view limit, bool per_key);
   // Of a limit that is known: its keys have spent this, in place of what is known of them.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
+#include "node/store/counter_conversion.h"
 #include "node/store/group_transitions.h"
 #include "node/types/backup_page.h"
 
@@ -34,9 +35,10 @@ Applied clear_some(const RestoredParts& shard) {
   }
   shard.buckets.erase_some(kClearedAtOnce);
   shard.buckets.usage().erase_some(kClearedAtOnce);
+  shard.counters.erase_some(kClearedAtOnce);
   shard.strict.forget_ids(kClearedAtOnce, shard.meta.stamp);
   if (shard.buckets.limits() > 0 || !shard.buckets.usage().empty() ||
-      shard.strict.ids().count() > 0) {
+      !shard.counters.all().empty() || shard.strict.ids().count() > 0) {
     return Applied::kNotYet;
   }
   shard.meta.restore.phase = RestorePhase::kLoading;
@@ -169,6 +171,18 @@ void load_step(const Restore& step, const RestoredParts& shard) {
   }
   for (const SavedUsage& saved : step.usage) {
     shard.buckets.usage().load(saved);
+  }
+  CounterConversion conversion(shard.counters, shard.buckets, shard.strict, shard.catalog,
+                               shard.meta.stamp);
+  for (const SavedCounters& saved : step.counters) {
+    shard.counters.load(saved, shard.meta.stamp);
+    // An earlier page has the same keys as buckets if the limit was converted during the backup.
+    const ConfigRecord* const config = shard.catalog.declared(saved.table.limit);
+    if (config != nullptr && config->spec.has_windows()) {
+      for (const KeyCounter& one : saved.keys) {
+        conversion.forget(saved.table.limit, one.key);
+      }
+    }
   }
   for (const SavedId& saved : step.ids) {
     shard.strict.remember(

@@ -30,6 +30,7 @@ struct RestoredParts {
   OverrideTable& overrides;
   ShareLedgers& ledgers;
   LoggedBuckets& buckets;
+  CounterTables& counters;
   StrictLimits& strict;
   Bug bug;
 };

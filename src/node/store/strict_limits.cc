@@ -126,6 +126,13 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
     before->retry_after = wait_for(-before->remaining);
     return *before;
   }
+  if (shard.counters.counting(take.ledger.limit) != nullptr) {
+    if (spec.per_key == KeySpace::is_whole(id.key)) {
+      return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
+    }
+    count(take, spec, answer, shard);
+    return answer;
+  }
   if (spec.blocked()) {
     answer.retry_after = base::Duration::max();
     return answer;
@@ -176,21 +183,27 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
     answer.retry_after =
         spec.steady_rate().time_for(spec.needed({}) + take.floor - answer.remaining);
   }
-  if (take.reserve) {
-    reservations_.add({.id = take.id,
-                       .bucket = id,
-                       .since = shard.now,
-                       .reserved = take.cost,
-                       .remaining = answer.remaining,
-                       .refundable = take.cost,
-                       .holder = take.holder});
-    return;
-  }
-  if (!is_clients(take.id) && take.cost > Tokens{} && !take.charge) {
+  if (!take.reserve && !is_clients(take.id) && take.cost > Tokens{} && !take.charge) {
     refunds.newer.amount += take.cost;
     put_refunds(refunds);
   }
-  const StrictIdRecord taken{.id = take.id, .applied = shard.now, .remaining = answer.remaining};
+  remember_take(take, id, {}, answer.remaining, shard.now);
+}
+
+void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
+                                 const bucket::CounterMark& mark, Tokens remaining, ShardTime now) {
+  if (take.reserve) {
+    reservations_.add({.id = take.id,
+                       .bucket = id,
+                       .since = now,
+                       .reserved = take.cost,
+                       .remaining = remaining,
+                       .refundable = take.cost,
+                       .holder = take.holder,
+                       .counted = mark});
+    return;
+  }
+  const StrictIdRecord taken{.id = take.id, .applied = now, .remaining = remaining};
   ids_.add(taken);
   writes_.touch(taken);
 }
@@ -303,6 +316,9 @@ LedgerId StrictLimits::refunded_bucket(const LedgerId& ledger, const Context& sh
 Settled StrictLimits::give_back(const StrictSettle& settle, const Context& shard) {
   const auto taken = ids_.give_back(settle.id, shard.now);
   writes_.touch(*ids_.find(settle.id));
+  if (shard.counters.counting(settle.ledger.limit) != nullptr) {
+    return taken ? give_back_counted(settle, *taken, shard) : Settled();
+  }
   const LedgerId id = refunded_bucket(settle.ledger, shard);
   const ConfigRecord* config = shard.catalog.limit(id.limit);
   if (!taken || config == nullptr || !refunds_.contains(id)) {
@@ -338,9 +354,15 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
     return {};
   }
   const LedgerId bucket = one->bucket;
-  (void)cut_refundable(bucket, config->spec.burst, shard);
-  const auto [told, back] = reservations_.settle(settle.id, settle.actual);
-  shard.buckets.put_back(bucket, back, shard.now);
+  Settled told;
+  if (shard.counters.counting(bucket.limit) != nullptr) {
+    told = settle_counted(settle, bucket, shard);
+  } else {
+    (void)cut_refundable(bucket, config->spec.burst, shard);
+    const Reservations::Settlement made = reservations_.settle(settle.id, settle.actual);
+    shard.buckets.put_back(bucket, made.back, shard.now);
+    told = made.told;
+  }
   if (settle.holder != 0) {
     reservations_.forget(settle.id);
     reservations_.call_off(settle.id, settle.ledger, settle.actual, shard.now, settle.holder);

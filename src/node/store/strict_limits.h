@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "node/store/counter_tables.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/pending_writes.h"
@@ -32,6 +33,7 @@ class StrictLimits {
     const LimitCatalog& catalog;
     const ShareLedgers& ledgers;
     LoggedBuckets& buckets;
+    CounterTables& counters;
     ShardTime now;
   };
 
@@ -56,6 +58,8 @@ class StrictLimits {
   void forget_refunds(const LedgerId& id);
   // Nothing that was taken from this bucket can be given back any more.
   void end_refunds(const LedgerId& id);
+  // Call when limits have got counters: their reservations follow.
+  void follow_counters(const Context& shard);
   // Forgets the reservations and refunds of these limits. Their tokens stay spent.
   void forget_limits(const std::set<std::string>& limits);
 
@@ -86,6 +90,15 @@ class StrictLimits {
   StrictAnswer decide(const StrictTake& take, const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
+  void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
+                     Tokens remaining, ShardTime now);
+  // The same for a limit with counters.
+  void count(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer,
+             const Context& shard);
+  Settled settle_counted(const StrictSettle& settle, const LedgerId& id, const Context& shard);
+  bucket::Counter counter_to_change(const CounterTables::Table& table, const KeyHash& key,
+                                    const Context& shard);
+  Settled give_back_counted(const StrictSettle& settle, ShardTime taken, const Context& shard);
   std::optional<StrictAnswer> taken_before(const StrictTake& take);
   StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
   void put_refunds(const StrictRefundsRecord& refunds);

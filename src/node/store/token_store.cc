@@ -1,5 +1,6 @@
 #include "node/store/token_store.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -16,6 +17,7 @@ TokenStore::TokenStore(ShardId shard, std::uint32_t shards, Bug bug)
       sessions_(bug),
       ledgers_(bug),
       buckets_(bug),
+      counters_(bug),
       strict_(bug) {
   BRIGADE_CHECK(shards > 0 && shard.value() < shards);
 }
@@ -56,6 +58,7 @@ std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
   }
   std::vector<RecordWrite> taken = writes_.take(codec);
   buckets_.take_writes(codec, taken);
+  counters_.take_writes(codec, taken);
   return taken;
 }
 
@@ -129,7 +132,11 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
     return {.applied = Applied::kRefused, .reason = *std::move(mistake)};
   }
   const bool lifted = lift_bans_reset_by(command);
-  LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_);
+  if (!command.counted.empty()) {
+    note_returned(command.buckets, command.credits);  // before a conversion copies the losses
+  }
+  LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, counters_, strict_,
+                               bug_);
   Outcome outcome = transitions.apply(index, command);
   if (command.keys.size() == 1 && resets_blocked_key(command.keys.front())) {
     // Also a repeated entry says so: the answer to the first may be lost.
@@ -143,8 +150,9 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
     restore_bans(*command.restore);
     // Other keys that the transitions refuse are skipped, and the reason stays: their limit was
     // declared during the backup.
-    const Applied applied = apply_restore(
-        index, *command.restore, {meta_, catalog_, overrides_, ledgers_, buckets_, strict_, bug_});
+    const Applied applied =
+        apply_restore(index, *command.restore,
+                      {meta_, catalog_, overrides_, ledgers_, buckets_, counters_, strict_, bug_});
     outcome.applied = transitions.lacked_room() ? Applied::kRefused : applied;
     outcome.version = meta_.config_version;
     if (!transitions.lacked_room()) {
@@ -158,6 +166,9 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   }
   follow_declared(declared);
   note_returned(command.buckets, command.credits);
+  if (!command.counted.empty()) {
+    work_on_counters();
+  }
   learned_.follow(catalog_);
   bans_.follow(catalog_);
   sweep(SweepPace::full(meta_.version >= kManyLimitsVersion
@@ -182,14 +193,15 @@ Outcome TokenStore::apply_one(std::uint64_t, const ClearOverride& command) {
 // ---- buckets ----
 
 void TokenStore::begin_term() {
+  counters_.lose_leader();
   if (!buckets_.usage().empty() && bug_ != Bug::kLossUnannounced) {
     buckets_.usage().note_loss(buckets_.allowances(), meta_.stamp);
   }
 }
 
-void TokenStore::follow_declared(const std::vector<std::string_view>& declared) {
-  if (meta_.version >= kCustomersVersion) {
-    buckets_.usage().follow(declared, catalog_, buckets_);
+void TokenStore::follow_declared(const std::vector<std::string_view>& declared, bool counts_use) {
+  if (meta_.version >= kCustomersVersion && counts_use) {
+    buckets_.usage().follow(declared, catalog_, buckets_, counters_);
   }
   // Otherwise a replica that has restarted knows other rooms, and sweeps other keys.
   if (meta_.version >= kRecountedRoomVersion) {
@@ -226,31 +238,16 @@ void TokenStore::sweep_buckets(std::size_t spends) {
   writes_.touch(meta_);
 }
 
-bool TokenStore::begin_window(const AheadSpend& spend,
-                              const std::vector<WindowCorrections>& corrections) {
-  const std::string& name = spend.ledger.limit;
-  const GroupTransitions::Parts parts{catalog_,    buckets_, strict_,
-                                      meta_.stamp, bug_,     meta_.version};
-  const LoggedBuckets::Limit* const table = buckets_.find(name, {.high = 1, .low = 0});
-  const bool refills = table != nullptr && table->window != 0;
-  // Cancelling what keys owe loads their table anew, without any credit.
-  const LoggedBuckets::Limit* const any = table != nullptr ? table : buckets_.find(name, {});
-  const bool keeps_credit =
-      any != nullptr && any->keys.most_owed(base::TimePoint(meta_.stamp)) == Tokens{};
-  if (!buckets_.spend_ahead(spend, catalog_, meta_)) {
+bool TokenStore::spend_ahead(const AheadSpend& spend) {
+  // A chunk from before a restore must not become credit on a restored key.
+  const bool stale = spend.window == 0 && meta_.restore.unfinished();
+  if (stale || has_counters(spend.ledger.limit) || !buckets_.spend_ahead(spend, catalog_, meta_)) {
     return false;
   }
-  if (meta_.version >= kWindowEdgesVersion) {
-    for (const WindowCorrections& ended : corrections) {
-      if (ended.table == name && keeps_credit) {
-        buckets_.count_kept_credit(ended, meta_.stamp);
-      }
-    }
-    if (refills && catalog_.declared(name) != nullptr) {
-      GroupTransitions::forgive_removed(parts, name, spend.window);
-    }
+  if (spend.window != 0) {
+    GroupTransitions::begin_window({catalog_, buckets_, strict_, meta_.stamp, bug_, meta_.version},
+                                   KeyLimits::limit_of(spend.ledger.limit), spend.window);
   }
-  GroupTransitions::begin_window(parts, KeyLimits::limit_of(name), spend.window);
   return true;
 }
 
@@ -262,7 +259,9 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   }
   sweep_buckets(spends);
   for (const AllowanceChange& change : command.allowances) {
-    buckets_.change_allowance(change, catalog_, meta_.stamp);
+    if (!has_counters(change.limit)) {
+      buckets_.change_allowance(change, catalog_, meta_.stamp);
+    }
   }
   for (const LimitCredits& spent : command.spent) {
     buckets_.log_spent(spent, meta_.stamp);
@@ -276,14 +275,10 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   Outcome outcome;
   outcome.changes.reserve(command.spends.size());
   for (const AheadSpend& spend : command.spends) {
-    // A chunk from before a restore must not become credit on a restored key.
-    const bool stale = meta_.restore.unfinished();
-    const bool done = spend.window != 0 ? begin_window(spend, command.corrections)
-                                        : !stale && buckets_.spend_ahead(spend, catalog_, meta_);
-    outcome.changes.push_back(done ? Applied::kDone : Applied::kRefused);
+    outcome.changes.push_back(spend_ahead(spend) ? Applied::kDone : Applied::kRefused);
   }
   for (const KeyMove& move : command.moves) {
-    if (const ConfigRecord* to = catalog_.limit(move.to)) {
+    if (const ConfigRecord* to = has_counters(move.to) ? nullptr : catalog_.limit(move.to)) {
       strict_.move_key(move.from, to->spec, buckets_, meta_.stamp);
     }
   }
@@ -294,12 +289,45 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   return outcome;
 }
 
+void TokenStore::work_on_counters() {
+  CounterConversion conversion(counters_, buckets_, strict_, catalog_, meta_.stamp);
+  for (std::size_t most = CounterTables::kLookedAt; most > 0 && !counters_.passing().empty();
+       most -= std::min<std::size_t>(most, 1)) {
+    // Listings wait for conversions, so those go first.
+    if (!counters_.converting().empty()) {
+      conversion.work(std::string(*counters_.converting().begin()), most);
+    } else {
+      counters_.tidy(std::string(*counters_.passing().begin()), most);
+    }
+  }
+}
+
+Outcome TokenStore::apply_one(std::uint64_t, const LogCounters& command) {
+  advance(command.stamp);
+  if (meta_.restore.unfinished()) {
+    return {.applied = Applied::kRefused};
+  }
+  CounterConversion conversion(counters_, buckets_, strict_, catalog_, meta_.stamp);
+  for (const CounterUpdate& update : command.updates) {
+    for (const KeyCounter& one : update.keys) {
+      conversion.move(update.limit, one.key);
+      counters_.put(update.limit, one.key, one.counter, one.text);
+    }
+    counters_.apply(update, meta_.stamp);
+  }
+  work_on_counters();
+  return {};
+}
+
 Outcome TokenStore::apply_one(std::uint64_t, const StrictBatch& command) {
   advance(command.stamp);
   strict_.expire(command.takes.size(), meta_);
   sweep_buckets(command.takes.size());
-  return strict_.apply(
-      command, {.catalog = catalog_, .ledgers = ledgers_, .buckets = buckets_, .now = meta_.stamp});
+  return strict_.apply(command, {.catalog = catalog_,
+                                 .ledgers = ledgers_,
+                                 .buckets = buckets_,
+                                 .counters = counters_,
+                                 .now = meta_.stamp});
 }
 
 // A handover binds only the replica that leads next, by where it is in the log; what was spent
@@ -339,7 +367,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const RaiseVersion& command) {
     for (const auto& [name, config] : catalog_.limits()) {
       declared.emplace_back(name);
     }
-    follow_declared(declared);
+    follow_declared(declared, meta_.version < kCountersVersion);  // else counters follow at once
   }
   return {};
 }

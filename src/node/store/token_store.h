@@ -1,7 +1,7 @@
 // The replicated state machine of one shard. It dispatches each command to the parts that own the
-// state: LimitCatalog, SessionTable, ShareLedgers, LoggedBuckets, StrictLimits, OverrideTable,
-// SlotMarks, BanTable and NodeTable. No part keeps a reference to another, so a store can be
-// copied.
+// state: LimitCatalog, SessionTable, ShareLedgers, LoggedBuckets, CounterTables, StrictLimits,
+// OverrideTable, SlotMarks, BanTable and NodeTable. No part keeps a reference to another, so a
+// store can be copied.
 //
 // Applying a command is deterministic and total: whatever is in the log, every replica ends alike,
 // and a command that would break an invariant is refused at apply, whoever sent it (protocol 3.1).
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "node/store/ban_table.h"
+#include "node/store/counter_conversion.h"
 #include "node/store/group_transitions.h"
 #include "node/store/learned_limits.h"
 #include "node/store/limit_catalog.h"
@@ -128,6 +129,17 @@ class TokenStore {
   [[nodiscard]] const RequestIds& request_ids() const { return strict_.ids(); }
   [[nodiscard]] std::size_t refundable_buckets() const { return strict_.refunds().size(); }
   [[nodiscard]] const LoggedBuckets& buckets() const { return buckets_; }
+  [[nodiscard]] const CounterTables& counters() const { return counters_; }
+  // The key's counter as the log has it, up to date.
+  [[nodiscard]] bucket::Counter counter(const CounterTables::Table& table,
+                                        const KeyHash& key) const {
+    return table.is_converting() ? converted_counter(table, key, catalog_, buckets_, meta_.stamp)
+                                 : table.stored(key);
+  }
+  // Whether the limit of the policy with this name has counters, and so no buckets to spend from.
+  [[nodiscard]] bool has_counters(std::string_view policy) const {
+    return counters_.counting(KeyLimits::limit_of(policy)) != nullptr;
+  }
   // What the limit says, or the default where none of that name is declared.
   [[nodiscard]] std::size_t max_keys(std::string_view limit) const {
     return catalog_.max_keys(limit);
@@ -155,9 +167,10 @@ class TokenStore {
   Outcome apply_one(std::uint64_t index, const RemoveNode& command);
   Outcome apply_one(std::uint64_t index, const SpendAhead& command);
   Outcome apply_one(std::uint64_t index, const RaiseVersion& command);
-  bool begin_window(const AheadSpend& spend, const std::vector<WindowCorrections>& corrections);
+  bool spend_ahead(const AheadSpend& spend);
   Outcome apply_one(std::uint64_t index, const MarkSlots& command);
   Outcome apply_one(std::uint64_t index, const ChangeBans& command);
+  Outcome apply_one(std::uint64_t index, const LogCounters& command);
   // The replica sees to these: they change nothing.
   static Outcome apply_one(std::uint64_t, const CancelHandover&) { return {}; }
   static Outcome apply_one(std::uint64_t, const CheckState&) { return {}; }
@@ -165,6 +178,8 @@ class TokenStore {
 
   // Moves shard time forward, and sweeps for the time that has passed.
   void advance(ShardTime stamp);
+  // Goes on with the passes of the tables of counters.
+  void work_on_counters();
   void end_session(Account account, const std::vector<ReturnedTokens>& returned);
   // Sweeps before a command that can add so many keys.
   void sweep_buckets(std::size_t spends);
@@ -177,7 +192,7 @@ class TokenStore {
   // Call before the step changes the phase of the restore.
   void restore_bans(const Restore& step);
   // Starts or stops counting the use of these limits, and recounts the room in their tables.
-  void follow_declared(const std::vector<std::string_view>& declared);
+  void follow_declared(const std::vector<std::string_view>& declared, bool counts_use = true);
   // A leader has given its credit back with these. Notes the loss if they had no room for all.
   void note_returned(const std::vector<LimitBuckets>& buckets,
                      const std::vector<LimitCredits>& credits);
@@ -191,6 +206,7 @@ class TokenStore {
   SessionTable sessions_;
   ShareLedgers ledgers_;
   LoggedBuckets buckets_;
+  CounterTables counters_;
   SweepPace pace_;
   StrictLimits strict_;
   OverrideTable overrides_;

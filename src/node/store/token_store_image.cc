@@ -26,6 +26,9 @@ void TokenStore::visit_others(const RecordVisit& visit) const {
   visit_all(learned_.all());
   visit_all(bans_.all());
   buckets_.usage().visit_heads(visit);
+  for (const auto& [limit, table] : counters_.all()) {
+    visit(table.head);
+  }
   catalog_.key_limits().visit_own_records(visit);
 }
 
@@ -71,17 +74,21 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kBuckets};
   }
+  if (from.part == Part::kBuckets) {
+    if (buckets_.visit_records(from.bucket, most, visit)) {
+      return true;
+    }
+    from = {.part = Part::kUsage};
+  }
+  // Without such keys no walk stops in the next two parts either.
   if (from.part == Part::kUsage) {
-    return buckets_.usage().visit_keys(buckets_, from.bucket, most, visit);
+    if (buckets_.usage().keys() > 0 &&
+        buckets_.usage().visit_keys(buckets_, from.bucket, most, visit)) {
+      return true;
+    }
+    from = {.part = Part::kCounters};
   }
-  if (buckets_.visit_records(from.bucket, most, visit)) {
-    return true;
-  }
-  if (buckets_.usage().keys() == 0) {
-    return false;
-  }
-  from = {.part = Part::kUsage};
-  return buckets_.usage().visit_keys(buckets_, from.bucket, most, visit);
+  return counters_.visit_keys(from.bucket, most, visit);
 }
 
 std::vector<StateRecord> TokenStore::records() const {
@@ -121,6 +128,12 @@ bool TokenStore::restore(const StateRecord& record) {
     return buckets_.usage().restore(*table);
   } else if (const auto* usage = std::get_if<UsageRecord>(&record)) {
     return buckets_.usage().restore(*usage);
+  } else if (const auto* head = std::get_if<CounterTableRecord>(&record)) {
+    return counters_.restore(*head);
+  } else if (const auto* counter = std::get_if<CounterRecord>(&record)) {
+    return counters_.restore(*counter);
+  } else if (const auto* text = std::get_if<KeyText>(&record)) {
+    return counters_.restore(*text);
   } else if (const auto* mark = std::get_if<SlotMark>(&record)) {
     return slot_marks_.restore(*mark);
   } else if (const auto* learned = std::get_if<LearnedSlots>(&record)) {
@@ -141,6 +154,7 @@ void TokenStore::check_invariants() const {
   ledgers_.check_invariants(sessions_);
   strict_.check_invariants();
   buckets_.check_invariants();
+  counters_.check_invariants();
 }
 
 }  // namespace brigade::node

@@ -30,6 +30,7 @@ void TokenStore::recover(int withhold, std::int64_t wall_ms) {
   apply_one(0, entry);
   buckets_.usage().note_recovery();
   buckets_.withhold(withhold, catalog_, meta_.stamp);
+  counters_.recover(withhold, wall_ms, meta_.stamp);
 }
 
 }  // namespace brigade::node

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/store/counter_tables.h"
 #include "node/store/logged_buckets.h"
 #include "node/types/key_space.h"
 
@@ -14,14 +15,6 @@ constexpr Tokens kMostUse = Tokens::micro(Tokens::kMaxMicro);
 
 KeyHash any_key_of(const UsageTableRecord& head) {
   return {.high = head.per_key ? 1U : 0U, .low = 0};
-}
-
-// Two copies of what is known of one window, from different shards of a backup.
-void merge_doubts(CountedWindow& into, const CountedWindow& from) {
-  into.losses = std::max(into.losses, from.losses);
-  into.deducted = std::max(into.deducted, from.deducted);
-  into.estimated = into.estimated || from.estimated;
-  into.recovered = into.recovered || from.recovered;
 }
 
 }  // namespace
@@ -88,18 +81,35 @@ Tally UsageTables::adopted(const Table& usage, std::string_view table, const Key
 // ---- limits ----
 
 void UsageTables::follow(const std::vector<std::string_view>& declared, const LimitCatalog& catalog,
-                         const LoggedBuckets& buckets) {
+                         const LoggedBuckets& buckets, const CounterTables& counters) {
   for (const std::string_view name : declared) {
     const ConfigRecord* config = catalog.declared(name);
-    if (config != nullptr && config->spec.has_windows() && !tables_.contains(name)) {
+    if (config != nullptr && config->spec.has_windows() && !tables_.contains(name) &&
+        counters.counting(name) == nullptr) {
       tables_.edit().try_emplace(std::string(name),
                                  Table{.head = {.limit = std::string(name), .ended = true}});
     }
   }
   for (auto& [name, usage] : tables_) {
+    if (const auto* table = counters.find(name);
+        table != nullptr && (table->head.counting || table->is_converting())) {
+      continue;  // the conversion ends it
+    }
     const ConfigRecord* config = catalog.declared(name);
     follow(usage, config != nullptr && config->spec.has_windows() ? &config->spec : nullptr,
            buckets);
+  }
+}
+
+void UsageTables::end(std::string_view limit, const LoggedBuckets& buckets) {
+  if (Table* const usage = counting(limit)) {
+    follow(*usage, nullptr, buckets);
+  }
+}
+
+void UsageTables::forget(std::string_view limit, const KeyHash& key) {
+  if (Table* const usage = counting(limit); usage != nullptr && usage->keys.contains(key)) {
+    erase(*usage, key);
   }
 }
 
@@ -453,9 +463,9 @@ void UsageTables::load(const SavedUsage& saved) {
     return;
   }
   head.previous.number = std::max(head.previous.number, last.number);
-  merge_doubts(head.previous, last);
+  head.previous.add_doubts(last);
   if (!past) {
-    merge_doubts(head.present, saved.present);
+    head.present.add_doubts(saved.present);
   }
   write(*usage);
   for (const KeyUse& one : saved.keys) {

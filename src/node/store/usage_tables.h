@@ -28,6 +28,7 @@
 
 namespace brigade::node {
 
+class CounterTables;
 class LoggedBuckets;
 
 class UsageTables {
@@ -74,7 +75,10 @@ class UsageTables {
 
   // Starts, changes and ends tables to match the catalog. `declared` may have windows now.
   void follow(const std::vector<std::string_view>& declared, const LimitCatalog& catalog,
-              const LoggedBuckets& buckets);
+              const LoggedBuckets& buckets, const CounterTables& counters);
+  // For a conversion to counters: drops one key's tally, and at last the table.
+  void forget(std::string_view limit, const KeyHash& key);
+  void end(std::string_view limit, const LoggedBuckets& buckets);
   // A table of buckets has begun this window. 0: the limit's calendar has changed.
   void begin_window(std::string_view table, std::int64_t window);
 

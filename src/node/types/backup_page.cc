@@ -76,6 +76,11 @@ base::Status validate(const BackupPage& page) {
       return base::Error{"a ban is invalid"};
     }
   }
+  for (const SavedCounters& saved : page.counters) {
+    if (!is_storable_name(saved.table.limit)) {
+      return base::Error{"the counters of a limit are invalid"};
+    }
+  }
   for (const SavedBuckets& saved : page.buckets) {
     if (auto status = validate(saved); !status) {
       return status;

@@ -20,7 +20,8 @@ struct BackupPosition {
     kReservations,  // the request ids of strict reservations
     kIds,
     kBans,  // this and the next from kCustomersVersion on
-    kUsage
+    kUsage,
+    kCounters  // from kCountersVersion on
   };
   Part part = Part::kSummary;
   std::string limit = {};
@@ -43,10 +44,11 @@ struct BackupPage {
   std::vector<SavedId> ids = {};
   std::vector<BanRecord> bans = {};
   std::vector<SavedUsage> usage = {};
+  std::vector<SavedCounters> counters = {};
 
   [[nodiscard]] bool has_contents() const {
     return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty() || !bans.empty() ||
-           !usage.empty();
+           !usage.empty() || !counters.empty();
   }
 };
 

@@ -14,6 +14,7 @@
 #include "bucket/limit_spec.h"
 #include "bucket/refusal_counter.h"
 #include "node/types/bans.h"
+#include "node/types/counters.h"
 #include "node/types/reservations.h"
 #include "node/types/restore.h"
 #include "node/types/rights.h"
@@ -142,6 +143,7 @@ struct Configure {
   // Limits of which the file says all: keys that are not among `keys` have no declared terms.
   std::vector<std::string> keys_of;
   std::optional<Restore> restore = {};
+  std::vector<std::string> counted = {};  // limits that get counters; the leader lists them
 };
 
 // Strict mode: one effect per id while it is remembered; refusals are not (protocol 6.7).
@@ -309,10 +311,18 @@ struct RaiseVersion {
 
 // Where a walk through a store's records goes on: among those of which there may be millions.
 struct RecordPosition {
-  enum class Part : std::uint8_t { kOthers, kReservations, kIds, kBuckets, kUsage, kPlanKeys };
+  enum class Part : std::uint8_t {
+    kOthers,
+    kReservations,
+    kIds,
+    kBuckets,
+    kUsage,
+    kPlanKeys,
+    kCounters
+  };
   Part part = Part::kOthers;
   KeyHash key;
-  // Of kBuckets, kUsage and kPlanKeys: at this limit, and if that is begun at this key.
+  // From kBuckets on: at this limit, and if that is begun at this key.
   struct Bucket {
     std::string limit;
     bool per_key = false;
@@ -337,7 +347,7 @@ struct StateChecked {
 using Command =
     std::variant<OpenSession, ReturnSession, ReclaimSession, ChangeShares, Configure, StrictBatch,
                  SetOverride, ClearOverride, Handover, CancelHandover, RemoveNode, SpendAhead,
-                 RaiseVersion, CheckState, StateChecked, MarkSlots, ChangeBans>;
+                 RaiseVersion, CheckState, StateChecked, MarkSlots, ChangeBans, LogCounters>;
 
 // Whether the command has to do with `in_flight` or `adapt`.
 [[nodiscard]] bool needs_slots_version(const Command& command);
@@ -349,6 +359,12 @@ using Command =
 inline ClusterVersion needed_version(const Command& command) {
   if (const auto* batch = std::get_if<StrictBatch>(&command); batch && batch->saves_memory()) {
     return kMemoryVersion;
+  }
+  if (const auto* entry = std::get_if<Configure>(&command);
+      std::holds_alternative<LogCounters>(command) ||
+      (entry != nullptr &&
+       (!entry->counted.empty() || (entry->restore && !entry->restore->counters.empty())))) {
+    return kCountersVersion;
   }
   if (const auto* last = std::get_if<Handover>(&command);
       last != nullptr &&

@@ -134,6 +134,14 @@ enum class Bug : std::uint8_t {
   kUseFromLog,       // U2: a listing counts credit, and not the unlogged spends
   kUseUncorrected,   // U3: so does the tally of a window that has ended
   kLossUnannounced,  // U4: a listing calls itself exact after a crash
+  // Counters:
+  kCounterAnsweredEarly,      // C1: a request beyond the allowance is answered before it is logged
+  kCounterAllowanceExceeded,  // C2: a key spends half of its quota on the allowance
+  kCounterNotWithheld,        // C3: a new leader withholds nothing for an open allowance
+  kCounterResetLost,          // C4: an unlogged counter replaces one that was reset
+  kStrictBesideCounters,      // C5: the log decides a limit whose owner has unlogged counters
+  kCounterRefundedLate,       // C6: a refund lowers what was spent after a window or a reset
+  kConvertedFromFull,         // C7: a key's counter starts without what its bucket had spent
   // Bans:
   kBanForgotten,   // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,  // N3: the keys of a limit with `ban` are leased

@@ -71,6 +71,9 @@ struct KeyOf {
   // Before all buckets, which carry tallies, and the keys after them.
   std::string operator()(const UsageTableRecord& r) const { return key_of('U', r.limit); }
   std::string operator()(const UsageRecord& r) const { return key_of('u', r.id); }
+  std::string operator()(const CounterTableRecord& r) const { return key_of('V', r.limit); }
+  std::string operator()(const CounterRecord& r) const { return key_of('v', r.id); }
+  std::string operator()(const KeyText& r) const { return key_of('w', r.id); }
 };
 
 }  // namespace

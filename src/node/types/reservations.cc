@@ -129,7 +129,7 @@ void Reservations::close(Reservation& reservation) {
   reservation.refundable = Tokens{};
 }
 
-Reservations::Settlement Reservations::settle(const KeyHash& id, Tokens actual) {
+Reservations::Settlement Reservations::settle(const KeyHash& id, Tokens actual, Tokens most) {
   Reservation& one = by_id_.at(id);
   if (one.settled) {
     COVERED("a settlement is repeated");
@@ -140,10 +140,47 @@ Reservations::Settlement Reservations::settle(const KeyHash& id, Tokens actual) 
       bug_ == Bug::kRefundUsed ? one.reserved : std::max(Tokens{}, one.reserved - actual);
   one.settled = true;
   one.actual = actual;
-  one.refunded = std::min(unused, one.refundable);
+  one.refunded = std::min({unused, one.refundable, most});
   close(one);
   note(one);
   return {.told = {.refunded = one.refunded}, .back = one.refunded};
+}
+
+Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
+                             bucket::Counter& counter) {
+  const Reservation& one = by_id_.at(id);
+  const bool again = one.settled;
+  const bool refunds = counter.refunds(one.counted) || bug_ == Bug::kCounterRefundedLate;
+  const auto [told, back] = settle(id, actual, refunds ? counter.spent : Tokens{});
+  // With `overdraft: charge`, the excess comes as a request of its own.
+  const Tokens billed = limit.charges ? std::min(actual, one.reserved) : actual;
+  counter.settle(one.counted, again ? Tokens{} : billed - one.reserved, back);
+  return told;
+}
+
+void Reservations::adopt(
+    const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of) {
+  std::vector<Reservation> adopted;
+  for (const auto& [bucket, open] : open_) {
+    const LedgerId id{.limit = bucket.limit.substr(0, bucket.limit.find('#')), .key = bucket.key};
+    std::optional<bucket::Counter> counter;
+    for (auto age = open.oldest_first.rbegin(); age != open.oldest_first.rend(); ++age) {
+      const Reservation& one = by_id_.at(age->second);
+      counter = counter || one.counted.period != 0 ? counter : counter_of(id);
+      if (!counter) {
+        break;
+      }
+      Reservation& next = adopted.emplace_back(one);
+      next.bucket = id;
+      next.refundable = std::min(one.refundable, counter->spent);
+      next.counted = next.refundable > Tokens{} ? counter->mark() : bucket::CounterMark();
+      counter->spent -= next.refundable;
+    }
+  }
+  for (Reservation& one : adopted) {
+    forget(one.id);
+    add(std::move(one));
+  }
 }
 
 // What is not refundable any more keeps the old name: nothing comes of it.

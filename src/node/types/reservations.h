@@ -13,11 +13,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "bucket/counter.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/rights.h"
 
@@ -33,8 +35,9 @@ struct Reservation {
   std::uint64_t holder = 0;  // the request that was charged
   bool repeated = false;     // others were told of it under the same id
   bool settled = false;
-  Tokens actual;    // settled: what was used
-  Tokens refunded;  // settled: what went back into the bucket
+  Tokens actual;                     // settled: what was used
+  Tokens refunded;                   // settled: what went back into the bucket
+  bucket::CounterMark counted = {};  // of a quota with counters; `bucket` then names its limit
   friend bool operator==(const Reservation&, const Reservation&) = default;
 };
 // What is read from elsewhere may be senseless.
@@ -90,7 +93,13 @@ class Reservations {
     Tokens back;  // goes back into the bucket, now
   };
   // Requires: the id is known, and its bucket was cut just now.
-  Settlement settle(const KeyHash& id, Tokens actual);
+  Settlement settle(const KeyHash& id, Tokens actual,
+                    Tokens most = Tokens::micro(Tokens::kMaxMicro));
+  // The same for a reservation of this limit that `counter` has counted. It corrects the counter.
+  Settled settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
+                 bucket::Counter& counter);
+  // Moves reservations from buckets to the counters that `counter_of` finds for their limits' keys.
+  void adopt(const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of);
   // The bucket has another name.
   void move(const LedgerId& from, const LedgerId& to);
   void forget(const KeyHash& id);

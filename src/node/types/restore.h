@@ -8,6 +8,7 @@
 
 #include "bucket/key_buckets.h"
 #include "node/types/bans.h"
+#include "node/types/counters.h"
 #include "node/types/rights.h"
 #include "node/types/usage.h"
 
@@ -89,6 +90,7 @@ struct Restore {
   std::vector<SavedOverride> overrides = {};
   std::vector<BanRecord> bans = {};
   std::vector<SavedUsage> usage = {};
+  std::vector<SavedCounters> counters = {};
 };
 
 }  // namespace brigade::node

@@ -2,6 +2,7 @@
 // (protocol 6.16).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -29,12 +30,22 @@ struct Tally {
 
 // One window of one limit in one shard, and what makes its counts inexact.
 struct CountedWindow {
-  std::int64_t number = 0;   // as bucket::WindowSpan has it; 0: not known
-  std::uint32_t losses = 0;  // each may put a key's count off by largest_loss() of its quota
-  Tokens deducted = {};      // from every key's quota after crashes (A4); it is not counted as use
-  bool estimated = false;    // counting began, or the calendar changed, within the window
-  bool recovered = false;    // the shard went on from an old copy (protocol 3.12)
+  std::int64_t number = 0;    // as bucket::WindowSpan has it; 0: not known
+  std::uint32_t losses = 0;   // each may put a key's count off by largest_loss() of its quota
+  Tokens deducted = {};       // from every key's quota after crashes (A4); it is not counted as use
+  bool estimated = false;     // counting began, or the calendar changed, within the window
+  bool recovered = false;     // the shard went on from an old copy (protocol 3.12)
+  std::uint16_t omitted = 0;  // each may leave one part of its quota out of a key's counter
   friend bool operator==(const CountedWindow&, const CountedWindow&) = default;
+
+  // `other` is another copy of what is known of this window, such as another shard's.
+  void add_doubts(const CountedWindow& other) {
+    losses = std::max(losses, other.losses);
+    deducted = std::max(deducted, other.deducted);
+    estimated = estimated || other.estimated;
+    recovered = recovered || other.recovered;
+    omitted = std::max(omitted, other.omitted);
+  }
 };
 
 // ---- records ----
@@ -72,6 +83,7 @@ struct UsageRecord {
 struct KeyText {
   LedgerId id;  // of the declared limit
   std::string text;
+  friend bool operator==(const KeyText&, const KeyText&) = default;
 };
 // What the log has wrong about a key when its window ends: unlogged spends, or below zero, credit.
 struct UseCorrection {

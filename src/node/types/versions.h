@@ -46,9 +46,8 @@ constexpr ClusterVersion kCustomersVersion = 9;
 // goes only where keys can go, and a restore keeps the terms of any number of keys. A record keeps
 // its level when it moves, and what one key owes is not charged to others after a crash.
 constexpr ClusterVersion kKeptRecordsVersion = 10;
-// From this one on every window that has passed pays debts, and neither credit nor the records of a
-// removed group cross the start of a window uncounted.
-constexpr ClusterVersion kWindowEdgesVersion = 10;
+// From this one on limits with windows have counters, in place of buckets and tallies.
+constexpr ClusterVersion kCountersVersion = 10;
 // From this one on a leader that is short of memory can say so in a StrictBatch.
 constexpr ClusterVersion kMemoryVersion = 10;
 // From this one on a Handover lists the forwarded requests that were charged lately, and a

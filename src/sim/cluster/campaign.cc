@@ -499,6 +499,7 @@ Verdict try_cluster(const SeedRun& seed_run) {
   if (seed_run.faults) {
     config.faults = all_faults(seed_run.seed);
   }
+  config.version = seed_run.version;
   config.faults.stop_every = seed_run.stops ? base::seconds(2) : Duration{0};
   const MixedZoneDatabases databases;
   config.codecs = seed_run.windows ? databases.codecs() : config.codecs;

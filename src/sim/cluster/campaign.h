@@ -29,8 +29,9 @@ struct SeedRun {
   bool patterns = false;   // patterns and their plans change; likewise
   node::Bug bug = node::Bug::kNone;
   Duration lasts = base::seconds(30);
-  Duration bms_term = base::seconds(4);  // leadership moves on after this long
-  double overload = 1.2;                 // offered / rate
+  Duration bms_term = base::seconds(4);                 // leadership moves on after this long
+  double overload = 1.2;                                // offered / rate
+  node::ClusterVersion version = node::kNewestVersion;  // with `windows` or `patterns`
 };
 struct Verdict {
   bool held = false;

@@ -172,6 +172,7 @@ WorldConfig config_of(const SeedRun& seed_run) {
                      .faults = seed_run.faults ? faults : Faults{},
                      .bug = seed_run.bug};
   config.faults.stop_every = seed_run.stops ? base::seconds(8) : Duration{0};
+  config.version = seed_run.version;
   return config;
 }
 

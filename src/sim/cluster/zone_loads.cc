@@ -29,8 +29,8 @@ std::int64_t OtherZonesCodec::LaterDays::day_begins_ms(std::int64_t day) const {
   return rules_->day_begins_ms(day) + kLater.count();
 }
 
-void OtherZonesCodec::replace_rules(bucket::LimitSpec& limit) const {
-  const bucket::ZoneRules*& rules = limit.window_start.rules;
+void OtherZonesCodec::replace_rules(bucket::WindowStart& start) const {
+  const bucket::ZoneRules*& rules = start.rules;
   const bool has_zone = rules != nullptr && database_ != Database::kEmpty;
   rules = has_zone ? &later_.try_emplace(rules, rules).first->second : nullptr;
 }
@@ -39,7 +39,7 @@ bool OtherZonesCodec::decode(std::string_view bytes, node::Command& out) const {
   const bool decoded = codec_.decode(bytes, out);
   if (auto* change = std::get_if<node::Configure>(&out); decoded && change != nullptr) {
     for (bucket::LimitSpec& limit : change->limits) {
-      replace_rules(limit);
+      replace_rules(limit.window_start);
     }
   }
   return decoded;
@@ -48,7 +48,9 @@ bool OtherZonesCodec::decode(std::string_view bytes, node::Command& out) const {
 bool OtherZonesCodec::decode(std::string_view bytes, node::StateRecord& out) const {
   const bool decoded = codec_.decode(bytes, out);
   if (auto* config = std::get_if<node::ConfigRecord>(&out); decoded && config != nullptr) {
-    replace_rules(config->spec);
+    replace_rules(config->spec.window_start);
+  } else if (auto* head = std::get_if<node::CounterTableRecord>(&out); decoded && head != nullptr) {
+    replace_rules(head->window_start);
   }
   return decoded;
 }

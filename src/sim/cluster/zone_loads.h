@@ -45,7 +45,7 @@ class OtherZonesCodec final : public node::Codec {
     const ZoneRules* rules_;
   };
 
-  void replace_rules(bucket::LimitSpec& limit) const;
+  void replace_rules(bucket::WindowStart& start) const;
 
   Database database_;
   wire::StoreCodec codec_;

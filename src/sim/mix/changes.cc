@@ -108,6 +108,10 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
   }
   const auto known = stage_.limits.find(spec->name);
   const Fields before = known == stage_.limits.end() ? Fields() : known->second;
+  if (stage_.conditions.old_version && known != stage_.limits.end() &&
+      before.text("max_keys") != limit->text("max_keys")) {
+    return std::nullopt;  // at version 9, a replica that restarts then differs (protocol 6.19)
+  }
   stage_.lists_keys = stage_.lists_keys || limit->has("in_flight") ||
                       std::ranges::any_of(model::tables_of(*limit), [](const model::Terms& table) {
                         return table.kind == model::Terms::Kind::kInMemory;

@@ -39,8 +39,7 @@ bool report(const std::string& title, const Drawn& drawn, const Outcome& outcome
             << joined(drawn.features) << "\n";
   if (!outcome.wrong.empty() && options.shrink) {
     const Story story = shrink(drawn.story, run_options);
-    std::cout << "# " << play(story, {run_options.bug, run_options.excuses}).wrong << "\n"
-              << to_text(story);
+    std::cout << "# " << play(story, {run_options.bug}).wrong << "\n" << to_text(story);
   } else if (!outcome.wrong.empty()) {
     std::cout << outcome.wrong << "\n";
   }
@@ -64,11 +63,7 @@ int run_file(const Options& options, const RunOptions& run_options) {
 
 int run(const Options& options) {
   RunOptions run_options{.bug = options.bug};
-  for (const std::string& name : options.find) {
-    if (!run_options.excuses.withdraw(name)) {
-      return unknown("known failure", name, model::kKnownNames);
-    }
-  }
+
   for (const std::string& name : options.draw.wanted) {
     if (std::ranges::find(feature_names(), name) == feature_names().end()) {
       return unknown("feature", name, feature_names());

@@ -15,8 +15,7 @@ struct Options {
   std::uint64_t seeds = 1;
   DrawOptions draw = {};
   node::Bug bug = node::Bug::kNone;
-  std::vector<std::string> find = {};  // known failures that are not excused
-  std::string story = {};              // a file, in place of seeds
+  std::string story = {};  // a file, in place of seeds
   bool shrink = false;
   bool trace = false;
   bool keep_going = false;  // after a seed that fails

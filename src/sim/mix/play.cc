@@ -83,7 +83,7 @@ class Play {
     }
     for (const node::GroupWrite& write : actions.writes) {
       if (write.records.size() <= kRecordsPerTurn || stage_.conditions.troubled() ||
-          stage_.lists_keys || is_excused()) {
+          stage_.lists_keys || rewrites_buckets()) {
         continue;
       }
       std::map<char, std::size_t> by_kind;
@@ -97,9 +97,10 @@ class Play {
     }
   }
 
-  [[nodiscard]] bool is_excused() const {
+  // Before counters, a window rewrites all keys if one has used more than its lowered quota.
+  [[nodiscard]] bool rewrites_buckets() const {
     const model::Conditions& conditions = stage_.conditions;
-    return conditions.excuses.has(model::Known::kWindowRewritesKeys) &&
+    return conditions.old_version &&
            conditions.now < std::max(stage_.midnight_at, conditions.calm_from) + 1 &&
            std::ranges::any_of(
                stage_.keys, [](const auto& one) { return one.second.was_above_quota(); });

@@ -29,7 +29,6 @@ constexpr std::string_view kThrottle = "throttle";
 
 struct RunOptions {
   node::Bug bug = node::Bug::kNone;
-  model::Excuses excuses = {};
   // Gets a line for each step, answer and change of leader.
   std::function<void(const std::string&)> trace = {};
 };

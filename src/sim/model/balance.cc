@@ -62,15 +62,21 @@ void Balance::widen(const Balance& other) {
   missed_window_ = missed_window_ || other.missed_window_;
   forgets_hidden_ = forgets_hidden_ || other.forgets_hidden_;
   changed_at_ = std::max(changed_at_, other.changed_at_);
+  parts_ = std::max(parts_, other.parts_);
+  omitted_ = std::max(omitted_, other.omitted_);
+  omitted_before_ = std::max(omitted_before_, other.omitted_before_);
+  largest_quota_ = std::max(largest_quota_, other.largest_quota_);
+  counted_ = counted_ || other.counted_;
+  shelved_ = std::max(shelved_, other.shelved_);
   carried_ = std::max(carried_, other.carried_);
+  shrunk_at_ = std::max(shrunk_at_, other.shrunk_at_);
   unspread_at_ = std::max(unspread_at_, other.unspread_at_);
   miscounts_ = miscounts_ || other.miscounts_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
 
 bool Balance::misses_windows() const {
-  return (bucket_.quota || window_ends_ != kEndless) && idle_ &&
-         conditions_->excuses.has(Known::kBlockedQuota);
+  return (bucket_.quota || window_ends_ != kEndless) && idle_ && conditions_->old_version;
 }
 
 void Balance::pass(double seconds, double in_flight) {
@@ -80,10 +86,10 @@ void Balance::pass(double seconds, double in_flight) {
   if (missed_window_ && conditions_->now < std::max(changed_at_, conditions_->calm_from) + 1) {
     may_forget(kEndless);
   }
-  // An excused quota drains at its average rate, which is at most that of a daily one.
+  // A blocked quota drains at its average rate, which is at most that of a daily one.
   const double most =
       seconds * (bucket_.quota && misses_windows() ? tables_.largest / 86'400 : rate_.most);
-  double least = conditions_->troubled() ? 0 : seconds * rate_.least * kSlowestClock;
+  double least = conditions_->troubled() || counted_ ? 0 : seconds * rate_.least * kSlowestClock;
   if (bucket_.kind == Kind::kSpread) {
     // A full share wastes its refill, so only the time to fill every share is certain.
     if (conditions_->troubled()) {
@@ -103,20 +109,20 @@ void Balance::begin_window() {
   const bool shares_out = conditions_->now < shares_back ||
                           (conditions_->troubled() && conditions_->troubled_since < shares_back);
   const double missed = misses_windows() || shares_out ? spent_.most : 0;
-  const bool wrong_debt =
-      terms_.charges && hidden_ > 0 && conditions_->excuses.has(Known::kDowngradeDebt);
+  const bool wrong_debt = terms_.charges && hidden_ > 0 && conditions_->old_version;
   spent_ = std::exchange(debt_, {});
   lacks_ = spent_.least;
-  carried_ = spent_.most;
+  carried_ = conditions_->old_version ? spent_.most : 0;
   hidden_ = 0;
   may_lose(missed);
   previous_ = std::exchange(used_, {});
   ++era_.window;
   losses_ = 0;
+  parts_ = 0;
+  omitted_before_ = std::exchange(omitted_, 0);
   withheld_ = 0;
   const bool limit_blocked = settings_.limit && settings_.limit->text("terms") == "blocked";
-  missed_window_ =
-      misses_windows() || (limit_blocked && conditions_->excuses.has(Known::kBlockedQuota));
+  missed_window_ = misses_windows() || (limit_blocked && conditions_->old_version);
   miscounts_ = misses_windows() || wrong_debt;
   window_ends_ = settings_.limit && settings_.limit->has("window")
                      ? window_end(*settings_.limit, window_ends_)
@@ -133,6 +139,15 @@ void Balance::follow_calendar(const Settings& before, double wall) {
     used_ = {0, before.limit || spent_.most > 0 ? kEndless : 0};
     previous_ = {};
   }
+  // Counters outlast the limit's windows, in case it gets them back.
+  if (next != nullptr && !next->has("window") && (bucket_.quota || counted_)) {
+    shelved_ = std::max(shelved_, spent_.most);
+    may_forget(kEndless);
+  } else if (next != nullptr && next->has("window") && !had) {
+    may_lose(shelved_);
+    debt_.most += shelved_;
+  }
+  counted_ = next == nullptr ? counted_ : next->has("window") && !conditions_->old_version;
   if (next != nullptr && !(had && same_calendar(*before.limit, *next))) {
     window_ends_ = next->has("window") ? window_end(*next, wall) : kEndless;
     // Before version 9, a calendar's first window cancels what a lowering hides.
@@ -182,6 +197,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     bucket_ = terms_;
   }
   may_lose(withheld_ * terms_.depth());
+  follow_quota(from);
   if (losses_ > 0 && conditions_->old_version) {
     may_lose(kEndless);  // what G7 and the kept records prevent from version 10 on
   }
@@ -191,6 +207,37 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     // A key without a record takes along what a crash took from any table of its limit.
     may_lose(crash_cost(terms_));
     may_inherit_emptiness();
+  }
+}
+
+// A crash withholds a part of whatever quota the key has, and a listing states its error by that.
+void Balance::follow_quota(const Terms& from) {
+  const double quota = terms_.quota && terms_.has_bucket() ? terms_.burst : 0;
+  const double before = from.quota && from.has_bucket() ? from.burst : 0;
+  largest_quota_ = std::max(largest_quota_, quota);
+  if (quota > before) {
+    may_lose(parts_ * quota);
+  } else if (quota < before) {
+    may_omit(omitted_, omitted_before_);
+  }
+}
+
+void Balance::may_omit(double present, double before) {
+  may_forget(present);
+  used_.add(-present, 0);
+  previous_.add(-before, 0);
+}
+
+// Protocol 6.18.
+void Balance::upgrade() {
+  if (bucket_.quota || window_ends_ != kEndless) {
+    counted_ = true;
+    may_lose(parts_ * bucket_.burst);
+    if (idle_ || missed_window_ || miscounts_) {
+      may_forget(kEndless);
+      may_lose(kEndless);
+      may_lose(std::min(used_.most, largest_quota_));
+    }
   }
 }
 
@@ -217,6 +264,8 @@ void Balance::convert(const Terms& from, double in_flight) {
     spent_.least = lacks_;
     may_lose(bucket_.burst > 0 ? std::max(burst, bucket_.burst) : 0);
     shares_moved_at_ = bucket_.burst > 0 ? conditions_->now : shares_moved_at_;
+    shrunk_at_ =
+        terms_.kind == Kind::kSpread && burst < bucket_.burst ? conditions_->now : shrunk_at_;
     unspread_at_ = bucket_.kind == Kind::kSpread ? conditions_->now : unspread_at_;
   }
   hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
@@ -224,12 +273,12 @@ void Balance::convert(const Terms& from, double in_flight) {
   const double before = lags_ && !bucket_.quota ? std::max(own, tables_.largest) : own;
   const double raised = std::max(0.0, burst - before);
   if (terms_.quota && bucket_.quota) {
-    const bool refunded_above = conditions_->excuses.has(Known::kRefundAboveQuota);
+    const bool refunded_above = conditions_->old_version;
     lacks_ = refunded_above ? std::min(spent_.least, lacks_ + raised) : spent_.least;
     // A raise may cancel a debt at once, and no debt is deeper than the terms allow.
     debt_.least =
         std::min({debt_.least, std::max(0.0, spent_.least - burst), terms_.depth() - burst});
-    if (terms_.charges && conditions_->excuses.has(Known::kDowngradeDebt)) {
+    if (terms_.charges && conditions_->old_version) {
       debt_.most = std::max(debt_.most, spent_.most - burst);
     }
     return;
@@ -237,7 +286,7 @@ void Balance::convert(const Terms& from, double in_flight) {
   lacks_ = std::min({spent_.least, lacks_ + raised, burst});
   if (terms_.quota) {
     spent_.least = lacks_;
-    debt_.most = terms_.charges ? std::max(0.0, spent_.most - burst) : 0;
+    debt_.most = shelved_ + (terms_.charges ? std::max(0.0, spent_.most - burst) : 0);
   }
 }
 
@@ -245,11 +294,14 @@ void Balance::reset() {
   spent_ = debt_ = {};
   lacks_ = hidden_ = 0;
   ++era_.resets;
+  parts_ = bucket_.quota && !conditions_->old_version ? 0 : parts_;
   may_lose(losses_ > 0 && conditions_->old_version ? kEndless : 0);
 }
 
 void Balance::spend(Range taken, Era asked, double refilled, double since_lowering) {
-  const double least = asked == era_ ? std::max(0.0, taken.least - refilled) : 0;
+  // Nodes spend from larger shares until a lowering has reached them all (protocol 4.2).
+  const bool shrinks = conditions_->now < shrunk_at_ + 1;
+  const double least = asked == era_ && !shrinks ? std::max(0.0, taken.least - refilled) : 0;
   spent_.add(least, taken.most);
   const double deepest = bucket_.quota ? kEndless : bucket_.depth() - since_lowering;
   lacks_ = std::clamp(deepest, lacks_, lacks_ + least);
@@ -282,7 +334,7 @@ void Balance::overdraw(Range debt, Era asked) {
 }
 
 void Balance::may_return(double amount) {
-  const bool counts = bucket_.quota && !conditions_->excuses.has(Known::kRefundAboveQuota);
+  const bool counts = bucket_.quota && !conditions_->old_version;
   if (!counts && spent_.most + amount > bucket_.burst && hidden_ > 0) {
     lacks_ = std::min(lacks_, std::max(0.0, bucket_.burst - amount));
   }
@@ -294,24 +346,21 @@ void Balance::may_refund(double amount, Era first, Era last) {
     may_return(amount);
   } else if (era_.window == last.window + 1 && carried_ > 0) {
     may_forget(std::min(amount, carried_));
-    if (conditions_->excuses.has(Known::kUseAsTaken)) {
-      used_.add(-amount, 0);
-      miscounts_ = true;
-    }
+    used_.add(-amount, 0);
+    miscounts_ = true;
   }
   used_.add(era_.window <= last.window ? -amount : 0, 0);
   previous_.add(first.window < era_.window ? -amount : 0, 0);
 }
 
-void Balance::refunded(double amount, double unused, Era first, Era last) {
+void Balance::refunded(double amount, double unused, bool billed, Era first, Era last) {
   if (first == era_ && !bucket_.priced && bucket_.kind != Kind::kSpread) {
     spent_.add(0, -amount);
-    debt_.most = std::min(debt_.most, std::max(0.0, spent_.most - bucket_.burst));
+    debt_.add(0, conditions_->old_version || !billed ? 0 : -amount);
   }
-  const bool as_taken = conditions_->excuses.has(Known::kUseAsTaken);
   if (first.window == era_.window) {
-    used_.add(0, !as_taken ? -unused : terms_.has_bucket() ? -amount : 0);
-  } else if (first.window == last.window && last.window + 1 == era_.window && !as_taken) {
+    used_.add(0, billed ? -unused : terms_.has_bucket() ? -amount : 0);
+  } else if (first.window == last.window && last.window + 1 == era_.window && billed) {
     previous_.add(0, -unused);
   }
 }
@@ -328,7 +377,22 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   may_lose(withheld * bucket_.depth());
   withheld_ = std::max(withheld_, withheld);
   debt_.most += withheld >= 1 && bucket_.quota ? bucket_.depth() - bucket_.burst : 0;
-  if (bucket_.kind != Kind::kStrict || lags_) {
+  const bool has_counter = bucket_.quota && !conditions_->old_version;
+  // An allowance is still open for a moment after its limit has become strict.
+  const bool was_shared = has_counter && conditions_->troubled_since < changed_at_ + 1;
+  if (has_counter && (bucket_.kind != Kind::kStrict || was_shared)) {
+    const double part = kAllowancePart * largest_quota_;
+    parts_ += kAllowancePart;
+    omitted_ += part;
+    omitted_before_ += part;
+    used_.most += unsure;
+    previous_.most += unsure;
+    may_lose(unsure + kAllowancePart * bucket_.burst);
+    if (largest_quota_ > bucket_.burst || !terms_.has_bucket()) {
+      may_omit(part, part);
+    }
+  } else if (!has_counter && (bucket_.kind != Kind::kStrict || lags_)) {
+    parts_ += std::max(kCrashPart, 1 / tables_.smallest) + kAllowancePart;
     ++losses_;
     lost_at_ = conditions_->now;
     used_.most += unsure;

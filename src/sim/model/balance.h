@@ -5,21 +5,21 @@
 #include <cstdint>
 #include <string>
 
-#include "sim/model/known_failures.h"
 #include "sim/model/terms.h"
 
 namespace brigade::sim::model {
 
 // What all keys share. Times are in seconds.
 struct Conditions {
-  Excuses excuses;
   double now = 0;
   Range wall;                 // what the nodes' wall clocks show
   double calm_from = 0;       // until then, a fault or its effects may last
   double troubled_since = 0;  // when the latest run of faults began
   bool crowded = false;       // more keys have asked than the model follows
   bool memory_cap = false;
-  bool old_version = false;  // the cluster still applies entries as a release did
+  // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
+  // lists what they get wrong.
+  bool old_version = false;
 
   [[nodiscard]] bool troubled() const { return now < calm_from; }
 };
@@ -74,7 +74,8 @@ class Balance {
   void may_return(double amount);
   // A refund may have been made, of a reservation from between these eras.
   void may_refund(double amount, Era first, Era last);
-  void refunded(double amount, double unused, Era first, Era last);
+  // `billed`: use surely follows the settlement, whatever was refunded.
+  void refunded(double amount, double unused, bool billed, Era first, Era last);
   // An answer told this level at most `age` ago, and nothing else was under way.
   void observe(double level, double age);
 
@@ -82,6 +83,8 @@ class Balance {
   // The key's owner was lost. `unsure`: requests and refunds that it may not have logged.
   void lose_owner(double unsure, double withheld, bool in_use);
   void hand_over();
+  // The cluster has reached the version in which quotas are counters.
+  void upgrade();
   // A change or a restore may carry over what a crash took from the limit's in-memory tables.
   void may_inherit_emptiness();
   // So much more may be missing. Endless: the bucket may be as empty as it can be.
@@ -92,6 +95,9 @@ class Balance {
  private:
   [[nodiscard]] bool misses_windows() const;
   void follow_calendar(const Settings& before, double wall);
+  void follow_quota(const Terms& from);
+  // So much use of this window, and of the one before, may not have been logged.
+  void may_omit(double present, double before);
   void convert(const Terms& from, double in_flight);
 
   const Conditions* conditions_;
@@ -117,7 +123,7 @@ class Balance {
     bool several = false;
   } tables_;            // all that its limit has had
   Range debt_;          // what counts against the next window
-  double carried_ = 0;  // the most that counts against this one
+  double carried_ = 0;  // the most that counts against this one, before counters
   Range used_;
   Range previous_;
 
@@ -125,11 +131,19 @@ class Balance {
   bool forgets_hidden_ = false;
   bool miscounts_ = false;  // its use may count for the last window
 
+  bool counted_ = false;      // what it has spent is in a counter, also if it has had only rates
+  double largest_quota_ = 0;  // that it has had
+  double shelved_ = 0;        // the most that it had spent when its limit lost its windows
+  double parts_ = 0;          // the most that crashes withhold of any quota in this window
+  double omitted_ = 0;        // the most of its use that they may have lost
+  double omitted_before_ = 0;
+
   int losses_ = 0;
   double withheld_ = 0;  // the part of every burst that a recovery took
   double changed_at_ = -kEndless;
   double lost_at_ = -kEndless;
   double shares_moved_at_ = -kEndless;
+  double shrunk_at_ = -kEndless;
   double unspread_at_ = -kEndless;  // when it last stopped being spread
 };
 

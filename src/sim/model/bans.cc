@@ -10,6 +10,13 @@ constexpr double kHandovers = 0.2;  // counts do not age while leadership moves
 
 }  // namespace
 
+BanRule ban_rule_of(const Fields& limit) {
+  return limit.has("ban") ? BanRule{.after = static_cast<double>(limit.number("ban")),
+                                    .within = limit.seconds("ban.within", 60'000),
+                                    .lasts = limit.seconds("ban.for", 2000)}
+                          : BanRule{};
+}
+
 void Bans::may_count(const BanRule& rule, bool surely) {
   const double now = conditions_->now;
   possible_.push_back(now);

@@ -14,6 +14,8 @@ struct BanRule {
   double lasts = 0;
 };
 
+BanRule ban_rule_of(const Fields& limit);
+
 class Bans {
  public:
   // `conditions` must outlive this.

@@ -28,13 +28,6 @@ constexpr double kSlotsEndLate = 0.5;
 // The excess of a settlement is a request of its own.
 constexpr RequestId kExcess = RequestId{1} << 62U;
 
-BanRule ban_rule_of(const Fields& limit) {
-  return limit.has("ban") ? BanRule{.after = static_cast<double>(limit.number("ban")),
-                                    .within = limit.seconds("ban.within", 60'000),
-                                    .lasts = limit.seconds("ban.for", 2000)}
-                          : BanRule{};
-}
-
 }  // namespace
 
 Key::Key(const Conditions& conditions, const std::string& name)
@@ -78,6 +71,25 @@ void Key::disturb() {
   }
 }
 
+// A request whose client has heard the last of it acts no more after a while.
+void Key::close_ended() {
+  const double now = conditions_->now;
+  for (auto it = open_.begin(); it != open_.end();) {
+    const auto& [id, open] = *it;
+    if (!open.ended || now < std::max(*open.ended, conditions_->calm_from) + kLingers) {
+      ++it;
+      continue;
+    }
+    const bool returns_late =
+        conditions_->old_version && open.outlook.first.window != branches_.latest_era().window;
+    if (!open.returned || returns_late || open.outlook.may_be(Outlook::kTrouble) ||
+        open.outlook.may_be(Outlook::kChange)) {
+      may_have_taken(id, open);
+    }
+    it = open_.erase(it);
+  }
+}
+
 void Key::update() {
   const double now = conditions_->now;
   const Era era = branches_.latest_era();
@@ -91,20 +103,7 @@ void Key::update() {
   if (conditions_->troubled()) {
     disturb();
   }
-  for (auto it = open_.begin(); it != open_.end();) {
-    const auto& [id, open] = *it;
-    if (!open.ended || now < std::max(*open.ended, conditions_->calm_from) + kLingers) {
-      ++it;
-      continue;
-    }
-    const bool returns_late = conditions_->excuses.has(Known::kUseAsTaken) &&
-                              open.outlook.first.window != branches_.latest_era().window;
-    if (!open.returned || returns_late || open.outlook.may_be(Outlook::kTrouble) ||
-        open.outlook.may_be(Outlook::kChange)) {
-      may_have_taken(id, open);
-    }
-    it = open_.erase(it);
-  }
+  close_ended();
   double reserved = 0;
   for (const auto& [id, reservation] : reservations_) {
     reserved += reservation.cost;
@@ -138,6 +137,7 @@ void Key::update() {
     for (auto& [id, one] : reservations_) {
       one.due =
           one.due && terms.has_bucket() && branches_.is_certain() && balance.era() == one.first;
+      one.billed = bills_alike(one.billed, balance.settings().limit) ? one.billed : nullptr;
       const double lack = one.due ? terms.burst - balance.left().most : 0;
       one.room = one.actual ? one.room : std::min(one.room, lack - (reserved - one.cost));
     }
@@ -189,7 +189,7 @@ void Key::ask(RequestId id, const Ask& ask) {
   const bool alone = is_quiet();
   if (!ask.peek) {
     disturb();
-    asked_at_ = now;
+    asked_at_ = marked_at_ = now;
     asked_.push_back(now);
     std::erase_if(asked_, [&](double at) { return at < now - kHotWindow; });
     hot_until_ = asked_.size() >= kHotRequests ? now + kHotWindow : hot_until_;
@@ -229,6 +229,9 @@ std::string Key::answer(RequestId id, const Told& told) {
   const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
   if (told.outcome == "unavailable" || told.outcome == "returned" || called_off) {
     open_.at(id).returned = told.outcome == "returned";
+    if (open_.at(id).returned) {
+      bans_.may_count(ban_rule_);  // its own limit may have refused it too
+    }
     give_up(id);
     return wrong;
   }
@@ -254,7 +257,8 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   const double cost = open.ask.cost;
   const bool admitted = told.outcome == "admitted";
   if (open.ask.charge) {
-    charge(open, told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0);
+    charge(open, told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0,
+           told.overdraft.has_value(), outlook.first);
     return {};
   }
   if (open.ask.repeats) {
@@ -268,7 +272,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     return {};
   }
   const double refilled = outlook.may_be(Outlook::kBeFull) ? outlook.refill : 0;
-  const double sure = outlook.burst.least > 0 ? cost : 0;
+  const double sure = outlook.burst.least > 0 && outlook.burst.most > 0 ? cost : 0;
   double lacks = kEndless;
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
@@ -288,6 +292,11 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
                          .priced = outlook.priced,
                          .due = open.alone && !outlook.may_be(Outlook::kChange) &&
                                 !outlook.may_be(Outlook::kHideLevel)};
+    if (sure > 0 && !conditions_->old_version && !conditions_->memory_cap &&
+        !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kTrouble)) {
+      branches_.each(
+          [&](const Balance& balance) { reservations_[id].billed = balance.settings().limit; });
+    }
   }
   if (sure > 0 && lacks > outlook.burst.most + outlook.charged + kRounding) {
     return "with it, " + to_text(lacks) + " are spent of a burst of " + to_text(outlook.burst);
@@ -310,17 +319,17 @@ std::string Key::take_slot(RequestId id, const Open& open) {
              : "";
 }
 
-void Key::charge(const Open& open, double taken) {
+void Key::charge(const Open& open, double taken, bool billed, Era counted) {
   const Outlook& outlook = open.outlook;
   const double cost = open.ask.cost;
 
   const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken : 0;
-  const bool in_full = !conditions_->excuses.has(Known::kUseAsTaken) &&
-                       outlook.is_surely_limited() && !outlook.may_be(Outlook::kChange);
+  const bool in_full = billed && !conditions_->old_version && outlook.is_surely_limited() &&
+                       !outlook.may_be(Outlook::kChange);
   branches_.each([&](Balance& balance) {
     balance.spend({sure, taken}, outlook.first, outlook.refill, outlook.refill);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
-    balance.count({in_full ? cost : sure, cost}, outlook.first);
+    balance.count({in_full ? cost : sure, cost}, counted);
     balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
                       std::max(0.0, taken - std::max(0.0, outlook.left.least))},
                      outlook.first);
@@ -352,7 +361,9 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
     return {};
   }
   if (told.outcome == "admitted") {
-    return bans_.surely_holds(open.asked) && !ask.repeats ? "the key is banned" : "";
+    // A ban does not concern a key that is blocked or exempt when its request arrives.
+    const bool screened = !ask.repeats && outlook.is_surely_limited();
+    return bans_.surely_holds(open.asked) && screened ? "the key is banned" : "";
   }
   const bool unsettled = outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble);
   if (told.outcome == "banned") {
@@ -427,14 +438,23 @@ std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
   if (const auto asked = open_.find(id | kExcess);
       asked != open_.end() && asked->second.outlook.may_be(Outlook::kTrouble) &&
       reply->overdraft >= asked->second.ask.cost) {
+    asked->second.outlook.first = std::min(asked->second.outlook.first, one.first);
     give_up(id | kExcess);  // its owner may not have answered
   } else if (const auto excess = open_.extract(id | kExcess)) {
     excess.mapped().outlook.may |= one.free ? Outlook::kExempt : 0;
-    const bool has_bucket = excess.mapped().outlook.burst.most > 0;
-    charge(excess.mapped(), has_bucket ? excess.mapped().ask.cost - reply->overdraft : 0);
+    const bool has_bucket =
+        excess.mapped().outlook.burst.most > 0 || excess.mapped().outlook.may_be(Outlook::kBlocked);
+    // An excess that is not charged is billed in its reservation's window.
+    const Outlook& outlook = excess.mapped().outlook;
+    charge(excess.mapped(), has_bucket ? excess.mapped().ask.cost - reply->overdraft : 0,
+           one.billed != nullptr,
+           outlook.may_be(Outlook::kCharge) && reply->overdraft < excess.mapped().ask.cost
+               ? outlook.first
+               : one.first);
   }
-  branches_.each(
-      [&](Balance& balance) { balance.refunded(reply->refunded, unused, one.first, one.last); });
+  branches_.each([&](Balance& balance) {
+    balance.refunded(reply->refunded, unused, one.billed != nullptr, one.first, one.last);
+  });
   moved_.push_back({.at = conditions_->now, .refunded = reply->refunded});
   update();
   const Range due{one.due && !conditions_->troubled() ? std::clamp(one.room - 1, 0.0, unused) : 0,
@@ -517,6 +537,7 @@ void Key::restore(const Key& saved) {
   });
   for (auto& [id, one] : reservations_) {
     one.due = false;
+    one.billed = nullptr;
   }
   disturb();
   update();
@@ -527,6 +548,8 @@ void Key::restore(const Key& saved) {
 void Key::hand_over() {
   update();
   disturb();
+  // A new leader keeps the marks of slots for as long as if they had just been raised.
+  marked_at_ = conditions_->now < marked_at_ + kUnlogged ? conditions_->now : marked_at_;
   for (auto& [id, open] : open_) {
     open.outlook.new_leader = true;
   }
@@ -542,10 +565,11 @@ void Key::lose_owner(bool with_slots, double withheld) {
     balance.lose_owner(unsure, withheld, conditions_->troubled_since < asked_at_ + kInUse);
     for (auto& [id, one] : reservations_) {
       one.due = one.due && balance.terms().kind == Kind::kStrict;
+      one.billed = balance.terms().kind == Kind::kStrict ? one.billed : nullptr;
     }
   });
   if (with_slots &&
-      (conditions_->troubled_since < asked_at_ + kUnlogged || slots_.in_flight(now).most > 0)) {
+      (conditions_->troubled_since < marked_at_ + kUnlogged || slots_.in_flight(now).most > 0)) {
     slots_.block(std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate);
   }
   bans_.lose_owner();
@@ -565,6 +589,7 @@ void Key::may_be_recovered(double lag_from) {
   bans_.may_end();
   for (auto& [id, one] : reservations_) {
     one.due = false;
+    one.billed = nullptr;
   }
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -74,6 +75,9 @@ class Key {
 
   // ---- faults ----
   void hand_over();
+  void upgrade() {
+    branches_.each([](Balance& balance) { balance.upgrade(); });
+  }
   // `with_slots`: a process that held slots may be lost too, and not just stopped.
   // `withheld`: the part of the burst that a recovery takes.
   void lose_owner(bool with_slots, double withheld);
@@ -98,6 +102,8 @@ class Key {
     bool priced = false;     // it may have taken more than its cost
     bool due = false;        // nothing has happened that may cost it its refund
     double room = kEndless;  // the least that the bucket has lacked beside other reservations
+    // Its limit, while the key's bill surely follows the settlement. Else null.
+    std::shared_ptr<const Fields> billed = {};
     std::optional<double> actual = {};
   };
   struct Moved {
@@ -111,12 +117,14 @@ class Key {
   [[nodiscard]] Moved moved_since(double time) const;
   void look(Open& open, double others, double slots);
   void disturb();
+  void close_ended();
   void may_have_taken(RequestId id, const Open& open);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
   [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
-  void charge(const Open& open, double taken);
+  // Its use counts in full if that is `billed`, and in the window of `counted`.
+  void charge(const Open& open, double taken, bool billed, Era counted);
 
   const Conditions* conditions_;
   Branches branches_;
@@ -135,6 +143,7 @@ class Key {
   double lent_until_ = -kEndless;  // by an operator's transfer
   double lost_at_ = -kEndless;
   double asked_at_ = -kEndless;
+  double marked_at_ = -kEndless;  // when a slot may last have been taken or handed over
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
   bool expires_ = false;          // of a saved key: it has a rate for a limited time
   bool was_above_quota_ = false;

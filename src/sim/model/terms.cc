@@ -232,6 +232,14 @@ double window_end(const Fields& limit, double wall) {
   return day * kDay + behind;
 }
 
+bool bills_alike(const std::shared_ptr<const Fields>& made,
+                 const std::shared_ptr<const Fields>& now) {
+  return made && now &&
+         std::ranges::all_of(
+             std::array{"window", "per", "strict", "charge"},
+             [&](const char* field) { return made->has(field) == now->has(field); });
+}
+
 bool same_calendar(const Fields& a, const Fields& b) {
   return a.text("window") == b.text("window") && a.text("time_zone") == b.text("time_zone") &&
          a.number("starts_on", 1) == b.number("starts_on", 1);

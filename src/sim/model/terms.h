@@ -83,5 +83,8 @@ std::vector<Terms> tables_of(const Fields& limit);
 // Etc/GMT+N or Etc/GMT-N.
 double window_end(const Fields& limit, double wall);
 bool same_calendar(const Fields& a, const Fields& b);
+// Whether a reservation that was made under one declaration is billed alike under the other.
+bool bills_alike(const std::shared_ptr<const Fields>& made,
+                 const std::shared_ptr<const Fields>& now);
 
 }  // namespace brigade::sim::model

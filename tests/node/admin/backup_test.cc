@@ -174,6 +174,9 @@ void lower_default_levels(Pages& pages, std::int64_t spent) {
     for (SavedBuckets& saved : page.buckets) {
       saved.buckets.fresh.spent = Tokens::whole(spent);
     }
+    for (SavedCounters& saved : page.counters) {
+      saved.table.age.lost = static_cast<std::uint16_t>(spent / 5);  // of a quota of 1000
+    }
     encoded = wire::StoreCodec().encode_page(page);
   }
 }
@@ -247,7 +250,7 @@ TEST_CASE("a restore counts the time since the backup") {
     CHECK(next.left("slow", "acme") == 649);
     CHECK(next.left("month", "acme") == 400);
     CHECK(next.left("month", "vip") == 300);
-    CHECK(next.left("month", "eve") == 908);  // while it was blocked, its spend drained evenly
+    CHECK(next.left("month", "eve") == 900);
     CHECK(next.left("debt", "acme") == -500);
     CHECK(next.acquire(order("first")).remaining.floor() == 900);
   }
@@ -540,7 +543,7 @@ TEST_CASE("backup: keys that have more than the default level keep it") {
   Site third(2, 3);
   third.restore(second.back_up());
   third.pass(base::seconds(3));
-  CHECK(third.left("month", "light") == 900);
+  CHECK(third.left("month", "light") == 400);
   CHECK(third.left("month", "pardoned") == 1000);
   CHECK(third.left("month", "unseen") == 500);
 }

@@ -39,8 +39,9 @@ bucket::KeyTerms quota_of(std::int64_t quota) {
 
 class Meter : public Alone {
  public:
-  explicit Meter(std::uint32_t shards = 2, std::uint64_t seed = 0, std::int64_t wall_ms = kNoon)
-      : Alone(Bug::kNone, shards, seed) {
+  explicit Meter(std::uint32_t shards = 2, std::uint64_t seed = 0, std::int64_t wall_ms = kNoon,
+                 ClusterVersion version = kNewestVersion)
+      : Alone(Bug::kNone, shards, seed, 0, version) {
     clock_shows(wall_ms);
   }
   explicit Meter(const bucket::LimitSpec& spec, std::uint32_t shards = 2) : Meter(shards) {
@@ -83,14 +84,13 @@ class Meter : public Alone {
     }
     return all;
   }
-  // The keys that the usage tables hold, and the texts among them.
+  // The keys that the store has counters of, and the texts among them.
   std::pair<int, int> stored() {
     std::pair<int, int> counts;
     for (const auto& [shard, replica] : node().replicas()) {
-      counts.first += static_cast<int>(replica->store().buckets().usage().keys());
+      counts.first += static_cast<int>(replica->store().counters().keys());
       for (const StateRecord& record : replica->store().records()) {
-        const auto* usage = std::get_if<UsageRecord>(&record);
-        counts.second += usage != nullptr && !usage->text.empty() ? 1 : 0;
+        counts.second += std::holds_alternative<KeyText>(record) ? 1 : 0;
       }
     }
     return counts;
@@ -271,7 +271,8 @@ TEST_SUITE("node/usage") {
     for (const int spends : {1, 200}) {  // from a chunk, and from an allowance
       CAPTURE(spends);
       const bucket::LimitSpec spec = daily(bucket::Mode::kShared, 10'000);
-      Meter meter(spec, 1);
+      Meter meter(1, 0, kNoon, kCustomersVersion);  // its quotas are buckets
+      meter.declare({spec});
       meter.pass(base::seconds(2));
       meter.clock_shows(kNoon + kDayMs);
       meter.spend("trial-ann", 5);
@@ -355,7 +356,7 @@ TEST_SUITE("node/usage") {
       CHECK(meter.uses() == Uses{{"ann", {7, 0}}});
       REQUIRE(std::holds_alternative<Done>(meter.admin(DeleteLimit{kLimit})));
       meter.pass(base::seconds(2));
-      CHECK(meter.stored() == std::pair(0, 0));
+      CHECK(meter.stored() == std::pair(1, 0));  // what it has spent stays until the window ends
     }
   }
 

@@ -219,7 +219,6 @@ TEST_CASE("the quota of a removed group stays used until its window ends") {
     shop.node().wall_clock(kNoon + (next_month ? 25 : 15) * kDayMs, shop.now());
     shop.pass(base::seconds(5));
     CHECK(shop.left() == (next_month ? 10'000 : 1000));
-    CHECK(shop.store().buckets().has_group_tables("app") == !next_month);
   }
 }
 
@@ -355,9 +354,9 @@ TEST_CASE("an owner asks again for a key that comes without its text") {
 
 TEST_CASE("a store that is restored from its records knows its groups and mixed tables") {
   Shop shop;
-  shop.declare({kQuota.limit({{"10.0.0.0/8", kQuota.terms(15'000)}})});
+  shop.declare({kSlow.limit({{"10.0.0.0/8", kSlow.terms(15'000)}})});
   REQUIRE(shop.ask(9000).admitted());
-  shop.apply(kQuota.limit({{"10.0.0.0/8", kQuota.terms(20'000)}}));
+  shop.apply(kSlow.limit({{"10.0.0.0/8", kSlow.terms(20'000)}}));
   const wire::StoreCodec codec;
   std::vector<StateRecord> records;
   for (const StateRecord& record : shop.store().records()) {

@@ -35,7 +35,7 @@ void Admissions::check_debt(const Bucket& bucket) {
 void Admissions::spent(const Bucket& bucket, Tokens cost, TimePoint asked) {
   add(bucket, cost, asked);
   check_debt(bucket);
-  windows_.check_admission(bucket);
+  windows_.check_admission(bucket, asked);
   lowerings_.spent(bucket, cost);
 }
 

@@ -111,11 +111,16 @@ Tokens Checkers::tokens_of(const std::string& limit) {
 void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
   if (const auto* ahead = std::get_if<node::SpendAhead>(&command)) {
     for (const node::AheadSpend& spend : ahead->spends) {
-      note_window(shard, spend);
+      note_window(shard, spend.ledger.limit, spend.window);
     }
     for (const node::AllowanceChange& allowance : ahead->allowances) {
       scene_.totals().allowances += allowance.amount > Tokens{} ? 1 : 0;
       scene_.totals().deductions += allowance.deduct ? 1 : 0;
+    }
+  } else if (const auto* counted = std::get_if<node::LogCounters>(&command)) {
+    for (const node::CounterUpdate& update : counted->updates) {
+      note_window(shard, update.limit, update.window);
+      scene_.totals().allowances += update.act == node::CounterUpdate::Act::kOpen ? 1 : 0;
     }
   } else if (const auto* batch = std::get_if<node::StrictBatch>(&command)) {
     for (const node::StrictSettle& settle : batch->settles) {
@@ -132,12 +137,12 @@ void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
   }
 }
 
-void Checkers::note_window(node::ShardId shard, const node::AheadSpend& spend) {
-  if (spend.window == 0 || !windows_.begin(shard, spend.ledger.limit, spend.window)) {
+void Checkers::note_window(node::ShardId shard, const std::string& limit, std::int64_t window) {
+  if (window == 0 || !windows_.begin(shard, limit, window)) {
     return;
   }
   for (const Watched& one : view_.watched()) {
-    if (one.home == shard && one.bucket.limit == spend.ledger.limit) {
+    if (one.home == shard && one.bucket.limit == limit) {
       admissions_.queue(one.bucket).restart(scene_.now());
     }
   }

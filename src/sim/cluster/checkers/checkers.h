@@ -70,7 +70,7 @@ class Checkers {
 
   [[nodiscard]] bool is_due(const Watched& one);
   void note_applied(node::ShardId shard, const node::Command& command);
-  void note_window(node::ShardId shard, const node::AheadSpend& spend);
+  void note_window(node::ShardId shard, const std::string& limit, std::int64_t window);
   void note_key(const node::KeyChange& change);
 
   Scene scene_;

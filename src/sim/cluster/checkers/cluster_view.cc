@@ -232,6 +232,14 @@ void ClusterView::note_strict(const Watched& one, const node::TokenStore& store,
                               AppliedLedgers& applied_ledgers) {
   const node::LedgerId id = store.bucket_of(one.at_home);
   const node::ConfigRecord* config = store.limit(id.limit);
+  if (const auto* counted = store.counters().counting(one.at_home.limit);
+      counted != nullptr && bucket::kind_of(config->spec) == bucket::LimitKind::kStrict) {
+    const Tokens left = store.counter(*counted, id.key).left(config->spec, counted->head.age);
+    applied_ledgers.strict[one.at_home] = {.balance = {},
+                                           .level = std::max(Tokens{}, left + config->spec.debt()),
+                                           .burst = config->spec.burst};
+    return;
+  }
   const node::LoggedBuckets::Limit* known = store.buckets().find(id.limit, id.key);
   // A record in a former plan's table is moved before the key spends anything.
   if (config == nullptr || known == nullptr ||

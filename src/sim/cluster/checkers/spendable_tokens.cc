@@ -7,6 +7,28 @@
 #include "bucket/limit_kind.h"
 
 namespace brigade::sim {
+namespace {
+
+// A counter refunds nothing of an earlier window.
+Tokens refundable_at(const node::OwnedBuckets& owned, const node::TokenStore& store,
+                     const node::LedgerId& bucket) {
+  const std::string_view limit = node::KeyLimits::limit_of(bucket.limit);
+  const auto* const table = store.counters().counting(limit);
+  if (table == nullptr) {
+    return owned.reservations().refundable(bucket.limit, bucket.key);
+  }
+  Tokens sum;
+  if (owned.reservations().refundable(limit, bucket.key) > Tokens{}) {
+    const bucket::Counter counter = owned.counters().counter(*table, bucket.key);
+    for (const auto& [id, one] : owned.reservations().all()) {
+      sum +=
+          one.bucket.key == bucket.key && counter.refunds(one.counted) ? one.refundable : Tokens{};
+    }
+  }
+  return sum;
+}
+
+}  // namespace
 
 // What the log says that a node's shares are, of all its sessions.
 Tokens SpendableTokens::room_of(const Watched& one, node::NodeId holder) {
@@ -79,8 +101,8 @@ Tokens SpendableTokens::at_owner(const Watched& one) const {
     // What may be in debt has a burst more that can be charged.
     const bool strict = bucket::kind_of(limits_.spec(one.spec)) == bucket::LimitKind::kStrict;
     const Tokens debt = strict ? Tokens{} : limits_.spec(one.spec).debt();
-    sum += std::max(level, -debt) + debt +
-           std::min(owned.reservations().refundable(limit, id.key), std::max(Tokens{}, room));
+    const Tokens refundable = refundable_at(owned, store, {.limit = limit, .key = id.key});
+    sum += std::max(level, -debt) + debt + std::min(refundable, std::max(Tokens{}, room));
   }
   return sum;
 }

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "sim/cluster/checkers/window_checker.h"
+
 namespace brigade::sim {
 namespace {
 
@@ -37,12 +39,32 @@ std::int64_t UsageChecker::window_of(const Bucket& bucket) const {
       continue;
     }
     const auto replica = machine->node->replicas().find(keys.home(key, scene_.shards()));
-    const auto* logged = replica == machine->node->replicas().end()
-                             ? nullptr
-                             : replica->second->store().buckets().find(bucket.limit, key);
-    window = std::max(window, logged != nullptr ? logged->window : 0);
+    if (replica != machine->node->replicas().end()) {
+      const auto logged = WindowChecker::logged_in(replica->second->store(), bucket.limit, key);
+      window = std::max(window, logged.value_or(0));
+    }
   }
   return window;
+}
+
+Tokens UsageChecker::withheld(const Bucket& bucket) const {
+  const node::KeySpace keys(bucket.limit);
+  const node::KeyHash key = keys.hash(bucket.key);
+  Tokens sum;
+  for (const Machine* machine : scene_.machines()) {
+    if (!machine->node || !machine->node->replicas().contains(keys.home(key, scene_.shards()))) {
+      continue;
+    }
+    const node::Replica& replica = *machine->node->replicas().at(keys.home(key, scene_.shards()));
+    const auto* const table = replica.store().counters().counting(bucket.limit);
+    const auto* const unlogged =
+        replica.owned() != nullptr ? replica.owned()->counters().log().find(bucket.limit) : nullptr;
+    if (table != nullptr && unlogged != nullptr && unlogged->waiting > 0) {
+      sum += std::max(Tokens{}, replica.owned()->counters().counter(*table, key).used -
+                                    table->stored(key).used);
+    }
+  }
+  return sum;
 }
 
 void UsageChecker::undecided(const Bucket& bucket, Tokens cost) {
@@ -88,7 +110,7 @@ void UsageChecker::check(const node::UsageView& view, const Taken& before) {
 
 void UsageChecker::check(const Bucket& bucket, const Listed& listed, const Taken& before) {
   const Tokens least = least_taken(before, bucket, listed.window);
-  const Tokens most = most_taken(taken_[bucket], listed.window);
+  const Tokens most = most_taken(taken_[bucket], listed.window) + withheld(bucket);
   if (listed.used + listed.error < least || listed.used - listed.error > most) {
     const auto whole = [](Tokens tokens) { return std::to_string(tokens.floor()); };
     scene_.fail(bucket.limit + " lists a use of " + whole(listed.used) + " +- " +

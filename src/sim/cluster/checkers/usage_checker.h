@@ -42,6 +42,8 @@ class UsageChecker {
 
   // The latest window that any replica has applied. A leader that decides has applied it, too.
   [[nodiscard]] std::int64_t window_of(const Bucket& bucket) const;
+  // The most that leaders have counted for requests whose answers wait for the log.
+  [[nodiscard]] Tokens withheld(const Bucket& bucket) const;
   void check(const Bucket& bucket, const Listed& listed, const Taken& before);
 
   Scene& scene_;

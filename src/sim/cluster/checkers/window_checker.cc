@@ -12,8 +12,18 @@ bool is_later_date(std::int64_t window, std::int64_t than) {
 
 }  // namespace
 
+std::optional<std::int64_t> WindowChecker::logged_in(const node::TokenStore& store,
+                                                     const std::string& limit,
+                                                     const node::KeyHash& key) {
+  if (const auto* counted = store.counters().counting(limit)) {
+    return counted->head.present.number;
+  }
+  const auto* buckets = store.buckets().find(limit, key);
+  return buckets != nullptr ? std::optional(buckets->window) : std::nullopt;
+}
+
 // What is spent of a window that has ended by its owner's clock comes on top of the next quota.
-void WindowChecker::check_admission(const Bucket& bucket) {
+void WindowChecker::check_admission(const Bucket& bucket, TimePoint asked) {
   const bucket::LimitSpec* spec = limits_.find(bucket.limit);
   if (spec == nullptr || !spec->has_windows()) {
     return;
@@ -34,12 +44,18 @@ void WindowChecker::check_admission(const Bucket& bucket) {
     // The leader's own copy of the limit has the zone's rules that this machine knows.
     const node::TokenStore& store = replica->second->store();
     const node::ConfigRecord* config = store.limit(bucket.limit);
-    const auto* logged = store.buckets().find(bucket.limit, key);
-    if (config == nullptr || logged == nullptr) {
+    const auto logged = logged_in(store, bucket.limit, key);
+    if (config == nullptr || !logged || (*logged == 0 && store.has_counters(bucket.limit))) {
       continue;
     }
-    const auto shown = config->spec.calendar().at(machine->wall_clock.ms_at(now));
-    if (is_later_date(shown.number, logged->window)) {
+    // A counter's answer may wait for the log, so only the time of the request says what it knew.
+    const Duration waited = store.has_counters(bucket.limit) ? scene_.now() - asked : Duration{0};
+    if (now.slow - waited < machine->wall_clock.read_at) {
+      continue;
+    }
+    const auto shown = config->spec.calendar().at(
+        machine->wall_clock.ms_at({.slow = now.slow - waited, .fast = now.fast}));
+    if (is_later_date(shown.number, *logged)) {
       scene_.fail(machine->name + " admitted of " + bucket.limit +
                   " in a window that it has not logged");
     }

@@ -1,4 +1,4 @@
-# Lawful use of a larger quota is taken from the window after a downgrade.
+# Lawful use of a larger quota is no debt in the window after a downgrade.
 0 cluster
 0 apply limit=a per=key charge window=month terms=,100 plans.gold=,1000 keys.ann=gold
 500 ask limit=a key=ann cost=900

@@ -1,4 +1,4 @@
-# A settlement above its reservation is billed as it was reserved.
+# A settlement above its reservation is billed at its real cost.
 0 cluster
 0 apply limit=a per=key window=month terms=,1000
 500 ask limit=a key=ann cost=100 used=400 after=50

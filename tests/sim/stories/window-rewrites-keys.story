@@ -1,4 +1,4 @@
-# One key above a lowered quota makes the next window write the records of all keys.
+# A new window writes no records, even with a key above a lowered quota.
 0 cluster
 0 apply limit=a per=key window=month terms=,1000
 500 ask limit=a key=ann cost=900

@@ -1,4 +1,4 @@
-# A key that is blocked over the end of its window has nothing in the next.
+# A key that is blocked over the end of its window has its whole quota in the next.
 0 cluster
 0 apply limit=a per=key window=month terms=,1000
 500 ask limit=a key=ann cost=1000

@@ -1,4 +1,4 @@
-# A refund after a downgrade can be spent, although the key is above its new quota.
+# A refund after a downgrade cannot be spent while the key is above its new quota.
 0 cluster
 0 apply limit=a per=key window=month terms=,5000
 500 ask limit=a key=ann cost=3000

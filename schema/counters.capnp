@@ -1,0 +1,88 @@
+@0xc81f5a97e3d2640b;
+# The counters of calendar quotas: in the log, on disk and in backups.
+
+using Cxx = import "/capnp/c++.capnp";
+using Common = import "common.capnp";
+using Usage = import "usage.capnp";
+$Cxx.namespace("brigade::schema");
+
+struct CounterAge {
+  period @0 :UInt32;
+  epoch @1 :UInt16;
+  lost @2 :UInt16;
+}
+
+# ---- records ----
+
+struct CounterTableRecord {
+  limit @0 :Text;
+  counting @1 :Bool;
+  perKey @2 :Bool;
+  keepsKeys @3 :Bool;
+  window @4 :Common.Window;
+  windowStart @5 :Common.WindowStart;
+  age @6 :CounterAge;
+  present @7 :Usage.CountedWindow;
+  previous @8 :Usage.CountedWindow;
+  allowanceOpen @9 :Bool;
+  previousOpen @10 :Bool;
+  epochSince @11 :Int64;
+  windowSince @12 :Int64;
+  resetAt @13 :Int64;
+  pass @14 :Pass;
+  idHigh @15 :UInt64;  # where the pass goes on
+  idLow @16 :UInt64;
+  sourceAge @17 :CounterAge;
+  sourceWindow @18 :Int64;
+  sourceIsUse @19 :Bool;
+
+  enum Pass {
+    none @0;
+    tidy @1;
+    convert @2;
+  }
+}
+
+# `name` is the limit in a record, and the key's text in a list.
+struct KeyCounter {
+  idHigh @0 :UInt64;
+  idLow @1 :UInt64;
+  used @2 :Int64;
+  previous @3 :Int64;
+  unspent @4 :Int64;  # used - spent, which is mostly 0
+  debt @5 :Int64;
+  period @6 :UInt32;
+  group @7 :UInt32;
+  epoch @8 :UInt16;
+  cleared @9 :UInt16;
+  resets @10 :UInt8;
+  name @11 :Data;
+}
+
+# ---- the log ----
+
+struct LogCounters {
+  stamp @0 :Int64;
+  updates @1 :List(Update);
+
+  struct Update {
+    limit @0 :Text;
+    keys @1 :List(KeyCounter);
+    endsPrevious @2 :Bool;
+    act @3 :Act;
+    window @4 :Int64;
+  }
+  enum Act {
+    none @0;
+    open @1;
+    close @2;
+    drop @3;
+  }
+}
+
+# ---- backups ----
+
+struct SavedCounters {
+  table @0 :CounterTableRecord;
+  keys @1 :List(KeyCounter);
+}

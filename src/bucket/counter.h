@@ -1,0 +1,79 @@
+// What one key of a calendar quota has used and spent (protocol 6.13).
+//
+// A counter knows nothing of its key's terms, so no block, plan or override changes it. A window
+// begins without touching any counter: each names its period, and at() brings it up to date.
+#pragma once
+
+#include <cstdint>
+
+#include "base/tokens.h"
+#include "bucket/limit_spec.h"
+
+namespace brigade::bucket {
+
+// What all counters of one limit share.
+struct CounterAge {
+  static constexpr std::uint32_t kFirstPeriod = 3;  // no earlier period is 0
+  static constexpr int kParts = 200;                // a crash withholds one part of each quota
+
+  std::uint32_t period = kFirstPeriod;  // rises with each window
+  std::uint16_t epoch = 0;              // rises when all use becomes void
+  std::uint16_t lost = 0;               // parts that are withheld in this window
+  friend bool operator==(const CounterAge&, const CounterAge&) = default;
+};
+
+// Where a counter stood when a request was counted. A period of 0: no counter counted it.
+struct CounterMark {
+  std::uint32_t period = 0;
+  std::uint16_t epoch = 0;
+  std::uint8_t resets = 0;
+  friend bool operator==(const CounterMark&, const CounterMark&) = default;
+};
+
+struct Counter {
+  base::Tokens used = {};      // the bill
+  base::Tokens previous = {};  // the bill of the window before
+  base::Tokens spent = {};     // what counts against the quota
+  base::Tokens debt = {};      // the part of `spent` that also counts against the next window
+  std::uint32_t period = 0;
+  std::uint32_t group = 0;  // where it has a place among `max_keys`; 0: it has none
+  std::uint16_t epoch = 0;
+  std::uint16_t cleared = 0;  // the parts that were lost before its last reset
+  std::uint8_t resets = 0;    // in this window
+  friend bool operator==(const Counter&, const Counter&) = default;
+
+  // The same counter, seen from a later time. The functions below need one that is up to date.
+  [[nodiscard]] Counter at(const CounterAge& age) const;
+  // Whether it says no more than the counter of a key that was never seen.
+  [[nodiscard]] bool is_blank() const {
+    return used == base::Tokens{} && previous == base::Tokens{} && spent == base::Tokens{} &&
+           cleared == 0 && resets == 0;
+  }
+  [[nodiscard]] CounterMark mark() const { return {period, epoch, resets}; }
+
+  // `policy` has the key's terms. What may be admitted; below zero in debt.
+  [[nodiscard]] base::Tokens left(const LimitSpec& policy, const CounterAge& age) const;
+  // Whether the cost may be admitted, if `floor` must be left for other classes.
+  [[nodiscard]] bool fits(const LimitSpec& policy, const CounterAge& age, base::Tokens cost,
+                          base::Tokens floor) const;
+  // Counts the cost as used, whatever is left. Returns the part that the quota has not taken.
+  base::Tokens take(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
+  // Whether what was counted at this mark still counts against the quota.
+  [[nodiscard]] bool refunds(const CounterMark& made) const {
+    return made.period == period && made.resets == resets;
+  }
+  // Corrects the bill of the mark's window by `more`, and gives `refund` back to the quota.
+  void settle(const CounterMark& made, base::Tokens more, base::Tokens refund);
+  // Gives the whole quota back. The bill stays.
+  void reset(const CounterAge& age);
+};
+
+// The key's quota; 0 if it is blocked.
+[[nodiscard]] inline base::Tokens quota_of(const LimitSpec& policy) {
+  return policy.blocked() ? base::Tokens{} : policy.burst;
+}
+
+// So many 200ths of a quota, in whole tokens.
+[[nodiscard]] base::Tokens parts_of(base::Tokens quota, std::int64_t parts);
+
+}  // namespace brigade::bucket

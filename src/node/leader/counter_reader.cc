@@ -1,0 +1,101 @@
+#include "node/leader/counter_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+// A text of so many bytes takes the room of one more key.
+constexpr std::size_t kTextBytesPerKey = 32;
+
+}  // namespace
+
+CounterReader::CounterReader(const TokenStore& store, const OwnedCounters& owner,
+                             const CounterTables::Table& table, bool with_unlogged)
+    : store_(store),
+      table_(table),
+      unlogged_(with_unlogged ? owner.log().find(table.head.limit) : nullptr) {}
+
+KeyCounter CounterReader::key_of(const KeyHash& key) const {
+  KeyCounter one{.key = key, .counter = table_.stored(key)};
+  if (const CounterTables::Entry* const entry = table_.keys.find(key)) {
+    one.text = entry->text;
+  }
+  if (const auto* const known = unlogged_ != nullptr ? unlogged_->keys().find(key) : nullptr) {
+    one.counter = known->counter.at(table_.head.age);
+    one.text = one.text.empty() ? known->text : one.text;
+  }
+  if (!table_.head.keeps_keys) {
+    one.text.clear();
+  }
+  return one;
+}
+
+std::optional<KeyHash> CounterReader::read(const KeyHash& from, std::size_t& room,
+                                           std::vector<KeyCounter>& keys) const {
+  std::vector<KeyHash> found;
+  const auto add_from = [&](const auto& source) {
+    const std::size_t end = found.size() + room;
+    source.walk(from, [&](const KeyHash& key, const auto&) {
+      found.push_back(key);
+      return found.size() <= end;
+    });
+  };
+  add_from(table_.keys);
+  if (unlogged_ != nullptr) {
+    add_from(unlogged_->keys());
+  }
+  std::ranges::sort(found);
+  found.erase(std::unique(found.begin(), found.end()), found.end());
+  for (const KeyHash& key : found) {
+    if (room == 0) {
+      return key;
+    }
+    KeyCounter one = key_of(key);
+    room -= std::min(room, 1 + one.text.size() / kTextBytesPerKey);
+    if (!one.counter.is_blank() &&
+        (!KeySpace::is_whole(key) || store_.is_home(table_.head.limit))) {
+      keys.push_back(std::move(one));
+    }
+  }
+  return std::nullopt;
+}
+
+// Without its text, a key has the terms under which it last spent, unless its text may yet come.
+const ConfigRecord* CounterReader::policy_of(const KeyCounter& key) const {
+  const std::string& limit = table_.head.limit;
+  const ConfigRecord* const policy = store_.policy_of(limit, key.key, key.text);
+  if (!lacks_text(policy, key.text)) {
+    return policy;
+  }
+  if (table_.head.keeps_keys || CounterTables::group_of(limit) == key.counter.group) {
+    return table_.head.keeps_keys ? nullptr : policy;
+  }
+  const auto groups = store_.key_groups().of(limit);
+  const auto found = std::ranges::find(groups, key.counter.group, [](const ConfigRecord& group) {
+    return CounterTables::group_of(group.spec.name);
+  });
+  return found != groups.end() ? &*found : nullptr;
+}
+
+UsageRow CounterReader::row_of(KeyCounter key) const {
+  const KeyRecord* const own = store_.key_limits().record(key.key);
+  key.text = key.text.empty() && own != nullptr ? own->key : key.text;
+  const ConfigRecord* const policy = policy_of(key);
+  UsageRow row{.use = {.key = key.key,
+                       .text = std::move(key.text),
+                       .used = key.counter.used,
+                       .before = key.counter.previous},
+               .exempt = policy != nullptr && policy->spec.exempt};
+  row.has_quota = policy != nullptr && !row.exempt;
+  if (row.has_quota && !policy->spec.blocked()) {
+    row.quota = policy->spec.burst;
+    row.remaining = key.counter.left(policy->spec, table_.head.age);
+  }
+  return row;
+}
+
+}  // namespace brigade::node

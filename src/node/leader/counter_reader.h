@@ -1,0 +1,36 @@
+// Reads the counters of one limit at its shard's leader, for listings and backups
+// (protocol 6.16).
+//
+// It keeps no state between pages. Requires: the limit is not being converted.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "node/owner/owned_counters.h"
+
+namespace brigade::node {
+
+class CounterReader {
+ public:
+  // `with_unlogged` is false only for an injected bug.
+  CounterReader(const TokenStore& store, const OwnedCounters& owner,
+                const CounterTables::Table& table, bool with_unlogged);
+
+  // Adds the keys from there on, and counts `room` down. Returns the next key if it ran out.
+  std::optional<KeyHash> read(const KeyHash& from, std::size_t& room,
+                              std::vector<KeyCounter>& keys) const;
+  // Requires: the limit is declared.
+  [[nodiscard]] UsageRow row_of(KeyCounter key) const;
+  [[nodiscard]] KeyCounter key_of(const KeyHash& key) const;
+
+ private:
+  [[nodiscard]] const ConfigRecord* policy_of(const KeyCounter& key) const;
+
+  const TokenStore& store_;
+  const CounterTables::Table& table_;
+  const UnloggedCounters* unlogged_;  // may be null
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,67 @@
+// Keeps the tables of counters in step with their leader's calendar (protocol 6.13).
+//
+// The leader asks is_logged() before every decision about a quota, so it never decides by a window
+// that has ended. A scan finds the windows of limits that nobody asks for, and the tables of
+// deleted limits that can go.
+//
+// Threads: single-threaded (owner: OwnedCounters).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "node/store/counter_tables.h"
+#include "node/types/wall_clock.h"
+
+namespace brigade::node {
+
+class CounterWindows {
+ public:
+  using Head = CounterTableRecord;
+
+  CounterWindows(const CounterTables& tables, Bug bug) : tables_(tables), bug_(bug) {}
+
+  // Call in every turn.
+  void follow(const WallClock& clock, Instant now);
+  // Call when tables have changed. They are scanned within a second.
+  void changed() { stale_ = true; }
+
+  // The first window of a new calendar is that of its change, so one that has begun since refills.
+  void begin_change(Instant now) {
+    changed_at_ms_ = clock_.known() ? clock_.ms_at(now) : INT64_MAX;
+  }
+  // Call when the limit has changed: its table may need that window.
+  void look_at(const std::string& limit);
+
+  // False: the request must wait for the log. `logged` caches the span of the table's window.
+  [[nodiscard]] bool is_logged(const Head& head, bucket::WindowSpan& logged, Instant now);
+
+  // Until so many windows have begun, which is 1 or 2.
+  [[nodiscard]] base::Duration wait_for(const Head& head, int windows, Instant now) const;
+
+  [[nodiscard]] bool has_due() const { return !due_.empty(); }
+  // Takes the next table that needs an entry. Requires: has_due().
+  [[nodiscard]] std::string take_due() { return std::move(due_.extract(due_.begin()).value()); }
+  void put_due(std::string limit) { due_.insert(std::move(limit)); }
+  // The window that has begun and is not logged; 0: none.
+  [[nodiscard]] std::int64_t unlogged(const Head& head, Instant now) const;
+  // Whether the table holds nothing that could matter if its limit were declared again.
+  [[nodiscard]] static bool is_spent(const CounterTables::Table& table);
+
+ private:
+  void scan(Instant now);
+
+  const CounterTables& tables_;
+  Bug bug_;
+  WallClock clock_;
+  std::set<std::string, std::less<>> due_;
+  std::int64_t changed_at_ms_ = INT64_MAX;  // when the latest change was proposed
+  bool stale_ = true;
+  base::TimePoint next_scan_{};
+  std::int64_t next_window_ms_ = INT64_MAX;  // of the scanned tables
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,292 @@
+#include "node/owner/owned_counters.h"
+
+#include <algorithm>
+
+#include "base/coverage.h"
+#include "bucket/limit_kind.h"
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+// Longer than the pause between two calls of wind_down().
+constexpr base::Duration kCountersPauseFor = base::milliseconds(100);
+
+// How far a counter is ahead of the lowest that the log may come to have (A2, A3).
+Tokens ahead_of_log(const bucket::Counter& next, const bucket::Counter& logged,
+                    const UnloggedCounters::Key* known, const bucket::CounterAge& age) {
+  const bool sent = known != nullptr && known->sent.period != 0;
+  const bucket::Counter coming = sent ? known->sent.at(age) : logged;
+  return std::max(next.spent - std::min(logged.spent, coming.spent),
+                  next.used - std::min(logged.used, coming.used));
+}
+
+}  // namespace
+
+UnloggedCounters& OwnedCounters::unlogged_of(const Table& table) {
+  UnloggedCounters& unlogged = log_.of(table.head.limit);
+  if (std::exchange(unlogged.checked_at_change, changes_) != changes_) {
+    unlogged.window = {};  // another calendar may have a window with the same number
+  }
+  return unlogged;
+}
+
+bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) const {
+  const UnloggedCounters* const unlogged = log_.find(table.head.limit);
+  const UnloggedCounters::Key* const known =
+      unlogged != nullptr ? unlogged->keys().find(key) : nullptr;
+  return known != nullptr ? known->counter.at(table.head.age) : store_.counter(table, key);
+}
+
+// ---- decisions ----
+
+bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
+  const auto& [table, policy, take, ticket] = ask;
+  reply.verdict = Verdict::kRefused;
+  reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
+  const bool looks = take.peek || take.cost == Tokens{};
+  if (policy.blocked() && (looks || !take.charge)) {
+    return true;
+  }
+  UnloggedCounters& unlogged = unlogged_of(table);
+  if (!log_.windows().is_logged(table.head, unlogged.window, now)) {
+    return false;
+  }
+  const bucket::CounterAge& age = table.head.age;
+  const bucket::Counter logged = store_.counter(table, take.key);
+  const UnloggedCounters::Key* const known = unlogged.find(take.key);
+  bucket::Counter next = known != nullptr ? known->counter.at(age) : logged;
+  const Tokens floor = policy.kept_from(take.priority, policy.burst);
+  const bool fits = next.fits(policy, age, take.cost, floor);
+  reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
+  if (!fits && (!take.charge || take.cost == Tokens{})) {
+    reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);
+    return true;
+  }
+  if (next.group == 0 && !has_room(ask, next, unlogged)) {
+    reply.verdict = Verdict::kTooManyKeys;
+    reply.retry_after = wait_for_room(table, policy, now);
+    return true;
+  }
+  if (!looks) {
+    reply.overdraft = next.take(policy, age, take.cost);
+    next.group = CounterTables::group_of(policy.name);
+    if (!count(ask, logged, next, now)) {
+      return false;
+    }
+    reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
+  }
+  if (fits) {
+    reply.verdict = Verdict::kAdmitted;
+  } else if (policy.blocked()) {
+    reply.retry_after = base::Duration::zero();  // tells its node that the charge is counted
+  } else {
+    reply.retry_after = wait_for(table, policy, take.key, policy.needed({}) + floor, now);
+  }
+  return true;
+}
+
+bool OwnedCounters::has_room(const Ask& ask, const bucket::Counter& counter,
+                             const UnloggedCounters& unlogged) {
+  const auto& [table, policy, take, ticket] = ask;
+  const bool known = !counter.is_blank() || store_.key_limits().record(take.key) != nullptr;
+  const std::size_t places = unlogged.places(CounterTables::group_of(policy.name));
+  return store_.counters().has_room(table,
+                                    {.policy = policy, .known = known, .unlogged = places}) &&
+         (!counter.is_blank() || claim_memory(table, take.key, take.text, true));
+}
+
+bool OwnedCounters::claim_memory(const Table& table, const KeyHash& key, std::string_view text,
+                                 bool peek) {
+  if (!memory_->is_limited()) {
+    return true;
+  }
+  const UnloggedCounters* const unlogged = log_.find(table.head.limit);
+  const bool fits =
+      memory_->admits(store_, {.table = table.head.limit,
+                               .key = key,
+                               .unlogged = unlogged != nullptr ? unlogged->keys().size() : 0});
+  if (fits && !peek) {
+    memory_->take_counter(table.head.keeps_keys ? text : std::string_view());
+  }
+  return fits;
+}
+
+bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
+                          const bucket::Counter& next, Instant now) {
+  const auto& [table, policy, take, ticket] = ask;
+  UnloggedCounters& unlogged = log_.of(table.head.limit);
+  const Tokens allowance =
+      bucket::parts_of(bucket::quota_of(policy), bug_ == Bug::kCounterAllowanceExceeded ? 100 : 1);
+  const Tokens ahead = ahead_of_log(next, logged, unlogged.find(take.key), table.head.age);
+  // A crash must not forgive a debt (A8).
+  const bool is_covered = unlogged.may_spend() && ahead <= allowance && next.debt <= logged.debt &&
+                          unlogged.keys().size() < kUnloggedMax;
+  if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
+    return false;
+  }
+  if (logged.is_blank() && unlogged.find(take.key) == nullptr) {
+    claim_memory(table, take.key, take.text, false);
+  }
+  UnloggedCounters::Key& known = unlogged.set(take.key, next, logged);
+  // A counter that is logged as blank loses its text.
+  const bool loses_text = table.head.keeps_keys && known.sent.period != 0 && known.sent.is_blank();
+  if (known.text.empty() && !take.text.empty() && (loses_text || table.lacks_text(take.key))) {
+    known.text = take.text.substr(0, bucket::kKeyMax);
+  }
+  if (is_covered) {
+    unlogged.count_use();
+    if (ahead > allowance.scaled(1, 2) && ahead > take.cost) {
+      log_.log_soon(unlogged, take.key, now);
+    }
+    return true;
+  }
+  log_.log_now(unlogged, take.key, ticket, now);
+  if (take.cost <= allowance && unlogged.count_wait(now.slow)) {
+    log_.open(unlogged, now);
+  }
+  return true;
+}
+
+bool OwnedCounters::confirm(const Ask& ask, Instant now) {
+  UnloggedCounters& unlogged = log_.of(ask.table.head.limit);
+  if (log_.replies().size() == 0 || unlogged.find(ask.take.key) == nullptr) {
+    return true;
+  }
+  if (ask.ticket != 0) {
+    log_.log_now(unlogged, ask.take.key, ask.ticket, now);
+  }
+  return ask.ticket != 0;
+}
+
+Settled OwnedCounters::settle(const Table& table, Reservations& reservations, const KeyHash& id,
+                              Tokens actual, Instant now) {
+  const KeyHash key = reservations.find(id)->bucket.key;
+  const bucket::Counter before = counter(table, key);
+  bucket::Counter next = before;
+  const Settled told = reservations.settle(id, actual, store_.limit(table.head.limit)->spec, next);
+  if (next != before) {
+    UnloggedCounters& unlogged = log_.of(table.head.limit);
+    unlogged.set(key, next, store_.counter(table, key));
+    // The bill of an excess is bounded by no allowance.
+    if (next.used > before.used || next.previous > before.previous) {
+      log_.log_now(unlogged, key, 0, now);
+    } else if (!unlogged.may_spend() || next.previous != before.previous) {
+      log_.log_soon(unlogged, key, now);
+    }
+  }
+  return told;
+}
+
+bool OwnedCounters::is_logged(const Table& table, Instant now) {
+  UnloggedCounters& unlogged = unlogged_of(table);
+  return log_.windows().is_logged(table.head, unlogged.window, now) &&
+         (unlogged.is_idle() || bug_ == Bug::kStrictBesideCounters);
+}
+
+base::Duration OwnedCounters::wait_for(const Table& table, const bucket::LimitSpec& policy,
+                                       const KeyHash& key, Tokens tokens, Instant now) const {
+  if (tokens > bucket::quota_of(policy) || policy.blocked()) {
+    return base::Duration::max();
+  }
+  const bool fits_next = counter(table, key).debt + tokens <= policy.burst;
+  return log_.windows().wait_for(table.head, fits_next ? 1 : 2, now);
+}
+
+base::Duration OwnedCounters::wait_for_room(const Table& table, const bucket::LimitSpec& policy,
+                                            Instant now) const {
+  const UnloggedCounters* const unlogged = log_.find(table.head.limit);
+  const std::size_t places =
+      unlogged != nullptr ? unlogged->places(CounterTables::group_of(policy.name)) : 0;
+  const bool is_full = !store_.counters().has_room(table, {.policy = policy, .unlogged = places});
+  return is_full || memory_->is_held_by_quotas() ? log_.windows().wait_for(table.head, 1, now)
+                                                 : base::Duration::zero();
+}
+
+// ---- changes and handovers ----
+
+bool OwnedCounters::lacks_counters(const bucket::LimitSpec& spec) const {
+  // What a limit that was spread has spent is known only when its shares are back.
+  return spec.has_windows() && store_.meta().version >= kCountersVersion &&
+         store_.counters().counting(spec.name) == nullptr &&
+         store_.ledger({.limit = spec.name, .key = {}}) == nullptr;
+}
+
+bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
+  return !store_.meta().restore.unfinished() &&
+         std::ranges::any_of(change.limits, [&](const bucket::LimitSpec& spec) {
+           const Table* const table = store_.counters().find(spec.name);
+           bucket::WindowSpan logged;
+           return table != nullptr && log_.windows().unlogged(table->head, now) != 0 &&
+                  !log_.windows().is_logged(table->head, logged, now);
+         });
+}
+
+void OwnedCounters::begin_change(Configure& change, Instant now) {
+  log_.windows().begin_change(now);
+  const auto add = [&](const bucket::LimitSpec& spec) {
+    if (lacks_counters(spec)) {
+      change.counted.push_back(spec.name);
+    }
+  };
+  for (const std::string& limit : std::exchange(change.counted, {})) {
+    if (const ConfigRecord* const config = store_.limit(limit);
+        config != nullptr && !change.restore) {
+      add(config->spec);
+    }
+  }
+  // A restore loads buckets as they were saved, and converts them at its end.
+  if (!change.restore) {
+    std::ranges::for_each(change.limits, add);
+  } else if (change.restore->step == Restore::Step::kFinish) {
+    for (const auto& [name, config] : store_.limits()) {
+      add(config.spec);
+    }
+  }
+}
+
+void OwnedCounters::follow(const Configure& change, Reservations& reservations) {
+  ++changes_;
+  log_.windows().changed();
+  if (store_.meta().restore.unfinished()) {
+    return log_.clear();
+  }
+  for (const KeyChange& one : change.keys) {
+    const Table* const table =
+        one.act == KeyChange::Act::kReset ? store_.counters().find(one.id.limit) : nullptr;
+    UnloggedCounters::Key* const known =
+        table != nullptr ? log_.of(one.id.limit).find(one.id.key) : nullptr;
+    if (known != nullptr && bug_ != Bug::kCounterResetLost &&
+        known->counter.at(table->head.age).resets != table->stored(one.id.key).resets) {
+      COVERED("a key is reset while its counter is not logged");
+      known->counter = known->counter.at(table->head.age);
+      known->counter.reset(table->head.age);
+    }
+  }
+  for (const bucket::LimitSpec& spec : change.limits) {
+    log_.windows().look_at(spec.name);
+  }
+  for (const std::string& limit : change.counted) {
+    log_.windows().look_at(limit);
+  }
+  log_.close_where([&](const std::string& limit) {
+    const ConfigRecord* const config = store_.limit(limit);
+    return store_.counters().counting(limit) == nullptr ||
+           bucket::kind_of(config->spec) == bucket::LimitKind::kStrict;
+  });
+  if (!change.counted.empty()) {
+    reservations.adopt([&](const LedgerId& id) -> std::optional<bucket::Counter> {
+      const Table* const table = store_.counters().counting(id.limit);
+      return table != nullptr ? std::optional(counter(*table, id.key)) : std::nullopt;
+    });
+  }
+}
+
+bool OwnedCounters::wind_down(bool last, Instant now) {
+  if (log_.close_all(now) && last) {
+    paused_until_ = now.slow + kCountersPauseFor;
+  }
+  return log_.is_idle();
+}
+
+}  // namespace brigade::node

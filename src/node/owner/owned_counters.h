@@ -1,0 +1,103 @@
+// Decides the calendar quotas of a shard at its leader, from their counters (protocol 6.13, 6.15).
+//
+// A request is counted at once. Its reply leaves at once too if the limit's allowance covers it,
+// and otherwise when the counter is logged. Nothing is logged ahead, so use is a sum of real costs.
+//
+// Threads: single-threaded (owner: OwnedBuckets). Limits: kWaitingMax replies wait for the log.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/owner/counter_log.h"
+#include "node/owner/memory_room.h"
+#include "node/store/token_store.h"
+
+namespace brigade::node {
+
+class OwnedCounters {
+ public:
+  using Table = CounterTables::Table;
+  static constexpr std::size_t kWaitingMax = 8192;
+  // Of one limit. Beyond this, requests wait for the log whatever the allowance is.
+  static constexpr std::size_t kUnloggedMax = 131'072;
+
+  // A request with its key's policy. Without a ticket its reply cannot wait for the log.
+  struct Ask {
+    const Table& table;
+    const bucket::LimitSpec& policy;
+    const KeyRequest& take;
+    Ticket ticket = 0;
+  };
+
+  OwnedCounters(const TokenStore& store, Bug bug, std::shared_ptr<MemoryRoom> memory)
+      : store_(store), bug_(bug), memory_(std::move(memory)), log_(store.counters(), bug) {}
+
+  // ---- decisions ----
+
+  // False: nothing was counted, and the request must be decided again later.
+  bool decide(const Ask& ask, Instant now, DecisionReply& reply);
+  // For a request that repeats one that was counted. False: it must be decided again later.
+  bool confirm(const Ask& ask, Instant now);
+  // Settles a reservation that a counter has counted.
+  Settled settle(const Table& table, Reservations& reservations, const KeyHash& id, Tokens actual,
+                 Instant now);
+  // Whether the log may decide the limit's requests: it has the window, and all that was counted.
+  [[nodiscard]] bool is_logged(const Table& table, Instant now);
+  // Until the key can have so many tokens. Duration::max(): never.
+  [[nodiscard]] base::Duration wait_for(const Table& table, const bucket::LimitSpec& policy,
+                                        const KeyHash& key, Tokens tokens, Instant now) const;
+  // Until a new key may find room.
+  [[nodiscard]] base::Duration wait_for_room(const Table& table, const bucket::LimitSpec& policy,
+                                             Instant now) const;
+  // Takes the memory of a key that has no counter. False: there is none.
+  bool claim_memory(const Table& table, const KeyHash& key, std::string_view text, bool peek);
+
+  // ---- changes and handovers ----
+
+  // Whether a limit has windows, and no counters yet although it could.
+  [[nodiscard]] bool lacks_counters(const bucket::LimitSpec& spec) const;
+  // Whether the change must wait for the window of a limit that it changes.
+  [[nodiscard]] bool awaits_window(const Configure& change, Instant now);
+  // Lists the limits that get counters with the change.
+  void begin_change(Configure& change, Instant now);
+  // The change is applied. `reservations` are the owner's.
+  void follow(const Configure& change, Reservations& reservations);
+  // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
+  // Returns whether the log has everything; call again until then.
+  bool wind_down(bool last, Instant now);
+  void resume() { paused_until_ = {}; }
+  [[nodiscard]] bool is_paused(Instant now) const { return now.slow < paused_until_; }
+
+  // ---- the log ----
+
+  [[nodiscard]] CounterLog& log() { return log_; }
+  [[nodiscard]] const CounterLog& log() const { return log_; }
+
+  // ---- state ----
+
+  // Up to date, with what is not logged yet.
+  [[nodiscard]] bucket::Counter counter(const Table& table, const KeyHash& key) const;
+
+ private:
+  UnloggedCounters& unlogged_of(const Table& table);
+  [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
+                              const UnloggedCounters& unlogged);
+  // Stores the counter that the request leaves. False: the request must be decided again later.
+  bool count(const Ask& ask, const bucket::Counter& logged, const bucket::Counter& next,
+             Instant now);
+
+  const TokenStore& store_;
+  Bug bug_;
+  std::shared_ptr<MemoryRoom> memory_;
+  CounterLog log_;
+  std::uint64_t changes_ = 0;
+  base::TimePoint paused_until_{};
+};
+
+}  // namespace brigade::node

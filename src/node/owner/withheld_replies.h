@@ -1,0 +1,55 @@
+// Replies that may leave only when the spend that they admit is logged (protocol 6.15).
+//
+// Threads: single-threaded (owner: OwnedCounters).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "node/types/messages.h"
+
+namespace brigade::node {
+
+class WithheldReplies {
+ public:
+  struct Reply {
+    NodeId to;
+    DecisionReply reply;
+    base::TimePoint since;
+  };
+
+  [[nodiscard]] std::size_t size() const { return waiting_.size(); }
+  // The request's spend is not logged yet.
+  void expect(Ticket ticket) { waiting_.try_emplace(ticket); }
+  // Keeps the reply if its spend is not logged yet. One reply answers all copies of a request.
+  bool withhold(NodeId to, const DecisionReply& reply, base::TimePoint now) {
+    const auto found = waiting_.empty() ? waiting_.end() : waiting_.find(reply.ticket);
+    if (found != waiting_.end() && !found->second) {
+      found->second = {.to = to, .reply = reply, .since = now};
+    }
+    return found != waiting_.end();
+  }
+  // The request's spend is logged. A slot's grant may not have been made yet.
+  void release(Ticket ticket) {
+    if (auto found = waiting_.extract(ticket); found && found.mapped()) {
+      released_.push_back(*found.mapped());
+    }
+  }
+  void release_all() {
+    while (!waiting_.empty()) {
+      release(waiting_.begin()->first);
+    }
+    std::ranges::sort(released_, {}, [](const Reply& one) { return one.reply.ticket; });
+  }
+  [[nodiscard]] std::vector<Reply> take_released() { return std::exchange(released_, {}); }
+
+ private:
+  std::unordered_map<Ticket, std::optional<Reply>> waiting_;
+  std::vector<Reply> released_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,269 @@
+#include "node/store/counter_conversion.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/coverage.h"
+#include "base/int128.h"
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+namespace {
+
+using OldTable = LoggedBuckets::Limit;
+using ConversionSource = CounterTableRecord::Source;
+
+// The tables that may have a bucket of this key. A table of its own comes alone.
+std::vector<std::string> tables_for(const std::string& limit, const KeyHash& key,
+                                    const LoggedBuckets& buckets) {
+  if (KeySpace::is_whole(key)) {
+    return buckets.find(limit, key) != nullptr ? std::vector{limit} : std::vector<std::string>();
+  }
+  std::string own = KeyLimits::name_of({.limit = limit, .key = key});
+  return buckets.find(own, key) != nullptr ? std::vector{std::move(own)} : buckets.tables_of(limit);
+}
+
+bool is_behind(const OldTable& table, std::int64_t window) {
+  return table.window != 0 && table.window < window;
+}
+
+// Of an in-memory table, which a crash empties. Keys that could inherit that delay the change (G7).
+bool is_passing(const OldTable& table) {
+  const bucket::BucketTerms& terms = table.keys.terms();
+  return !table.ahead && terms.rate.over(base::seconds(11)) >= terms.size && terms.rate > Rate{};
+}
+
+// What one bucket says of its key.
+struct OldBalance {
+  Tokens spent;  // with what a crash took
+  Tokens debt;
+  Tokens fresh;  // what a crash took from every key of its table
+  bool alone = false;
+  bool drains = false;  // its table spends nothing, and refills evenly
+  std::uint32_t group = 0;
+
+  [[nodiscard]] Tokens own() const { return spent - fresh; }
+};
+
+OldBalance balance_in(const std::string& name, const OldTable& table, const KeyHash& key,
+                      const ConversionSource& source, ShardTime now) {
+  const Tokens size = table.keys.terms().size;
+  const bucket::Spent spent = table.keys.spent(key, base::TimePoint(now));
+  const bucket::Spent fresh = table.keys.fresh(base::TimePoint(now));
+  const Tokens debt = size > Tokens{} ? std::max(Tokens{}, spent.spent - size) : Tokens{};
+  OldBalance old{.alone = KeySpace::is_whole(key) || KeyLimits::is_one(name),
+                 .drains = size == Tokens{},
+                 .group = CounterTables::group_of(name)};
+  if (is_behind(table, source.window)) {
+    old.spent = debt;
+  } else {
+    old.spent = spent.spent + spent.owed;
+    old.debt = table.keys.terms().rate == Rate{} ? debt : Tokens{};  // a rate's debt is only spent
+    old.fresh = is_passing(table) ? Tokens{} : fresh.spent + fresh.owed;
+  }
+  return old;
+}
+
+std::optional<OldBalance> largest_balance(const CounterTableRecord& head, const KeyHash& key,
+                                          const LoggedBuckets& buckets, ShardTime now) {
+  std::optional<OldBalance> largest;
+  for (const std::string& name : tables_for(head.limit, key, buckets)) {
+    const OldTable& table = *buckets.find(name, key);
+    const OldBalance old = balance_in(name, table, key, head.source, now);
+    if ((old.alone || table.keys.contains(key)) && (!largest || old.own() > largest->own())) {
+      largest = old;
+    }
+  }
+  return largest;
+}
+
+const UsageTables::Entry* tally_of(const std::string& limit, const KeyHash& key,
+                                   const LoggedBuckets& buckets) {
+  const UsageTables::Table* const usage = buckets.usage().find(limit);
+  return usage != nullptr ? usage->keys.find(key) : nullptr;
+}
+
+// The counter that the key's buckets and tally stood for when the conversion began.
+bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& key,
+                                const LimitCatalog& catalog, const LoggedBuckets& buckets,
+                                ShardTime now) {
+  const ConversionSource& source = head.source;
+  bucket::Counter counter{.period = source.age.period, .epoch = source.age.epoch};
+  const std::optional<OldBalance> old = largest_balance(head, key, buckets, now);
+  if (old) {
+    // The table's `lost` stands for the default level, except for a key that has more than that.
+    const bool whole_story = old->alone || old->own() < Tokens{};
+    counter.spent = whole_story ? old->spent : old->own();
+    counter.cleared = whole_story ? source.age.lost : 0;
+    counter.debt = old->debt;
+    counter.used = source.is_use ? std::max(Tokens{}, old->own()) : Tokens{};
+    counter.group = counter.spent > Tokens{} ? old->group : 0;
+  }
+  if (const UsageTables::Entry* const entry = tally_of(head.limit, key, buckets)) {
+    const UsageTableRecord& usage = buckets.usage().find(head.limit)->head;
+    const bool behind = usage.present.number != 0 && usage.present.number < source.window;
+    const Tally tally = entry->tally().in(usage.period + (behind ? 1 : 0));
+    counter.used = tally.used;
+    counter.previous = tally.before;
+    // The bucket of a blocked key has drained, and has missed its windows.
+    const ConfigRecord* const policy = catalog.policy_of(head.limit, key, entry->text);
+    if (policy != nullptr && policy->spec.blocked() && (!old || old->drains)) {
+      counter.spent = tally.used;
+    }
+  }
+  return counter;
+}
+
+Tokens storable_sum(Tokens a, Tokens b) {
+  constexpr Tokens kMost = Tokens::micro(Tokens::kMaxMicro);
+  return std::min(std::min(a, kMost) + std::min(b, kMost), kMost);
+}
+
+}  // namespace
+
+bucket::Counter converted_counter(const CounterTables::Table& table, const KeyHash& key,
+                                  const LimitCatalog& catalog, const LoggedBuckets& buckets,
+                                  ShardTime now) {
+  // A key has both if its limit has lost its windows and got them back.
+  bucket::Counter sum = table.stored(key);
+  const bucket::Counter old =
+      derived_counter(table.head, key, catalog, buckets, now).at(table.head.age);
+  sum.used = storable_sum(sum.used, old.used);
+  sum.previous = storable_sum(sum.previous, old.previous);
+  sum.spent = storable_sum(sum.spent, old.spent);
+  sum.debt = std::min(sum.debt + old.debt, sum.spent);
+  sum.cleared = static_cast<std::uint16_t>(sum.cleared + old.cleared);
+  sum.group = sum.group != 0 ? sum.group : old.group;
+  return sum;
+}
+
+std::int64_t CounterConversion::latest_window(const std::string& limit) const {
+  const UsageTables::Table* const usage = buckets_.usage().find(limit);
+  std::int64_t latest = usage != nullptr ? usage->head.present.number : 0;
+  buckets_.walk_tables(limit, {}, catalog_.declared(limit)->spec.per_key,
+                       [&](const std::string& name, const OldTable& table) {
+                         // A table that only drains may still have the number of another calendar.
+                         const bool is_live = table.keys.terms().size > Tokens{} || name == limit;
+                         latest = std::max(latest, is_live ? table.window : 0);
+                         return true;
+                       });
+  return latest;
+}
+
+// The lowest default level of the tables that keys share, rounded up.
+int CounterConversion::lost_parts(const std::string& limit, std::int64_t window) const {
+  constexpr int kParts = bucket::CounterAge::kParts;
+  base::Wide parts = 0;
+  for (const std::string& name : buckets_.tables_of(limit)) {
+    const OldTable& table = *buckets_.find(name, {.high = 1, .low = 0});
+    const ConfigRecord* const policy = catalog_.limit(name);
+    const Tokens size =
+        std::max(table.keys.terms().size, policy != nullptr ? policy->spec.burst : Tokens{});
+    const bucket::Spent fresh = table.keys.fresh(base::TimePoint(now_));
+    if (size > Tokens{} && !is_behind(table, window) && !is_passing(table)) {
+      const auto lack = static_cast<base::Wide>((fresh.spent + fresh.owed).micro());
+      parts = std::max(parts, (lack * kParts + size.micro() - 1) / size.micro());
+    }
+  }
+  return static_cast<int>(std::min<base::Wide>(parts, base::Wide{2} * kParts));
+}
+
+void CounterConversion::begin(const bucket::LimitSpec* before, const bucket::LimitSpec& spec) {
+  const std::string& limit = spec.name;
+  const bool was_quota = before != nullptr && before->has_windows();
+  const std::int64_t logged = was_quota ? latest_window(limit) : 0;
+  counters_.declare(spec, now_);
+  if (logged != 0) {
+    counters_.begin_window(limit, logged, now_);
+  }
+  const UsageTables::Table* const usage = buckets_.usage().find(limit);
+  counters_.edit(limit, [&](CounterTableRecord& head) {
+    const std::int64_t present = was_quota ? head.present.number : 0;
+    const auto lost = static_cast<std::uint16_t>(spec.per_key ? lost_parts(limit, present) : 0);
+    head.age.lost = static_cast<std::uint16_t>(std::min(head.age.lost + lost, int{UINT16_MAX}));
+    head.source = {.age = {.period = head.age.period, .epoch = head.age.epoch, .lost = lost},
+                   .window = present,
+                   .is_use = before != nullptr && before->per_key == spec.per_key};
+    head.pass = CounterTableRecord::Pass::kConvert;
+    head.epoch_since = was_quota ? head.epoch_since : now_;
+    if (usage == nullptr) {
+      head.present.estimated = head.present.estimated || head.source.is_use;
+    } else if (usage->head.present.number >= present || usage->head.present.number == 0) {
+      head.present.add_doubts(usage->head.present);
+      head.previous.number = std::max(head.previous.number, usage->head.previous.number);
+      head.previous.add_doubts(usage->head.previous);
+    } else {
+      head.previous.add_doubts(usage->head.present);
+    }
+  });
+}
+
+void CounterConversion::forget(const std::string& limit, const KeyHash& key) {
+  const std::string own =
+      KeySpace::is_whole(key) ? limit : KeyLimits::name_of({.limit = limit, .key = key});
+  buckets_.drop(own, !KeySpace::is_whole(key));
+  strict_.forget_refunds({.limit = own, .key = key});
+  for (std::string& name : buckets_.tables_of(limit)) {
+    const LedgerId bucket{.limit = std::move(name), .key = key};
+    buckets_.erase_key(bucket);
+    strict_.forget_refunds(bucket);
+  }
+  buckets_.usage().forget(limit, key);
+}
+
+void CounterConversion::move(std::string_view limit, const KeyHash& key) {
+  const CounterTables::Table* const table = counters_.find(limit);
+  if (table == nullptr || !table->is_converting()) {
+    return;
+  }
+  const std::string& name = table->head.limit;
+  bucket::Counter counter = converted_counter(*table, key, catalog_, buckets_, now_);
+  counter.spent = counters_.bug() == Bug::kConvertedFromFull ? Tokens{} : counter.spent;
+  const UsageTables::Entry* const tally = tally_of(name, key, buckets_);
+  if (tally == nullptr && counter.used != table->stored(key).used &&
+      !table->head.present.estimated) {
+    counters_.edit(name, [](CounterTableRecord& head) { head.present.estimated = true; });
+  }
+  counters_.put(name, key, counter, tally != nullptr ? tally->text : std::string());
+  forget(name, key);
+}
+
+void CounterConversion::work(const std::string& limit, std::size_t& most) {
+  const CounterTables::Table* const table = counters_.find(limit);
+  while (table != nullptr && table->is_converting() && most > 0) {
+    const std::size_t cost = 1 + buckets_.tables_of(limit).size() / 2;
+    std::vector<KeyHash> keys;
+    const auto add = [&](const KeyHash& key, const auto&...) {
+      keys.push_back(key);
+      return keys.size() < most / cost;
+    };
+    // The limit's own table comes first. It has stale records of keys with a table of their own.
+    std::optional<std::string> first;
+    buckets_.walk_tables(limit, {}, true, [&](const std::string& name, const OldTable& old) {
+      first = name;
+      KeyLimits::is_one(name) ? keys.push_back(KeyLimits::key_of(name)) : old.keys.walk({}, add);
+      return false;
+    });
+    const UsageTables::Table* const usage = buckets_.usage().find(limit);
+    if (first && keys.empty()) {
+      buckets_.drop(*first, true);
+    } else if (!first && buckets_.find(limit, {}) != nullptr) {
+      keys.push_back(LoggedBuckets::whole_of(limit).key);
+    } else if (!first && usage != nullptr && !usage->keys.empty()) {
+      usage->keys.walk({}, add);
+    } else if (!first) {
+      COVERED("a limit's buckets have all become counters");
+      buckets_.usage().end(limit, buckets_);
+      counters_.edit(limit,
+                     [](CounterTableRecord& head) { head.pass = CounterTableRecord::Pass::kTidy; });
+    }
+    for (const KeyHash& key : keys) {
+      move(limit, key);
+    }
+    most -= std::min(most, std::max<std::size_t>(1, keys.size()) * cost);
+  }
+}
+
+}  // namespace brigade::node

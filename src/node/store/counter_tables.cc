@@ -1,0 +1,501 @@
+#include "node/store/counter_tables.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/coverage.h"
+#include "node/store/key_limits.h"
+#include "node/store/usage_tables.h"
+
+namespace brigade::node {
+namespace {
+
+using CounterPass = CounterTableRecord::Pass;
+
+constexpr std::uint32_t kOwnTermsGroup = 1;
+constexpr std::uint32_t kLimitsGroup = 2;
+
+std::uint16_t raised(std::uint16_t count, int more) {
+  return static_cast<std::uint16_t>(std::min(count + more, int{UINT16_MAX}));
+}
+
+// Numbers are dates, so they need no zone.
+std::int64_t window_before(const CounterTableRecord& head, std::int64_t window) {
+  return bucket::Calendar{head.window, head.window_start.day}.numbered(window - 1).number;
+}
+
+}  // namespace
+
+// ---- views ----
+
+bool CounterTables::Table::lacks_text(const KeyHash& key) const {
+  // A blank counter may be dropped, with its text, before the spend is logged.
+  const Entry* const entry = head.keeps_keys ? keys.find(key) : nullptr;
+  return head.keeps_keys &&
+         (entry == nullptr || entry->text.empty() || entry->counter.period != head.age.period ||
+          entry->counter.epoch != head.age.epoch);
+}
+
+std::uint32_t CounterTables::group_of(std::string_view policy) {
+  if (policy.find('#') == std::string_view::npos) {
+    return kLimitsGroup;
+  }
+  return KeyLimits::is_one(policy)
+             ? kOwnTermsGroup
+             : std::max(static_cast<std::uint32_t>(KeyGroups::number_of(policy)), kLimitsGroup + 1);
+}
+
+bool CounterTables::has_room(const Table& table, const Newcomer& key) const {
+  const std::uint32_t group = group_of(key.policy.name);
+  if (!key.policy.per_key || group == kOwnTermsGroup) {
+    return true;
+  }
+  const auto found = table.places.find(group);
+  const std::size_t taken = key.unlogged + (found != table.places.end() ? found->second : 0);
+  // A flood of new keys must not lock customers out.
+  const auto most = static_cast<std::size_t>(key.policy.max_keys) * (key.known ? 2 : 1);
+  return taken < most && (key.known || keys_ < kMaxKeys);
+}
+
+CounterTables::Table* CounterTables::table_of(std::string_view limit) {
+  const auto found = tables_.find(limit);
+  return found == tables_.end() ? nullptr : &found->second;
+}
+
+CounterTables::Changed& CounterTables::changed(const Table& table) {
+  const auto found = changed_.find(table.head.limit);
+  return found != changed_.end() ? found->second : changed_[table.head.limit];
+}
+
+// ---- limits ----
+
+void CounterTables::start(Table& table, CounterPass pass) {
+  table.head.pass = pass;
+  table.head.next = {};
+  note_pass(table.head);
+  changed(table).head = true;
+}
+
+void CounterTables::note_pass(const Head& head) {
+  passing_.erase(head.limit);
+  converting_.erase(head.limit);
+  if (head.pass != CounterPass::kNone) {
+    passing_.insert(head.limit);
+  }
+  if (head.pass == CounterPass::kConvert) {
+    converting_.insert(head.limit);
+  }
+}
+
+// A conversion is followed by a tidying anyway.
+void CounterTables::start_tidying(Table& table) {
+  if (!table.is_converting()) {
+    start(table, table.keys.empty() ? CounterPass::kNone : CounterPass::kTidy);
+  }
+  changed(table).head = true;
+}
+
+void CounterTables::void_use(Table& table, ShardTime now) {
+  Head& head = table.head;
+  ++head.age.epoch;
+  head.epoch_since = now;
+  head.present = {.number = head.present.number};
+  head.previous = {};
+  head.previous_open = false;
+  start_tidying(table);
+}
+
+void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
+  Table& table =
+      tables_.edit()
+          .try_emplace(spec.name, Table{.head = {.limit = spec.name, .per_key = spec.per_key}})
+          .first->second;
+  Head& head = table.head;
+  if (head.per_key != spec.per_key) {
+    void_use(table, now);
+  }
+  if (head.window != spec.window || head.window_start != spec.window_start) {
+    // What was spent stays spent until the new window ends, and so it stays counted.
+    if (head.counting && (!table.keys.empty() || head.allowance_open || table.is_converting())) {
+      head.present.estimated = head.previous.estimated = true;
+    }
+    head.window = spec.window;
+    head.window_start = spec.window_start;
+    head.present.number = bug_ == Bug::kZoneChangeRefills ? head.present.number : 0;
+  }
+  head.counting = true;
+  head.per_key = spec.per_key;
+  if (std::exchange(head.keeps_keys, spec.per_key && spec.keep_keys) && !head.keeps_keys) {
+    start_tidying(table);
+  }
+  changed(table).head = true;
+}
+
+void CounterTables::end(std::string_view limit, ShardTime now) {
+  if (Table* const table = table_of(limit); table != nullptr && table->head.counting) {
+    table->head.counting = table->head.keeps_keys = false;
+    void_use(*table, now);
+  }
+}
+
+void CounterTables::begin_window(std::string_view limit, std::int64_t window, ShardTime now) {
+  Table* const table = table_of(limit);
+  if (table == nullptr || window == table->head.present.number ||
+      (window < table->head.present.number && bug_ != Bug::kWindowAgain)) {
+    return;
+  }
+  Head& head = table->head;
+  changed(*table).head = true;
+  if (head.present.number == 0) {
+    head.present.number = window;  // it only says which one it is
+    return;
+  }
+  const std::int64_t before = window_before(head, window);
+  const bool skips = before > head.present.number;
+  head.previous = skips ? CountedWindow{.number = before} : head.present;
+  head.present = {.number = window};
+  head.age.period += skips ? 2 : 1;
+  head.age.lost = 0;
+  head.previous_open = head.allowance_open && !skips;
+  head.window_since = now;
+  head.epoch_since = skips ? now : head.epoch_since;
+  table->places.clear();
+  start_tidying(*table);
+}
+
+void CounterTables::edit(std::string_view limit, const std::function<void(Head&)>& change) {
+  Table& table = *table_of(limit);
+  const CounterPass before = table.head.pass;
+  change(table.head);
+  changed(table).head = true;
+  if (table.head.pass != before) {
+    start(table, table.head.pass);
+  }
+}
+
+// ---- keys ----
+
+void CounterTables::count_place(Table& table, const bucket::Counter& counter, bool taken) {
+  if (counter.group == 0 || counter.period != table.head.age.period) {
+    return;
+  }
+  if (taken) {
+    ++table.places[counter.group];
+  } else if (--table.places.at(counter.group) == 0) {
+    table.places.erase(counter.group);
+  }
+}
+
+void CounterTables::set_text(Table& table, const KeyHash& key, Entry& entry,
+                             std::string_view text) {
+  if (entry.text != text) {
+    text_bytes_ = text_bytes_ - UsageTables::bytes_of(entry.text) + UsageTables::bytes_of(text);
+    std::string(text).swap(entry.text);  // an assignment would keep the old buffer
+    changed(table).texts.push_back(key);
+  }
+}
+
+void CounterTables::erase(Table& table, const KeyHash& key) {
+  if (Entry* const entry = table.keys.find(key)) {
+    set_text(table, key, *entry, {});
+    count_place(table, entry->counter, false);
+    table.keys.erase(key);
+    --keys_;
+    changed(table).counters.push_back(key);
+  }
+}
+
+void CounterTables::drop(Table& table) {
+  start(table, CounterPass::kNone);
+  tables_.erase(tables_.find(table.head.limit));
+}
+
+void CounterTables::put(std::string_view limit, const KeyHash& key, const bucket::Counter& counter,
+                        std::string_view text) {
+  Table* const table = table_of(limit);
+  if (table == nullptr) {
+    return;
+  }
+  const bucket::Counter next = counter.at(table->head.age);
+  if (next.is_blank()) {
+    return erase(*table, key);
+  }
+  Entry* entry = table->keys.find(key);
+  if (entry == nullptr) {
+    table->keys.insert(key, {});
+    entry = table->keys.find(key);
+    ++keys_;
+  }
+  if (entry->counter.group != next.group || entry->counter.period != next.period) {
+    count_place(*table, entry->counter, false);
+    count_place(*table, next, true);
+  }
+  entry->counter = next;
+  changed(*table).counters.push_back(key);
+  if (table->head.keeps_keys && !text.empty()) {
+    set_text(*table, key, *entry, text.substr(0, bucket::kKeyMax));
+  }
+}
+
+void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime now) {
+  if (Table* const table = table_of(limit)) {
+    bucket::Counter counter = table->stored(key);
+    counter.reset(table->head.age);
+    put(limit, key, counter);
+    table->head.reset_at = now;
+    changed(*table).head = true;
+  }
+}
+
+// ---- entries ----
+
+void CounterTables::apply(const CounterUpdate& update, ShardTime now) {
+  using Act = CounterUpdate::Act;
+  Table* const table = table_of(update.limit);
+  if (table == nullptr ||
+      (!update.ends_previous && update.act == Act::kNone && update.window == 0)) {
+    return;
+  }
+  Head& head = table->head;
+  if (update.act == Act::kDrop && !head.counting && !table->is_converting() &&
+      table->keys.empty()) {
+    return drop(*table);
+  }
+  head.allowance_open =
+      update.act == Act::kOpen || (head.allowance_open && update.act != Act::kClose);
+  head.previous_open = head.previous_open && head.allowance_open && !update.ends_previous;
+  changed(*table).head = true;
+  if (update.window != 0) {
+    begin_window(update.limit, update.window, now);
+  }
+}
+
+void CounterTables::tidy(std::string_view limit, std::size_t& most) {
+  Table& table = *table_of(limit);
+  Head& head = table.head;
+  std::vector<KeyHash> stale;
+  bool finished = true;
+  table.keys.walk(KeyHash(head.next), [&](const KeyHash& key, const Entry& entry) {
+    finished = most > 0;
+    if (!finished) {
+      head.next = key;
+      return false;
+    }
+    --most;
+    if (entry.counter.at(head.age).is_blank() || (!head.keeps_keys && !entry.text.empty())) {
+      stale.push_back(key);
+    }
+    return true;
+  });
+  for (const KeyHash& key : stale) {
+    if (table.stored(key).is_blank()) {
+      COVERED("a counter without use in two windows is dropped");
+      erase(table, key);
+    } else {
+      set_text(table, key, *table.keys.find(key), {});
+    }
+  }
+  changed(table).head = true;
+  if (finished) {
+    start(table, CounterPass::kNone);
+  }
+}
+
+void CounterTables::lose_leader() {
+  for (auto& [limit, table] : tables_) {
+    Head& head = table.head;
+    if (!std::exchange(head.allowance_open, false)) {
+      continue;
+    }
+    COVERED("a new leader withholds a part of every quota");
+    head.age.lost = raised(head.age.lost, bug_ == Bug::kCounterNotWithheld ? 0 : 1);
+    const int omitted = bug_ == Bug::kLossUnannounced ? 0 : 1;
+    head.present.omitted = raised(head.present.omitted, omitted);
+    if (std::exchange(head.previous_open, false)) {
+      head.previous.omitted = raised(head.previous.omitted, omitted);
+    }
+    changed(table).head = true;
+  }
+}
+
+void CounterTables::recover(int withhold_percent, std::int64_t wall_ms, ShardTime now) {
+  constexpr int kAll = 100;
+  // At 100, no key can go into debt either.
+  const int parts =
+      withhold_percent * bucket::CounterAge::kParts / kAll * (withhold_percent == kAll ? 2 : 1);
+  for (auto& [limit, table] : tables_) {
+    const std::uint32_t period = table.head.age.period;
+    if (wall_ms != 0) {
+      begin_window(limit, table.head.calendar().at(wall_ms).number, now);
+    }
+    table.head.present.recovered = true;
+    table.head.previous.recovered =
+        table.head.previous.recovered || period != table.head.age.period;
+    table.head.age.lost = raised(table.head.age.lost, parts);
+  }
+}
+
+// ---- restores ----
+
+void CounterTables::erase_some(std::size_t most) {
+  while (tables_.size() > 0 && most > 0) {
+    Table& table = tables_.begin()->second;
+    std::vector<KeyHash> doomed;
+    table.keys.walk({}, [&](const KeyHash& key, const Entry&) {
+      doomed.push_back(key);
+      return doomed.size() < most;
+    });
+    for (const KeyHash& key : doomed) {
+      erase(table, key);
+    }
+    most -= std::min(most, doomed.size() + 1);
+    if (table.keys.empty()) {
+      drop(table);
+    }
+  }
+}
+
+// Pages may be from different shards and windows. The table counts once the restore has finished.
+void CounterTables::load(const SavedCounters& saved, ShardTime now) {
+  const Head& page = saved.table;
+  Table& table = tables_.edit()
+                     .try_emplace(page.limit, Table{.head = {.limit = page.limit,
+                                                             .per_key = page.per_key,
+                                                             .keeps_keys = page.keeps_keys,
+                                                             .window = page.window,
+                                                             .window_start = page.window_start}})
+                     .first->second;
+  Head& head = table.head;
+  changed(table).head = true;
+  std::uint32_t behind = 0;
+  if (page.present.number != 0 && page.window == head.window &&
+      page.window_start == head.window_start) {
+    begin_window(head.limit, page.present.number, now);
+    behind = page.present.number == head.present.number                        ? 0
+             : page.present.number == window_before(head, head.present.number) ? 1
+                                                                               : 2;
+  }
+  if (behind == 0) {
+    head.age.lost = std::max(head.age.lost, page.age.lost);
+    head.present.add_doubts(page.present);
+  }
+  if (behind < 2) {
+    const CountedWindow& last = behind == 0 ? page.previous : page.present;
+    head.previous.number = std::max(head.previous.number, last.number);
+    head.previous.add_doubts(last);
+  }
+  for (const KeyCounter& one : saved.keys) {
+    bucket::Counter counter = one.counter.at(page.age);
+    counter.period = head.age.period - behind;
+    counter.epoch = head.age.epoch;
+    put(head.limit, one.key, counter, one.text);
+  }
+}
+
+// ---- records ----
+
+void CounterTables::take_writes(const Codec& codec, std::vector<RecordWrite>& writes) {
+  const auto add = [&](const StateRecord& record, bool there) {
+    writes.push_back(there ? write_of(record, codec) : RecordWrite{.key = record_key(record)});
+  };
+  for (auto& [limit, change] : std::exchange(changed_, {})) {
+    const Table* const table = find(limit);
+    const auto entry_of = [&](const KeyHash& key) {
+      return table != nullptr ? table->keys.find(key) : nullptr;
+    };
+    if (change.head) {
+      add(table != nullptr ? table->head : Head{.limit = limit}, table != nullptr);
+    }
+    for (std::vector<KeyHash>* keys : {&change.counters, &change.texts}) {
+      std::ranges::sort(*keys);
+      keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
+    }
+    StateRecord record = CounterRecord{.id = {.limit = limit, .key = {}}, .counter = {}};
+    auto& one = std::get<CounterRecord>(record);
+    for (const KeyHash& key : change.counters) {
+      const Entry* const entry = entry_of(key);
+      one.id.key = key;
+      one.counter = entry != nullptr ? entry->counter : one.counter;
+      add(record, entry != nullptr);
+    }
+    for (const KeyHash& key : change.texts) {
+      const Entry* const entry = entry_of(key);
+      const std::string text = entry != nullptr ? entry->text : std::string();
+      add(KeyText{.id = {.limit = limit, .key = key}, .text = text}, !text.empty());
+    }
+  }
+}
+
+bool CounterTables::visit_keys(RecordPosition::Bucket& from, std::size_t most,
+                               const RecordVisit& visit) const {
+  for (auto named = all().lower_bound(from.limit); named != all().end(); ++named) {
+    const std::string& limit = named->first;
+    bool full = false;
+    const KeyHash first = limit == from.limit ? from.key : KeyHash{};
+    named->second.keys.walk(first, [&](const KeyHash& key, const Entry& entry) {
+      full = most-- == 0;
+      if (full) {
+        from = {.limit = limit, .begun = true, .key = key};
+        return false;
+      }
+      visit(CounterRecord{.id = {.limit = limit, .key = key}, .counter = entry.counter});
+      if (!entry.text.empty()) {
+        visit(KeyText{.id = {.limit = limit, .key = key}, .text = entry.text});
+      }
+      return true;
+    });
+    if (full) {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool CounterTables::restore(const Head& head) {
+  if (head.window == bucket::Window::kNone ||
+      !tables_.edit().try_emplace(head.limit, Table{.head = head}).second) {
+    return false;
+  }
+  note_pass(head);
+  return true;
+}
+
+bool CounterTables::restore(const CounterRecord& record) {
+  Table* const table = table_of(record.id.limit);
+  if (table == nullptr || record.counter.period > table->head.age.period ||
+      !table->keys.insert(record.id.key, {.counter = record.counter, .text = {}})) {
+    return false;
+  }
+  count_place(*table, record.counter, true);
+  ++keys_;
+  return true;
+}
+
+bool CounterTables::restore(const KeyText& record) {
+  Table* const table = table_of(record.id.limit);
+  Entry* const entry = table != nullptr ? table->keys.find(record.id.key) : nullptr;
+  if (entry == nullptr || !entry->text.empty()) {
+    return false;
+  }
+  entry->text = record.text;
+  text_bytes_ += UsageTables::bytes_of(record.text);
+  return true;
+}
+
+void CounterTables::check_invariants() const {
+  std::size_t keys = 0;
+  for (const auto& [limit, table] : tables_) {
+    std::map<std::uint32_t, std::size_t> places;
+    table.keys.for_each([&, &age = table.head.age](const KeyHash&, const Entry& entry) {
+      if (const std::uint32_t group = entry.counter.at(age).group; group != 0) {
+        ++places[group];
+      }
+    });
+    BRIGADE_CHECK(places == table.places);
+    keys += table.keys.size();
+  }
+  BRIGADE_CHECK(keys == keys_);
+}
+
+}  // namespace brigade::node

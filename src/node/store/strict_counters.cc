@@ -1,0 +1,85 @@
+// How the log decides and settles a strict limit that has counters (protocol 6.7, 6.13).
+#include "node/store/counter_conversion.h"
+#include "node/store/strict_limits.h"
+
+namespace brigade::node {
+
+bucket::Counter StrictLimits::counter_to_change(const CounterTables::Table& table,
+                                                const KeyHash& key, const Context& shard) {
+  CounterConversion(shard.counters, shard.buckets, *this, shard.catalog, shard.now)
+      .move(table.head.limit, key);
+  return table.stored(key);
+}
+
+void StrictLimits::follow_counters(const Context& shard) {
+  reservations_.adopt([&](const LedgerId& id) -> std::optional<bucket::Counter> {
+    const CounterTables::Table* const table = shard.counters.counting(id.limit);
+    return table != nullptr ? std::optional(counter_to_change(*table, id.key, shard))
+                            : std::nullopt;
+  });
+}
+
+// The leader adds the wait, which needs its clock.
+void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy,
+                         StrictAnswer& answer, const Context& shard) {
+  const CounterTables::Table& table = *shard.counters.counting(take.ledger.limit);
+  const bucket::CounterAge& age = table.head.age;
+  const KeyHash& key = take.ledger.key;
+  bucket::Counter counter = counter_to_change(table, key, shard);
+  const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
+  const bool looks = take.peek || take.cost == Tokens{};
+  answer.remaining = left();
+  answer.admitted = counter.fits(policy, age, take.cost, take.floor);
+  answer.retry_after = answer.admitted ? base::Duration::zero() : base::Duration::max();
+  if (!answer.admitted && (looks || !take.charge)) {
+    return;
+  }
+  const bool known = !counter.is_blank() || shard.catalog.key_limits().record(key) != nullptr;
+  if (counter.group == 0 && ((take.no_room && counter.is_blank()) ||
+                             !shard.counters.has_room(table, {.policy = policy, .known = known}))) {
+    answer.applied = Applied::kNoRoom;
+    answer.admitted = false;
+    return;
+  }
+  if (!looks) {
+    answer.overdraft = counter.take(policy, age, take.cost);
+    counter.group = CounterTables::group_of(policy.name);
+    shard.counters.put(table.head.limit, key, counter, take.key_text);
+    answer.remaining = left();
+    // A wait of zero tells the node that a blocked key's charge is counted.
+    answer.retry_after = policy.blocked() ? base::Duration::zero() : answer.retry_after;
+  }
+  if (!take.peek) {
+    remember_take(take, take.ledger, counter.mark(), answer.remaining, shard.now);
+  }
+}
+
+Settled StrictLimits::settle_counted(const StrictSettle& settle, const LedgerId& id,
+                                     const Context& shard) {
+  const CounterTables::Table& table = *shard.counters.counting(id.limit);
+  bucket::Counter counter = counter_to_change(table, id.key, shard);
+  const Settled told = reservations_.settle(settle.id, settle.actual,
+                                            shard.catalog.declared(id.limit)->spec, counter);
+  shard.counters.put(id.limit, id.key, counter);
+  return told;
+}
+
+// A request without a reservation has no mark, so the times of the table say what it would be.
+Settled StrictLimits::give_back_counted(const StrictSettle& settle, ShardTime taken,
+                                        const Context& shard) {
+  const CounterTables::Table& table = *shard.counters.counting(settle.ledger.limit);
+  const CounterTableRecord& head = table.head;
+  if (taken <= head.epoch_since) {
+    return {};
+  }
+  bucket::Counter counter = counter_to_change(table, settle.ledger.key, shard);
+  bucket::CounterMark made = counter.mark();
+  made.period -= taken <= head.window_since ? 1 : 0;
+  made.resets = taken <= head.reset_at ? 0 : made.resets;
+  const Tokens refund = counter.refunds(made) ? std::min(settle.cost, counter.spent) : Tokens{};
+  counter.settle(made, -settle.cost, refund);
+  shard.counters.put(head.limit, settle.ledger.key, counter);
+  return {.conflict = false, .refunded = refund};
+}
+
+}  // namespace brigade::node

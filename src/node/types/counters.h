@@ -1,0 +1,97 @@
+// The counters of calendar quotas, as they are logged, stored and saved (protocol 6.13).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "bucket/counter.h"
+#include "node/types/rights.h"
+#include "node/types/usage.h"
+
+namespace brigade::node {
+
+// ---- records ----
+
+// All of a limit's table of counters but its keys. A key's text is stored as a KeyText.
+struct CounterTableRecord {
+  // Work on all keys, which is spread over log entries.
+  enum class Pass : std::uint8_t {
+    kNone,
+    kTidy,    // drops blank counters, and texts that must not be kept
+    kConvert  // turns the limit's buckets into counters (protocol 6.18)
+  };
+  // What the buckets of a conversion mean.
+  struct Source {
+    bucket::CounterAge age = {};  // when it began; `lost` is what the buckets had lost
+    std::int64_t window = 0;      // a table in an earlier one has ended; 0: none has
+    bool is_use = false;          // what a key without a tally has spent is its use
+    friend bool operator==(const Source&, const Source&) = default;
+  };
+
+  std::string limit;
+  bool counting = false;  // false: the limit is deleted, or has no windows any more
+  bool per_key = false;
+  bool keeps_keys = false;
+  bucket::Window window = bucket::Window::kNone;
+  bucket::WindowStart window_start = {};
+  bucket::CounterAge age = {};
+  CountedWindow present = {};
+  CountedWindow previous = {};
+  bool allowance_open = false;  // any key may have spent one part of its quota unlogged
+  bool previous_open = false;   // and that may have been in the previous window
+  // When the epoch and the window began, and when a key was last reset.
+  ShardTime epoch_since{0};
+  ShardTime window_since{0};
+  ShardTime reset_at{0};
+  Pass pass = Pass::kNone;
+  KeyHash next = {};  // where kTidy goes on
+  Source source = {};
+  friend bool operator==(const CounterTableRecord&, const CounterTableRecord&) = default;
+
+  [[nodiscard]] bucket::Calendar calendar() const {
+    return bucket::Calendar::of(window, window_start);
+  }
+};
+struct CounterRecord {
+  LedgerId id;
+  bucket::Counter counter;
+  friend bool operator==(const CounterRecord&, const CounterRecord&) = default;
+};
+
+// ---- the log ----
+
+struct KeyCounter {
+  KeyHash key;
+  bucket::Counter counter;
+  std::string text = {};  // empty: the store has it, or does not keep it
+};
+// Applied in the order of its fields.
+struct CounterUpdate {
+  enum class Act : std::uint8_t {
+    kNone,
+    kOpen,   // the allowance
+    kClose,  // it
+    kDrop    // the table, if it has ended and is empty
+  };
+  std::string limit;
+  std::vector<KeyCounter> keys = {};  // they replace the logged counters
+  bool ends_previous = false;         // nothing of the previous window is unlogged any more
+  Act act = Act::kNone;
+  std::int64_t window = 0;  // not 0: this one has begun
+};
+// What an owner has counted. Every such entry also goes on with the tables' passes.
+struct LogCounters {
+  ShardTime stamp{0};
+  std::vector<CounterUpdate> updates = {};
+};
+
+// ---- backups ----
+
+// Some keys of one limit.
+struct SavedCounters {
+  CounterTableRecord table;
+  std::vector<KeyCounter> keys = {};
+};
+
+}  // namespace brigade::node
