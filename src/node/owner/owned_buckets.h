@@ -195,6 +195,7 @@ class OwnedBuckets {
     std::string limit;
     std::string text;
     std::string former;  // the name of its policy before the change
+    bool is_reset = false;
   };
 
   bool wind_down(Instant now) {

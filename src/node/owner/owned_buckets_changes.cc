@@ -69,7 +69,8 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
     changed_keys_.emplace(change.id.key, ChangedKey{change.id.limit, change.key,
-                                                    store_.bucket_of(change.id, change.key).limit});
+                                                    store_.bucket_of(change.id, change.key).limit,
+                                                    change.act == KeyChange::Act::kReset});
   }
   const auto hold_own = [&](const std::string& name, const std::vector<KeyHash>& keys) {
     for (const KeyHash& key : keys) {
@@ -166,7 +167,9 @@ void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Ins
   }
   const std::string& text = changed.text;
   const LedgerId next = store_.bucket_of(id, text);
-  if (!KeyLimits::is_one(changed.former) && takes_no_keys(next.limit)) {
+  // The reset of a blocked key is refused.
+  if (!KeyLimits::is_one(changed.former) && takes_no_keys(next.limit) &&
+      !(changed.is_reset && store_.limit(next.limit)->spec.exempt)) {
     return;  // its bucket stays where it is
   }
   if (changed.former != next.limit) {
