@@ -203,6 +203,12 @@ void OwnedBuckets::reload_regrouped(Instant now) {
   for (const std::string& limit : std::exchange(regrouped_, {})) {
     for (const std::string& table : store_.buckets().tables_of(limit)) {
       in_memory_.reload(table, now);
+      // A key moves with what the log has of it, which no refund in memory would lower.
+      if (in_memory_.tables().contains(table) && store_.buckets().mixed().contains(table)) {
+        for (const KeyHash& key : reservations_.keys_of(table)) {
+          reservations_.cut(table, key, Tokens{});
+        }
+      }
     }
   }
 }
