@@ -58,6 +58,10 @@ void TokenCollection::note_short(base::TimePoint admitted_at, base::TimePoint no
   // A client's clock may be a little faster than this node's.
   const bool early = now < told_until_ - (told_until_ - told_at_) / 100;
   early_ = early_ || (early && admitted_at < told_at_);
+  // A refund may have brought tokens since the failure, and a client was told to come back now.
+  if (failure_ && !early && told_at_ > failure_->at) {
+    failure_.reset();
+  }
 }
 
 void TokenCollection::told(base::Duration wait, base::TimePoint now) {
