@@ -166,7 +166,9 @@ void LocalLimits::on(const TokensFound& found, Instant now) {
 
 LeaseReply LocalLimits::lend(NodeId from, const LeaseRequest& request, Instant now) {
   SharedLimit* const limit = bucket(request.ledger);
-  return limit != nullptr && !find(request.ledger.limit)->dropped
+  // Leases would keep the shares of a limit that is no longer spread from going back.
+  const ServedLimit* const served = find(request.ledger.limit);
+  return limit != nullptr && !served->dropped && !served->has_owner
              ? limit->lend(from, request, peers_, now)
              : LeaseReply{.ledger = request.ledger, .number = request.number};
 }
