@@ -136,6 +136,27 @@ TEST_CASE("after a crash, a lowering does not make keys owe what the crash took 
   }
 }
 
+TEST_CASE("after a crash, a slow override waits until the key's in-memory bucket has refilled") {
+  const wire::StoreCodec codec;
+  bool served = false;
+  BackupSite site({.machines = 3, .founders = 3, .shards = 1}, codec, TimePoint{},
+                  [&](const BackupChecker::Request&, const node::Decision& decision) {
+                    served = decision.admitted();
+                  });
+  site.run(base::seconds(3));
+  site.call(node::PutLimits{.limits = {filling_in(base::seconds(8), 1000)}});
+  site.world().crash_leader(node::ShardId(0));
+  site.run(base::seconds(3));
+  const node::PutOverride daily{
+      {.limit = "api", .rule = {.terms = node::filling(1000, kDay)}, .key = "known"}};
+  CHECK(std::holds_alternative<node::Refusal>(site.call(daily)));
+  site.run(base::seconds(8));
+  CHECK(std::holds_alternative<node::Done>(site.call(daily)));
+  site.ask({.limit = "api", .key = "known"}, Tokens::whole(1000));
+  site.run(base::seconds(1));
+  CHECK(served);
+}
+
 TEST_CASE("after a crash, what one key owes does not empty the daily buckets of a new pattern") {
   const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
   const bucket::KeyTerms daily = node::filling(1000, kDay);

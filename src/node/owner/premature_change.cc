@@ -4,7 +4,9 @@
 #include <cstddef>
 
 #include "base/coverage.h"
+#include "bucket/key_policy.h"
 #include "node/store/group_transitions.h"
+#include "node/types/key_layers.h"
 
 namespace brigade::node {
 namespace {
@@ -67,6 +69,39 @@ bool passes_on_long_loss(const bucket::LimitSpec* before, const bucket::LimitSpe
          std::ranges::any_of(groups.of(after.name), loses_long, &ConfigRecord::spec);
 }
 
+// The same for one key that gets other terms. An expiry cannot wait: it is due.
+bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit,
+                         const LeadersTables& tables) {
+  if (change.act == KeyChange::Act::kReset || (!change.rule.terms && change.rule.expires_ms != 0)) {
+    return false;
+  }
+  const LedgerId bucket = tables.store.bucket_of(change.id, change.key);
+  Tokens lack = passing_lack(bucket.limit, true, tables);
+  if (const auto level = tables.memory.level(bucket, tables.now); level && lack > Tokens{}) {
+    lack = std::min(lack, tables.store.limit(bucket.limit)->spec.burst - *level);
+  }
+  if (lack <= Tokens{}) {
+    return false;
+  }
+  const KeyRecord* const known = tables.store.key_limits().record(change.id.key);
+  KeyRecord next = known != nullptr ? *known : KeyRecord{.id = change.id, .key = change.key};
+  if (change.act == KeyChange::Act::kDeclare) {
+    next.declared = change.rule.terms;
+  } else {
+    next.by_hand = after_command(next.by_hand, change.rule);
+  }
+  const auto terms = terms_of(next, limit);
+  const bucket::LimitSpec policy = terms ? bucket::policy_for(*terms, limit) : limit;
+  return spends_tokens(policy) &&
+         policy.steady_rate().time_for(lack) > GroupTransitions::kShortLoss;
+}
+
+std::string not_yet(const std::string& limit, const TokenStore& store) {
+  COVERED("a change waits until in-memory buckets have refilled");
+  return limit + " has just got a new leader in shard " + std::to_string(store.shard().value()) +
+         ", and cannot change until its in-memory buckets have refilled: try again shortly";
+}
+
 }  // namespace
 
 std::optional<std::string> why_premature(const Configure& change, const LeadersTables& tables,
@@ -82,10 +117,15 @@ std::optional<std::string> why_premature(const Configure& change, const LeadersT
       continue;
     }
     if (passes_on_long_loss(known != nullptr ? &known->spec : nullptr, after, tables)) {
-      COVERED("a change waits until in-memory buckets have refilled");
-      return after.name + " has just got a new leader in shard " +
-             std::to_string(store.shard().value()) +
-             ", and cannot change until its in-memory buckets have refilled: try again shortly";
+      return not_yet(after.name, store);
+    }
+  }
+  for (const KeyChange& key : change.keys) {
+    const auto listed = std::ranges::find(change.limits, key.id.limit, &bucket::LimitSpec::name);
+    const ConfigRecord* const known = store.limit(key.id.limit);
+    if (known != nullptr && !change.restore &&
+        passes_on_long_loss(key, listed != change.limits.end() ? *listed : known->spec, tables)) {
+      return not_yet(key.id.limit, store);
     }
   }
   return std::nullopt;
