@@ -5,6 +5,9 @@
 #include <map>
 #include <utility>
 
+#include "base/one_of.h"
+#include "base/overloaded.h"
+
 namespace brigade::node {
 namespace {
 
@@ -29,30 +32,36 @@ LedgerRecord emptied(const LedgerRecord& record, ShardTime now) {
 // Sessions end, and with them the tokens of spread limits. Empty buckets take no refunds.
 void keep(const StateRecord& record, const TokenStore& store, Version begin, bool empty,
           std::vector<StateRecord>& kept) {
-  const ShardTime now = store.meta().stamp;
-  if (const auto* meta = std::get_if<MetaRecord>(&record)) {
-    // Nodes ask for all limits again.
-    MetaRecord next = *meta;
-    next.config_version = next.last_deletion = begin;
-    next.swept = {};
-    kept.emplace_back(next);
-  } else if (const auto* config = std::get_if<ConfigRecord>(&record)) {
-    const bool decides = store.is_home(config->spec.name);
-    kept.emplace_back(
-        ConfigRecord{.spec = config->spec, .version = decides ? begin : config->version});
-  } else if (const auto* ledger = std::get_if<LedgerRecord>(&record)) {
-    if (ledger->ledger.burst() > Tokens{}) {  // else it only waited for sessions to end
-      kept.emplace_back(emptied(*ledger, now));
-    }
-  } else if (std::holds_alternative<Reservation>(record) ||
-             std::holds_alternative<StrictRefundsRecord>(record)) {
-    if (!empty) {
-      kept.push_back(record);
-    }
-  } else if (!std::holds_alternative<SessionRecord>(record) &&
-             !std::holds_alternative<NodeRecord>(record)) {
-    kept.push_back(record);
-  }
+  using base::OneOf;
+  std::visit(
+      base::Overloaded{
+          [&](MetaRecord meta) {  // nodes ask for all limits again
+            meta.config_version = meta.last_deletion = begin;
+            meta.swept = {};
+            kept.emplace_back(meta);
+          },
+          [&](const ConfigRecord& config) {
+            const bool decides = store.is_home(config.spec.name);
+            kept.emplace_back(
+                ConfigRecord{.spec = config.spec, .version = decides ? begin : config.version});
+          },
+          [&](const LedgerRecord& ledger) {
+            if (ledger.ledger.burst() > Tokens{}) {  // else it only waited for sessions to end
+              kept.emplace_back(emptied(ledger, store.meta().stamp));
+            }
+          },
+          [&](const OneOf<Reservation, StrictRefundsRecord> auto&) {
+            if (!empty) {
+              kept.push_back(record);
+            }
+          },
+          [](const OneOf<SessionRecord, NodeRecord> auto&) {},
+          [&](const OneOf<std::monostate, StrictIdRecord, SetOverride, BucketsRecord, BucketRecord,
+                          KeyRecord, SlotMark, LearnedSlots, BanRecord, UsageTableRecord,
+                          UsageRecord, CounterTableRecord, CounterRecord, KeyText> auto&) {
+            kept.push_back(record);
+          }},
+      record);
 }
 
 }  // namespace

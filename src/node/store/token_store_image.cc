@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/one_of.h"
+#include "base/overloaded.h"
 #include "node/store/token_store.h"
 
 namespace brigade::node {
@@ -99,49 +101,34 @@ std::vector<StateRecord> TokenStore::records() const {
 }
 
 bool TokenStore::restore(const StateRecord& record) {
-  if (const auto* meta = std::get_if<MetaRecord>(&record)) {
-    meta_ = *meta;
-    buckets_.follow_version(meta_.version);
-  } else if (const auto* config = std::get_if<ConfigRecord>(&record)) {
-    return catalog_.restore(*config);
-  } else if (const auto* own = std::get_if<KeyRecord>(&record)) {
-    return catalog_.restore(*own);
-  } else if (const auto* session = std::get_if<SessionRecord>(&record)) {
-    return sessions_.restore(*session);
-  } else if (const auto* ledger = std::get_if<LedgerRecord>(&record)) {
-    return ledgers_.restore(*ledger);
-  } else if (const auto* refunds = std::get_if<StrictRefundsRecord>(&record)) {
-    return strict_.restore(*refunds);
-  } else if (const auto* id = std::get_if<StrictIdRecord>(&record)) {
-    return strict_.restore(*id);
-  } else if (const auto* reservation = std::get_if<Reservation>(&record)) {
-    return strict_.restore(*reservation);
-  } else if (const auto* value = std::get_if<SetOverride>(&record)) {
-    return overrides_.restore(*value);
-  } else if (const auto* node = std::get_if<NodeRecord>(&record)) {
-    return nodes_.restore(*node);
-  } else if (const auto* limit = std::get_if<BucketsRecord>(&record)) {
-    return buckets_.restore(*limit);
-  } else if (const auto* key = std::get_if<BucketRecord>(&record)) {
-    return buckets_.restore(*key);
-  } else if (const auto* table = std::get_if<UsageTableRecord>(&record)) {
-    return buckets_.usage().restore(*table);
-  } else if (const auto* usage = std::get_if<UsageRecord>(&record)) {
-    return buckets_.usage().restore(*usage);
-  } else if (const auto* head = std::get_if<CounterTableRecord>(&record)) {
-    return counters_.restore(*head);
-  } else if (const auto* counter = std::get_if<CounterRecord>(&record)) {
-    return counters_.restore(*counter);
-  } else if (const auto* text = std::get_if<KeyText>(&record)) {
-    return counters_.restore(*text);
-  } else if (const auto* mark = std::get_if<SlotMark>(&record)) {
-    return slot_marks_.restore(*mark);
-  } else if (const auto* learned = std::get_if<LearnedSlots>(&record)) {
-    return learned_.restore(*learned);
-  } else if (const auto* ban = std::get_if<BanRecord>(&record)) {
-    return bans_.restore(*ban);
-  }
-  return true;
+  using base::OneOf;
+  return std::visit(
+      base::Overloaded{
+          [&](const MetaRecord& meta) {
+            meta_ = meta;
+            buckets_.follow_version(meta_.version);
+            return true;
+          },
+          [](std::monostate) { return true; },
+          [&](const OneOf<ConfigRecord, KeyRecord> auto& one) { return catalog_.restore(one); },
+          [&](const SessionRecord& one) { return sessions_.restore(one); },
+          [&](const LedgerRecord& one) { return ledgers_.restore(one); },
+          [&](const OneOf<StrictRefundsRecord, StrictIdRecord, Reservation> auto& one) {
+            return strict_.restore(one);
+          },
+          [&](const SetOverride& one) { return overrides_.restore(one); },
+          [&](const NodeRecord& one) { return nodes_.restore(one); },
+          [&](const OneOf<BucketsRecord, BucketRecord> auto& one) { return buckets_.restore(one); },
+          [&](const OneOf<UsageTableRecord, UsageRecord> auto& one) {
+            return buckets_.usage().restore(one);
+          },
+          [&](const OneOf<CounterTableRecord, CounterRecord, KeyText> auto& one) {
+            return counters_.restore(one);
+          },
+          [&](const SlotMark& one) { return slot_marks_.restore(one); },
+          [&](const LearnedSlots& one) { return learned_.restore(one); },
+          [&](const BanRecord& one) { return bans_.restore(one); }},
+      record);
 }
 
 bool TokenStore::restore(const std::vector<StateRecord>& records) {
