@@ -2,6 +2,7 @@
 
 #include <array>
 #include <string>
+#include <utility>
 
 namespace brigade::api {
 namespace {
@@ -60,6 +61,18 @@ bool leads_to(const RouteEntry& entry, std::string_view path) {
                : path == entry.path;
 }
 
+// Each path once. The routes of one path follow each other in the table.
+std::string listed_paths() {
+  std::string paths;
+  std::string_view last;
+  for (const RouteEntry& entry : kEntries) {
+    if (entry.route != Route::kDashboard && std::exchange(last, entry.path) != entry.path) {
+      paths += std::string(entry.path) + (entry.path.back() == '/' ? "LIMIT, " : ", ");
+    }
+  }
+  return paths + "or / (the dashboard)";
+}
+
 }  // namespace
 
 std::span<const RouteEntry> all_routes() {
@@ -82,16 +95,7 @@ std::variant<Routed, HttpResponse> find_route(std::string_view method, std::stri
     allowed += entry.method == "GET" ? "GET, HEAD" : entry.method;
   }
   if (allowed.empty()) {
-    return error_response(
-        404, "not_found",
-        "no such route; expected /v1/acquire, /v1/check/LIMIT, /v1/done/LIMIT, /v1/settle, "
-        "/v1/report, "
-        "/v1/limits, /v1/buckets/LIMIT, /v1/refused/LIMIT, /v1/usage/LIMIT, /v1/overrides, "
-        "/v1/explain/LIMIT, /v1/bans, /v1/reset, /v1/unban, /v1/transfer, "
-        "/v1/drain, /v1/leave, /v1/remove, /v1/recover, /v1/backup, /v1/restore, /v1/status, "
-        "/v1/members, /v1/shards, "
-        "/v1/events, /v1/history, /v1/keys, /v1/user, /metrics, "
-        "/healthz, /readyz or / (the dashboard)");
+    return error_response(404, "not_found", "no such route; expected " + listed_paths());
   }
   HttpResponse response = error_response(405, "method_not_allowed", "expected " + allowed);
   response.headers.emplace_back("Allow", allowed);
