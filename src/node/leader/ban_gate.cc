@@ -82,7 +82,11 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
   if (ask.finding == BanAsk::Finding::kBanned || request.charge) {
     return;
   }
-  if (policy != nullptr && !applies_to(policy->spec)) {
+  // A strict limit decides in the log, where the key's block may have ended and its ban not.
+  const bool may_resume = policy != nullptr && policy->spec.blocked() &&
+                          policy->spec.mode == bucket::Mode::kStrict &&
+                          left_of(request.ledger.key, now) > Duration::zero();
+  if (policy != nullptr && !applies_to(policy->spec) && !may_resume) {
     ask.finding = BanAsk::Finding::kUnconcerned;
     return;
   }
@@ -102,6 +106,13 @@ void BanGate::review_closely(const DecisionRequest& request, DecisionReply& repl
                              bool excused) {
   const bool was_banned = request.ban.finding == BanAsk::Finding::kBanned;
   const KeyHash& key = request.ledger.key;
+  if (reply.verdict == Verdict::kRefused && reply.retry_after == Duration::max()) {
+    const ConfigRecord* policy =
+        context_.store.policy_of(request.ledger.limit, key, request.key_text);
+    if (policy != nullptr && policy->spec.blocked()) {
+      return;
+    }
+  }
   if (!was_banned && !excused && is_final_refusal(request, reply) &&
       left_of(key, now) == Duration::zero() && !may_be_due_to_crash(request, reply, now)) {
     count(request, now);

@@ -314,6 +314,29 @@ TEST_CASE("bans: a retry is admitted if its id is still on its way to the log wh
   CHECK(gate.decided(std::nullopt, 1003).admitted());
 }
 
+TEST_CASE("bans: a strict limit admits no banned key while its block is being lifted") {
+  bucket::LimitSpec spec = every_kind()[2];
+  const bucket::LimitSpec unblocked = spec;
+  Gate gate({spec});
+  gate.ban("strict");
+  spec.keys = {{.key = "bot", .terms = {.rate = {.amount = {}, .period = base::seconds(1)}}}};
+  gate.declare({spec});
+  gate.pass(base::seconds(3));
+  const Decision blocked = gate.acquire(of_key("strict", "bot", 1));
+  CHECK(blocked.why() == Reason::kBlocked);
+  CHECK(blocked.ban_left == Duration::zero());
+  gate.slow_disk(base::milliseconds(40));
+  gate.node().admin(PutLimits{.limits = {unblocked}}, 1000, gate.now());
+  for (Ticket ticket = 1001; ticket < 1040; ++ticket) {
+    REQUIRE_FALSE(gate.node().acquire(of_key("strict", "bot", 1), ticket, gate.now()));
+    gate.run(5);
+  }
+  for (Ticket ticket = 1001; ticket < 1040; ++ticket) {
+    CHECK_FALSE(gate.decided(std::nullopt, ticket).admitted());
+  }
+  CHECK(gate.why("strict") == Reason::kBanned);
+}
+
 TEST_CASE("bans: a blocked key is not banned, an exempt one is free, and too high a cost counts") {
   bucket::LimitSpec spec = banning("api");
   spec.keys = {{.key = "blocked", .terms = {.rate = {.amount = {}, .period = base::seconds(1)}}}};
