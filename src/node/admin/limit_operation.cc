@@ -106,7 +106,7 @@ void LimitOperation::on_propose_reply(NodeId from, const ProposeReply& reply, In
   }
   if (outcome.applied == Applied::kRefused) {
     const std::string why = outcome.reason.empty() ? "refused by the token store" : outcome.reason;
-    if (!outcome.version && step_ != Step::kKeys) {
+    if (!outcome.version && (step_ != Step::kKeys || outcome.is_premature())) {
       // The plan found room, so the shard still has copies of deleted limits. Its leader drops
       // them within a second. Or its in-memory buckets must refill first (G7).
       COVERED("a shard refuses limits for which the cluster has room");
@@ -339,7 +339,7 @@ void LimitOperation::give_up_entries() {
       continue;
     }
     refusal_ = entry.refused.empty() ? no_leader_commits(shard) : Refusal::conflict(entry.refused);
-    for (std::size_t i = first_; i < end_ && !entry.refused.empty(); ++i) {
+    for (std::size_t i = first_; i < end_ && !entry.refused.empty() && step_ != Step::kKeys; ++i) {
       if (PlannedLimit& limit = plan_.limits()[i]; limit.home == shard) {
         limit.state = PlannedLimit::State::kPlanned;
       }

@@ -20,6 +20,7 @@ Refusal no_leader_commits(ShardId shard) {
 
 void ProposeStep::propose(ShardId shard, Command command, Instant now) {
   waiting_[shard] = std::move(command);
+  premature_.clear();
   timer_.start(kCommitTimeout, now);
 }
 
@@ -35,6 +36,10 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
     repeated_ = repeated_ || reply.unknown;
     context_.node.outbox.leaders().redirected(shard, from, reply.leader);
     timer_.wake_by(now.slow + kRetryRedirected);
+    return;
+  }
+  if (reply.outcome.is_premature()) {
+    premature_ = reply.outcome.reason;
     return;
   }
   waiting_.erase(shard);
@@ -76,6 +81,9 @@ std::optional<AdminReply> ProposeStep::result(Instant now) {
   }
   if (waiting_.empty()) {
     return done_;
+  }
+  if (timer_.expired(now) && !premature_.empty() && asked_.empty() && !repeated_) {
+    return Refusal::conflict(premature_);
   }
   if (timer_.expired(now)) {
     Refusal timeout = no_leader_commits(waiting_.begin()->first);

@@ -48,6 +48,7 @@ class ProposeStep {
   std::set<std::string> omissions_;
   Done done_;
   std::optional<Refusal> refused_;
+  std::string premature_;  // why a leader has put an entry off
   bool repeated_ = false;  // an earlier attempt may have committed without a reply
   bool no_effect_ = false;
 };

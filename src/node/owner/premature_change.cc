@@ -99,7 +99,8 @@ bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit
 std::string not_yet(const std::string& limit, const TokenStore& store) {
   COVERED("a change waits until in-memory buckets have refilled");
   return limit + " has just got a new leader in shard " + std::to_string(store.shard().value()) +
-         ", and cannot change until its in-memory buckets have refilled: try again shortly";
+         ", and cannot change until its in-memory buckets have refilled: " +
+         std::string(Outcome::kPasses);
 }
 
 }  // namespace

@@ -448,6 +448,12 @@ struct Outcome {
   // Of a Configure that only overrides one key, from kLayersVersion on.
   KeyLayers layers = {};
   KeyLayers removed = {};
+
+  // Ends the reason of a refusal that passes by itself (G7). Released leaders send this text too.
+  static constexpr std::string_view kPasses = "try again shortly";
+  [[nodiscard]] bool is_premature() const {
+    return applied == Applied::kRefused && reason.ends_with(kPasses);
+  }
 };
 
 }  // namespace brigade::node
