@@ -77,6 +77,21 @@ BucketName name_of(const QuotaUsage& usage) {
   return name;
 }
 
+// Envoy may write the entries of one name in any order.
+BucketName sorted_name_of(const QuotaUsage& usage) {
+  BucketName name = name_of(usage);
+  std::sort(name.begin(), name.end());
+  return name;
+}
+
+std::string text_of(const BucketName& name) {
+  std::vector<std::string_view> texts;
+  for (const auto& [key, value] : name) {
+    texts.insert(texts.end(), {key, value});
+  }
+  return joined(texts);
+}
+
 }  // namespace
 
 QuotaStream::~QuotaStream() {
@@ -92,27 +107,40 @@ void QuotaStream::leave(Bucket& bucket) {
   }
 }
 
-// Envoy may write the entries of one name in any order.
-QuotaStream::Buckets::iterator QuotaStream::bucket_of(const QuotaUsage& usage,
-                                                      const RuleLimit* limit, base::TimePoint now) {
-  BucketName name = name_of(usage);
-  std::vector<std::string_view> texts;
-  std::sort(name.begin(), name.end());
-  for (const auto& [key, value] : name) {
-    texts.insert(texts.end(), {key, value});
-  }
-  std::string text = joined(texts);
-  const auto found = buckets_.find(text);
+QuotaStream::Buckets::iterator QuotaStream::keep(const QuotaUsage& usage, const RuleLimit* limit,
+                                                 base::TimePoint now) {
   const bool spread =
       limit != nullptr && limit->spec && bucket::has_shares(bucket::kind_of(*limit->spec));
   std::size_t& kept = kept_.at(spread ? 1 : 0);
-  if (found != buckets_.end() || kept >= kBucketsMax) {
-    return found;
+  if (kept >= kBucketsMax) {
+    return buckets_.end();
   }
   ++kept;
+  BucketName name = sorted_name_of(usage);
+  std::string text = text_of(name);
   held_ += bytes_of(text);
   Bucket bucket{.name = std::move(name), .limit = {}, .used_at = now, .spread = spread};
   return buckets_.emplace(std::move(text), std::move(bucket)).first;
+}
+
+std::optional<const RuleLimit*> QuotaStream::match(const QuotaUsage& usage,
+                                                   MatchBudget& budget) const {
+  if (usage.bucket.size() > kEntriesMax) {
+    return std::nullopt;
+  }
+  const std::size_t before = budget.taken();
+  const RuleLimit* const limit =
+      service_.rules()->match_any_order(domain_, usage.bucket, budget).limit;
+  return budget.is_exceeded() && budget.taken() != before ? std::nullopt : std::optional(limit);
+}
+
+void QuotaStream::use_domain(std::string_view domain) {
+  if (!domain.empty() && domain.size() <= kNameMax && domain != domain_) {
+    domain_ = domain;
+    for (auto& [text, bucket] : buckets_) {
+      bucket.rules_number = 0;
+    }
+  }
 }
 
 bool QuotaStream::lets_all_pass(const RuleLimit* limit) const {
@@ -181,13 +209,10 @@ std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::
                                              bool short_of_memory) {
   service_.count_report();
   std::vector<QuotaAction> actions;
-  if (!reports.domain.empty() && reports.domain.size() <= kNameMax) {
-    domain_ = reports.domain;
-  }
-  const Rules* const rules = service_.rules();
+  use_domain(reports.domain);
   MatchBudget budget;
   for (const QuotaUsage& usage : reports.usages) {
-    if (rules == nullptr || usage.bucket.empty()) {
+    if (service_.rules() == nullptr || usage.bucket.empty()) {
       continue;
     }
     const bool used = usage.allowed > 0 || usage.denied > 0;
@@ -199,16 +224,23 @@ std::vector<QuotaAction> QuotaStream::report(const QuotaReports& reports, base::
       }
       continue;
     }
-    const RuleLimit* const limit = usage.bucket.size() <= kEntriesMax
-                                       ? rules->match_any_order(domain_, usage.bucket, budget).limit
-                                       : nullptr;
-    const bool matched = usage.bucket.size() <= kEntriesMax && !budget.is_exceeded();
-    const auto found = matched && has_name(usage) ? bucket_of(usage, limit, now) : buckets_.end();
-    if (found == buckets_.end()) {
-      actions.push_back(answer_unkept(usage, limit, matched));
+    auto found = has_name(usage) ? buckets_.find(text_of(sorted_name_of(usage))) : buckets_.end();
+    // A kept bucket is matched once, so that many of them never use up the budget.
+    const auto matched =
+        found != buckets_.end() && found->second.rules_number == service_.rules_number()
+            ? std::optional(found->second.rule)
+            : match(usage, budget);
+    const RuleLimit* const limit = matched.value_or(nullptr);
+    if (matched && found == buckets_.end() && has_name(usage)) {
+      found = keep(usage, limit, now);
+    }
+    if (!matched || found == buckets_.end()) {
+      actions.push_back(answer_unkept(usage, limit, matched.has_value()));
       continue;
     }
     Bucket& bucket = found->second;
+    bucket.rule = limit;
+    bucket.rules_number = service_.rules_number();
     if (used) {
       bucket.used_at = now;
     }

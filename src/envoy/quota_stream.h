@@ -8,8 +8,11 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/time.h"
@@ -47,11 +50,16 @@ class QuotaStream {
     base::TimePoint used_at;
     bool passes = false;  // it was told last that everything may pass
     bool spread = false;  // its limit could be assigned when it came
+    const RuleLimit* rule = nullptr;
+    std::uint64_t rules_number = 0;  // of the rules that `rule` was found in; 0: none
   };
   using Buckets = std::map<std::string, Bucket>;
 
-  // The end: it is one too many. Requires: has_name().
-  Buckets::iterator bucket_of(const QuotaUsage& usage, const RuleLimit* limit, base::TimePoint now);
+  // The end: it is one too many. Requires: has_name(), and it is not kept yet.
+  Buckets::iterator keep(const QuotaUsage& usage, const RuleLimit* limit, base::TimePoint now);
+  // Nullopt: the name has too many entries, or the budget does not suffice.
+  std::optional<const RuleLimit*> match(const QuotaUsage& usage, MatchBudget& budget) const;
+  void use_domain(std::string_view domain);
   // The answer for a bucket that is not kept.
   QuotaAction answer_unkept(const QuotaUsage& usage, const RuleLimit* limit, bool matched);
   [[nodiscard]] bool lets_all_pass(const RuleLimit* limit) const;

@@ -148,6 +148,7 @@ RateLimitService::~RateLimitService() = default;
 void RateLimitService::use(std::shared_ptr<const Rules> rules) {
   counters_.use(rules);
   rules_ = std::move(rules);
+  ++rules_number_;
 }
 
 bool RateLimitService::healthy() const {

@@ -49,6 +49,8 @@ class RateLimitService {
   // From now on these rules hold.
   void use(std::shared_ptr<const Rules> rules);
   [[nodiscard]] const Rules* rules() const { return rules_.get(); }
+  // Grows whenever rules() are replaced.
+  [[nodiscard]] std::uint64_t rules_number() const { return rules_number_; }
 
   // Whether it can answer: the node is ready, and there are rules.
   [[nodiscard]] bool serves() const { return rules_ != nullptr && decisions_.ready(); }
@@ -109,6 +111,7 @@ class RateLimitService {
   RateLimitOptions options_;
   std::function<void()> undeclared_;
   std::shared_ptr<const Rules> rules_;
+  std::uint64_t rules_number_ = 0;
   RuleCounters counters_;
   std::uint64_t requests_ = 0;
   std::uint64_t errors_ = 0;

@@ -54,11 +54,12 @@ struct RuleLimit {
 // Bounds the work that one request causes in patterns. A step is about one byte that is compared.
 class MatchBudget {
  public:
-  // False once they are too many: then no match that was made with this budget counts.
+  // False once they are too many: then the match that asked for them does not count.
   bool take(std::size_t steps) {
     taken_ += steps;
     return !is_exceeded();
   }
+  [[nodiscard]] std::size_t taken() const { return taken_; }
   [[nodiscard]] bool is_exceeded() const { return taken_ > kSteps; }
 
  private:

@@ -85,20 +85,28 @@ TEST_CASE("a report is read by the numbers of Envoy's fields") {
   CHECK_FALSE(read_quota_reports("\x0a\x05"));
 }
 
-TEST_CASE("the buckets of a report that are left when matching has taken too long refuse all") {
-  std::string text = "domain: d\ndescriptors:\n";
+TEST_CASE("when matching has taken too long, only new buckets that need a pattern refuse all") {
+  std::string text = "domain: d\ndescriptors:\n- {key: k, value: exact}\n";
   for (int i = 0; i < 100; ++i) {
     text += "- {key: k, value: '*/" + std::to_string(i) + "/*'}\n";
   }
   const std::vector<RulesFile> files{{.name = "a", .text = text}};
   Fixture one;
   one.service.use(std::make_shared<const Rules>(std::move(read_rules(files)).value()));
-  const std::string value(1000, 'x');
-  const QuotaUsage usage{.bucket = {{"k", value}}, .elapsed = base::seconds(5), .allowed = 1};
-  const auto actions =
-      one.stream->report({.domain = "d", .usages = std::vector(500, usage)}, one.now);
+  std::vector<std::string> values(300);
+  QuotaReports reports{.domain = "d"};
+  for (std::string& value : values) {
+    value = std::string(1000, 'x') + std::to_string(reports.usages.size());
+    reports.usages.push_back({.bucket = {{"k", value}}, .elapsed = base::seconds(5), .allowed = 1});
+  }
+  reports.usages.push_back({.bucket = {{"k", "exact"}}, .elapsed = base::seconds(5), .allowed = 1});
+  const auto actions = one.stream->report(reports, one.now);
   CHECK(actions.front().kind == Kind::kAllowAll);
-  CHECK(actions.back().kind == Kind::kDenyAll);
+  CHECK(actions.at(299).kind == Kind::kDenyAll);
+  CHECK(actions.back().kind == Kind::kAllowAll);
+  for (const QuotaAction& action : one.stream->report(reports, one.now)) {
+    CHECK(action.kind == Kind::kAllowAll);
+  }
 }
 
 TEST_CASE("whole seconds of a report stand for the middle of the second that was cut off") {
