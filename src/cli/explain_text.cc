@@ -51,7 +51,8 @@ std::string explained_source(const json& terms) {
     return explained_override(at(terms, "override"));
   }
   if (source == "pattern") {
-    return "the limit's match, " + text_at(terms, "pattern");
+    const std::string pattern = text_at(terms, "pattern");
+    return "the limit's match" + (pattern.empty() ? "" : ", " + pattern);
   }
   return source == "keys" ? "the limit's keys" : source.empty() ? "" : "the limit";
 }

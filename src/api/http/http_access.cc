@@ -142,6 +142,24 @@ bucket::Patterns patterns_seen_by(const User& user, const bucket::Patterns& matc
   return {std::move(seen), {match.groups().begin(), match.groups().end()}};
 }
 
+// Leaves only the patterns that the explanation's view still has.
+void hide_patterns(node::Explanation& explanation) {
+  const auto hide = [&](std::string& text) {
+    if (!text.empty() &&
+        !(explanation.view &&
+          std::ranges::any_of(explanation.view->spec.match.list(),
+                              [&](const bucket::Pattern& one) { return one.text() == text; }))) {
+      text.clear();
+    }
+  };
+  if (explanation.terms) {
+    hide(explanation.terms->pattern);
+    for (node::ExplainedTerms::Layer& layer : explanation.terms->layers) {
+      hide(layer.pattern);
+    }
+  }
+}
+
 // Lists what stays, so that a new figure is hidden until somebody decides otherwise.
 node::LimitView without_traffic(node::LimitView limit) {
   node::LimitView bare{.spec = std::move(limit.spec),
@@ -209,6 +227,7 @@ struct ReplyFilter {
     }
     if (!user.keys.empty()) {
       explanation.shares.clear();
+      hide_patterns(explanation);
     }
   }
   // `next` may be the hash of another's key: the exchange replaces it.

@@ -163,6 +163,22 @@ TEST_CASE("an explanation has no refusal, controller or reason that may be anoth
   CHECK(seen(europe()).last_refusal.reason == node::Reason::kBanned);
 }
 
+TEST_CASE("an explanation names only the patterns that lie within the user's keys") {
+  node::Explanation whole{.limit = "jobs", .key = "eu:pro-1", .view = node::LimitView()};
+  whole.view->spec.match =
+      bucket::Patterns({{.prefix = "e"}, {.prefix = "eu:pro-"}}, {{.exempt = true}});
+  const auto seen = [&](const access::User& user, const std::string& pattern) {
+    whole.terms = node::ExplainedTerms{.pattern = pattern, .layers = {{.pattern = pattern}}};
+    const auto terms =
+        std::get<node::Explanation>(seen_by(user, whole)).terms.value_or(node::ExplainedTerms());
+    CHECK(terms.layers.at(0).pattern == terms.pattern);
+    return terms.pattern;
+  };
+  CHECK(seen(europe(), "prefix eu:pro-") == "prefix eu:pro-");
+  CHECK(seen(europe(), "prefix e").empty());
+  CHECK(seen({.limits = {"jobs"}}, "prefix e") == "prefix e");
+}
+
 TEST_CASE("a user of some limits hears nothing of shards, and asks no shard about other limits") {
   const access::User user{.name = "shop", .limits = {"s*"}};
   node::StatusView status;
