@@ -84,7 +84,7 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
   }
   // A strict limit decides in the log, where the key's block may have ended and its ban not.
   const bool may_resume = policy != nullptr && policy->spec.blocked() &&
-                          policy->spec.mode == bucket::Mode::kStrict &&
+                          bucket::kind_of(policy->spec) == bucket::LimitKind::kStrict &&
                           left_of(request.ledger.key, now) > Duration::zero();
   if (policy != nullptr && !applies_to(policy->spec) && !may_resume) {
     ask.finding = BanAsk::Finding::kUnconcerned;
