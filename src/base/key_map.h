@@ -38,6 +38,27 @@ class KeyMap {
   }
   [[nodiscard]] bool contains(const KeyHash& key) const { return find(key) != nullptr; }
 
+  void prefetch(const KeyHash& key) const {
+    if (!parts_.empty()) {
+      parts_[part_of(key)].prefetch(key);
+    }
+  }
+
+  // Keys that come in their order crowd a map that is too small for all of them. Any other key
+  // then makes each insertion move a long run of slots.
+  void reserve(std::size_t keys) {
+    if (keys <= kUndivided) {
+      return;
+    }
+    if (parts_.size() < kParts) {
+      parts_.resize(1);
+      divide();
+    }
+    for (Slots& part : parts_) {
+      part.reserve(keys / kParts);
+    }
+  }
+
   // False: it is there already, and stays as it is.
   bool insert(const KeyHash& key, const Value& value) {
     if (contains(key)) {

@@ -54,6 +54,18 @@ class KeySlots {
   [[nodiscard]] std::size_t seek(const KeyHash& from) const {
     return slots_.empty() ? 0 : lower_bound(from);
   }
+  // Makes room for so many keys.
+  void reserve(std::size_t keys) {
+    if (keys > capacity(homes_)) {
+      rebuild(std::max({kHomesMin, homes_ + homes_ / 4, keys + keys / 3}));
+    }
+  }
+  // Starts loading the slots that a search for the key looks at first.
+  void prefetch(const KeyHash& key) const {
+    for (std::size_t i = home(key); i < std::min(home(key) + 4, slots_.size()); ++i) {
+      __builtin_prefetch(&slots_[i]);
+    }
+  }
   // Gives memory back if less than a quarter is used.
   void shrink();
   void clear();

@@ -51,6 +51,7 @@ TEST_SUITE("base/key_map") {
       }
       REQUIRE(keys.size() == model.size());
       if (i % 2'000 == 0) {
+        keys.reserve(prng.below(12'000));
         keys.check_invariants();
         REQUIRE(content(keys) == Content(model.begin(), model.end()));
       }
