@@ -309,7 +309,11 @@ Outcome TokenStore::apply_one(std::uint64_t, const LogCounters& command) {
   }
   CounterConversion conversion(counters_, buckets_, strict_, catalog_, meta_.stamp);
   for (const CounterUpdate& update : command.updates) {
-    for (const KeyCounter& one : update.keys) {
+    const CounterTables::Table* const table = counters_.find(update.limit);
+    for (std::size_t i = 0; table != nullptr && i < update.keys.size(); ++i) {
+      constexpr std::size_t kAhead = 4;
+      table->keys.prefetch(update.keys[std::min(i + kAhead, update.keys.size() - 1)].key);
+      const KeyCounter& one = update.keys[i];
       conversion.move(update.limit, one.key);
       counters_.put(update.limit, one.key, one.counter, one.text);
     }
