@@ -43,7 +43,6 @@ struct CounterTableRecord {
   }
 }
 
-# `name` is the limit in a record, and the key's text in a list.
 struct KeyCounter {
   idHigh @0 :UInt64;
   idLow @1 :UInt64;
@@ -56,7 +55,14 @@ struct KeyCounter {
   epoch @8 :UInt16;
   cleared @9 :UInt16;
   resets @10 :UInt8;
-  name @11 :Data;
+  text @11 :Data;
+}
+
+struct CounterPage {
+  number @0 :UInt64;
+  limit @1 :Text;
+  keys @2 :List(KeyCounter);
+  keysOfTable @3 :UInt32;
 }
 
 # ---- the log ----

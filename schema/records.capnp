@@ -32,8 +32,7 @@ struct StateRecord {
     usage @17 :Usage.UsageRecord;
     countedBucket @18 :Usage.CountedBucketRecord;
     counterTable @19 :Counters.CounterTableRecord;
-    counter @20 :Counters.KeyCounter;
-    counterText @21 :Usage.KeyText;
+    counterPage @20 :Counters.CounterPage;
   }
 }
 

@@ -150,6 +150,7 @@ brigade_room(node
     owner/slot_controllers.cc
     owner/unlogged_counters.cc
     shard/replica.cc
+    store/counter_pages.cc
     store/counter_tables.cc
     store/limit_catalog.cc
     store/logged_buckets.cc

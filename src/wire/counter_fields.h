@@ -102,31 +102,35 @@ void get(Reader from, node::CounterTableRecord& head, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions /*options*/, Builder to, const node::CounterRecord& record) {
-  put_counter(to, record.id.key, record.counter);
-  to.setName(blob(record.id.limit));
-}
-template <class Reader>
-void get(Reader from, node::CounterRecord& record, Checks& checks) {
-  record = {.id = {.limit = to_blob(from.getName()), .key = get_hash(from)},
-            .counter = get_counter(from, checks)};
-}
-
-// ---- the log ----
-
-template <class Builder>
 void put(EncodeOptions /*options*/, Builder to, const node::KeyCounter& one) {
   put_counter(to, one.key, one.counter);
   if (!one.text.empty()) {
-    to.setName(blob(one.text));
+    to.setText(blob(one.text));
   }
 }
 template <class Reader>
 void get(Reader from, node::KeyCounter& one, Checks& checks) {
   one = {.key = get_hash(from),
          .counter = get_counter(from, checks),
-         .text = to_key_text(from.getName(), checks)};
+         .text = to_key_text(from.getText(), checks)};
 }
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::CounterPage& page) {
+  to.setNumber(page.number);
+  to.setLimit(text(page.limit));
+  put_each(options, to.initKeys(size_of(page.keys)), page.keys);
+  to.setKeysOfTable(page.keys_of_table);
+}
+template <class Reader>
+void get(Reader from, node::CounterPage& page, Checks& checks) {
+  page.number = from.getNumber();
+  page.limit = to_text(from.getLimit());
+  get_each(from.getKeys(), page.keys, checks);
+  page.keys_of_table = from.getKeysOfTable();
+}
+
+// ---- the log ----
 
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::CounterUpdate& update) {

@@ -289,8 +289,7 @@ struct RecordPut {
   void operator()(const node::UsageTableRecord& r) { put(options, to.initUsageTable(), r); }
   void operator()(const node::UsageRecord& r) { put(options, to.initUsage(), r); }
   void operator()(const node::CounterTableRecord& r) { put(options, to.initCounterTable(), r); }
-  void operator()(const node::CounterRecord& r) { put(options, to.initCounter(), r); }
-  void operator()(const node::KeyText& r) { put(options, to.initCounterText(), r); }
+  void operator()(const node::CounterPage& r) { put(options, to.initCounterPage(), r); }
   void operator()(const node::KeyRecord& r) { put(options, to.initKey(), r); }
   void operator()(const node::SlotMark& r) { put(options, to.initSlotMark(), r); }
   void operator()(const node::LearnedSlots& r) { put(options, to.initLearnedSlots(), r); }
@@ -337,10 +336,8 @@ void get(Reader from, node::StateRecord& record, Checks& checks) {
       return get(from.getUsage(), record.emplace<node::UsageRecord>(), checks);
     case Schema::COUNTER_TABLE:
       return get(from.getCounterTable(), record.emplace<node::CounterTableRecord>(), checks);
-    case Schema::COUNTER:
-      return get(from.getCounter(), record.emplace<node::CounterRecord>(), checks);
-    case Schema::COUNTER_TEXT:
-      return get(from.getCounterText(), record.emplace<node::KeyText>(), checks);
+    case Schema::COUNTER_PAGE:
+      return get(from.getCounterPage(), record.emplace<node::CounterPage>(), checks);
     case Schema::KEY:
       return get(from.getKey(), record.emplace<node::KeyRecord>(), checks);
     case Schema::SLOT_MARK:

@@ -101,6 +101,7 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
            {"counter-not-withheld", busy_quota, 67},
            {"counter-reset-lost", {"windows", "resets", "hot", "one_key"}, 19},
            {"counter-refunded-late", {"windows", "reserve", "resets", "one_key"}, 3},
+           {"checkpoint-cut-short", {"windows", "crashes", "keys", "hot"}, 8},
            {"converted-from-full", {"windows", "changes"}, 1}}) {
     CAPTURE(name);
     const auto shows = [&, &features = wanted, bug = bug_named(name).value()](std::uint64_t seed) {

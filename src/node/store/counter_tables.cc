@@ -63,18 +63,13 @@ CounterTables::Table* CounterTables::table_of(std::string_view limit) {
   return found == tables_.end() ? nullptr : &found->second;
 }
 
-CounterTables::Changed& CounterTables::changed(const Table& table) {
-  const auto found = changed_.find(table.head.limit);
-  return found != changed_.end() ? found->second : changed_[table.head.limit];
-}
-
 // ---- limits ----
 
 void CounterTables::start(Table& table, CounterPass pass) {
   table.head.pass = pass;
   table.head.next = {};
   note_pass(table.head);
-  changed(table).head = true;
+  changed(table);
 }
 
 void CounterTables::note_pass(const Head& head) {
@@ -93,7 +88,7 @@ void CounterTables::start_tidying(Table& table) {
   if (!table.is_converting()) {
     start(table, table.keys.empty() ? CounterPass::kNone : CounterPass::kTidy);
   }
-  changed(table).head = true;
+  changed(table);
 }
 
 void CounterTables::void_use(Table& table, ShardTime now) {
@@ -129,7 +124,7 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
   if (std::exchange(head.keeps_keys, spec.per_key && spec.keep_keys) && !head.keeps_keys) {
     start_tidying(table);
   }
-  changed(table).head = true;
+  changed(table);
 }
 
 void CounterTables::end(std::string_view limit, ShardTime now) {
@@ -146,7 +141,7 @@ void CounterTables::begin_window(std::string_view limit, std::int64_t window, Sh
     return;
   }
   Head& head = table->head;
-  changed(*table).head = true;
+  changed(*table);
   if (head.present.number == 0) {
     head.present.number = window;  // it only says which one it is
     return;
@@ -168,7 +163,7 @@ void CounterTables::edit(std::string_view limit, const std::function<void(Head&)
   Table& table = *table_of(limit);
   const CounterPass before = table.head.pass;
   change(table.head);
-  changed(table).head = true;
+  changed(table);
   if (table.head.pass != before) {
     start(table, table.head.pass);
   }
@@ -187,22 +182,44 @@ void CounterTables::count_place(Table& table, const bucket::Counter& counter, bo
   }
 }
 
-void CounterTables::set_text(Table& table, const KeyHash& key, Entry& entry,
-                             std::string_view text) {
+void CounterTables::set_text(Entry& entry, std::string_view text) {
   if (entry.text != text) {
     text_bytes_ = text_bytes_ - UsageTables::bytes_of(entry.text) + UsageTables::bytes_of(text);
     std::string(text).swap(entry.text);  // an assignment would keep the old buffer
-    changed(table).texts.push_back(key);
   }
 }
 
-void CounterTables::erase(Table& table, const KeyHash& key) {
-  if (Entry* const entry = table.keys.find(key)) {
-    set_text(table, key, *entry, {});
+CounterTables::Entry& CounterTables::set_counter(Table& table, const KeyHash& key,
+                                                 const bucket::Counter& counter) {
+  Entry* entry = table.keys.find(key);
+  if (entry == nullptr) {
+    table.keys.insert(key, {});
+    entry = table.keys.find(key);
+    ++keys_;
+  }
+  if (entry->counter.group != counter.group || entry->counter.period != counter.period) {
     count_place(table, entry->counter, false);
-    table.keys.erase(key);
-    --keys_;
-    changed(table).counters.push_back(key);
+    count_place(table, counter, true);
+  }
+  entry->counter = counter;
+  return *entry;
+}
+
+bool CounterTables::forget(Table& table, const KeyHash& key) {
+  Entry* const entry = table.keys.find(key);
+  if (entry == nullptr) {
+    return false;
+  }
+  set_text(*entry, {});
+  count_place(table, entry->counter, false);
+  table.keys.erase(key);
+  --keys_;
+  return true;
+}
+
+void CounterTables::erase(Table& table, const KeyHash& key) {
+  if (forget(table, key)) {
+    pages_.changed(table.head.limit, {.key = key, .counter = {}});
   }
 }
 
@@ -221,21 +238,11 @@ void CounterTables::put(std::string_view limit, const KeyHash& key, const bucket
   if (next.is_blank()) {
     return erase(*table, key);
   }
-  Entry* entry = table->keys.find(key);
-  if (entry == nullptr) {
-    table->keys.insert(key, {});
-    entry = table->keys.find(key);
-    ++keys_;
-  }
-  if (entry->counter.group != next.group || entry->counter.period != next.period) {
-    count_place(*table, entry->counter, false);
-    count_place(*table, next, true);
-  }
-  entry->counter = next;
-  changed(*table).counters.push_back(key);
+  Entry& entry = set_counter(*table, key, next);
   if (table->head.keeps_keys && !text.empty()) {
-    set_text(*table, key, *entry, text.substr(0, bucket::kKeyMax));
+    set_text(entry, text.substr(0, bucket::kKeyMax));
   }
+  pages_.changed(table->head.limit, {.key = key, .counter = next, .text = entry.text});
 }
 
 void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime now) {
@@ -244,7 +251,7 @@ void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime 
     counter.reset(table->head.age);
     put(limit, key, counter);
     table->head.reset_at = now;
-    changed(*table).head = true;
+    changed(*table);
   }
 }
 
@@ -265,7 +272,7 @@ void CounterTables::apply(const CounterUpdate& update, ShardTime now) {
   head.allowance_open =
       update.act == Act::kOpen || (head.allowance_open && update.act != Act::kClose);
   head.previous_open = head.previous_open && head.allowance_open && !update.ends_previous;
-  changed(*table).head = true;
+  changed(*table);
   if (update.window != 0) {
     begin_window(update.limit, update.window, now);
   }
@@ -276,6 +283,7 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
   Head& head = table.head;
   std::vector<KeyHash> stale;
   bool finished = true;
+  bool drops_text = false;
   table.keys.walk(KeyHash(head.next), [&](const KeyHash& key, const Entry& entry) {
     finished = most > 0;
     if (!finished) {
@@ -285,18 +293,24 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
     --most;
     if (entry.counter.at(head.age).is_blank() || (!head.keeps_keys && !entry.text.empty())) {
       stale.push_back(key);
+      drops_text = drops_text || !entry.text.empty();
     }
     return true;
   });
+  if (!head.keeps_keys && drops_text) {
+    pages_.want_checkpoint();
+  }
   for (const KeyHash& key : stale) {
     if (table.stored(key).is_blank()) {
       COVERED("a counter without use in two windows is dropped");
       erase(table, key);
     } else {
-      set_text(table, key, *table.keys.find(key), {});
+      Entry& entry = *table.keys.find(key);
+      set_text(entry, {});
+      pages_.changed(head.limit, {.key = key, .counter = entry.counter});
     }
   }
-  changed(table).head = true;
+  changed(table);
   if (finished) {
     start(table, CounterPass::kNone);
   }
@@ -315,7 +329,7 @@ void CounterTables::lose_leader() {
     if (std::exchange(head.previous_open, false)) {
       head.previous.omitted = raised(head.previous.omitted, omitted);
     }
-    changed(table).head = true;
+    changed(table);
   }
 }
 
@@ -367,7 +381,7 @@ void CounterTables::load(const SavedCounters& saved, ShardTime now) {
                                                              .window_start = page.window_start}})
                      .first->second;
   Head& head = table.head;
-  changed(table).head = true;
+  changed(table);
   std::uint32_t behind = 0;
   if (page.present.number != 0 && page.window == head.window &&
       page.window_start == head.window_start) {
@@ -396,42 +410,23 @@ void CounterTables::load(const SavedCounters& saved, ShardTime now) {
 // ---- records ----
 
 void CounterTables::take_writes(const Codec& codec, std::vector<RecordWrite>& writes) {
-  const auto add = [&](const StateRecord& record, bool there) {
-    writes.push_back(there ? write_of(record, codec) : RecordWrite{.key = record_key(record)});
-  };
-  for (auto& [limit, change] : std::exchange(changed_, {})) {
+  for (const std::string& limit : std::exchange(changed_, {})) {
     const Table* const table = find(limit);
-    const auto entry_of = [&](const KeyHash& key) {
-      return table != nullptr ? table->keys.find(key) : nullptr;
-    };
-    if (change.head) {
-      add(table != nullptr ? table->head : Head{.limit = limit}, table != nullptr);
-    }
-    for (std::vector<KeyHash>* keys : {&change.counters, &change.texts}) {
-      std::ranges::sort(*keys);
-      keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
-    }
-    StateRecord record = CounterRecord{.id = {.limit = limit, .key = {}}, .counter = {}};
-    auto& one = std::get<CounterRecord>(record);
-    for (const KeyHash& key : change.counters) {
-      const Entry* const entry = entry_of(key);
-      one.id.key = key;
-      one.counter = entry != nullptr ? entry->counter : one.counter;
-      add(record, entry != nullptr);
-    }
-    for (const KeyHash& key : change.texts) {
-      const Entry* const entry = entry_of(key);
-      const std::string text = entry != nullptr ? entry->text : std::string();
-      add(KeyText{.id = {.limit = limit, .key = key}, .text = text}, !text.empty());
-    }
+    writes.push_back(table != nullptr ? write_of(table->head, codec)
+                                      : RecordWrite{.key = record_key(Head{.limit = limit})});
   }
+  pages_.take_writes(keys_, std::bind_front(&CounterTables::visit_keys, this), codec, writes);
 }
 
 bool CounterTables::visit_keys(RecordPosition::Bucket& from, std::size_t most,
-                               const RecordVisit& visit) const {
-  for (auto named = all().lower_bound(from.limit); named != all().end(); ++named) {
+                               const CounterPages::Visit& visit) const {
+  bool full = false;
+  for (auto named = all().lower_bound(from.limit); !full && named != all().end(); ++named) {
     const std::string& limit = named->first;
-    bool full = false;
+    std::vector<KeyCounter> keys;
+    const auto end_page = [&, size = static_cast<std::uint32_t>(named->second.keys.size())] {
+      visit({.limit = limit, .keys = std::exchange(keys, {}), .keys_of_table = size});
+    };
     const KeyHash first = limit == from.limit ? from.key : KeyHash{};
     named->second.keys.walk(first, [&](const KeyHash& key, const Entry& entry) {
       full = most-- == 0;
@@ -439,17 +434,17 @@ bool CounterTables::visit_keys(RecordPosition::Bucket& from, std::size_t most,
         from = {.limit = limit, .begun = true, .key = key};
         return false;
       }
-      visit(CounterRecord{.id = {.limit = limit, .key = key}, .counter = entry.counter});
-      if (!entry.text.empty()) {
-        visit(KeyText{.id = {.limit = limit, .key = key}, .text = entry.text});
+      keys.push_back({.key = key, .counter = entry.counter, .text = entry.text});
+      if (keys.size() == CounterPages::kKeysMax) {
+        end_page();
       }
       return true;
     });
-    if (full) {
-      return true;
+    if (!keys.empty()) {
+      end_page();
     }
   }
-  return false;
+  return full;
 }
 
 bool CounterTables::restore(const Head& head) {
@@ -461,25 +456,24 @@ bool CounterTables::restore(const Head& head) {
   return true;
 }
 
-bool CounterTables::restore(const CounterRecord& record) {
-  Table* const table = table_of(record.id.limit);
-  if (table == nullptr || record.counter.period > table->head.age.period ||
-      !table->keys.insert(record.id.key, {.counter = record.counter, .text = {}})) {
+// An outdated page may be of a table that was dropped. A later page erases each of its keys.
+bool CounterTables::restore(const CounterPage& page) {
+  if (!pages_.restore(page)) {
     return false;
   }
-  count_place(*table, record.counter, true);
-  ++keys_;
-  return true;
-}
-
-bool CounterTables::restore(const KeyText& record) {
-  Table* const table = table_of(record.id.limit);
-  Entry* const entry = table != nullptr ? table->keys.find(record.id.key) : nullptr;
-  if (entry == nullptr || !entry->text.empty()) {
-    return false;
+  Table* const table = table_of(page.limit);
+  if (table == nullptr) {
+    return true;
   }
-  entry->text = record.text;
-  text_bytes_ += UsageTables::bytes_of(record.text);
+  // A snapshot is loaded while the node serves, and has no keys out of order.
+  table->keys.reserve(page.number != 0 ? std::min<std::size_t>(page.keys_of_table, kMaxKeys) : 0);
+  for (const KeyCounter& one : page.keys) {
+    if (one.counter.is_blank()) {
+      forget(*table, one.key);
+    } else {
+      set_text(set_counter(*table, one.key, one.counter), one.text);
+    }
+  }
   return true;
 }
 

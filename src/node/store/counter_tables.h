@@ -17,6 +17,7 @@
 
 #include "base/cached_map.h"
 #include "base/key_map.h"
+#include "node/store/counter_pages.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 
@@ -54,7 +55,7 @@ class CounterTables {
     std::size_t unlogged = 0;  // places of its group that only the leader knows of
   };
 
-  explicit CounterTables(Bug bug) : bug_(bug) {}
+  explicit CounterTables(Bug bug) : bug_(bug), pages_(bug) {}
 
   // ---- views ----
 
@@ -115,30 +116,27 @@ class CounterTables {
   // ---- records ----
 
   void take_writes(const Codec& codec, std::vector<RecordWrite>& writes);
-  // Looks at `most` keys from there on. False: no others follow.
-  bool visit_keys(RecordPosition::Bucket& from, std::size_t most, const RecordVisit& visit) const;
-  // False: it contradicts what was restored before. A table comes first, and a text last.
+  // Visits pages with `most` keys from there on. False: no others follow.
+  bool visit_keys(RecordPosition::Bucket& from, std::size_t most,
+                  const CounterPages::Visit& visit) const;
+  // False: it contradicts what was restored before. A table comes before its pages.
   bool restore(const Head& head);
-  bool restore(const CounterRecord& record);
-  bool restore(const KeyText& record);
+  bool restore(const CounterPage& page);
   void check_invariants() const;
 
  private:
-  struct Changed {
-    bool head = false;
-    std::vector<KeyHash> counters;
-    std::vector<KeyHash> texts;
-  };
-
   [[nodiscard]] Table* table_of(std::string_view limit);
-  Changed& changed(const Table& table);
+  void changed(const Table& table) { changed_.insert(table.head.limit); }
   // Also notes that the head has changed.
   void start(Table& table, Head::Pass pass);
   void note_pass(const Head& head);
   void start_tidying(Table& table);
   void void_use(Table& table, ShardTime now);
   void count_place(Table& table, const bucket::Counter& counter, bool taken);
-  void set_text(Table& table, const KeyHash& key, Entry& entry, std::string_view text);
+  void set_text(Entry& entry, std::string_view text);
+  // Neither of these two writes to disk.
+  Entry& set_counter(Table& table, const KeyHash& key, const bucket::Counter& counter);
+  bool forget(Table& table, const KeyHash& key);
   void erase(Table& table, const KeyHash& key);
   void drop(Table& table);
 
@@ -148,7 +146,8 @@ class CounterTables {
   std::size_t text_bytes_ = 0;
   std::set<std::string, std::less<>> passing_;     // tables with a pass under way
   std::set<std::string, std::less<>> converting_;  // those whose pass is a conversion
-  std::map<std::string, Changed, std::less<>> changed_;
+  std::set<std::string, std::less<>> changed_;     // tables whose head is to be written
+  CounterPages pages_;
 };
 
 }  // namespace brigade::node

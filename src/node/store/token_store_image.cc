@@ -122,7 +122,7 @@ bool TokenStore::restore(const StateRecord& record) {
           [&](const OneOf<UsageTableRecord, UsageRecord> auto& one) {
             return buckets_.usage().restore(one);
           },
-          [&](const OneOf<CounterTableRecord, CounterRecord, KeyText> auto& one) {
+          [&](const OneOf<CounterTableRecord, CounterPage> auto& one) {
             return counters_.restore(one);
           },
           [&](const SlotMark& one) { return slot_marks_.restore(one); },

@@ -13,7 +13,7 @@ namespace brigade::node {
 
 // ---- records ----
 
-// All of a limit's table of counters but its keys. A key's text is stored as a KeyText.
+// All of a limit's table of counters but its keys.
 struct CounterTableRecord {
   // Work on all keys, which is spread over log entries.
   enum class Pass : std::uint8_t {
@@ -53,19 +53,23 @@ struct CounterTableRecord {
     return bucket::Calendar::of(window, window_start);
   }
 };
-struct CounterRecord {
-  LedgerId id;
+struct KeyCounter {
+  KeyHash key;
   bucket::Counter counter;
-  friend bool operator==(const CounterRecord&, const CounterRecord&) = default;
+  std::string text = {};  // empty in the log: the store has it, or does not keep it
+  friend bool operator==(const KeyCounter&, const KeyCounter&) = default;
+};
+// Some keys of one limit. They replace those of earlier pages, and a blank counter erases its key.
+struct CounterPage {
+  std::uint64_t number = 0;  // its place among one replica's pages; 0: it is of a snapshot
+  std::string limit = {};
+  std::vector<KeyCounter> keys = {};
+  std::uint32_t keys_of_table = 0;  // if these are in order: how many are to be expected
+  friend bool operator==(const CounterPage&, const CounterPage&) = default;
 };
 
 // ---- the log ----
 
-struct KeyCounter {
-  KeyHash key;
-  bucket::Counter counter;
-  std::string text = {};  // empty: the store has it, or does not keep it
-};
 // Applied in the order of its fields.
 struct CounterUpdate {
   enum class Act : std::uint8_t {

@@ -142,6 +142,7 @@ enum class Bug : std::uint8_t {
   kStrictBesideCounters,      // C5: the log decides a limit whose owner has unlogged counters
   kCounterRefundedLate,       // C6: a refund lowers what was spent after a window or a reset
   kConvertedFromFull,         // C7: a key's counter starts without what its bucket had spent
+  kCheckpointCutShort,        // C8: pages are deleted before all counters are copied
   // Bans:
   kBanForgotten,   // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,  // N3: the keys of a limit with `ban` are leased

@@ -72,8 +72,10 @@ struct KeyOf {
   std::string operator()(const UsageTableRecord& r) const { return key_of('U', r.limit); }
   std::string operator()(const UsageRecord& r) const { return key_of('u', r.id); }
   std::string operator()(const CounterTableRecord& r) const { return key_of('V', r.limit); }
-  std::string operator()(const CounterRecord& r) const { return key_of('v', r.id); }
-  std::string operator()(const KeyText& r) const { return key_of('w', r.id); }
+  std::string operator()(const CounterPage& r) const {
+    return r.number != 0 || r.keys.empty() ? key_of('v', r.number)
+                                           : key_of('v', r.number, r.limit, r.keys.front().key);
+  }
 };
 
 }  // namespace

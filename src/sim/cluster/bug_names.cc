@@ -130,6 +130,7 @@ constexpr std::array kBugs{
     std::pair{"strict-beside-counters", node::Bug::kStrictBesideCounters},
     std::pair{"counter-refunded-late", node::Bug::kCounterRefundedLate},
     std::pair{"converted-from-full", node::Bug::kConvertedFromFull},
+    std::pair{"checkpoint-cut-short", node::Bug::kCheckpointCutShort},
     std::pair{"use-from-log", node::Bug::kUseFromLog},
     std::pair{"use-uncorrected", node::Bug::kUseUncorrected},
     std::pair{"loss-unannounced", node::Bug::kLossUnannounced},

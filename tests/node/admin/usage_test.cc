@@ -89,8 +89,10 @@ class Meter : public Alone {
     std::pair<int, int> counts;
     for (const auto& [shard, replica] : node().replicas()) {
       counts.first += static_cast<int>(replica->store().counters().keys());
-      for (const StateRecord& record : replica->store().records()) {
-        counts.second += std::holds_alternative<KeyText>(record) ? 1 : 0;
+      for (const auto& [limit, table] : replica->store().counters().all()) {
+        table.keys.for_each([&](const KeyHash&, const CounterTables::Entry& entry) {
+          counts.second += entry.text.empty() ? 0 : 1;
+        });
       }
     }
     return counts;
