@@ -122,6 +122,7 @@ brigade_room(node
     types/ledger.cc
     types/reservations.cc
     types/slots.cc
+    types/table_id.cc
   HOT
     decide/decision_client.cc
     decide/decision_history.cc

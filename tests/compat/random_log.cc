@@ -447,17 +447,16 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
   const Key key = key_of(limit);
   for (const std::string& name : tables_of(limit)) {
     const auto& table = *store_.buckets().find(name, key.id.key);
-    const bool of_group = node::KeyGroups::is_one(name);
     step.restore->buckets.push_back({.limit = limit.name,
                                      .per_key = limit.per_key,
                                      .ahead = table.ahead,
-                                     .own_terms = !of_group && name != limit.name,
+                                     .own_terms = node::TableId(name).is_of_key(),
                                      .terms = table.keys.terms(),
                                      .window = limit.window,
                                      .window_start = limit.window_start,
                                      .window_began_ms = table.window,
                                      .buckets = table.keys.listing(SIZE_MAX, base::TimePoint(now_)),
-                                     .group = of_group ? node::KeyGroups::number_of(name) : 0});
+                                     .group = node::TableId(name).group()});
   }
   for (const node::StateRecord& record : store_.records()) {
     const auto* const own = std::get_if<node::KeyRecord>(&record);

@@ -79,4 +79,5 @@ brigade_test(node
     types/ledger_test.cc
     types/recent_answers_test.cc
     types/reservations_test.cc
+    types/table_id_test.cc
   DEPS brigade_node brigade_wire)

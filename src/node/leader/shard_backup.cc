@@ -134,8 +134,8 @@ class PageReader {
     const ConfigRecord* config = store_.limit(policy);
     SourceTable table{.saved = {.limit = limit,
                                 .per_key = per_key,
-                                .own_terms = KeyLimits::is_one(policy),
-                                .group = KeyGroups::number_of(policy)},
+                                .own_terms = TableId(policy).is_of_key(),
+                                .group = TableId(policy).group()},
                       .policy = policy,
                       .now = base::TimePoint(stamp_)};
     const auto& tables = owned_.in_memory().tables();
@@ -144,8 +144,7 @@ class PageReader {
       table.keys = &held->second.keys;
       table.now = now_.slow;
       table.saved.implicit = held->second.implicit;
-    } else if (const auto* logged =
-                   store_.buckets().find(policy, {.high = per_key ? 1U : 0U, .low = 0})) {
+    } else if (const auto* logged = store_.buckets().find(TableId(policy, per_key))) {
       table.keys = &logged->keys;
       table.prepaid = logged->ahead && logged->keys.terms().size > Tokens{};
       table.saved.implicit = logged->implicit;
@@ -353,7 +352,7 @@ class PageReader {
       }
       return;
     }
-    if (auto table = table_of(own.id.limit, KeyLimits::name_of(own.id), true)) {
+    if (auto table = table_of(own.id.limit, TableId::name_of_key(own.id), true)) {
       table->saved.buckets.keys.push_back(
           {.key = own.id.key, .spent = spent_of(*table, own.id.key)});
       reply_.page.buckets.push_back(std::move(table->saved));

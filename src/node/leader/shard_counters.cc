@@ -54,7 +54,7 @@ void ShardLeader::refuse_counted() {
 }
 
 bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, Instant now) {
-  const auto* const table = context_.store.counters().counting(KeyLimits::limit_of(policy.name));
+  const auto* const table = context_.store.counters().counting(TableId(policy.name).limit());
   return table != nullptr ? owned_.counters().is_logged(*table, now)
                           : owned_.ahead().windows().is_logged(policy, now);
 }

@@ -187,7 +187,7 @@ bool SlotServer::is_changing(const KeyHash& id, Instant now) const {
   if (tokens == nullptr) {
     return false;
   }
-  return buckets_.holds_refunds(KeyLimits::limit_of(tokens->bucket.limit), tokens->bucket.key, now);
+  return buckets_.holds_refunds(TableId(tokens->bucket.limit).limit(), tokens->bucket.key, now);
 }
 
 bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant now) {
@@ -255,7 +255,7 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
   } else if (tokens != nullptr) {
     COVERED("a slot is settled after its hold, and its tokens still count");
     const Tokens actual = request.all_used ? tokens->reserved : request.actual;
-    reply.ledger = {.limit = std::string(KeyLimits::limit_of(tokens->bucket.limit)),
+    reply.ledger = {.limit = std::string(TableId(tokens->bucket.limit).limit()),
                     .key = tokens->bucket.key};
     reply.key_text = key_text_of(reply.ledger);
     reply.reply = {.verdict = SettleVerdict::kSettled,

@@ -30,7 +30,7 @@ Allowances::Allowances(const TokenStore& store, Bug bug, Instant now)
 }
 
 const LoggedBuckets::Limit* Allowances::logged(const AllowanceChange& of) const {
-  return store_.buckets().find(of.limit, {.high = of.per_key ? 1U : 0U, .low = 0});
+  return store_.buckets().find(TableId(of.limit, of.per_key));
 }
 
 Tokens Allowances::inherited(std::string_view limit) const {

@@ -87,7 +87,7 @@ class Allowances {
   template <class Visit>
   void for_each_of(std::string_view limit, const Visit& visit) const {
     for (auto one = open_.map().lower_bound(limit);
-         one != open_.end() && KeyLimits::limit_of(one->first) == limit; ++one) {
+         one != open_.end() && TableId(one->first).limit() == limit; ++one) {
       visit(one->second);
     }
   }

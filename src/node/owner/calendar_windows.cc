@@ -56,8 +56,7 @@ std::optional<std::int64_t> CalendarWindows::logged(const bucket::LimitSpec& spe
   if (!spec.has_windows() || spec.blocked() || store_.has_counters(spec.name)) {
     return std::nullopt;
   }
-  const KeyHash any_key{.high = spec.per_key ? 1U : 0U, .low = 0};
-  const LoggedBuckets::Limit* known = store_.buckets().find(spec.name, any_key);
+  const LoggedBuckets::Limit* known = store_.buckets().find(TableId(spec));
   return known == nullptr ? std::nullopt : std::optional(known->window);
 }
 

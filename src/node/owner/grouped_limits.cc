@@ -37,7 +37,7 @@ void GroupedLimits::follow() {
     }
   }
   for (const std::string& table : store_.buckets().mixed()) {
-    add(KeyLimits::limit_of(table)).mixed = true;
+    add(TableId(table).limit()).mixed = true;
   }
   mixed_tables_ = store_.buckets().mixed().size();
 }

@@ -101,8 +101,7 @@ bucket::Spent InMemoryBuckets::implicit_spent(const bucket::LimitSpec& spec, Ins
 bucket::KeyBuckets InMemoryBuckets::logged(const bucket::LimitSpec& spec, bool known,
                                            Instant now) const {
   const bucket::BucketTerms terms = derated_terms(spec, drift_);
-  const KeyHash any{.high = spec.per_key ? 1U : 0U, .low = 0};
-  const LoggedBuckets::Limit* buckets = store_.buckets().find(spec.name, any);
+  const LoggedBuckets::Limit* buckets = store_.buckets().find(TableId(spec));
   if (!known || buckets == nullptr) {
     const Tokens spent = terms.size + (bug_ == Bug::kDebtForgotten ? Tokens{} : spec.debt());
     return buckets == nullptr
@@ -273,8 +272,7 @@ bool InMemoryBuckets::is_unspent(const std::string& name, const Table& table, In
   if (table.implicit || !table.keys.as_new(now.slow)) {
     return false;
   }
-  const KeyHash any{.high = table.spec.per_key ? 1U : 0U, .low = 0};
-  const LoggedBuckets::Limit* buckets = store_.buckets().find(name, any);
+  const LoggedBuckets::Limit* buckets = store_.buckets().find(TableId(name, table.spec.per_key));
   return buckets != nullptr && buckets->keys.as_new(base::TimePoint(store_.meta().stamp));
 }
 
@@ -285,7 +283,7 @@ void InMemoryBuckets::hand_over(Handover& handover, std::size_t& room, Instant n
   LimitNames many;
   for (auto& [name, table] : tables_) {
     // Nobody spends of a bucket whose parts are out; they may come back before the handover does.
-    if (KeyLimits::is_one(name)) {
+    if (TableId(name).is_of_key()) {
       handover.limits.push_back(listing(name, table, 1, now));
     } else if (!awaiting_shares_.contains(name) && !is_unspent(name, table, now)) {
       many.insert(name);
@@ -425,7 +423,7 @@ void InMemoryBuckets::reload_all(base::Duration age, Instant now) {
   unbroken_since_ = now.slow - (bug_ == Bug::kThrottlesRestoredFull ? kAlways : age);
   const base::TimePoint shards_now(clock_.stamp(now));
   for (std::string& name : store_.buckets().names_from(bucket::kImplicitNames, kMaxImplicit)) {
-    const LoggedBuckets::Limit* saved = store_.buckets().find(name, {.high = 1, .low = 0});
+    const LoggedBuckets::Limit* saved = store_.buckets().find(TableId(name));
     if (saved != nullptr && saved->implicit && !saved->ahead) {
       bucket::KeyBuckets keys(saved->keys.terms(), saved->keys.listing(SIZE_MAX, shards_now),
                               store_.max_keys(name), now.slow);

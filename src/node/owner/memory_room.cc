@@ -58,7 +58,7 @@ MemoryRoom::MemoryRoom(std::size_t memory_max)
 
 bool MemoryRoom::admits_when_short(const TokenStore& store, const NewKey& key) const {
   const UsageTables::Table* usage = store.buckets().usage().find(key.table);
-  const CounterTables::Table* counted = store.counters().counting(KeyLimits::limit_of(key.table));
+  const CounterTables::Table* counted = store.counters().counting(TableId(key.table).limit());
   if (KeySpace::is_whole(key.key) || (counted != nullptr && counted->keys.contains(key.key)) ||
       store.key_limits().record(key.key) != nullptr ||
       (usage != nullptr && usage->keys.contains(key.key))) {

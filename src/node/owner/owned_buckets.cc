@@ -457,8 +457,7 @@ Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view tex
 }
 
 bool OwnedBuckets::has_bucket(const std::string& table, const KeyHash& key) const {
-  if (const CounterTables::Table* counted =
-          store_.counters().counting(KeyLimits::limit_of(table))) {
+  if (const CounterTables::Table* counted = store_.counters().counting(TableId(table).limit())) {
     return !counters_.counter(*counted, key).is_blank();
   }
   const auto held = in_memory_.tables().find(table);

@@ -74,8 +74,8 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   }
   const auto hold_own = [&](const std::string& name, const std::vector<KeyHash>& keys) {
     for (const KeyHash& key : keys) {
-      changed_keys_.emplace(key,
-                            ChangedKey{name, {}, KeyLimits::name_of({.limit = name, .key = key})});
+      changed_keys_.emplace(
+          key, ChangedKey{name, {}, TableId::name_of_key({.limit = name, .key = key})});
     }
   };
   for (const std::string& name : *changed_) {
@@ -124,8 +124,8 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
 
 bool OwnedBuckets::takes_no_keys(std::string_view table) const {
   const ConfigRecord* const policy = store_.limit(table);
-  return policy != nullptr && !spends_tokens(policy->spec) && !KeyLimits::is_one(table) &&
-         store_.has_groups(KeyLimits::limit_of(table));
+  return policy != nullptr && !spends_tokens(policy->spec) && !TableId(table).is_of_key() &&
+         store_.has_groups(TableId(table).limit());
 }
 
 void OwnedBuckets::say_key(const LedgerId& id, std::string_view text, Configure& entry,
@@ -156,7 +156,7 @@ void OwnedBuckets::follow_keys(Instant now) {
   for (const auto& [key, changed] : changed_keys_) {
     const LedgerId id{.limit = changed.limit, .key = key};
     follow_key(id, changed, now);
-    moved_keys_.insert(KeyLimits::name_of(id));
+    moved_keys_.insert(TableId::name_of_key(id));
   }
 }
 
@@ -168,7 +168,7 @@ void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Ins
   const std::string& text = changed.text;
   const LedgerId next = store_.bucket_of(id, text);
   // The reset of a blocked key is refused.
-  if (!KeyLimits::is_one(changed.former) && takes_no_keys(next.limit) &&
+  if (!TableId(changed.former).is_of_key() && takes_no_keys(next.limit) &&
       !(changed.is_reset && store_.limit(next.limit)->spec.exempt)) {
     return;  // its bucket stays where it is
   }
@@ -227,7 +227,7 @@ void OwnedBuckets::follow(const Configure& change, Instant now) {
   for (const bucket::LimitSpec& spec : change.limits) {
     names.insert(spec.name);
     for (const KeyHash& key : store_.key_limits().of(spec.name)) {
-      names.insert(KeyLimits::name_of({.limit = spec.name, .key = key}));
+      names.insert(TableId::name_of_key({.limit = spec.name, .key = key}));
     }
   }
   for (const Names* limits : {&guarded_, &regrouped_}) {
@@ -254,7 +254,7 @@ void OwnedBuckets::forget_ended_reservations() {
   reservations_.forget_limits([&](const std::string& name) {
     // Those in the table of a removed group move with their keys.
     const ConfigRecord* config =
-        store_.limit(KeyGroups::is_one(name) ? KeyLimits::limit_of(name) : name);
+        store_.limit(TableId(name).is_of_group() ? TableId(name).limit() : name);
     return config == nullptr ? !name.starts_with(bucket::kImplicitNames)
                              : !bucket::is_owned(bucket::kind_of(config->spec));
   });

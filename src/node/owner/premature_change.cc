@@ -24,7 +24,7 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
     return keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : fresh.spent;
   }
   // The table of a deleted or blocked limit drains in the log, at its last rate.
-  const auto* ended = tables.store.buckets().find(table, {.high = per_key ? 1U : 0U, .low = 0});
+  const auto* ended = tables.store.buckets().find(TableId(table, per_key));
   if (ended == nullptr || ended->keys.terms().size > Tokens{}) {
     return {};
   }

@@ -11,8 +11,6 @@ namespace brigade::node {
 namespace {
 
 constexpr int kLookedAtForReturns = 8192;  // keys, in one turn
-// Finds the buckets of a `per: key` limit.
-constexpr KeyHash kSomeKey{.high = 1, .low = 0};
 
 BucketTerms implicit_terms(const bucket::LimitSpec* spec) {
   return spec == nullptr ? BucketTerms{} : BucketTerms{.rate = spec->rate, .size = spec->burst};
@@ -399,7 +397,7 @@ void PrepaidBuckets::add_returns(SpendAhead& command, Instant now) {
     if (*name != next_return_->limit) {
       next_return_ = LedgerId{.limit = *name, .key = {}};
     }
-    const LoggedBuckets::Limit* limit = store_.buckets().find(*name, kSomeKey);
+    const LoggedBuckets::Limit* limit = store_.buckets().find(TableId(*name));
     bool all = true;
     if (limit != nullptr && limit->ahead) {
       limit->keys.walk(next_return_->key, [&](const KeyHash& key) {
@@ -449,7 +447,7 @@ void PrepaidBuckets::applied(const SpendAhead& command, const Outcome& outcome, 
   usage_notes_.applied(command);
   if (limits_.size() > store_.buckets().limits()) {
     std::erase_if(limits_, [&](const std::string& name) {
-      return store_.limit(name) == nullptr && store_.buckets().find(name, kSomeKey) == nullptr;
+      return store_.limit(name) == nullptr && store_.buckets().find(TableId(name)) == nullptr;
     });
   }
   for (std::size_t i = 0; i < command.spends.size() && i < outcome.changes.size(); ++i) {
@@ -530,8 +528,8 @@ std::vector<LimitCredits> PrepaidBuckets::give_up(const Limits& limits, std::siz
   std::vector<LimitCredits> all;
   for (const std::string& name : limits) {
     LimitCredits credits{.limit = name, .keys = {}};
-    for (const KeyHash& any : {KeyHash{}, kSomeKey}) {
-      const LoggedBuckets::Limit* limit = store_.buckets().find(name, any);
+    for (const bool per_key : {false, true}) {
+      const LoggedBuckets::Limit* limit = store_.buckets().find(TableId(name, per_key));
       if (limit == nullptr || !limit->ahead) {
         continue;
       }

@@ -21,7 +21,7 @@ std::size_t bytes_of(const KeyText& one) {
 
 void UsageNotes::keep(std::string_view table, const KeyHash& key, std::string_view text) {
   if (waiting_bytes_ < kWaitingBytesMax && !waiting_.contains(key)) {
-    KeyText one{.id = {.limit = std::string(KeyLimits::limit_of(table)), .key = key},
+    KeyText one{.id = {.limit = std::string(TableId(table).limit()), .key = key},
                 .text = std::string(text)};
     waiting_bytes_ += bytes_of(one);
     waiting_.emplace(key, std::move(one));
@@ -125,9 +125,8 @@ void UsageNotes::add_corrections(SpendAhead& command, const PrepaidBuckets& owne
     const auto* usage =
         spend.window != 0 ? store_.buckets().usage().find(spend.ledger.limit) : nullptr;
     const auto* table =
-        usage != nullptr
-            ? store_.buckets().find(spend.ledger.limit, {.high = usage->head.per_key ? 1U : 0U})
-            : nullptr;
+        usage != nullptr ? store_.buckets().find(TableId(spend.ledger.limit, usage->head.per_key))
+                         : nullptr;
     // The first window of a calendar refills nothing, so credit and unlogged spends stay.
     if (table != nullptr && table->window != 0) {
       ending.try_emplace(spend.ledger.limit);

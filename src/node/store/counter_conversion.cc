@@ -21,7 +21,7 @@ std::vector<std::string> tables_for(const std::string& limit, const KeyHash& key
   if (KeySpace::is_whole(key)) {
     return buckets.find(limit, key) != nullptr ? std::vector{limit} : std::vector<std::string>();
   }
-  std::string own = KeyLimits::name_of({.limit = limit, .key = key});
+  std::string own = TableId::name_of_key({.limit = limit, .key = key});
   return buckets.find(own, key) != nullptr ? std::vector{std::move(own)} : buckets.tables_of(limit);
 }
 
@@ -53,7 +53,7 @@ OldBalance balance_in(const std::string& name, const OldTable& table, const KeyH
   const bucket::Spent spent = table.keys.spent(key, base::TimePoint(now));
   const bucket::Spent fresh = table.keys.fresh(base::TimePoint(now));
   const Tokens debt = size > Tokens{} ? std::max(Tokens{}, spent.spent - size) : Tokens{};
-  OldBalance old{.alone = KeySpace::is_whole(key) || KeyLimits::is_one(name),
+  OldBalance old{.alone = KeySpace::is_whole(key) || TableId(name).is_of_key(),
                  .drains = size == Tokens{},
                  .group = CounterTables::group_of(name)};
   if (is_behind(table, source.window)) {
@@ -157,7 +157,7 @@ int CounterConversion::lost_parts(const std::string& limit, std::int64_t window)
   constexpr int kParts = bucket::CounterAge::kParts;
   base::Wide parts = 0;
   for (const std::string& name : buckets_.tables_of(limit)) {
-    const OldTable& table = *buckets_.find(name, {.high = 1, .low = 0});
+    const OldTable& table = *buckets_.find(TableId(name));
     const ConfigRecord* const policy = catalog_.limit(name);
     const Tokens size =
         std::max(table.keys.terms().size, policy != nullptr ? policy->spec.burst : Tokens{});
@@ -202,7 +202,7 @@ void CounterConversion::begin(const bucket::LimitSpec* before, const bucket::Lim
 
 void CounterConversion::forget(const std::string& limit, const KeyHash& key) {
   const std::string own =
-      KeySpace::is_whole(key) ? limit : KeyLimits::name_of({.limit = limit, .key = key});
+      KeySpace::is_whole(key) ? limit : TableId::name_of_key({.limit = limit, .key = key});
   buckets_.drop(own, !KeySpace::is_whole(key));
   strict_.forget_refunds({.limit = own, .key = key});
   for (std::string& name : buckets_.tables_of(limit)) {
@@ -243,13 +243,13 @@ void CounterConversion::work(const std::string& limit, std::size_t& most) {
     std::optional<std::string> first;
     buckets_.walk_tables(limit, {}, true, [&](const std::string& name, const OldTable& old) {
       first = name;
-      KeyLimits::is_one(name) ? keys.push_back(KeyLimits::key_of(name)) : old.keys.walk({}, add);
+      TableId(name).is_of_key() ? keys.push_back(TableId(name).key()) : old.keys.walk({}, add);
       return false;
     });
     const UsageTables::Table* const usage = buckets_.usage().find(limit);
     if (first && keys.empty()) {
       buckets_.drop(*first, true);
-    } else if (!first && buckets_.find(limit, {}) != nullptr) {
+    } else if (!first && buckets_.find(TableId(limit, false)) != nullptr) {
       keys.push_back(LoggedBuckets::whole_of(limit).key);
     } else if (!first && usage != nullptr && !usage->keys.empty()) {
       usage->keys.walk({}, add);

@@ -38,12 +38,12 @@ bool CounterTables::Table::lacks_text(const KeyHash& key) const {
 }
 
 std::uint32_t CounterTables::group_of(std::string_view policy) {
-  if (policy.find('#') == std::string_view::npos) {
+  const TableId table(policy);
+  if (table.is_of_limit()) {
     return kLimitsGroup;
   }
-  return KeyLimits::is_one(policy)
-             ? kOwnTermsGroup
-             : std::max(static_cast<std::uint32_t>(KeyGroups::number_of(policy)), kLimitsGroup + 1);
+  return table.is_of_key() ? kOwnTermsGroup
+                           : std::max(static_cast<std::uint32_t>(table.group()), kLimitsGroup + 1);
 }
 
 bool CounterTables::has_room(const Table& table, const Newcomer& key) const {

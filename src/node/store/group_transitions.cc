@@ -13,10 +13,6 @@ namespace {
 // A logged table's default level costs the keys of another at most this part of their burst (G5).
 constexpr std::int64_t kCarriedPart = 20;
 
-const LoggedBuckets::Limit* keyed_table(const LoggedBuckets& buckets, std::string_view name) {
-  return buckets.find(name, {.high = 1, .low = 0});
-}
-
 // Such a table is refilled only when a window begins.
 bool has_quota(const LoggedBuckets::Limit* table) {
   return table != nullptr && table->keys.terms().size > Tokens{} &&
@@ -26,7 +22,7 @@ bool has_quota(const LoggedBuckets::Limit* table) {
 // What is still spent in the table drains evenly, as that of a deleted limit does.
 void end_quota(const GroupTransitions::Parts& shard, const std::string& name,
                bucket::Window window) {
-  const Tokens quota = keyed_table(shard.buckets, name)->keys.terms().size;
+  const Tokens quota = shard.buckets.find(TableId(name))->keys.terms().size;
   const auto lasts = window == bucket::Window::kNone ? bucket::Window::kDay : window;
   shard.buckets.end(name, true, shard.now, Rate::of(quota, bucket::usual_length(lasts)));
 }
@@ -113,7 +109,7 @@ bool GroupTransitions::may_have_strays() const {
   const auto& mixed = shard_.buckets.mixed();
   const auto first = mixed.lower_bound(limit_);
   return !before_ || !before_->match.empty() ||
-         (first != mixed.end() && KeyLimits::limit_of(*first) == limit_);
+         (first != mixed.end() && TableId(*first).limit() == limit_);
 }
 
 // The table of a removed group drains at its last rate. That of a quota stays as it is until its
@@ -128,7 +124,7 @@ void GroupTransitions::end_removed(const ChangeTable& change_table) {
     if (name == limit_ || (former != nullptr && present != nullptr)) {
       continue;
     }
-    const LoggedBuckets::Limit* const table = keyed_table(shard_.buckets, name);
+    const LoggedBuckets::Limit* const table = shard_.buckets.find(TableId(name));
     if (!has_quota(table)) {
       if (former != nullptr) {
         change_table(former, nullptr);
@@ -154,7 +150,7 @@ void GroupTransitions::follow_policies(const ChangeTable& change_table) {
       }
     } else {
       // A quota that comes back within its window stays in that window.
-      change_table(has_quota(keyed_table(shard_.buckets, spec.name)) ? &spec : nullptr, &spec);
+      change_table(has_quota(shard_.buckets.find(TableId(spec.name))) ? &spec : nullptr, &spec);
     }
   }
 }
@@ -164,7 +160,7 @@ GroupTransitions::DefaultLevels GroupTransitions::default_levels(const Parts& sh
                                                                  bool strict) {
   DefaultLevels levels;
   for (const std::string& name : shard.buckets.tables_of(limit)) {
-    const LoggedBuckets::Limit& table = *keyed_table(shard.buckets, name);
+    const LoggedBuckets::Limit& table = *shard.buckets.find(TableId(name));
     const bucket::Spent fresh = table.keys.fresh(base::TimePoint(shard.now));
     Tokens& most = table.ahead || strict ? levels.logged : levels.in_memory;
     most = std::max(most, std::min(fresh.spent + fresh.owed, Tokens::micro(Tokens::kMaxMicro)));
@@ -176,7 +172,7 @@ GroupTransitions::DefaultLevels GroupTransitions::default_levels(const Parts& sh
 void GroupTransitions::carry(const Parts& shard, const std::string& table,
                              const DefaultLevels& levels) {
   const ConfigRecord* const policy = shard.catalog.limit(table);
-  const Tokens size = keyed_table(shard.buckets, table)->keys.terms().size;
+  const Tokens size = shard.buckets.find(TableId(table))->keys.terms().size;
   const Tokens spent =
       std::max(levels.in_memory, std::min(levels.logged, size.scaled(1, kCarriedPart)));
   if (policy != nullptr && size > Tokens{} && spent > Tokens{} &&
@@ -203,7 +199,7 @@ void GroupTransitions::begin_window(const Parts& shard, std::string_view limit,
     return;
   }
   for (const std::string& name : shard.buckets.tables_of(limit)) {
-    const LoggedBuckets::Limit* const table = keyed_table(shard.buckets, name);
+    const LoggedBuckets::Limit* const table = shard.buckets.find(TableId(name));
     if (!has_quota(table) || shard.catalog.limit(name) != nullptr) {
       continue;
     }
@@ -226,7 +222,7 @@ void GroupTransitions::finish_restore(const Parts& shard) {
       const Tokens most =
           shard.version < kKeptRecordsVersion
               ? in_memory
-              : keyed_table(shard.buckets, table)->keys.terms().rate.over(kShortLoss);
+              : shard.buckets.find(TableId(table))->keys.terms().rate.over(kShortLoss);
       carry(shard, table, {.in_memory = std::min(in_memory, most), .logged = {}});
     }
     mark_mixed(shard, limit);

@@ -1,16 +1,12 @@
 #include "node/store/key_groups.h"
 
-#include <charconv>
 #include <utility>
 
 #include "base/endian.h"
-#include "base/hex.h"
 #include "bucket/key_policy.h"
 
 namespace brigade::node {
 namespace {
-
-constexpr int kGroupDigits = 16;
 
 // Part of the stored format, so never change it. A plan's group keeps its number when the plan's
 // terms change.
@@ -42,21 +38,8 @@ std::size_t next_spending(const bucket::Patterns& match, std::size_t from) {
 
 }  // namespace
 
-std::string KeyGroups::name_of(std::string_view limit, std::uint64_t number) {
-  std::string name(limit);
-  return number == 0 ? name : name.append(kSeparator).append(base::hex(number, kGroupDigits));
-}
-
 std::string KeyGroups::name_for(std::string_view limit, const bucket::KeyTerms& terms) {
-  return name_of(limit, group_number(terms));
-}
-
-std::uint64_t KeyGroups::number_of(std::string_view name) {
-  std::uint64_t number = 0;
-  if (const std::size_t at = name.find(kSeparator); at != std::string_view::npos) {
-    std::from_chars(name.data() + at + kSeparator.size(), name.data() + name.size(), number, 16);
-  }
-  return number;
+  return TableId::name_of_group(limit, group_number(terms));
 }
 
 void KeyGroups::put(const ConfigRecord& limit) {
@@ -102,8 +85,7 @@ const ConfigRecord* KeyGroups::find(std::string_view limit, std::string_view tex
 
 const ConfigRecord* KeyGroups::named(std::string_view name) const {
   const auto found = positions_.find(name);
-  return found == positions_.end() ? nullptr
-                                   : &of(name.substr(0, name.find(kSeparator)))[found->second];
+  return found == positions_.end() ? nullptr : &of(TableId(name).limit())[found->second];
 }
 
 std::span<const ConfigRecord> KeyGroups::of(std::string_view limit) const {

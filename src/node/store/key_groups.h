@@ -17,14 +17,12 @@
 #include <vector>
 
 #include "node/types/records.h"
+#include "node/types/table_id.h"
 
 namespace brigade::node {
 
 class KeyGroups {
  public:
-  // A group's name is its limit's, this, and its number in hex.
-  static constexpr std::string_view kSeparator = "#@";
-
   struct OfLimit {
     bucket::Patterns match;
     // In the order of match.groups(), and then those of plans that no pattern names.
@@ -32,14 +30,8 @@ class KeyGroups {
   };
   using ByLimit = std::map<std::string, OfLimit, std::less<>>;
 
-  // Number 0 stands for the limit itself.
-  [[nodiscard]] static std::string name_of(std::string_view limit, std::uint64_t number);
   // The group of the keys that have these terms, or the plan that they name.
   [[nodiscard]] static std::string name_for(std::string_view limit, const bucket::KeyTerms& terms);
-  [[nodiscard]] static std::uint64_t number_of(std::string_view name);
-  [[nodiscard]] static bool is_one(std::string_view name) {
-    return name.find(kSeparator) != std::string_view::npos;
-  }
 
   // Derives the limit's groups again. Pointers to its earlier policies are invalid afterwards.
   void put(const ConfigRecord& limit);

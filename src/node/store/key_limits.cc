@@ -1,21 +1,16 @@
 #include "node/store/key_limits.h"
 
 #include <algorithm>
-#include <charconv>
 
-#include "base/hex.h"
 #include "bucket/key_policy.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
 namespace {
 
-constexpr int kHashDigits = 16;
-constexpr std::size_t kSuffix = 1 + 2 * kHashDigits;
-
 bucket::LimitSpec policy_of(const KeyRecord& record, const bucket::LimitSpec& limit) {
   bucket::LimitSpec policy = bucket::policy_for(*terms_of(record, limit), limit);
-  policy.name = KeyLimits::name_of(record.id);
+  policy.name = TableId::name_of_key(record.id);
   return policy;
 }
 
@@ -46,29 +41,13 @@ std::int64_t first_end(const KeyRecord& record) {
   return first;
 }
 
-std::uint64_t read_hex(std::string_view digits) {
-  std::uint64_t value = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
-  return value;
-}
-
 }  // namespace
 
-std::string KeyLimits::name_of(const LedgerId& id) {
-  return id.limit + '#' + base::hex(id.key.high, kHashDigits) + base::hex(id.key.low, kHashDigits);
-}
-
-KeyHash KeyLimits::key_of(std::string_view name) {
-  const std::string_view digits = name.substr(name.size() - kSuffix + 1);
-  return {.high = read_hex(digits.substr(0, kHashDigits)),
-          .low = read_hex(digits.substr(kHashDigits))};
-}
-
 const ConfigRecord* KeyLimits::named(std::string_view name) const {
-  if (keys_.empty() || name.size() <= kSuffix || name[name.size() - kSuffix] != '#') {
+  if (keys_.empty() || !TableId(name).is_of_key()) {
     return nullptr;
   }
-  const ConfigRecord* found = find(key_of(name));
+  const ConfigRecord* found = find(TableId(name).key());
   return found != nullptr && found->spec.name == name ? found : nullptr;
 }
 

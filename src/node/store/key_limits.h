@@ -41,19 +41,6 @@ class KeyLimits {
   }
   // The policy with this name; null: no key's has it.
   [[nodiscard]] const ConfigRecord* named(std::string_view name) const;
-  // The name that a key's policy has, or would have. No declared limit's contains a '#'.
-  [[nodiscard]] static std::string name_of(const LedgerId& id);
-  // Requires: is_one(name).
-  [[nodiscard]] static KeyHash key_of(std::string_view name);
-  // The declared limit's name, of a key's or a group's policy, or of the limit itself.
-  [[nodiscard]] static std::string_view limit_of(std::string_view name) {
-    return name.substr(0, name.find('#'));
-  }
-  // Whether a limit of this name is a key's.
-  [[nodiscard]] static bool is_one(std::string_view name) {
-    const std::size_t at = name.find('#');
-    return at != std::string_view::npos && !name.substr(at).starts_with(KeyGroups::kSeparator);
-  }
 
   // Requires: record.in_force(); `limit` is the key's.
   void put(const KeyRecord& record, const ConfigRecord& limit);

@@ -59,8 +59,7 @@ LoggedBuckets::Terms terms_of(const bucket::LimitSpec& spec) {
 // key's level while its owner keeps the chunk (protocol 4.5).
 bool is_unchanged_slow_table(const LoggedBuckets& buckets, const bucket::LimitSpec& spec) {
   const LoggedBuckets::Terms terms = terms_of(spec);
-  const LoggedBuckets::Limit* const table =
-      buckets.find(spec.name, {.high = spec.per_key ? 1U : 0U, .low = 0});
+  const LoggedBuckets::Limit* const table = buckets.find(TableId(spec));
   return table != nullptr && table->ahead && terms.ahead && !table->implicit &&
          table->keys.terms() == terms.bucket;
 }
@@ -69,8 +68,8 @@ bool is_unchanged_slow_table(const LoggedBuckets& buckets, const bucket::LimitSp
 // record is still in the table from which it last spent.
 Rate draining_rate(const LoggedBuckets& buckets, const std::string& policy, const KeyHash& key) {
   const LoggedBuckets::Limit* const own = buckets.find(policy, key);
-  if (!KeyLimits::is_one(policy) && (own == nullptr || !own->keys.contains(key))) {
-    for (const std::string& name : buckets.tables_of(KeyLimits::limit_of(policy))) {
+  if (!TableId(policy).is_of_key() && (own == nullptr || !own->keys.contains(key))) {
+    for (const std::string& name : buckets.tables_of(TableId(policy).limit())) {
       if (const bucket::KeyBuckets& keys = buckets.find(name, key)->keys; keys.contains(key)) {
         return keys.terms().rate;
       }
@@ -117,7 +116,7 @@ bool LimitTransitions::keeps_buckets(const bucket::LimitSpec& from, const bucket
 bool LimitTransitions::awaits_spent(const ConfigRecord& config) const {
   const bucket::LimitSpec& spec = config.spec;
   return kept_for(spec).reservations && spec.per_key && !spec.blocked() &&
-         buckets_.find(spec.name, {.high = 1, .low = 0}) == nullptr;
+         buckets_.find(TableId(spec.name)) == nullptr;
 }
 
 // What their owner had in memory of limits that change now.
@@ -284,11 +283,11 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
   } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
     // Declaring an in-memory table again would let shard time pay what its busy keys owe (4.4).
-    const bool stays_in_memory =
-        meta_.version >= kKeptRecordsVersion && before != nullptr &&
-        keeps_buckets(*before, *after) && before->debt() == after->debt() &&
-        bucket::kind_of(*after) == bucket::LimitKind::kInMemory &&
-        buckets_.find(name, {.high = after->per_key ? 1U : 0U, .low = 0}) != nullptr;
+    const bool stays_in_memory = meta_.version >= kKeptRecordsVersion && before != nullptr &&
+                                 keeps_buckets(*before, *after) &&
+                                 before->debt() == after->debt() &&
+                                 bucket::kind_of(*after) == bucket::LimitKind::kInMemory &&
+                                 buckets_.find(TableId(*after)) != nullptr;
     const bool stays_slow = meta_.version >= kCustomersVersion && bug_ != Bug::kSameTermsDeclared &&
                             is_unchanged_slow_table(buckets_, *after);
     if (!stays_in_memory && !stays_slow) {
@@ -397,7 +396,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   if (has_counters(limit)) {
     return {};
   }
-  if (!KeyLimits::is_one(before.name) && !KeyLimits::is_one(after.name)) {
+  if (!TableId(before.name).is_of_key() && !TableId(after.name).is_of_key()) {
     change_group(change.id.key, before, after);
   } else if (before.name != after.name) {
     move_bucket(change.id.key, before, after);
@@ -446,7 +445,7 @@ std::int64_t LimitTransitions::window_of(const std::string& limit, const KeyHash
 // `complete`: the key comes from a table of its own, so no other record of it counts.
 void LimitTransitions::arrive(const LedgerId& bucket, bucket::Spent spent, bool complete) {
   const LoggedBuckets::Limit* const table = buckets_.find(bucket.limit, bucket.key);
-  if (table != nullptr && !complete && !KeyLimits::is_one(bucket.limit)) {
+  if (table != nullptr && !complete && !TableId(bucket.limit).is_of_key()) {
     const bucket::Spent there = table->keys.spent(bucket.key, base::TimePoint(meta_.stamp));
     if (table->keys.contains(bucket.key) && bug_ != Bug::kPlanRecordReplaced) {
       spent = {.spent = std::max(spent.spent, there.spent),
@@ -490,16 +489,16 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
   if (bug_ == Bug::kKeyFromFull) {
     spent = {};
   }
-  arrive(next, spent, KeyLimits::is_one(from.name));
-  if (KeyLimits::is_one(from.name)) {
+  arrive(next, spent, TableId(from.name).is_of_key());
+  if (TableId(from.name).is_of_key()) {
     buckets_.drop(from.name, true);
   }
   strict_.move_bucket({.limit = from.name, .key = key}, next);
-  if (GroupTransitions::has_groups(catalog_, buckets_, KeyLimits::limit_of(to.name))) {
+  if (GroupTransitions::has_groups(catalog_, buckets_, TableId(to.name).limit())) {
     buckets_.erase_key({.limit = from.name, .key = key});
     // While a key has a table of its own, all that it has spent is there.
-    leave_other_tables(next, KeyLimits::is_one(from.name) ? nullptr : &to);
-    if (!KeyLimits::is_one(to.name) && !spends_tokens(to)) {
+    leave_other_tables(next, TableId(from.name).is_of_key() ? nullptr : &to);
+    if (!TableId(to.name).is_of_key() && !spends_tokens(to)) {
       buckets_.mark_mixed(to.name, meta_.stamp);  // regroups_keys() overlooks such a pattern
     }
   }
@@ -529,7 +528,7 @@ void LimitTransitions::change_group(const KeyHash& key, const bucket::LimitSpec&
 }
 
 void LimitTransitions::leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir) {
-  const std::string_view limit = KeyLimits::limit_of(bucket.limit);
+  const std::string_view limit = TableId(bucket.limit).limit();
   if (!GroupTransitions::has_groups(catalog_, buckets_, limit)) {
     return;
   }

@@ -64,7 +64,7 @@ class LimitTransitions {
   }
   // Whether the policy's limit has counters, which no change of terms touches.
   [[nodiscard]] bool has_counters(std::string_view policy) const {
-    return counters_.counting(KeyLimits::limit_of(policy)) != nullptr;
+    return counters_.counting(TableId(policy).limit()) != nullptr;
   }
   void convert_quotas(const Configure& command);
   // Instead of set_limit(), for a limit that has counters or gets them now.

@@ -39,6 +39,16 @@ bool sound(std::string_view name, const BucketTerms& terms) {
   return bucket::kind_of(spec) == bucket::LimitKind::kPrepaid && bucket::validate(spec).has_value();
 }
 
+// `table` is null if the limit is not known. `implicit` is what its name stands for.
+bool is_logged_ahead(const LoggedBuckets::Limit* table, std::string_view name,
+                     const BucketTerms& implicit) {
+  if (table == nullptr) {
+    return sound(name, implicit);
+  }
+  const BucketTerms& terms = table->keys.terms();
+  return table->ahead && terms.size != Tokens{} && (!table->implicit || terms == implicit);
+}
+
 }  // namespace
 
 // ---- limits ----
@@ -59,7 +69,7 @@ void LoggedBuckets::touch(Limits::value_type& named, const Act& act) {
 }
 
 bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTime now) {
-  auto found = limits_.find(View(limit, terms.per_key));
+  auto found = limits_.find(TableId(limit, terms.per_key));
   if (found == limits_.end()) {
     if (terms.implicit && implicit_ >= kMaxImplicit) {
       return false;
@@ -85,7 +95,7 @@ bool LoggedBuckets::declare(std::string_view limit, const Terms& terms, ShardTim
 }
 
 void LoggedBuckets::end(std::string_view limit, bool per_key, ShardTime now, Rate rate) {
-  const auto found = limits_.find(View(limit, per_key));
+  const auto found = limits_.find(TableId(limit, per_key));
   if (found != limits_.end()) {
     const Rate last = found->second.keys.terms().rate;
     const bool ahead = found->second.ahead;  // so that shard time goes on until it has drained
@@ -103,7 +113,7 @@ void LoggedBuckets::end(std::string_view limit, bool per_key, ShardTime now, Rat
 bool LoggedBuckets::begin_window(std::string_view limit, bool per_key, std::int64_t window,
                                  ShardTime now) {
   usage_.begin_window(limit, window);
-  const auto found = limits_.find(View(limit, per_key));
+  const auto found = limits_.find(TableId(limit, per_key));
   if (found == limits_.end() || (window != 0 && window <= found->second.window)) {
     return false;
   }
@@ -130,14 +140,14 @@ void LoggedBuckets::erase(Limits::iterator limit) {
 }
 
 void LoggedBuckets::drop(std::string_view limit, bool per_key) {
-  if (const auto found = limits_.find(View(limit, per_key)); found != limits_.end()) {
+  if (const auto found = limits_.find(TableId(limit, per_key)); found != limits_.end()) {
     erase(found);
   }
 }
 
 void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::KeyListing& listing,
                          ShardTime now) {
-  const auto found = limits_.find(View(limit, per_key));
+  const auto found = limits_.find(TableId(limit, per_key));
   if (found == limits_.end()) {
     return;
   }
@@ -158,8 +168,7 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
 
 void LoggedBuckets::forget_owed(const std::string& name, ShardTime now) {
   for (const bool per_key : {false, true}) {
-    const KeyHash any{.high = per_key ? 1U : 0U, .low = 0};
-    const Limit* const known = find(name, any);
+    const Limit* const known = find(TableId(name, per_key));
     if (known != nullptr && known->keys.most_owed(base::TimePoint(now)) > Tokens{}) {
       bucket::KeyListing all = known->keys.listing(SIZE_MAX, at(now), forgets_);
       all.fresh.owed = {};
@@ -190,8 +199,8 @@ LedgerId LoggedBuckets::whole_of(const std::string& limit) {
 
 // ---- keys ----
 
-const LoggedBuckets::Limit* LoggedBuckets::find(std::string_view limit, const KeyHash& key) const {
-  const auto found = limits_.find(View(limit, !KeySpace::is_whole(key)));
+const LoggedBuckets::Limit* LoggedBuckets::find(TableId table) const {
+  const auto found = limits_.find(table);
   return found == limits_.end() ? nullptr : &found->second;
 }
 
@@ -202,7 +211,7 @@ Tokens LoggedBuckets::level(const LedgerId& id, ShardTime now) const {
 
 bool LoggedBuckets::spend(const LedgerId& id, Tokens amount, Tokens over, std::size_t max_keys,
                           ShardTime now) {
-  const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
+  const auto found = limits_.find(TableId(id));
   if (found == limits_.end() || amount <= Tokens{}) {
     return false;
   }
@@ -218,7 +227,7 @@ bool LoggedBuckets::spend(const LedgerId& id, Tokens amount, Tokens over, std::s
 }
 
 void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, ShardTime now) {
-  const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
+  const auto found = limits_.find(TableId(id));
   if (found != limits_.end() && amount > Tokens{} && found->second.keys.contains(id.key)) {
     const Tokens back = std::min(amount, found->second.keys.spent(id.key, at(now)).spent);
     touch(*found, [&](bucket::KeyBuckets& keys) { keys.put(id.key, amount, at(now)); });
@@ -228,7 +237,7 @@ void LoggedBuckets::put_back(const LedgerId& id, Tokens amount, ShardTime now) {
 }
 
 void LoggedBuckets::set(const LedgerId& id, const bucket::Spent& spent, ShardTime now) {
-  const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
+  const auto found = limits_.find(TableId(id));
   if (found != limits_.end()) {
     Tokens& unseen = found->second.unseen_owed;
     unseen = keeps_records() ? unseen : std::max(unseen, spent.owed);
@@ -243,7 +252,7 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
   std::size_t most = std::min(budget.keys, keys_ + limits_.size());
   for (std::size_t visits = std::min(limits_.size(), budget.limits); visits > 0 && most > 0;
        --visits) {
-    auto limit = limits_.edit().lower_bound(View(next.limit, next.key != KeyHash{}));
+    auto limit = limits_.edit().lower_bound(TableId(next.limit, next.key != KeyHash{}));
     if (limit == limits_.end()) {
       next = {};
       limit = limits_.begin();
@@ -288,18 +297,15 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
 std::vector<std::string> LoggedBuckets::names_from(std::string_view from, std::size_t most) const {
   std::vector<std::string> names;
   const auto& all = limits_.map();
-  for (auto one = all.lower_bound(View(from, false)); one != all.end() && names.size() < most;) {
-    // A key's policy is named LIMIT#HASH, and every character of a name sorts after '$'.
-    const std::string& policy = one->first.first;
-    const std::string name = policy.substr(0, policy.find('#'));
-    names.push_back(name);
-    one = all.lower_bound(View(name + '$', false));
+  for (auto one = all.lower_bound(TableId(from, false)); one != all.end() && names.size() < most;) {
+    names.emplace_back(id_of(one->first).limit());
+    one = all.lower_bound(TableId(TableId::behind_tables(names.back()), false));
   }
   return names;
 }
 
 void LoggedBuckets::raise_fresh(std::string_view limit, const bucket::Spent& spent, ShardTime now) {
-  const auto found = limits_.find(View(limit, true));
+  const auto found = limits_.find(TableId(limit));
   if (found != limits_.end() && spent != bucket::Spent{}) {
     found->second.unseen_owed = std::max(found->second.unseen_owed, spent.owed);
     touch(*found, [&](bucket::KeyBuckets& keys) { keys.raise_fresh(spent, at(now)); });
@@ -336,21 +342,17 @@ std::optional<LoggedBuckets::AheadView> LoggedBuckets::ahead(std::string_view li
                                                              const LimitCatalog& catalog,
                                                              ShardTime now) const {
   const Limit* known = find(limit, key);
+  if (!is_logged_ahead(known, limit, implicit)) {
+    return std::nullopt;
+  }
   if (known == nullptr) {
-    if (!sound(limit, implicit)) {
-      return std::nullopt;
-    }
     return AheadView{.terms = implicit,
                      .level = implicit.size,
                      .credit = nullptr,
                      .room = has_room_for_implicit()};
   }
-  const BucketTerms& terms = known->keys.terms();
-  if (!known->ahead || terms.size == Tokens{} || (known->implicit && terms != implicit)) {
-    return std::nullopt;
-  }
   bucket::Prepaid* credit = known->keys.prepaid(key);
-  return AheadView{.terms = terms,
+  return AheadView{.terms = known->keys.terms(),
                    .level = known->keys.level(key, base::TimePoint(now)),
                    .credit = credit,
                    .room = credit != nullptr || has_room(*known, catalog.max_keys(limit)),
@@ -384,20 +386,19 @@ bool LoggedBuckets::spend_ahead(const AheadSpend& spend, const LimitCatalog& cat
              catalog.max_keys(spend.ledger.limit), meta.stamp);
 }
 
-void LoggedBuckets::change_allowance(const AllowanceChange& change, const LimitCatalog& catalog,
-                                     ShardTime now) {
+void LoggedBuckets::change_allowance(const AllowanceChange& change, ShardTime now) {
   if (change.amount > Tokens{}) {
-    const KeyHash any{.high = change.per_key ? 1U : 0U, .low = 0};
-    const auto view = ahead(change.limit, any, change.implicit, catalog, now);
-    if (!view || change.amount > view->terms.size) {
+    const Limit* const known = find(TableId(change.limit, change.per_key));
+    const BucketTerms& terms = known != nullptr ? known->keys.terms() : change.implicit;
+    if (!is_logged_ahead(known, change.limit, change.implicit) || change.amount > terms.size) {
       return;
     }
-    if (find(change.limit, any) == nullptr && change.per_key && view->room) {
+    if (known == nullptr && change.per_key && has_room_for_implicit()) {
       declare(change.limit,
               {.per_key = true, .implicit = true, .ahead = true, .bucket = change.implicit}, now);
     }
   }
-  const auto found = limits_.find(View(change.limit, change.per_key));
+  const auto found = limits_.find(TableId(change.limit, change.per_key));
   if (found == limits_.end()) {
     return;
   }
@@ -414,7 +415,7 @@ void LoggedBuckets::change_allowance(const AllowanceChange& change, const LimitC
 
 void LoggedBuckets::log_spent(const LimitCredits& spent, ShardTime now) {
   const bool per_key = !spent.keys.empty() && !KeySpace::is_whole(spent.keys.front().key);
-  const auto found = limits_.find(View(spent.limit, per_key));
+  const auto found = limits_.find(TableId(spent.limit, per_key));
   if (found == limits_.end() || found->second.allowance == Tokens{}) {
     return;
   }
@@ -501,7 +502,7 @@ void LoggedBuckets::take_writes(const Codec& codec, std::vector<RecordWrite>& wr
 
 bool LoggedBuckets::visit_records(Position& from, std::size_t most,
                                   const RecordVisit& visit) const {
-  auto named = limits_.map().lower_bound(View(from.limit, from.per_key));
+  auto named = limits_.map().lower_bound(TableId(from.limit, from.per_key));
   for (bool begun = from.begun; named != limits_.end(); ++named, begun = false, from.key = {}) {
     const auto& [limit, per_key] = named->first;
     const bucket::KeyBuckets& keys = named->second.keys;
@@ -554,7 +555,7 @@ bool LoggedBuckets::restore(const BucketsRecord& record) {
 }
 
 bool LoggedBuckets::restore(const BucketRecord& record) {
-  const auto found = limits_.find(View(record.id.limit, !KeySpace::is_whole(record.id.key)));
+  const auto found = limits_.find(TableId(record.id.limit, !KeySpace::is_whole(record.id.key)));
   if (found == limits_.end() || !found->second.keys.restore(record.id.key, record.balance)) {
     return false;
   }

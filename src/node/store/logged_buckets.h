@@ -199,7 +199,7 @@ class LoggedBuckets {
   bool spend_ahead(const AheadSpend& spend, const LimitCatalog& catalog, const MetaRecord& meta);
   // Opens, closes or deducts an allowance (protocol 6.15). Does nothing to a limit that is not
   // logged ahead.
-  void change_allowance(const AllowanceChange& change, const LimitCatalog& catalog, ShardTime now);
+  void change_allowance(const AllowanceChange& change, ShardTime now);
   // Logs what was spent from an open allowance. The requests are answered already, so max_keys
   // cannot refuse them.
   void log_spent(const LimitCredits& spent, ShardTime now);
@@ -210,8 +210,11 @@ class LoggedBuckets {
 
   // ---- views ----
 
-  // The limit whose key this is; null: it is not known.
-  [[nodiscard]] const Limit* find(std::string_view limit, const KeyHash& key) const;
+  // Null: the table is not known.
+  [[nodiscard]] const Limit* find(TableId table) const;
+  [[nodiscard]] const Limit* find(std::string_view limit, const KeyHash& key) const {
+    return find(TableId(limit, !KeySpace::is_whole(key)));
+  }
   // May be below zero, by the overdraft. Zero where the limit is not known.
   [[nodiscard]] Tokens level(const LedgerId& id, ShardTime now) const;
   [[nodiscard]] bool has_room(const Limit& limit, std::size_t max_keys) const {
@@ -229,8 +232,8 @@ class LoggedBuckets {
   template <class Visit>
   void walk_tables(const std::string& limit, const std::string& from, bool per_key,
                    const Visit& visit) const {
-    for (auto one = limits_.map().lower_bound(View(std::max(limit, from), false));
-         one != limits_.end() && KeyLimits::limit_of(one->first.first) == limit; ++one) {
+    for (auto one = limits_.map().lower_bound(TableId(std::max(limit, from), false));
+         one != limits_.end() && TableId(one->first.first).limit() == limit; ++one) {
       if (one->first.second == per_key && !visit(one->first.first, one->second)) {
         return;
       }
@@ -257,16 +260,14 @@ class LoggedBuckets {
   void check_invariants() const;
 
  private:
-  using View = std::pair<std::string_view, bool>;
+  static TableId id_of(TableId table) { return table; }
+  static TableId id_of(const Name& name) { return TableId(name.first, name.second); }
   struct ByName {
     using is_transparent = void;
-    template <class A, class B>
-    bool operator()(const A& a, const B& b) const {
-      return View(a) < View(b);
-    }
+    bool operator()(const auto& a, const auto& b) const { return id_of(a) < id_of(b); }
   };
   struct SameName {
-    bool operator()(const View& a, const View& b) const { return a == b; }
+    bool operator()(const auto& a, const auto& b) const { return id_of(a) == id_of(b); }
   };
   using Limits = base::CachedMap<std::map<Name, Limit, ByName>, SameName>;
 

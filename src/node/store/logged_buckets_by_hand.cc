@@ -8,7 +8,7 @@
 namespace brigade::node {
 
 void LoggedBuckets::reset(const LedgerId& id, ShardTime now, Tokens kept) {
-  const auto found = limits_.find(View(id.limit, !KeySpace::is_whole(id.key)));
+  const auto found = limits_.find(TableId(id));
   if (found == limits_.end()) {
     return;
   }

@@ -5,19 +5,14 @@
 #include "node/store/logged_buckets.h"
 
 namespace brigade::node {
-namespace {
-
-constexpr KeyHash kAnyKey{.high = 1, .low = 0};
-
-}  // namespace
 
 std::vector<std::string> LoggedBuckets::tables_of(std::string_view limit) const {
   std::vector<std::string> names;
-  if (find(limit, kAnyKey) != nullptr) {
+  if (find(TableId(limit)) != nullptr) {
     names.emplace_back(limit);
   }
-  const std::string first = std::string(limit).append(KeyGroups::kSeparator);
-  for (auto table = limits_.map().lower_bound(View(first, false));
+  const std::string first = TableId::before_groups(limit);
+  for (auto table = limits_.map().lower_bound(TableId(first, false));
        table != limits_.end() && table->first.first.starts_with(first); ++table) {
     names.push_back(table->first.first);
   }
@@ -25,23 +20,23 @@ std::vector<std::string> LoggedBuckets::tables_of(std::string_view limit) const 
 }
 
 bool LoggedBuckets::has_group_tables(std::string_view limit) const {
-  const std::string first = std::string(limit).append(KeyGroups::kSeparator);
-  const auto table = limits_.map().lower_bound(View(first, false));
+  const std::string first = TableId::before_groups(limit);
+  const auto table = limits_.map().lower_bound(TableId(first, false));
   return table != limits_.end() && table->first.first.starts_with(first);
 }
 
 std::set<std::string> LoggedBuckets::limits_with_groups() const {
   std::set<std::string> names;
   for (const auto& [name, table] : limits_) {
-    if (KeyGroups::is_one(name.first)) {
-      names.emplace(KeyLimits::limit_of(name.first));
+    if (TableId(name.first).is_of_group()) {
+      names.emplace(TableId(name.first).limit());
     }
   }
   return names;
 }
 
 void LoggedBuckets::mark_mixed(const std::string& table, ShardTime now) {
-  const auto found = limits_.find(View(table, true));
+  const auto found = limits_.find(TableId(table));
   if (found == limits_.end() || found->second.keys.empty()) {
     return;
   }
@@ -68,13 +63,12 @@ void LoggedBuckets::review_mixed(Limits::value_type& named) {
 std::vector<std::string> LoggedBuckets::left_behind(std::string_view table, const KeyHash& key,
                                                     ShardTime now) const {
   std::vector<std::string> names;
-  if (mixed_.empty() || KeyLimits::is_one(table)) {
+  if (mixed_.empty() || TableId(table).is_of_key()) {
     return names;
   }
-  // '#' sorts before every character of a limit's name, so its groups follow it directly.
-  const std::string_view limit = KeyLimits::limit_of(table);
+  const std::string_view limit = TableId(table).limit();
   for (auto name = mixed_.lower_bound(limit);
-       name != mixed_.end() && KeyLimits::limit_of(*name) == limit; ++name) {
+       name != mixed_.end() && TableId(*name).limit() == limit; ++name) {
     const Limit* other = *name == table ? nullptr : find(*name, key);
     if (other != nullptr && other->keys.contains(key) &&
         (keeps_records() || other->keys.spent(key, base::TimePoint(now)) != bucket::Spent{})) {
@@ -85,7 +79,7 @@ std::vector<std::string> LoggedBuckets::left_behind(std::string_view table, cons
 }
 
 void LoggedBuckets::erase_key(const LedgerId& id) {
-  const auto found = limits_.find(View(id.limit, true));
+  const auto found = limits_.find(TableId(id.limit));
   if (found != limits_.end() && found->second.keys.contains(id.key)) {
     found->second.keys.erase(id.key);
     --keys_;

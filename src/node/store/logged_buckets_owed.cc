@@ -27,7 +27,7 @@ bucket::Forget LoggedBuckets::forgets_in(std::string_view table,
 }
 
 void LoggedBuckets::note_paid(const LimitBuckets& listed, ShardTime now) {
-  const auto found = limits_.find(View(listed.limit, listed.per_key));
+  const auto found = limits_.find(TableId(listed.limit, listed.per_key));
   if (!keeps_records() || found == limits_.end() || listed.implicit ||
       listed.buckets.fresh.owed > Tokens{}) {
     return;

@@ -12,7 +12,7 @@ bool LoggedBuckets::begin_window(const AheadSpend& spend, const LimitCatalog& ca
     begin_window(name, config->spec.per_key, 1, meta.stamp);
   }
   // The first window of a calendar only says which one it is, so it cancels nothing either.
-  const auto table = limits_.find(View(name, config != nullptr && config->spec.per_key));
+  const auto table = limits_.find(TableId(name, config != nullptr && config->spec.per_key));
   const bool first =
       meta.version >= kCustomersVersion && table != limits_.end() && table->second.window == 0;
   if (config == nullptr || !begin_window(name, config->spec.per_key, spend.window, meta.stamp)) {

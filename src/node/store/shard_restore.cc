@@ -148,7 +148,7 @@ void load_saved(const SavedBuckets& saved, const RestoredParts& shard) {
     }
     return;
   }
-  const std::string table = KeyGroups::name_of(saved.limit, saved.group);
+  const std::string table = TableId::name_of_group(saved.limit, saved.group);
   BucketLoader loader(shard, saved, table);
   if (saved.per_key) {
     loader.load_fresh();
@@ -262,7 +262,7 @@ std::string skipped_by(const Restore& step, const std::string& of_keys,
                        const LoggedBuckets& buckets) {
   std::string skipped = of_keys.empty() ? "" : "the terms of some keys, because " + of_keys;
   const auto lacks_table = [&](const SavedBuckets& saved) {
-    return saved.implicit && buckets.find(saved.limit, {.high = 1, .low = 0}) == nullptr;
+    return saved.implicit && buckets.find(TableId(saved.limit)) == nullptr;
   };
   if (buckets.implicit_limits() >= LoggedBuckets::kMaxImplicit &&
       std::ranges::any_of(step.buckets, lacks_table)) {

@@ -16,10 +16,10 @@ constexpr std::size_t kLimitsPerSpend = 2;
 std::optional<std::size_t> room_in(const LoggedBuckets::Name& name, const LoggedBuckets& buckets,
                                    const LimitCatalog& catalog) {
   const auto& [limit, per_key] = name;
-  if (!per_key || KeyLimits::is_one(limit)) {
+  if (!per_key || TableId(limit).is_of_key()) {
     return std::nullopt;  // it has one bucket
   }
-  const LoggedBuckets::Limit* known = buckets.find(limit, {.high = 1, .low = 0});
+  const LoggedBuckets::Limit* known = buckets.find(TableId(limit));
   if (known == nullptr || known->keys.empty() || known->keys.terms().size == Tokens{}) {
     return std::nullopt;
   }

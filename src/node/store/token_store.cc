@@ -246,7 +246,7 @@ bool TokenStore::spend_ahead(const AheadSpend& spend) {
   }
   if (spend.window != 0) {
     GroupTransitions::begin_window({catalog_, buckets_, strict_, meta_.stamp, bug_, meta_.version},
-                                   KeyLimits::limit_of(spend.ledger.limit), spend.window);
+                                   TableId(spend.ledger.limit).limit(), spend.window);
   }
   return true;
 }
@@ -260,7 +260,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   sweep_buckets(spends);
   for (const AllowanceChange& change : command.allowances) {
     if (!has_counters(change.limit)) {
-      buckets_.change_allowance(change, catalog_, meta_.stamp);
+      buckets_.change_allowance(change, meta_.stamp);
     }
   }
   for (const LimitCredits& spent : command.spent) {

@@ -138,7 +138,7 @@ class TokenStore {
   }
   // Whether the limit of the policy with this name has counters, and so no buckets to spend from.
   [[nodiscard]] bool has_counters(std::string_view policy) const {
-    return counters_.counting(KeyLimits::limit_of(policy)) != nullptr;
+    return counters_.counting(TableId(policy).limit()) != nullptr;
   }
   // What the limit says, or the default where none of that name is declared.
   [[nodiscard]] std::size_t max_keys(std::string_view limit) const {

@@ -13,10 +13,6 @@ namespace {
 
 constexpr Tokens kMostUse = Tokens::micro(Tokens::kMaxMicro);
 
-KeyHash any_key_of(const UsageTableRecord& head) {
-  return {.high = head.per_key ? 1U : 0U, .low = 0};
-}
-
 }  // namespace
 
 void UsageTables::Table::add(Tally& tally, std::int64_t window, Tokens amount) const {
@@ -34,7 +30,7 @@ const UsageTables::Table* UsageTables::find(std::string_view name) const {
   if (empty()) {
     return nullptr;
   }
-  const auto found = tables_.find(KeyLimits::limit_of(name));
+  const auto found = tables_.find(TableId(name).limit());
   return found == tables_.end() || found->second.head.ended ? nullptr : &found->second;
 }
 
@@ -129,7 +125,7 @@ void UsageTables::follow(Table& usage, const bucket::LimitSpec* spec,
     head.ended = false;
     head.per_key = spec->per_key;
     head.keeps_keys = keeps_keys;
-    const LoggedBuckets::Limit* known = buckets.find(head.limit, any_key_of(head));
+    const LoggedBuckets::Limit* known = buckets.find(TableId(head.limit, head.per_key));
     head.present.number = known != nullptr ? known->window : 0;
     start_adopting(usage, buckets);
     write(usage);
@@ -243,7 +239,7 @@ void UsageTables::name(std::string_view limit, const KeyHash& key, std::string_v
 void UsageTables::correct(const WindowCorrections& corrections, const LoggedBuckets& buckets) {
   Table* const usage = counting(corrections.table);
   const LoggedBuckets::Limit* known =
-      usage != nullptr ? buckets.find(corrections.table, any_key_of(usage->head)) : nullptr;
+      usage != nullptr ? buckets.find(TableId(corrections.table, usage->head.per_key)) : nullptr;
   if (known == nullptr) {
     return;
   }

@@ -5,6 +5,7 @@
 
 #include "node/types/key_layers.h"
 #include "node/types/key_space.h"
+#include "node/types/table_id.h"
 
 namespace brigade::node {
 namespace {
@@ -17,10 +18,10 @@ bool is_date(std::int64_t wall_ms) {
   return wall_ms >= 0 && wall_ms < kYear10000Ms;
 }
 
-// A '#' would make it the name of a key's policy, and a zero byte would end its record's key.
+// It must not name the table of a key or a group, and a zero byte would end its record's key.
 bool is_storable_name(std::string_view name) {
-  return !name.empty() && name.size() <= kSavedNameMax &&
-         name.find_first_of(std::string_view("#\0", 2)) == std::string_view::npos;
+  return !name.empty() && name.size() <= kSavedNameMax && TableId(name).is_of_limit() &&
+         name.find('\0') == std::string_view::npos;
 }
 
 bool has_valid_terms(const KeyRecord& key) {

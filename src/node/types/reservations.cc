@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "node/types/table_id.h"
 
 namespace brigade::node {
 
@@ -162,7 +163,7 @@ void Reservations::adopt(
     const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of) {
   std::vector<Reservation> adopted;
   for (const auto& [bucket, open] : open_) {
-    const LedgerId id{.limit = bucket.limit.substr(0, bucket.limit.find('#')), .key = bucket.key};
+    const LedgerId id{.limit = std::string(TableId(bucket).limit()), .key = bucket.key};
     std::optional<bucket::Counter> counter;
     for (auto age = open.oldest_first.rbegin(); age != open.oldest_first.rend(); ++age) {
       const Reservation& one = by_id_.at(age->second);

@@ -160,9 +160,9 @@ void Checkers::note_key(const node::KeyChange& change) {
     const Tokens burst = terms && terms->sets_rate() && !terms->blocked()
                              ? terms->burst
                              : limits_.find(bucket.limit)->burst;
-    lowerings_.note_burst(node::KeyLimits::name_of(change.id), burst);
+    lowerings_.note_burst(node::TableId::name_of_key(change.id), burst);
     if (terms && !terms->plan.empty()) {
-      lowerings_.note_burst(node::KeyLimits::name_of(change.id),
+      lowerings_.note_burst(node::TableId::name_of_key(change.id),
                             limits_.widest_plan(bucket.limit).size);
     }
   } else if (resets_.insert(change.request).second) {

@@ -148,8 +148,7 @@ void ClusterView::look_at(const Machine& machine) {
 
 // What is blocked drains at its last rate.
 base::Rate ClusterView::rate_in(const node::TokenStore& store, const bucket::LimitSpec& spec) {
-  const auto* known =
-      spec.blocked() ? store.buckets().find(spec.name, {.high = 1, .low = 0}) : nullptr;
+  const auto* known = spec.blocked() ? store.buckets().find(node::TableId(spec.name)) : nullptr;
   return known == nullptr ? spec.rate : known->keys.terms().rate;
 }
 
@@ -184,8 +183,7 @@ void ClusterView::note_policies(SeenMachine& machine) {
                .slow = bucket::kind_of(config->spec) == bucket::LimitKind::kPrepaid});
       } else if (replica != nullptr) {
         // A replica that is behind may still have an older and lower rate than the last.
-        const auto* ended =
-            replica->store().buckets().find(limits_.spec(i).name, {.high = 1, .low = 0});
+        const auto* ended = replica->store().buckets().find(node::TableId(limits_.spec(i).name));
         widen(machine.policies[i],
               {.rate = ended != nullptr ? ended->keys.terms().rate : base::Rate{}});
       }

@@ -59,7 +59,7 @@ void KnownLimits::change_key(const Bucket& bucket, const std::optional<bucket::K
     own_ids_.push_back(
         {.limit = bucket.limit, .key = node::KeySpace(bucket.limit).hash(bucket.key)});
     specs_.push_back(limit);
-    specs_.back().name = node::KeyLimits::name_of(own_ids_.back());
+    specs_.back().name = node::TableId::name_of_key(own_ids_.back());
   }
   bucket::LimitSpec& spec = specs_[own->second];
   first_bursts_.emplace(spec.name, spec.burst);

@@ -12,7 +12,7 @@ namespace {
 // A counter refunds nothing of an earlier window.
 Tokens refundable_at(const node::OwnedBuckets& owned, const node::TokenStore& store,
                      const node::LedgerId& bucket) {
-  const std::string_view limit = node::KeyLimits::limit_of(bucket.limit);
+  const std::string_view limit = node::TableId(bucket.limit).limit();
   const auto* const table = store.counters().counting(limit);
   if (table == nullptr) {
     return owned.reservations().refundable(bucket.limit, bucket.key);
