@@ -99,6 +99,7 @@ brigade_room(node
     shard/voter_changes.cc
     shard/voter_placement.cc
     store/ban_table.cc
+    store/change_plan.cc
     store/counter_conversion.cc
     store/group_transitions.cc
     store/key_groups.cc

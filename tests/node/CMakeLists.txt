@@ -61,6 +61,7 @@ brigade_test(node
     shard/upgrade_test.cc
     shard/voter_placement_test.cc
     single_node_test.cc
+    store/change_plan_test.cc
     store/deleted_limits_test.cc
     store/conversion_test.cc
     store/counter_pages_test.cc

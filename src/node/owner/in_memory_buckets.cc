@@ -361,7 +361,7 @@ void InMemoryBuckets::follow_limit(const ConfigRecord& config, bool known, Insta
   if (table == tables_.end()) {
     bucket::KeyBuckets keys = logged(config.spec, known, now);
     tables_.edit().emplace(name, Table{.keys = std::move(keys)});
-  } else if (!TokenStore::keeps_buckets(table->second.spec, config.spec)) {
+  } else if (!keeps_buckets(table->second.spec, config.spec)) {
     cut(table->second, name, now);
     table->second.keys = logged(config.spec, known, now);
   }

@@ -205,7 +205,8 @@ class OwnedBuckets {
   bool decide_counted(const CounterTables::Table& table, const KeyRequest& take, Ticket ticket,
                       Instant now, DecisionReply& reply);
   void inherit(const Handover& handover, Instant now);
-  [[nodiscard]] Names changed_by(const Configure& entry) const;
+  // Sets guarded_ and regrouped_, and returns the limits whose own table the entry alters.
+  Names plan_limits(const Configure& entry);
   // Before a slow key is touched: keeps level + refundable <= size.
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
   void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
@@ -219,8 +220,6 @@ class OwnedBuckets {
   void follow_key(const LedgerId& id, const ChangedKey& changed, Instant now);
   // Whether the keys of this shared table spend nothing, and keep their buckets in other tables.
   [[nodiscard]] bool takes_no_keys(std::string_view table) const;
-  // The limits with groups whose buckets the entry changes.
-  [[nodiscard]] Names regrouped_by(const Configure& entry) const;
   // Decides a key that has its `own` policy, or else one of a `grouped` limit. Renames `take` to
   // the key's policy.
   bool decide_by_policy(const ConfigRecord* own, const GroupedLimits::Limit* grouped,

@@ -29,42 +29,35 @@ std::vector<KeyHash> inheriting_keys(const TokenStore& store, const bucket::Limi
 
 }  // namespace
 
-OwnedBuckets::Names OwnedBuckets::changed_by(const Configure& entry) const {
-  const std::vector<std::string> deleted = store_.deleted_by(entry);
-  Names names(deleted.begin(), deleted.end());
-  for (const bucket::LimitSpec& spec : entry.limits) {
-    const ConfigRecord* known = store_.limit(spec.name);
-    if (known == nullptr || !TokenStore::keeps_buckets(known->spec, spec)) {
-      names.insert(spec.name);
-    }
-  }
-  return names;
-}
-
-OwnedBuckets::Names OwnedBuckets::regrouped_by(const Configure& entry) const {
-  Names names;
+OwnedBuckets::Names OwnedBuckets::plan_limits(const Configure& entry) {
+  Names altered(entry.counted.begin(), entry.counted.end());
+  regrouped_ = altered;
+  guarded_.clear();
   for (const std::string& name : store_.deleted_by(entry)) {
-    if (store_.has_groups(name)) {
-      names.insert(name);
+    altered.insert(name);
+    if (store_.plan_change(name, nullptr).has_groups) {
+      regrouped_.insert(name);
     }
   }
   for (std::size_t i = 0; i < entry.limits.size(); ++i) {
-    const bucket::LimitSpec& spec = entry.limits[i];
-    const ConfigRecord* known = store_.limit(spec.name);
-    if (guarded_.contains(spec.name) &&
-        GroupTransitions::changes_buckets(known != nullptr ? &known->spec : nullptr, &spec) &&
-        (known == nullptr || i >= entry.versions.size() || known->version < entry.versions[i])) {
-      names.insert(spec.name);
+    const std::string& name = entry.limits[i].name;
+    const ChangePlan plan = store_.plan_change(name, &entry.limits[i]);
+    if (plan.alters_own) {
+      altered.insert(name);
+    }
+    if (plan.has_groups) {
+      guarded_.insert(name);
+    }
+    if (plan.has_groups && plan.alters_any && !is_outdated_copy(entry, i, store_.limit(name))) {
+      regrouped_.insert(name);
     }
   }
-  return names;
+  return altered;
 }
 
 void OwnedBuckets::begin_change(Configure& entry, Instant now) {
   counters_.begin_change(entry, now);
-  Names converted(entry.counted.begin(), entry.counted.end());
-  changed_ = changed_by(entry);
-  changed_->insert(converted.begin(), converted.end());
+  changed_ = plan_limits(entry);
   ahead_.windows().begin_change(now);
   ahead_.allowances().set_changing(true);
   for (const KeyChange& change : store_.key_changes(entry)) {
@@ -87,15 +80,9 @@ void OwnedBuckets::begin_change(Configure& entry, Instant now) {
       hold_own(spec.name, inheriting_keys(store_, spec));
     }
   }
-  guarded_.clear();
-  for (const bucket::LimitSpec& spec : entry.limits) {
-    if (!spec.match.empty() || !spec.plans.empty() || store_.has_groups(spec.name)) {
-      guarded_.insert(spec.name);
-      changed_->erase(spec.name);  // an outdated copy must not list some tables and not others
-    }
+  for (const std::string& limit : guarded_) {
+    changed_->erase(limit);  // an outdated copy must not list some tables and not others
   }
-  regrouped_ = regrouped_by(entry);
-  regrouped_.merge(converted);
   for (const std::string& limit : regrouped_) {
     changed_->insert(limit);
     for (const ConfigRecord& group : store_.key_groups().of(limit)) {

@@ -33,9 +33,7 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
   return ended->keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : Tokens{};
 }
 
-// `before` is null for a limit that is not declared.
-bool passes_on_long_loss(const bucket::LimitSpec* before, const bucket::LimitSpec& after,
-                         const LeadersTables& tables) {
+bool passes_on_long_loss(const bucket::LimitSpec& after, const LeadersTables& tables) {
   const TokenStore& store = tables.store;
   const auto lack_of = [&](const std::string& table) {
     return passing_lack(table, after.per_key, tables);
@@ -47,16 +45,13 @@ bool passes_on_long_loss(const bucket::LimitSpec* before, const bucket::LimitSpe
   for (const ConfigRecord& group : store.key_groups().of(after.name)) {
     largest = std::max(largest, lack_of(group.spec.name));
   }
-  if (largest == Tokens{} || !GroupTransitions::changes_buckets(before, &after)) {
+  const ChangePlan plan = largest > Tokens{} ? store.plan_change(after.name, &after) : ChangePlan{};
+  if (!plan.alters_any) {
     return false;
   }
-  const bool regroups =
-      regroups_keys(before != nullptr ? before->match : bucket::Patterns(), after.match) ||
-      store.key_limits().loses_or_regains_plan(after.name, after.plans);
   const auto loses_long = [&](const bucket::LimitSpec& policy) {
     const ConfigRecord* const former = store.limit(policy.name);
-    const bool inherits =
-        regroups || GroupTransitions::gains_keys(former != nullptr ? &former->spec : nullptr);
+    const bool inherits = plan.adds_keys_to(former != nullptr ? &former->spec : nullptr);
     const Tokens lack = inherits ? largest : lack_of(policy.name);
     // What does not fit into the bucket is owed, and the next change must be able to wait for it.
     const bool owes = lack > policy.burst + policy.debt();
@@ -113,11 +108,8 @@ std::optional<std::string> why_premature(const Configure& change, const LeadersT
   }
   for (std::size_t i = 0; i < change.limits.size(); ++i) {
     const bucket::LimitSpec& after = change.limits[i];
-    const ConfigRecord* const known = store.limit(after.name);
-    if (known != nullptr && i < change.versions.size() && change.versions[i] <= known->version) {
-      continue;
-    }
-    if (passes_on_long_loss(known != nullptr ? &known->spec : nullptr, after, tables)) {
+    if (!is_outdated_copy(change, i, store.limit(after.name)) &&
+        passes_on_long_loss(after, tables)) {
       return not_yet(after.name, store);
     }
   }

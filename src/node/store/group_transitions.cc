@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/coverage.h"
-#include "node/store/limit_transitions.h"
+#include "bucket/limit_kind.h"
 
 namespace brigade::node {
 namespace {
@@ -33,26 +33,13 @@ bool is_strict(const bucket::LimitSpec* spec) {
 
 }  // namespace
 
-bool GroupTransitions::has_groups(const LimitCatalog& catalog, const LoggedBuckets& buckets,
-                                  std::string_view limit) {
-  return !catalog.key_groups().of(limit).empty() || buckets.has_group_tables(limit);
-}
-
-bool GroupTransitions::changes_buckets(const bucket::LimitSpec* before,
-                                       const bucket::LimitSpec* after) {
-  return before == nullptr || after == nullptr ||
-         !LimitTransitions::keeps_buckets(*before, *after) || before->plans != after->plans ||
-         regroups_keys(before->match, after->match);
-}
-
 GroupTransitions::GroupTransitions(const Parts& shard, std::string limit,
                                    const bucket::LimitSpec* after)
     : shard_(shard),
       limit_(std::move(limit)),
       after_(after),
-      has_groups_(has_groups(shard.catalog, shard.buckets, limit_) ||
-                  (after != nullptr && (!after->match.empty() || !after->plans.empty()))) {
-  if (!has_groups_) {
+      plan_(plan_change(limit_, after, shard.catalog, shard.buckets, shard.bug)) {
+  if (!plan_.has_groups) {
     return;
   }
   if (const ConfigRecord* known = shard.catalog.declared(limit_)) {
@@ -62,9 +49,6 @@ GroupTransitions::GroupTransitions(const Parts& shard, std::string limit,
   former_.assign(policies.begin(), policies.end());
   std::sort(former_.begin(), former_.end(),
             [](const ConfigRecord& a, const ConfigRecord& b) { return a.spec.name < b.spec.name; });
-  moves_plan_keys_ = shard.bug != Bug::kLostPlanUnmixed &&
-                     shard.catalog.key_limits().loses_or_regains_plan(
-                         limit_, after != nullptr ? after->plans : bucket::Plans());
   levels_ = default_levels(shard, limit_, is_strict(before_ ? &*before_ : after));
 }
 
@@ -76,7 +60,7 @@ const bucket::LimitSpec* GroupTransitions::former_policy(const std::string& name
 }
 
 void GroupTransitions::finish(const ChangeTable& change_table) {
-  if (!has_groups_) {
+  if (!plan_.has_groups) {
     return;
   }
   const bucket::LimitSpec* const before = before_ ? &*before_ : nullptr;
@@ -86,20 +70,18 @@ void GroupTransitions::finish(const ChangeTable& change_table) {
   }
   end_removed(change_table);
   follow_policies(change_table);
-  const bucket::Patterns none;
-  const bool regroups = moves_plan_keys_ || regroups_keys(before != nullptr ? before->match : none,
-                                                          after_ != nullptr ? after_->match : none);
-  if (changes_buckets(before, after_) && (regroups || may_have_strays())) {
+  if (plan_.alters_any && (plan_.regroups || may_have_strays())) {
     const bool to_all =
-        regroups || shard_.version < kKeptRecordsVersion || shard_.bug == Bug::kDefaultLevelSpread;
+        shard_.version < kKeptRecordsVersion || shard_.bug == Bug::kDefaultLevelSpread;
     for (const std::string& table : shard_.buckets.tables_of(limit_)) {
-      if (to_all || gains_keys(table == limit_ ? before : former_policy(table))) {
-        carry(shard_, table,
-              {.in_memory = levels_.in_memory, .logged = regroups ? levels_.logged : Tokens{}});
+      if (to_all || plan_.adds_keys_to(table == limit_ ? before : former_policy(table))) {
+        carry(
+            shard_, table,
+            {.in_memory = levels_.in_memory, .logged = plan_.regroups ? levels_.logged : Tokens{}});
       }
     }
   }
-  if (regroups) {
+  if (plan_.regroups) {
     mark_mixed(shard_, limit_);
   }
 }
@@ -142,7 +124,7 @@ void GroupTransitions::follow_policies(const ChangeTable& change_table) {
   for (const ConfigRecord& policy : shard_.catalog.key_groups().of(limit_)) {
     const bucket::LimitSpec& spec = policy.spec;
     if (const bucket::LimitSpec* former = former_policy(spec.name)) {
-      if (!LimitTransitions::keeps_buckets(*former, spec)) {
+      if (!keeps_buckets(*former, spec)) {
         if (shard_.bug == Bug::kPlanFromFull) {
           shard_.buckets.drop(spec.name, true);
         }

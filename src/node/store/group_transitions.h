@@ -11,8 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "node/store/limit_catalog.h"
-#include "node/store/logged_buckets.h"
+#include "node/store/change_plan.h"
 #include "node/store/strict_limits.h"
 
 namespace brigade::node {
@@ -39,17 +38,6 @@ class GroupTransitions {
   // Call when the catalog and the limit's own table have changed.
   void finish(const ChangeTable& change_table);
 
-  // Whether the limit has patterns, or tables of groups that it had.
-  [[nodiscard]] static bool has_groups(const LimitCatalog& catalog, const LoggedBuckets& buckets,
-                                       std::string_view limit);
-  // Whether the change concerns buckets of groups. The owner then lists all tables of the limit.
-  [[nodiscard]] static bool changes_buckets(const bucket::LimitSpec* before,
-                                            const bucket::LimitSpec* after);
-  // Whether a group can gain keys by a change that regroups none (G5). Those that it had while it
-  // spent no tokens never came to its table. `former` is null for a new group.
-  [[nodiscard]] static bool gains_keys(const bucket::LimitSpec* former) {
-    return former == nullptr || !spends_tokens(*former);
-  }
   // Call when a table of the limit has logged this window. Tables of removed groups end with it.
   static void begin_window(const Parts& shard, std::string_view limit, std::int64_t window);
   // Call when a restore has loaded all tables. Patterns may have changed during the backup.
@@ -75,8 +63,7 @@ class GroupTransitions {
   Parts shard_;
   std::string limit_;
   const bucket::LimitSpec* after_;
-  bool has_groups_;
-  bool moves_plan_keys_ = false;  // some key loses its plan, or gets a missing one back
+  ChangePlan plan_;
   std::optional<bucket::LimitSpec> before_;
   std::vector<ConfigRecord> former_;  // sorted by name
   DefaultLevels levels_;

@@ -23,19 +23,6 @@ std::uint64_t group_number(const bucket::KeyTerms& terms) {
   return base::hash_key(bytes, 0).low | 1U;
 }
 
-bool spends_nothing(const bucket::KeyTerms& terms) {
-  return terms.exempt || terms.blocked();
-}
-
-// The position of the first pattern from `from` on whose keys spend tokens, or the end.
-std::size_t next_spending(const bucket::Patterns& match, std::size_t from) {
-  const auto patterns = match.list();
-  while (from < patterns.size() && spends_nothing(match.terms_of(patterns[from]))) {
-    ++from;
-  }
-  return from;
-}
-
 }  // namespace
 
 std::string KeyGroups::name_for(std::string_view limit, const bucket::KeyTerms& terms) {
@@ -91,22 +78,6 @@ const ConfigRecord* KeyGroups::named(std::string_view name) const {
 std::span<const ConfigRecord> KeyGroups::of(std::string_view limit) const {
   const auto found = limits_.find(limit);
   return found == limits_.end() ? std::span<const ConfigRecord>() : found->second.policies;
-}
-
-bool regroups_keys(const bucket::Patterns& before, const bucket::Patterns& after) {
-  std::size_t was = next_spending(before, 0);
-  std::size_t is = next_spending(after, 0);
-  while (was < before.list().size() && is < after.list().size()) {
-    const bucket::Pattern& one = before.list()[was];
-    const bucket::Pattern& other = after.list()[is];
-    if (one.prefix != other.prefix || one.range != other.range || before.part() != after.part() ||
-        before.terms_of(one) != after.terms_of(other)) {
-      return true;
-    }
-    was = next_spending(before, was + 1);
-    is = next_spending(after, is + 1);
-  }
-  return was < before.list().size() || is < after.list().size();
 }
 
 }  // namespace brigade::node

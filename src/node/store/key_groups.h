@@ -68,8 +68,4 @@ class KeyGroups {
   return !policy.exempt && policy.rate != Rate{};
 }
 
-// Whether a key may have its bucket in another group after the change. Patterns that say `rate: 0`
-// or `exempt` do not count: they spend nothing, so their keys' buckets stay where they are.
-[[nodiscard]] bool regroups_keys(const bucket::Patterns& before, const bucket::Patterns& after);
-
 }  // namespace brigade::node

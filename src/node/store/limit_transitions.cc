@@ -19,51 +19,6 @@ namespace {
 // While nodes have shares still, all of the limit's one bucket counts as spent, however long.
 constexpr bucket::Spent kNothingLeft{.spent = Tokens::micro(Tokens::kMaxMicro), .owed = {}};
 
-// What the store keeps for a kind of limit.
-struct Kept {
-  bool ledger = false;        // shares and their overrides, in place of buckets
-  bool ahead = false;         // its owner logs tokens before it spends them
-  bool listing = false;       // its owner has the levels, and lists them when the limit changes
-  bool reservations = false;  // they are in the log
-};
-
-Kept kept_for(const bucket::LimitSpec& spec) {
-  switch (bucket::kind_of(spec)) {
-    case bucket::LimitKind::kSpread:
-      return {.ledger = true};
-    case bucket::LimitKind::kInMemory:
-      return {.listing = true};
-    case bucket::LimitKind::kPrepaid:
-      return {.ahead = true};
-    case bucket::LimitKind::kStrict:
-      return {.reservations = true};
-    case bucket::LimitKind::kOnlySlots:
-      break;
-  }
-  return {};
-}
-
-// A limit that is blocked, or has only slots. What its buckets had spent drains at their last rate.
-bool mints_nothing(const bucket::LimitSpec& spec) {
-  return spec.rate == Rate{};
-}
-
-LoggedBuckets::Terms terms_of(const bucket::LimitSpec& spec) {
-  return {.per_key = spec.per_key,
-          .ahead = kept_for(spec).ahead,
-          .bucket = {.rate = spec.steady_rate(), .size = spec.burst},
-          .debt = spec.debt()};
-}
-
-// Declaring such a table again would turn a chunk's overdraft into owed tokens. That raises the
-// key's level while its owner keeps the chunk (protocol 4.5).
-bool is_unchanged_slow_table(const LoggedBuckets& buckets, const bucket::LimitSpec& spec) {
-  const LoggedBuckets::Terms terms = terms_of(spec);
-  const LoggedBuckets::Limit* const table = buckets.find(TableId(spec));
-  return table != nullptr && table->ahead && terms.ahead && !table->implicit &&
-         table->keys.terms() == terms.bucket;
-}
-
 // The rate at which a key drains whose policy mints nothing. Under a blocked plan or pattern, its
 // record is still in the table from which it last spent.
 Rate draining_rate(const LoggedBuckets& buckets, const std::string& policy, const KeyHash& key) {
@@ -81,7 +36,6 @@ Rate draining_rate(const LoggedBuckets& buckets, const std::string& policy, cons
 }  // namespace
 
 Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
-  const bool copies = !command.versions.empty();
   load_buckets(command);
   convert_quotas(command);
   std::set<std::string> gone;
@@ -93,8 +47,11 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
   deleted_ = gone.size();
   strict_.forget_limits(gone);
   for (std::size_t i = 0; i < command.limits.size(); ++i) {
-    copies ? copy_limit({.spec = command.limits[i], .version = command.versions[i]})
-           : put_limit(index, command.limits[i]);
+    if (command.versions.empty()) {
+      put_limit(index, command.limits[i]);
+    } else if (!is_outdated_copy(command, i, catalog_.declared(command.limits[i].name))) {
+      set_limit({.spec = command.limits[i], .version = command.versions[i]});
+    }
   }
   if (converted_) {
     strict_.follow_counters({catalog_, ledgers_, buckets_, counters_, meta_.stamp});
@@ -105,11 +62,6 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
 }
 
 // ---- limits (protocol 4.4 to 4.7) ----
-
-bool LimitTransitions::keeps_buckets(const bucket::LimitSpec& from, const bucket::LimitSpec& to) {
-  return bucket::kind_of(from) == bucket::kind_of(to) && from.per_key == to.per_key &&
-         from.rate == to.rate && from.burst == to.burst && from.has_windows_of(to);
-}
 
 // A converted strict limit has no buckets outside its home shard until a copy brings
 // ConfigRecord::spent_by_all.
@@ -125,7 +77,7 @@ void LimitTransitions::load_buckets(const Configure& command) {
   for (const LimitBuckets& one : command.buckets) {
     const ConfigRecord* config = catalog_.limit(one.limit);
     if (config != nullptr && awaits_spent(*config)) {
-      buckets_.declare(one.limit, terms_of(config->spec), meta_.stamp);
+      buckets_.declare(one.limit, table_terms(config->spec), meta_.stamp);
       buckets_.load(one.limit, true, one.buckets, meta_.stamp);
     }
     const bool in_memory = config != nullptr && kept_for(config->spec).listing &&
@@ -148,13 +100,6 @@ void LimitTransitions::put_limit(std::uint64_t index, const bucket::LimitSpec& s
   }
   set_limit({.spec = spec, .version = Version(index)});
   meta_.config_version = Version(index);
-}
-
-void LimitTransitions::copy_limit(const ConfigRecord& decided) {
-  const ConfigRecord* known = catalog_.declared(decided.spec.name);
-  if (known == nullptr || known->version < decided.version) {
-    set_limit(decided);
-  }
 }
 
 void LimitTransitions::follow_settings(const bucket::LimitSpec& before,
@@ -279,19 +224,15 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
   if (winds_down) {
     buckets_.declare(name, {.bucket = {.rate = before->rate, .size = {}}}, meta_.stamp);
   }
-  if (after != nullptr && mints_nothing(*after) && !winds_down) {
+  const TableStep step =
+      after == nullptr
+          ? TableStep::kNone
+          : plan_table(before, *after, buckets_.find(TableId(*after)), meta_.version, bug_);
+  if (step == TableStep::kDrain && !winds_down) {
     buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
-  } else if (after != nullptr && !mints_nothing(*after) && !is_spread) {
-    // Declaring an in-memory table again would let shard time pay what its busy keys owe (4.4).
-    const bool stays_in_memory = meta_.version >= kKeptRecordsVersion && before != nullptr &&
-                                 keeps_buckets(*before, *after) &&
-                                 before->debt() == after->debt() &&
-                                 bucket::kind_of(*after) == bucket::LimitKind::kInMemory &&
-                                 buckets_.find(TableId(*after)) != nullptr;
-    const bool stays_slow = meta_.version >= kCustomersVersion && bug_ != Bug::kSameTermsDeclared &&
-                            is_unchanged_slow_table(buckets_, *after);
-    if (!stays_in_memory && !stays_slow) {
-      buckets_.declare(name, terms_of(*after), meta_.stamp);
+  } else if (step == TableStep::kDeclare || step == TableStep::kKeep) {
+    if (step == TableStep::kDeclare) {
+      buckets_.declare(name, table_terms(*after), meta_.stamp);
     }
     if (before == nullptr || before->window != after->window ||
         (before->window_start != after->window_start && bug_ != Bug::kZoneChangeRefills)) {
@@ -300,7 +241,7 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
   }
   const bool other_window =
       before != nullptr && after != nullptr && !before->has_windows_of(*after);
-  if (other_window && mints_nothing(*after) && meta_.version >= kFreshWindowVersion) {
+  if (other_window && step == TableStep::kDrain && meta_.version >= kFreshWindowVersion) {
     buckets_.begin_window(name, after->per_key, 0, meta_.stamp);  // its number means another kind
   }
   if (bug_ == Bug::kOwedForgotten) {
@@ -462,7 +403,7 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
                                    const bucket::LimitSpec& to) {
   const LedgerId next{.limit = to.name, .key = key};
   const base::TimePoint now(meta_.stamp);
-  LoggedBuckets::Terms terms = terms_of(to);
+  LoggedBuckets::Terms terms = table_terms(to);
   if (mints_nothing(to)) {
     terms.ahead = true;  // so that shard time goes on until it has drained
     const bool was_idle = meta_.version >= kKeptRecordsVersion && mints_nothing(from);
@@ -494,12 +435,12 @@ void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& 
     buckets_.drop(from.name, true);
   }
   strict_.move_bucket({.limit = from.name, .key = key}, next);
-  if (GroupTransitions::has_groups(catalog_, buckets_, TableId(to.name).limit())) {
+  if (has_groups(catalog_, buckets_, TableId(to.name).limit())) {
     buckets_.erase_key({.limit = from.name, .key = key});
     // While a key has a table of its own, all that it has spent is there.
     leave_other_tables(next, TableId(from.name).is_of_key() ? nullptr : &to);
     if (!TableId(to.name).is_of_key() && !spends_tokens(to)) {
-      buckets_.mark_mixed(to.name, meta_.stamp);  // regroups_keys() overlooks such a pattern
+      buckets_.mark_mixed(to.name, meta_.stamp);  // plan_change() overlooks such a pattern
     }
   }
 }
@@ -529,7 +470,7 @@ void LimitTransitions::change_group(const KeyHash& key, const bucket::LimitSpec&
 
 void LimitTransitions::leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir) {
   const std::string_view limit = TableId(bucket.limit).limit();
-  if (!GroupTransitions::has_groups(catalog_, buckets_, limit)) {
+  if (!has_groups(catalog_, buckets_, limit)) {
     return;
   }
   for (std::string& table : buckets_.tables_of(limit)) {

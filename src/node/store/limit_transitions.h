@@ -43,16 +43,10 @@ class LimitTransitions {
   // Whether apply() has refused the terms of a key because the shard has too many.
   [[nodiscard]] bool lacked_room() const { return lacked_room_; }
 
-  // Whether a limit's buckets stay as they are when it changes from one to the other.
-  [[nodiscard]] static bool keeps_buckets(const bucket::LimitSpec& from,
-                                          const bucket::LimitSpec& to);
-
  private:
   [[nodiscard]] bool awaits_spent(const ConfigRecord& config) const;
   void load_buckets(const Configure& command);
   void put_limit(std::uint64_t index, const bucket::LimitSpec& spec);
-  // Takes over a limit as its home shard has decided it.
-  void copy_limit(const ConfigRecord& decided);
   void set_limit(const ConfigRecord& config);
   // False: there was none. The caller forgets the reservations, of all deleted limits at once.
   bool drop_limit(std::uint64_t index, const std::string& name);

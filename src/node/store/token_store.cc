@@ -27,10 +27,6 @@ base::Duration TokenStore::linger_of(Account account) const {
   return session == nullptr ? base::Duration{0} : session->linger;
 }
 
-bool TokenStore::keeps_buckets(const bucket::LimitSpec& from, const bucket::LimitSpec& to) {
-  return LimitTransitions::keeps_buckets(from, to);
-}
-
 bool TokenStore::shares_outstanding(const std::string& limit) const {
   const ConfigRecord* config = catalog_.limit(limit);
   return config != nullptr && ledgers_.outstanding(config->spec);

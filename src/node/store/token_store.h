@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "node/store/ban_table.h"
+#include "node/store/change_plan.h"
 #include "node/store/counter_conversion.h"
 #include "node/store/group_transitions.h"
 #include "node/store/learned_limits.h"
@@ -75,9 +76,10 @@ class TokenStore {
   [[nodiscard]] std::vector<std::string> deleted_by(const Configure& command) const {
     return catalog_.deleted_by(command);
   }
-  // A limit changes from one to the other, and nothing changes for its buckets.
-  [[nodiscard]] static bool keeps_buckets(const bucket::LimitSpec& from,
-                                          const bucket::LimitSpec& to);
+  [[nodiscard]] ChangePlan plan_change(std::string_view limit,
+                                       const bucket::LimitSpec* after) const {
+    return node::plan_change(limit, after, catalog_, buckets_, bug_);
+  }
   [[nodiscard]] const std::map<Account, SessionRecord>& sessions() const { return sessions_.all(); }
   // Above zero: proxies have parts of its shares (protocol 5.7).
   [[nodiscard]] base::Duration linger_of(Account account) const;
@@ -105,7 +107,7 @@ class TokenStore {
   [[nodiscard]] const KeyGroups& key_groups() const { return catalog_.key_groups(); }
   // Whether the limit has groups, or tables of groups that it had.
   [[nodiscard]] bool has_groups(std::string_view limit) const {
-    return GroupTransitions::has_groups(catalog_, buckets_, limit);
+    return node::has_groups(catalog_, buckets_, limit);
   }
   // The policy of a key: its own, its pattern's or its limit's. Without `text` no pattern matches.
   // Null: there is no such limit.
