@@ -101,9 +101,9 @@ brigade_room(node
     store/ban_table.cc
     store/change_plan.cc
     store/counter_conversion.cc
-    store/group_transitions.cc
     store/key_groups.cc
     store/key_limits.cc
+    store/limit_tables.cc
     store/limit_transitions.cc
     store/logged_buckets_by_hand.cc
     store/logged_buckets_windows.cc

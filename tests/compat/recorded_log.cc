@@ -134,6 +134,9 @@ std::string first_difference(const Log& log, const Replay& replay) {
                                     : " (alternative " + std::to_string(type) + " of Command) ";
       return text + how;
     }
+    if (replay.bug == node::Bug::kNone) {
+      store.check_invariants();
+    }
     if (replay.restart_every > 0 && index % replay.restart_every == 0 && !restart(store, stored)) {
       return "the records after " + name + " cannot be restored";
     }

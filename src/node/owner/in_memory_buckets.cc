@@ -397,10 +397,8 @@ void InMemoryBuckets::follow_move(const KeyMove& move, Instant now) {
   const LoggedBuckets::Limit* known = logged_table({.limit = move.to, .key = key});
   if (table != tables_.end() && known != nullptr && known->keys.contains(key)) {
     const bucket::Spent moved = known->keys.spent(key, base::TimePoint(clock_.stamp(now)));
-    const bucket::Spent here = table->second.keys.spent(key, now.slow);
-    table->second.keys.set(
-        key, {.spent = std::max(moved.spent, here.spent), .owed = std::max(moved.owed, here.owed)},
-        now.slow);
+    bucket::KeyBuckets& keys = table->second.keys;
+    keys.set(key, worse_of(moved, keys.spent(key, now.slow)), now.slow);
   }
 }
 

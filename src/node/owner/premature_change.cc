@@ -5,7 +5,7 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
-#include "node/store/group_transitions.h"
+#include "node/store/limit_tables.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -55,8 +55,8 @@ bool passes_on_long_loss(const bucket::LimitSpec& after, const LeadersTables& ta
     const Tokens lack = inherits ? largest : lack_of(policy.name);
     // What does not fit into the bucket is owed, and the next change must be able to wait for it.
     const bool owes = lack > policy.burst + policy.debt();
-    return spends_tokens(policy) && policy.steady_rate().time_for(lack) >
-                                        (owes ? kRefilledWithin : GroupTransitions::kShortLoss);
+    return spends_tokens(policy) &&
+           policy.steady_rate().time_for(lack) > (owes ? kRefilledWithin : LimitTables::kShortLoss);
   };
   KeyGroups groups;
   groups.put({.spec = after, .version = {}});
@@ -87,8 +87,7 @@ bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit
   }
   const auto terms = terms_of(next, limit);
   const bucket::LimitSpec policy = terms ? bucket::policy_for(*terms, limit) : limit;
-  return spends_tokens(policy) &&
-         policy.steady_rate().time_for(lack) > GroupTransitions::kShortLoss;
+  return spends_tokens(policy) && policy.steady_rate().time_for(lack) > LimitTables::kShortLoss;
 }
 
 std::string not_yet(const std::string& limit, const TokenStore& store) {

@@ -1,7 +1,6 @@
 #include "node/store/limit_transitions.h"
 
 #include <algorithm>
-#include <functional>
 #include <optional>
 #include <set>
 #include <utility>
@@ -9,7 +8,6 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
-#include "bucket/limit_kind.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -18,20 +16,6 @@ namespace {
 
 // While nodes have shares still, all of the limit's one bucket counts as spent, however long.
 constexpr bucket::Spent kNothingLeft{.spent = Tokens::micro(Tokens::kMaxMicro), .owed = {}};
-
-// The rate at which a key drains whose policy mints nothing. Under a blocked plan or pattern, its
-// record is still in the table from which it last spent.
-Rate draining_rate(const LoggedBuckets& buckets, const std::string& policy, const KeyHash& key) {
-  const LoggedBuckets::Limit* const own = buckets.find(policy, key);
-  if (!TableId(policy).is_of_key() && (own == nullptr || !own->keys.contains(key))) {
-    for (const std::string& name : buckets.tables_of(TableId(policy).limit())) {
-      if (const bucket::KeyBuckets& keys = buckets.find(name, key)->keys; keys.contains(key)) {
-        return keys.terms().rate;
-      }
-    }
-  }
-  return own != nullptr ? own->keys.terms().rate : Rate{};
-}
 
 }  // namespace
 
@@ -170,7 +154,7 @@ void LimitTransitions::set_limit(const ConfigRecord& config) {
   conversion().work(spec.name, all);
   counters_.end(spec.name, meta_.stamp);
   const ConfigRecord* known = catalog_.declared(spec.name);
-  GroupTransitions groups(group_parts(), spec.name, &spec);
+  const LimitTables::Change change = tables_of(spec.name).begin_change(&spec);
   if (known == nullptr) {
     change_buckets(nullptr, &spec);
   } else {
@@ -182,7 +166,7 @@ void LimitTransitions::set_limit(const ConfigRecord& config) {
     follow_settings(before, spec);
   }
   catalog_.put(config);
-  groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
+  tables_of(spec.name).finish_change(change);
   follow_limit(config);
 }
 
@@ -197,11 +181,11 @@ bool LimitTransitions::drop_limit(std::uint64_t index, const std::string& name) 
     catalog_.erase(name);
     counters_.end(name, meta_.stamp);
   } else {
-    GroupTransitions groups(group_parts(), name, nullptr);
+    const LimitTables::Change change = tables_of(name).begin_change(nullptr);
     end_keys(name);
     catalog_.erase(name);
     change_buckets(&before, nullptr);
-    groups.finish(std::bind_front(&LimitTransitions::change_buckets, this));
+    tables_of(name).finish_change(change);
   }
   overrides_.drop_all(name);
   overrides_.clear({.limit = name, .node = {}});
@@ -216,37 +200,11 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
   const std::string& name = (after != nullptr ? after : before)->name;
   const bool was_spread = before != nullptr && kept_for(*before).ledger;
   const bool is_spread = after != nullptr && kept_for(*after).ledger;
-  if (before != nullptr && !was_spread &&
-      (after == nullptr || is_spread || after->per_key != before->per_key)) {
-    buckets_.end(name, before->per_key, meta_.stamp, before->rate);
-  }
   const bool winds_down = was_spread && !is_spread && catalog_.is_home(name);
   if (winds_down) {
     buckets_.declare(name, {.bucket = {.rate = before->rate, .size = {}}}, meta_.stamp);
   }
-  const TableStep step =
-      after == nullptr
-          ? TableStep::kNone
-          : plan_table(before, *after, buckets_.find(TableId(*after)), meta_.version, bug_);
-  if (step == TableStep::kDrain && !winds_down) {
-    buckets_.end(name, after->per_key, meta_.stamp, before != nullptr ? before->rate : Rate{});
-  } else if (step == TableStep::kDeclare || step == TableStep::kKeep) {
-    if (step == TableStep::kDeclare) {
-      buckets_.declare(name, table_terms(*after), meta_.stamp);
-    }
-    if (before == nullptr || before->window != after->window ||
-        (before->window_start != after->window_start && bug_ != Bug::kZoneChangeRefills)) {
-      buckets_.begin_window(name, after->per_key, 0, meta_.stamp);
-    }
-  }
-  const bool other_window =
-      before != nullptr && after != nullptr && !before->has_windows_of(*after);
-  if (other_window && step == TableStep::kDrain && meta_.version >= kFreshWindowVersion) {
-    buckets_.begin_window(name, after->per_key, 0, meta_.stamp);  // its number means another kind
-  }
-  if (bug_ == Bug::kOwedForgotten) {
-    buckets_.forget_owed(name, meta_.stamp);
-  }
+  tables_of(name).change_table(before, after, winds_down);
   if (winds_down) {
     if (bug_ != Bug::kPartsStillOut) {
       buckets_.set(LoggedBuckets::whole_of(name), kNothingLeft, meta_.stamp);
@@ -337,10 +295,8 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   if (has_counters(limit)) {
     return {};
   }
-  if (!TableId(before.name).is_of_key() && !TableId(after.name).is_of_key()) {
-    change_group(change.id.key, before, after);
-  } else if (before.name != after.name) {
-    move_bucket(change.id.key, before, after);
+  if (before.name != after.name || !TableId(after).is_of_key()) {
+    tables_of(after.name).change_policy(change.id.key, before, after);
   } else if (!keeps_buckets(before, after)) {
     change_buckets(&before, &after);
   }
@@ -373,117 +329,8 @@ std::string LimitTransitions::reset_bucket(const KeyChange& change) {
     return {};
   }
   const LedgerId bucket = catalog_.bucket_of(change.id, change.key);
-  buckets_.reset(bucket, meta_.stamp);
-  leave_other_tables(bucket, nullptr);
+  tables_of(bucket.limit).reset(bucket);
   return {};
-}
-
-std::int64_t LimitTransitions::window_of(const std::string& limit, const KeyHash& key) const {
-  const LoggedBuckets::Limit* known = buckets_.find(limit, key);
-  return known == nullptr ? 0 : known->window;
-}
-
-// `complete`: the key comes from a table of its own, so no other record of it counts.
-void LimitTransitions::arrive(const LedgerId& bucket, bucket::Spent spent, bool complete) {
-  const LoggedBuckets::Limit* const table = buckets_.find(bucket.limit, bucket.key);
-  if (table != nullptr && !complete && !TableId(bucket.limit).is_of_key()) {
-    const bucket::Spent there = table->keys.spent(bucket.key, base::TimePoint(meta_.stamp));
-    if (table->keys.contains(bucket.key) && bug_ != Bug::kPlanRecordReplaced) {
-      spent = {.spent = std::max(spent.spent, there.spent),
-               .owed = std::max(spent.owed, there.owed)};
-    } else if (spent == there) {
-      return;  // most keys that get a plan have spent nothing, and need no record
-    }
-  }
-  buckets_.set(bucket, spent, meta_.stamp);
-}
-
-// A key gets another policy: what was spent goes along.
-void LimitTransitions::move_bucket(const KeyHash& key, const bucket::LimitSpec& from,
-                                   const bucket::LimitSpec& to) {
-  const LedgerId next{.limit = to.name, .key = key};
-  const base::TimePoint now(meta_.stamp);
-  LoggedBuckets::Terms terms = table_terms(to);
-  if (mints_nothing(to)) {
-    terms.ahead = true;  // so that shard time goes on until it has drained
-    const bool was_idle = meta_.version >= kKeptRecordsVersion && mints_nothing(from);
-    terms.bucket = {.rate = was_idle ? draining_rate(buckets_, from.name, key) : from.rate,
-                    .size = {}};
-  }
-  if (buckets_.find(to.name, key) == nullptr) {
-    buckets_.declare(to.name, terms, meta_.stamp);
-  }
-  const std::int64_t window = std::max(window_of(from.name, key), window_of(to.name, key));
-  if (window != 0 && meta_.version >= kFreshWindowVersion) {
-    // One of both may not have heard yet that it has begun.
-    buckets_.begin_window(from.name, true, window, meta_.stamp);
-    if (!mints_nothing(to)) {
-      buckets_.begin_window(to.name, true, window, meta_.stamp);
-    }
-  }
-  bucket::Spent spent;
-  if (const LoggedBuckets::Limit* known = buckets_.find(from.name, key)) {
-    bucket::KeyBuckets alone(known->keys.terms(), known->keys.spent(key, now), now);
-    alone.change(terms.bucket, now, terms.debt);
-    spent = alone.fresh(now);
-  }
-  if (bug_ == Bug::kKeyFromFull) {
-    spent = {};
-  }
-  arrive(next, spent, TableId(from.name).is_of_key());
-  if (TableId(from.name).is_of_key()) {
-    buckets_.drop(from.name, true);
-  }
-  strict_.move_bucket({.limit = from.name, .key = key}, next);
-  if (has_groups(catalog_, buckets_, TableId(to.name).limit())) {
-    buckets_.erase_key({.limit = from.name, .key = key});
-    // While a key has a table of its own, all that it has spent is there.
-    leave_other_tables(next, TableId(from.name).is_of_key() ? nullptr : &to);
-    if (!TableId(to.name).is_of_key() && !spends_tokens(to)) {
-      buckets_.mark_mixed(to.name, meta_.stamp);  // plan_change() overlooks such a pattern
-    }
-  }
-}
-
-// A key goes from one table that it shares with others to another, or stays in it. The tables of a
-// blocked or exempt plan take no keys: each would drain there at a rate that was never its own.
-void LimitTransitions::change_group(const KeyHash& key, const bucket::LimitSpec& from,
-                                    const bucket::LimitSpec& to) {
-  if (!spends_tokens(to)) {
-    if (from.name != to.name && bug_ != Bug::kIdlePlanUnmixed) {
-      COVERED("a key that spends nothing under its plan leaves its record behind");
-      const LoggedBuckets::Limit* const table = buckets_.find(from.name, key);
-      const base::TimePoint now(meta_.stamp);
-      if (table != nullptr && !table->keys.contains(key) &&
-          table->keys.fresh(now) != bucket::Spent{}) {
-        buckets_.set({.limit = from.name, .key = key}, table->keys.fresh(now), meta_.stamp);
-      }
-      buckets_.mark_mixed(from.name, meta_.stamp);
-    }
-  } else if (from.name != to.name) {
-    strict_.end_refunds({.limit = to.name, .key = key});
-    move_bucket(key, from, to);
-  } else {
-    leave_other_tables({.limit = to.name, .key = key}, &to);
-  }
-}
-
-void LimitTransitions::leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir) {
-  const std::string_view limit = TableId(bucket.limit).limit();
-  if (!has_groups(catalog_, buckets_, limit)) {
-    return;
-  }
-  for (std::string& table : buckets_.tables_of(limit)) {
-    const LedgerId other{.limit = std::move(table), .key = bucket.key};
-    if (other == bucket) {
-      continue;
-    }
-    strict_.end_refunds(other);
-    if (heir != nullptr) {
-      buckets_.move_key(other, *heir, meta_.stamp);
-    }
-    buckets_.erase_key(other);
-  }
 }
 
 void LimitTransitions::follow_limit(const ConfigRecord& limit) {
@@ -503,10 +350,10 @@ void LimitTransitions::end_keys(const std::string& limit) {
     const bucket::LimitSpec own = catalog_.key_limits().find(key)->spec;
     catalog_.erase_key(key);
     if (!has_counters(limit)) {
-      move_bucket(key, own, catalog_.limit(limit)->spec);
+      tables_of(limit).change_policy(key, own, catalog_.limit(limit)->spec);
     }
   }
-  // The buckets of keys with a plan stay in its table, which GroupTransitions marks as mixed.
+  // The buckets of keys with a plan stay in its table, which LimitTables marks as mixed.
   for (const KeyHash& key : catalog_.key_limits().all_of(limit)) {
     catalog_.erase_key(key);
   }

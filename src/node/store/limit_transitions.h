@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "node/store/counter_conversion.h"
-#include "node/store/group_transitions.h"
 #include "node/store/limit_catalog.h"
+#include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/override_table.h"
 #include "node/store/share_ledgers.h"
@@ -70,16 +70,9 @@ class LimitTransitions {
   // These two return why the change is refused, or an empty string.
   std::string change_key(std::uint64_t index, const KeyChange& change);
   std::string reset_bucket(const KeyChange& change);
-  void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
-  void change_group(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
-  void arrive(const LedgerId& bucket, bucket::Spent spent, bool complete);
-  // Erases the key's records in the other tables of a limit with groups. If `heir` is not null, it
-  // is the bucket's policy, and the bucket takes over what they have spent.
-  void leave_other_tables(const LedgerId& bucket, const bucket::LimitSpec* heir);
-  [[nodiscard]] GroupTransitions::Parts group_parts() const {
-    return {catalog_, buckets_, strict_, meta_.stamp, bug_, meta_.version};
+  [[nodiscard]] LimitTables tables_of(std::string_view name) const {
+    return {{catalog_, buckets_, strict_, meta_.stamp, bug_}, name};
   }
-  [[nodiscard]] std::int64_t window_of(const std::string& limit, const KeyHash& key) const;
   // Updates the keys with terms of their own, after their limit changed.
   void follow_limit(const ConfigRecord& limit);
   // Ends the own terms of all keys of the limit.

@@ -154,12 +154,12 @@ void LoggedBuckets::load(std::string_view limit, bool per_key, const bucket::Key
   found->second.unseen_owed = keeps_records() ? listing.fresh.owed : found->second.unseen_owed;
   touch(*found, [&](bucket::KeyBuckets& keys) {
     const auto old = std::exchange(keys, {keys.terms(), listing, SIZE_MAX, at(now)});
-    const bool keeps = found->second.mixed_until != 0 && listing.fresh != bucket::Spent{} &&
-                       bug_ != Bug::kMixedRecordUnlisted;
+    const bool keeps =
+        !found->second.may_forget(listing.fresh) && bug_ != Bug::kMixedRecordUnlisted;
     old.for_each([&](const KeyHash& key) {
       write(*found, key);
       if (keeps && !keys.contains(key)) {
-        keys.set(key, listing.fresh, at(now));  // it may have yet to move (G3)
+        keys.set(key, listing.fresh, at(now));
       }
     });
     keys.for_each([&](const KeyHash& key) { write(*found, key); });
@@ -259,9 +259,8 @@ std::vector<LedgerId> LoggedBuckets::sweep(LedgerId& next, const SweepBudget& bu
     }
     const auto& [name, per_key] = limit->first;
     bucket::KeyBuckets& keys = limit->second.keys;
-    // A key that has left a mixed table is held back by its record, not by the default level (G3).
-    const bool keeps = limit->second.mixed_until != 0 && keys.fresh(at(now)) != bucket::Spent{} &&
-                       bug_ != Bug::kMixedRecordSwept;
+    const bool keeps =
+        !limit->second.may_forget(keys.fresh(at(now))) && bug_ != Bug::kMixedRecordSwept;
     KeyHash from = name == next.limit && !keeps ? next.key : KeyHash{};
     const bucket::Forget forget = keys.empty() ? forgets_ : forgets_in(name, catalog);
     for (const KeyHash& key :
@@ -565,11 +564,16 @@ bool LoggedBuckets::restore(const BucketRecord& record) {
 
 void LoggedBuckets::check_invariants() const {
   std::size_t keys = 0;
+  std::size_t mixed = 0;
   for (const auto& [name, limit] : limits_) {
     limit.keys.check_invariants();
     keys += limit.keys.size();
+    if (limit.mixed_until != 0) {
+      BRIGADE_CHECK(name.second && !id_of(name).is_of_key() && mixed_.contains(name.first));
+      ++mixed;
+    }
   }
-  BRIGADE_CHECK(keys == keys_);
+  BRIGADE_CHECK(keys == keys_ && mixed == mixed_.size());
   usage_.check_invariants();
 }
 

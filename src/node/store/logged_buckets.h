@@ -79,6 +79,11 @@ class LoggedBuckets {
     // until its meter has this reading.
     std::int64_t mixed_until = 0;
 
+    // Whether the default level `fresh` may stand in for a record. A key that has left a mixed
+    // table is held back only by its record (G3).
+    [[nodiscard]] bool may_forget(const bucket::Spent& fresh) const {
+      return mixed_until == 0 || fresh == bucket::Spent{};
+    }
     // Every key has spent this much, and has paid nothing of what it was logged to owe.
     [[nodiscard]] bucket::KeyListing worst_case(Tokens spent) const;
   };
@@ -97,11 +102,15 @@ class LoggedBuckets {
 
   // Call whenever the shard's cluster version is set.
   void follow_version(ClusterVersion version) {
+    version_ = version;
     const bool keeps = version >= kKeptRecordsVersion && bug_ != Bug::kFullerRecordDropped;
     forgets_ = keeps ? bucket::Forget::kEqual : bucket::Forget::kAsFull;
   }
   // Which records are dropped, here and in the owner's tables (protocol 6.8).
   [[nodiscard]] bucket::Forget forgets() const { return forgets_; }
+  // From kKeptRecordsVersion on.
+  [[nodiscard]] bool keeps_records() const { return forgets_ == bucket::Forget::kEqual; }
+  [[nodiscard]] ClusterVersion version() const { return version_; }
 
   // ---- limits ----
 
@@ -166,8 +175,6 @@ class LoggedBuckets {
   // version 10, only those in which it has spent something.
   [[nodiscard]] std::vector<std::string> left_behind(std::string_view table, const KeyHash& key,
                                                      ShardTime now) const;
-  // Moves the key's record, if it has one, to this policy's table. What it has spent stays spent.
-  void move_key(const LedgerId& from, const bucket::LimitSpec& to, ShardTime now);
   void erase_key(const LedgerId& id);
 
   // ---- by an operator's hand ----
@@ -279,8 +286,6 @@ class LoggedBuckets {
     changed_[named.first].push_back(key);
   }
   void erase(Limits::iterator limit);
-  // From kKeptRecordsVersion on.
-  [[nodiscard]] bool keeps_records() const { return forgets_ == bucket::Forget::kEqual; }
   [[nodiscard]] bucket::Forget forgets_in(std::string_view table,
                                           const LimitCatalog& catalog) const;
   // Ends the mark of a mixed table when all records from before it have drained.
@@ -289,6 +294,7 @@ class LoggedBuckets {
   [[nodiscard]] static BucketsRecord record_of(const Limits::value_type& named);
 
   Bug bug_;
+  ClusterVersion version_ = kOldestVersion;
   bucket::Forget forgets_ = bucket::Forget::kAsFull;
   Limits limits_;
   UsageTables usage_;

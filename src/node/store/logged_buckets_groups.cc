@@ -1,7 +1,6 @@
 // The tables of one limit and its groups, and the records that keys leave in them (protocol 4.11).
 #include <algorithm>
 
-#include "bucket/limit_kind.h"
 #include "node/store/logged_buckets.h"
 
 namespace brigade::node {
@@ -86,40 +85,6 @@ void LoggedBuckets::erase_key(const LedgerId& id) {
     write(*found, id.key);
     resized_.insert(found->first);
   }
-}
-
-void LoggedBuckets::move_key(const LedgerId& from, const bucket::LimitSpec& to, ShardTime now) {
-  const Limit* source = find(from.limit, from.key);
-  const Limit* target = find(to.name, from.key);
-  if (source == nullptr || target == nullptr || source == target ||
-      !source->keys.contains(from.key)) {
-    return;
-  }
-  const base::TimePoint at(now);
-  bucket::KeyBuckets alone(source->keys.terms(), source->keys.spent(from.key, at), at);
-  // Each table hears of a new window by itself, so one of them may still be in the last.
-  const bool windows = to.has_windows() && source->window != 0 &&
-                       source->keys.terms().rate == Rate{} && target->keys.terms().size > Tokens{};
-  if (windows && source->window < target->window) {
-    alone.refill(at);
-    alone = bucket::KeyBuckets(alone.terms(), {.spent = alone.fresh(at).spent, .owed = {}}, at);
-  } else if (windows) {
-    const bool refills = target->window != 0;
-    if (begin_window(to.name, true, source->window, now) && refills) {
-      forget_owed(to.name, now);
-    }
-  }
-  alone.change(target->keys.terms(), at, to.debt());
-  const bucket::Spent moved = bug_ == Bug::kMovedFromFull ? bucket::Spent{} : alone.fresh(at);
-  // The key has spent nothing in the target while it had this record (G3), so the target's default
-  // level does not apply to it. An in-memory table has records that the log does not know.
-  const bool whole_story = keeps_records() && source->mixed_until != 0 &&
-                           !target->keys.contains(from.key) &&
-                           bucket::kind_of(to) != bucket::LimitKind::kInMemory;
-  const bucket::Spent there = whole_story ? bucket::Spent{} : target->keys.spent(from.key, at);
-  set({.limit = to.name, .key = from.key},
-      {.spent = std::max(moved.spent, there.spent), .owed = std::max(moved.owed, there.owed)}, now);
-  erase_key(from);
 }
 
 }  // namespace brigade::node

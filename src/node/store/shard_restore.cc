@@ -4,7 +4,7 @@
 
 #include "bucket/limit_kind.h"
 #include "node/store/counter_conversion.h"
-#include "node/store/group_transitions.h"
+#include "node/store/limit_tables.h"
 #include "node/types/backup_page.h"
 
 namespace brigade::node {
@@ -126,10 +126,8 @@ class BucketLoader {
     if (terms_.size == saved_.terms.size) {
       return spent;
     }
-    const base::TimePoint now(shard_.meta.stamp);
-    bucket::KeyBuckets alone(saved_.terms, spent, now);
-    alone.change(terms_, now, spec_ != nullptr ? spec_->debt() : Tokens{});
-    const bucket::Spent after = alone.fresh(now);
+    const Tokens debt = spec_ != nullptr ? spec_->debt() : Tokens{};
+    const bucket::Spent after = spent_under(spent, saved_.terms, terms_, debt, shard_.meta.stamp);
     return {.spent = std::min(after.spent, kMostTokens), .owed = std::min(after.owed, kMostTokens)};
   }
 
@@ -249,8 +247,10 @@ Applied apply_restore(std::uint64_t index, const Restore& step, const RestoredPa
     load_step(step, shard);
     return Applied::kDone;
   }
-  GroupTransitions::finish_restore(
-      {shard.catalog, shard.buckets, shard.strict, meta.stamp, shard.bug, meta.version});
+  for (const std::string& limit : shard.buckets.limits_with_groups()) {
+    LimitTables({shard.catalog, shard.buckets, shard.strict, meta.stamp, shard.bug}, limit)
+        .finish_restore();
+  }
   meta.restore.phase = RestorePhase::kFinished;
   shard.buckets.usage().adopt_all(shard.buckets);
   meta.seed = {.generation = step.number, .value = step.seed};

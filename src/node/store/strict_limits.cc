@@ -4,6 +4,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/store/limit_tables.h"
 
 namespace brigade::node {
 
@@ -138,7 +139,8 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
     return answer;
   }
   for (const std::string& table : shard.buckets.left_behind(spec.name, id.key, shard.now)) {
-    move_key({.limit = table, .key = id.key}, spec, shard.buckets, shard.now);
+    LimitTables({shard.catalog, shard.buckets, *this, shard.now, bug_}, table)
+        .move_key({.limit = table, .key = id.key}, spec);
   }
   const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
   const auto most_keys = static_cast<std::size_t>(spec.max_keys);
@@ -236,18 +238,11 @@ void StrictLimits::end_refunds(const LedgerId& id) {
   reservations_.cut(id.limit, id.key, Tokens{});
 }
 
-void StrictLimits::move_key(const LedgerId& from, const bucket::LimitSpec& to,
-                            LoggedBuckets& buckets, ShardTime now) {
-  const LoggedBuckets::Limit* source = buckets.find(from.limit, from.key);
-  if (source == nullptr || !source->keys.contains(from.key) || from.limit == to.name) {
-    return;
-  }
+void StrictLimits::follow_move(const LedgerId& from, const LedgerId& to, Tokens spent) {
   // Reservations from an earlier stay in the new table must not refund what the key brings.
-  const LedgerId next{.limit = to.name, .key = from.key};
-  end_refunds(next);
-  reservations_.cut(from.limit, from.key, source->keys.spent(from.key, base::TimePoint(now)).spent);
-  move_bucket(from, next);
-  buckets.move_key(from, to, now);
+  end_refunds(to);
+  reservations_.cut(from.limit, from.key, spent);
+  move_bucket(from, to);
 }
 
 // All at once: there may be many reservations, and many limits that go together.

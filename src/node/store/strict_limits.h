@@ -52,9 +52,8 @@ class StrictLimits {
   void remember_reset(const KeyHash& id, const MetaRecord& meta);
   // A key's bucket has a new name. Its reservations follow; other refunds are given up.
   void move_bucket(const LedgerId& from, const LedgerId& to);
-  // Moves a key to the table of its group, with its reservations. Also for other kinds of limits.
-  void move_key(const LedgerId& from, const bucket::LimitSpec& to, LoggedBuckets& buckets,
-                ShardTime now);
+  // The same for a record that was left behind with `spent`. Also for other kinds of limits.
+  void follow_move(const LedgerId& from, const LedgerId& to, Tokens spent);
   void forget_refunds(const LedgerId& id);
   // Nothing that was taken from this bucket can be given back any more.
   void end_refunds(const LedgerId& id);

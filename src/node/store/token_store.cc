@@ -241,8 +241,7 @@ bool TokenStore::spend_ahead(const AheadSpend& spend) {
     return false;
   }
   if (spend.window != 0) {
-    GroupTransitions::begin_window({catalog_, buckets_, strict_, meta_.stamp, bug_, meta_.version},
-                                   TableId(spend.ledger.limit).limit(), spend.window);
+    tables_of(spend.ledger.limit).begin_window(spend.window);
   }
   return true;
 }
@@ -275,7 +274,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const SpendAhead& command) {
   }
   for (const KeyMove& move : command.moves) {
     if (const ConfigRecord* to = has_counters(move.to) ? nullptr : catalog_.limit(move.to)) {
-      strict_.move_key(move.from, to->spec, buckets_, meta_.stamp);
+      tables_of(move.to).move_key(move.from, to->spec);
     }
   }
   for (const KeyText& one : command.texts) {

@@ -18,9 +18,9 @@
 #include "node/store/ban_table.h"
 #include "node/store/change_plan.h"
 #include "node/store/counter_conversion.h"
-#include "node/store/group_transitions.h"
 #include "node/store/learned_limits.h"
 #include "node/store/limit_catalog.h"
+#include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"
 #include "node/store/node_table.h"
 #include "node/store/override_table.h"
@@ -178,6 +178,9 @@ class TokenStore {
   static Outcome apply_one(std::uint64_t, const CheckState&) { return {}; }
   static Outcome apply_one(std::uint64_t, const StateChecked&) { return {}; }
 
+  LimitTables tables_of(std::string_view name) {
+    return {{catalog_, buckets_, strict_, meta_.stamp, bug_}, name};
+  }
   // Moves shard time forward, and sweeps for the time that has passed.
   void advance(ShardTime stamp);
   // Goes on with the passes of the tables of counters.

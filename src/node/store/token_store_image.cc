@@ -142,6 +142,10 @@ void TokenStore::check_invariants() const {
   strict_.check_invariants();
   buckets_.check_invariants();
   counters_.check_invariants();
+  // A restore drops the bucket of a key that has a counter before the limit begins to count.
+  if (!meta_.restore.unfinished()) {
+    LimitTables::check_invariants(catalog_, buckets_, counters_);
+  }
 }
 
 }  // namespace brigade::node

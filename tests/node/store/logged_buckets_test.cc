@@ -464,8 +464,11 @@ TEST_CASE("a record that moves keeps its level, also above the default level of 
     }
     buckets.set(left, {.spent = Tokens::whole(spent), .owed = {}}, ShardTime{});
     buckets.mark_mixed(left.limit, ShardTime{});
+    const LimitCatalog catalog(ShardId(0), 1, Bug::kNone);
+    StrictLimits strict(Bug::kNone);
+    LimitTables tables({catalog, buckets, strict, ShardTime{}, Bug::kNone}, left.limit);
     for (const std::string& table : buckets.left_behind(group.name, kAlice, ShardTime{})) {
-      buckets.move_key({.limit = table, .key = kAlice}, group, ShardTime{});
+      tables.move_key({.limit = table, .key = kAlice}, group);
     }
     CHECK(buckets.level({.limit = group.name, .key = kBob}, ShardTime{}) == Tokens::whole(40));
     return buckets.level({.limit = group.name, .key = kAlice}, ShardTime{}).floor();
