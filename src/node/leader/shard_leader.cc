@@ -135,14 +135,14 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
     switch (kind_of(config)) {
       case bucket::LimitKind::kStrict:
         taken = owned_.has_charged(request.ticket)  // the log may have forgotten it
-                    ? decide_owned(from, held, now)
+                    ? decide_owned(from, held, config, now)
                     : decide_strict(from, request, config->spec, now);
         break;
       case bucket::LimitKind::kInMemory:
       case bucket::LimitKind::kPrepaid:
       case bucket::LimitKind::kOnlySlots:
       case bucket::LimitKind::kSpread:  // it has just become that: the owners say so
-        taken = decide_owned(from, held, now);
+        taken = decide_owned(from, held, config, now);
         break;
     }
   }
@@ -167,7 +167,8 @@ bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
   return true;
 }
 
-bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
+bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy,
+                               Instant now) {
   const DecisionRequest& request = held.request;
   owned_.want(now);
   if (!owned_.in_authority(now)) {
@@ -180,9 +181,10 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, Instant now) {
     }
     return true;
   }
-  if (slots_.decides(request)) {
-    return (context_.memory->is_limited() && refuses_slot_for_memory(from, request, now)) ||
-           slots_.decide(from, request, now);
+  if (SlotServer::decides(request, policy)) {
+    return (context_.memory->is_limited() &&
+            refuses_slot_for_memory(from, request, policy->spec, now)) ||
+           slots_.decide(from, request, policy->spec, now);
   }
   auto reply = owned_.decide(request, now);
   if (reply) {

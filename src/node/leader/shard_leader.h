@@ -161,13 +161,14 @@ class ShardLeader {
   // Tells the sender to ask again in a new round.
   void send_round_back(NodeId from, const DecisionRequest& request);
   // These return false if the request must wait in held_.
-  bool decide_owned(NodeId from, HeldRequest& held, Instant now);
+  bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
   bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
                      Instant now);
   // These take the memory that the request needs, and return false if there is none.
   bool claim_strict_key(const DecisionRequest& request, const bucket::LimitSpec& spec);
   bool claim_slot(const DecisionRequest& request, const bucket::LimitSpec& spec);
-  bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request, Instant now);
+  bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
+                               const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
   void answer_held(Instant now);
   void wake_waiters(Instant now);

@@ -78,8 +78,7 @@ bool ShardLeader::claim_slot(const DecisionRequest& request, const bucket::Limit
 }
 
 bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
-                                          Instant now) {
-  const bucket::LimitSpec& spec = *slots().spec_of(request.ledger, request.key_text);
+                                          const bucket::LimitSpec& spec, Instant now) {
   if (claim_slot(request, spec)) {
     return false;
   }

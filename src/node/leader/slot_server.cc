@@ -32,7 +32,8 @@ SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
 
 // ---- requests ----
 
-bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now) {
+bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
+                        Instant now) {
   if (SlotPool* pool = request.peek ? nullptr : owner_.pool_with(request.id)) {
     COVERED("a request that is repeated gets the same slot");
     if (const Slot& slot = pool->slots().at(request.id); slot.granted()) {
@@ -47,7 +48,6 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, Instant now
     refuse(late, Verdict::kRefused, now);
     return true;
   }
-  const bucket::LimitSpec& spec = *owner_.spec_of(request.ledger, request.key_text);
   SlotPool* const pool = owner_.pool_for(request.ledger, now.slow, request.key_text);
   if (pool == nullptr || !owner_.has_room_for_slot(*pool)) {
     refuse({.from = from, .request = request}, Verdict::kTooManyKeys, now);

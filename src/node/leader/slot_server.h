@@ -31,17 +31,17 @@ class SlotServer {
              Instant now);
 
   // Whether the request is for this class, and not for the buckets alone.
-  [[nodiscard]] bool decides(const DecisionRequest& request) const {
-    const bucket::LimitSpec* spec =
-        request.slot.wanted ? owner_.spec_of(request.ledger, request.key_text) : nullptr;
-    return spec != nullptr && !spec->exempt;
+  [[nodiscard]] static bool decides(const DecisionRequest& request, const ConfigRecord* policy) {
+    return request.slot.wanted && SlotOwner::has_slots(policy, request.ledger.key) &&
+           !policy->spec.exempt;
   }
 
   // ---- requests ----
 
   // Answers the request or queues it. Returns false if its tokens must wait for the log.
-  // Requires: decides(request) and authority.
-  bool decide(NodeId from, const DecisionRequest& request, Instant now);
+  // Requires: decides() and authority. `spec` is the key's policy.
+  bool decide(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
+              Instant now);
   // A waiting request that must be decided again, because there is a slot for it.
   std::optional<SlotRequest> pop_waiter(Instant now) {
     return owner_.may_admit() && buckets_.in_authority(now) ? owner_.pop_waiter(now.slow)

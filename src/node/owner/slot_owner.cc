@@ -23,9 +23,7 @@ bool limit_has_room(std::size_t of_limit, std::size_t of_shard, std::size_t most
 
 const bucket::LimitSpec* SlotOwner::spec_of(const LedgerId& ledger, std::string_view text) const {
   const ConfigRecord* config = store_.policy_of(ledger.limit, ledger.key, text);
-  const bool has_slots = config != nullptr && config->spec.has_slots() &&
-                         config->spec.per_key != KeySpace::is_whole(ledger.key);
-  return has_slots ? &config->spec : nullptr;
+  return has_slots(config, ledger.key) ? &config->spec : nullptr;
 }
 
 void SlotOwner::follow(TimePoint now) {

@@ -20,6 +20,7 @@
 #include "node/owner/slot_controllers.h"
 #include "node/owner/slot_pool.h"
 #include "node/store/token_store.h"
+#include "node/types/key_space.h"
 
 namespace brigade::node {
 
@@ -41,6 +42,10 @@ class SlotOwner {
   SlotOwner& operator=(const SlotOwner&) = delete;
   ~SlotOwner() = default;
 
+  [[nodiscard]] static bool has_slots(const ConfigRecord* policy, const KeyHash& key) {
+    return policy != nullptr && policy->spec.has_slots() &&
+           policy->spec.per_key != KeySpace::is_whole(key);
+  }
   // The settings of this limit or key; null if it has no slots.
   [[nodiscard]] const bucket::LimitSpec* spec_of(const LedgerId& ledger,
                                                  std::string_view text = {}) const;
