@@ -7,9 +7,9 @@ from unittest import mock
 
 from keyed_load import Cluster, declaration
 from keyed_rows import RATE
-from measure import CannotRun, Line
+from measure import CannotRun, Line, NotHere
 from redis_rows import Client
-from servers import Bench, tool
+from servers import Bench, program, tool
 
 DAY_S = 86_400
 RUN_S = 6
@@ -38,6 +38,9 @@ def shifted_clock(folder: str, by_s: int) -> dict[str, str]:
 
 def row_30(options: argparse.Namespace) -> list[Line]:
     """The slowest answer of a run across midnight, beside that of an equal run before it."""
+    libraries = subprocess.run(["ldd", program("brigade")], capture_output=True, text=True, check=False).stdout
+    if "libc.so" not in libraries:
+        raise NotHere("the clock of a static program cannot be shifted: set BRIGADE_BUILD to build/release")
     midnight = int(time.time()) + 25 + options.keys // 20_000  # leaves time to use every key
     with Bench(options.disk) as bench:
         with mock.patch.dict(os.environ, shifted_clock(bench.folder, -midnight % DAY_S)):
