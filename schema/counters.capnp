@@ -63,6 +63,7 @@ struct CounterPage {
   limit @1 :Text;
   keys @2 :List(KeyCounter);
   keysOfTable @3 :UInt32;
+  checkpoint @4 :UInt64;
 }
 
 # ---- the log ----

@@ -120,6 +120,7 @@ void put(EncodeOptions options, Builder to, const node::CounterPage& page) {
   to.setNumber(page.number);
   to.setLimit(text(page.limit));
   put_each(options, to.initKeys(size_of(page.keys)), page.keys);
+  to.setCheckpoint(page.checkpoint);
   to.setKeysOfTable(page.keys_of_table);
 }
 template <class Reader>
@@ -127,6 +128,7 @@ void get(Reader from, node::CounterPage& page, Checks& checks) {
   page.number = from.getNumber();
   page.limit = to_text(from.getLimit());
   get_each(from.getKeys(), page.keys, checks);
+  page.checkpoint = from.getCheckpoint();
   page.keys_of_table = from.getKeysOfTable();
 }
 

@@ -33,6 +33,12 @@ bool CounterPages::restore(const CounterPage& page) {
     of_snapshot_.push_back(record_key(page));
     return is_first;
   }
+  // The last checkpoint goes on where it was. If it had ended, it soon ends again.
+  if (page.checkpoint != 0 && !page.keys.empty()) {
+    written_ = checkpoint_ && checkpoint_->first_page == page.checkpoint ? written_ : 0;
+    checkpoint_ = {.first_page = page.checkpoint,
+                   .next = {.limit = page.limit, .begun = true, .key = page.keys.back().key}};
+  }
   oldest_ = is_first ? page.number : oldest_;
   return std::exchange(next_, page.number + 1) == page.number || is_first;
 }
@@ -44,6 +50,11 @@ void CounterPages::take_writes(std::size_t keys, const Walk& walk, const Codec& 
     written_ += page.keys.size();
     writes.push_back(write_of(std::move(page), codec));
   };
+  const auto copy = [&](CounterPage&& page) {
+    page.checkpoint = checkpoint_->first_page;
+    write(std::move(page));
+  };
+  const std::uint64_t first_of_turn = next_;
   std::size_t changes = 0;
   for (auto& [limit, pages] : std::exchange(changed_, {})) {
     for (CounterPage& page : pages) {
@@ -57,13 +68,12 @@ void CounterPages::take_writes(std::size_t keys, const Walk& walk, const Codec& 
     written_ = 0;
   }
   const std::size_t copies = changes > 0 ? kCopiedPerChange * changes : kKeysMax;
-  if (checkpoint_ &&
-      (!walk(checkpoint_->next, copies, write) || bug_ == Bug::kCheckpointCutShort)) {
+  if (checkpoint_ && (!walk(checkpoint_->next, copies, copy) || bug_ == Bug::kCheckpointCutShort)) {
     COVERED("a checkpoint of counters ends");
     needed_from_ = checkpoint_->first_page;
     checkpoint_.reset();
   }
-  erase_outdated(kPagesErasedAnyway + changes, writes);
+  erase_outdated(kPagesErasedAnyway + (next_ - first_of_turn), writes);
 }
 
 // An erased key would come back if the page that erases it went before an older one.

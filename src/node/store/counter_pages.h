@@ -32,7 +32,7 @@ class CounterPages {
 
   // A blank counter says that the key was erased.
   void changed(const std::string& limit, KeyCounter key);
-  // The pages hold texts that must not be kept.
+  // The pages may hold texts that must not be kept.
   void want_checkpoint() { is_wanted_ = true; }
   // Notes a page that is on disk already. False: it is out of order.
   bool restore(const CounterPage& page);

@@ -70,6 +70,9 @@ void CounterTables::start(Table& table, CounterPass pass) {
   table.head.next = {};
   note_pass(table.head);
   changed(table);
+  if (pass == CounterPass::kNone && !table.head.keeps_keys) {
+    pages_.want_checkpoint();
+  }
 }
 
 void CounterTables::note_pass(const Head& head) {
@@ -283,7 +286,6 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
   Head& head = table.head;
   std::vector<KeyHash> stale;
   bool finished = true;
-  bool drops_text = false;
   table.keys.walk(KeyHash(head.next), [&](const KeyHash& key, const Entry& entry) {
     finished = most > 0;
     if (!finished) {
@@ -293,13 +295,9 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
     --most;
     if (entry.counter.at(head.age).is_blank() || (!head.keeps_keys && !entry.text.empty())) {
       stale.push_back(key);
-      drops_text = drops_text || !entry.text.empty();
     }
     return true;
   });
-  if (!head.keeps_keys && drops_text) {
-    pages_.want_checkpoint();
-  }
   for (const KeyHash& key : stale) {
     if (table.stored(key).is_blank()) {
       COVERED("a counter without use in two windows is dropped");
@@ -462,11 +460,17 @@ bool CounterTables::restore(const CounterPage& page) {
     return false;
   }
   Table* const table = table_of(page.limit);
+  if ((table == nullptr || !table->head.keeps_keys) &&
+      std::ranges::any_of(page.keys, [](const KeyCounter& one) { return !one.text.empty(); })) {
+    pages_.want_checkpoint();
+  }
   if (table == nullptr) {
     return true;
   }
   // A snapshot is loaded while the node serves, and has no keys out of order.
-  table->keys.reserve(page.number != 0 ? std::min<std::size_t>(page.keys_of_table, kMaxKeys) : 0);
+  if (page.number != 0 && table->keys.size() < page.keys_of_table) {
+    table->keys.reserve(std::min<std::size_t>(page.keys_of_table, kMaxKeys));
+  }
   for (const KeyCounter& one : page.keys) {
     if (one.counter.is_blank()) {
       forget(*table, one.key);

@@ -64,6 +64,7 @@ struct CounterPage {
   std::uint64_t number = 0;  // its place among one replica's pages; 0: it is of a snapshot
   std::string limit = {};
   std::vector<KeyCounter> keys = {};
+  std::uint64_t checkpoint = 0;     // not 0: it is a copy, for the checkpoint from that page on
   std::uint32_t keys_of_table = 0;  // if these are in order: how many are to be expected
   friend bool operator==(const CounterPage&, const CounterPage&) = default;
 };

@@ -169,10 +169,9 @@ TEST_CASE("the pages of counters stay in proportion to the keys, and a turn to i
       stored.spend("a", random.below(kKeys));
     }
     largest_turn = std::max(largest_turn, stored.end_turn());
-    if (turn % 170 == 0) {
-      Stored copy(stored);
-      CHECK(copy.restart());
-      CHECK(copy.counters_on_disk() < 5 * kKeys);
+    if (turn % 40 == 0) {  // sooner than a checkpoint ends
+      CHECK(stored.restart());
+      CHECK(stored.counters_on_disk() < 5 * kKeys);
     }
   }
   CHECK(largest_turn < 10'000);  // a tenth of the table
@@ -187,14 +186,30 @@ TEST_CASE("texts that must not be kept leave the pages without further spends") 
   stored.end_turn();
   REQUIRE(stored.has_text_on_disk());
   stored.declare("a", false);
-  for (int turn = 0; turn < 20; ++turn) {
+  for (int turn = 0; turn < 30; ++turn) {
     if (std::size_t most = 100; stored.tables().passing().contains("a")) {
       stored.tables().tidy("a", most);
     }
     stored.end_turn();
+    CHECK((turn % 3 != 0 || stored.restart()));
   }
   CHECK_FALSE(stored.has_text_on_disk());
+}
+
+TEST_CASE("pages are deleted as fast as they are written, also with a page for each counter") {
+  constexpr std::size_t kLimits = 1000;
+  Stored stored;
+  for (std::size_t limit = 0; limit < kLimits; ++limit) {
+    stored.declare(std::to_string(limit));
+  }
+  for (int turn = 0; turn < 60; ++turn) {
+    for (std::size_t limit = 0; limit < kLimits; ++limit) {
+      stored.spend(std::to_string(limit), 1);
+    }
+    stored.end_turn();
+  }
   CHECK(stored.restart());
+  CHECK(stored.counters_on_disk() < 7 * kLimits);
 }
 
 }  // namespace
