@@ -52,7 +52,8 @@ Stage::Stage(const Fields& cluster, RunOptions run_options)
       world(config, codec),
       conditions{.calm_from = -kBoot,
                  .memory_cap = config.memory_max > 0,
-                 .old_version = config.version < node::kNewestVersion},
+                 .old_version = config.version < node::kNewestVersion,
+                 .began_below_version_9 = config.version < node::kCustomersVersion},
       wall_at_start(kFirstWall),
       start_(world.now() + duration_of(kBoot)) {
   read_clocks();

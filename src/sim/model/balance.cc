@@ -70,6 +70,7 @@ void Balance::widen(const Balance& other) {
   shelved_ = std::max(shelved_, other.shelved_);
   carried_ = std::max(carried_, other.carried_);
   shrunk_at_ = std::max(shrunk_at_, other.shrunk_at_);
+  uncounted_at_ = std::max(uncounted_at_, other.uncounted_at_);
   unspread_at_ = std::max(unspread_at_, other.unspread_at_);
   miscounts_ = miscounts_ || other.miscounts_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
@@ -164,6 +165,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
   may_forget(missed_window_ ? kEndless : 0);
+  lacks_ = forgets_hidden_ ? std::min(lacks_, bucket_.depth()) : lacks_;
   spent_.least = forgets_hidden_ ? lacks_ : spent_.least;
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_forget(kEndless);
@@ -252,6 +254,16 @@ void Balance::convert(const Terms& from, double in_flight) {
   if (bucket_.quota && !terms_.quota) {
     may_forget(kEndless);
     debt_ = {};
+    uncounted_at_ = conditions_->now;
+  }
+  // Of what a recovery has withheld, a new quota keeps the part and not the amount.
+  if (terms_.quota && !bucket_.quota && burst < bucket_.burst) {
+    may_forget(withheld_ * bucket_.depth() * (1 - burst / bucket_.burst));
+  }
+  // Protocol 6.19: a nearly empty key can regain its chunk.
+  if (conditions_->old_version && conditions_->began_below_version_9 && !bucket_.quota &&
+      bucket_.kind == Kind::kSlow && spent_.most + crash_cost(bucket_) > bucket_.burst) {
+    may_forget(crash_cost(bucket_));
   }
   if (losses_ > 0 && burst < bucket_.burst && lags_) {
     may_forget(losses_ * crash_cost(bucket_));

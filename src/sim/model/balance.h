@@ -20,6 +20,7 @@ struct Conditions {
   // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
   // lists what they get wrong.
   bool old_version = false;
+  bool began_below_version_9 = false;
 
   [[nodiscard]] bool troubled() const { return now < calm_from; }
 };
@@ -48,6 +49,8 @@ class Balance {
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
   // A quota was lowered below what the key may have used.
   [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
+  // A request from then may have been counted by a quota that the limit has lost since.
+  [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
   [[nodiscard]] const Range& used() const { return used_; }
   [[nodiscard]] const Range& previous() const { return previous_; }
 
@@ -144,7 +147,8 @@ class Balance {
   double lost_at_ = -kEndless;
   double shares_moved_at_ = -kEndless;
   double shrunk_at_ = -kEndless;
-  double unspread_at_ = -kEndless;  // when it last stopped being spread
+  double uncounted_at_ = -kEndless;  // when its limit last lost its windows
+  double unspread_at_ = -kEndless;   // when it last stopped being spread
 };
 
 }  // namespace brigade::sim::model

@@ -277,8 +277,9 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
     const bool counts = terms.has_bucket() && balance.era() == outlook.first;
-    lacks = std::min(lacks, counts ? terms.burst - balance.left().most + sure - refilled : 0);
-    balance.spend({sure, outlook.burst.most > 0 ? cost : 0}, outlook.first, refilled,
+    const double least = balance.may_have_counted(open.asked) ? 0 : sure;
+    lacks = std::min(lacks, counts ? terms.burst - balance.left().most + least - refilled : 0);
+    balance.spend({least, outlook.burst.most > 0 ? cost : 0}, outlook.first, refilled,
                   outlook.burst.least < outlook.burst.most ? outlook.refill : 0);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
@@ -327,7 +328,8 @@ void Key::charge(const Open& open, double taken, bool billed, Era counted) {
   const bool in_full = billed && !conditions_->old_version && outlook.is_surely_limited() &&
                        !outlook.may_be(Outlook::kChange);
   branches_.each([&](Balance& balance) {
-    balance.spend({sure, taken}, outlook.first, outlook.refill, outlook.refill);
+    balance.spend({balance.may_have_counted(open.asked) ? 0 : sure, taken}, outlook.first,
+                  outlook.refill, outlook.refill);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({in_full ? cost : sure, cost}, counted);
     balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
