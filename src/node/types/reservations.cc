@@ -190,6 +190,12 @@ void Reservations::move(const LedgerId& from, const LedgerId& to) {
   if (!open) {
     return;
   }
+  // Those from an earlier stay there must not refund what the key brings.
+  for (auto earlier = open_.find(to); earlier != open_.end(); earlier = open_.find(to)) {
+    Reservation& one = by_id_.at(earlier->second.oldest_first.begin()->second);
+    close(one);
+    note(one);
+  }
   for (const Age& age : open.mapped().oldest_first) {
     Reservation& one = by_id_.at(age.second);
     one.bucket = to;

@@ -61,6 +61,17 @@ TEST_CASE(
   CHECK(book.settle(1, 3).back == Tokens{});
 }
 
+TEST_CASE("reservations that move to a bucket end the refunds of those that were left there") {
+  Book book;
+  const LedgerId other{.limit = "other", .key = kBucket.key};
+  book.reserve(1, 10);
+  book.all.add({.id = id(2), .bucket = other, .reserved = whole(4), .refundable = whole(4)});
+  book.all.move(other, kBucket);
+  book.all.check_invariants();
+  CHECK(book.settle(1, 0).back == Tokens{});
+  CHECK(book.settle(2, 0).back == whole(4));
+}
+
 TEST_CASE("a bucket that fills up eats into the oldest reservation first") {
   Book book;
   book.reserve(1, 10, 5);
