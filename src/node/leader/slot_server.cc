@@ -133,7 +133,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
 void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now) {
   DecisionReply reply{.ticket = ticket, .verdict = Verdict::kAdmitted, .remaining = slot.remaining};
   const bucket::LimitSpec* spec =
-      slot.remaining == Tokens{} ? owner_.spec_of(pool.ledger(), pool.key_text()) : nullptr;
+      slot.ticket == 0 ? owner_.spec_of(pool.ledger(), pool.key_text()) : nullptr;
   if (spec != nullptr && !spec->has_only_slots()) {  // a Handover does not say what was left
     reply.remaining = buckets_.level(pool.ledger(), now, pool.key_text());
   }
