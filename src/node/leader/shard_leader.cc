@@ -458,6 +458,14 @@ void ShardLeader::finish_read(Instant now) {
 }
 
 void ShardLeader::flush_strict(Instant now) {
+  // Behind a change that ends `strict`, a refund would reach the log and not the bucket's owner.
+  const auto is_late = [&](const LedgerId& id) {
+    return owned_.changing(id.limit) ||
+           kind_of(context_.store.limit(id.limit)) != bucket::LimitKind::kStrict;
+  };
+  if (!strict_.empty()) {
+    answer_not_here({.settles = strict_.take_settles(is_late)}, true);
+  }
   if (auto batch = strict_.next(sessions_.stamp(now.slow))) {
     propose(std::move(batch->command),
             {.takes = std::move(batch->takes), .settles = std::move(batch->settles)}, now);

@@ -70,6 +70,21 @@ void StrictBatches::settle(NodeId from, const SettlementRequest& request, const 
                                      .cost = request.cost});
 }
 
+std::vector<Requester> StrictBatches::take_settles(
+    const std::function<bool(const LedgerId&)>& is_declined) {
+  std::vector<Requester> taken;
+  if (!under_way_) {
+    std::erase_if(settles_, [&](const auto& one) {
+      const bool declined = is_declined(one.second.ledger);
+      if (declined) {
+        taken.push_back(one.first);
+      }
+      return declined;
+    });
+  }
+  return taken;
+}
+
 std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
   if (under_way_ || (takes_.empty() && settles_.empty())) {
     return std::nullopt;

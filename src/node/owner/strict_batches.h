@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -39,6 +40,8 @@ class StrictBatches {
     std::vector<Requester> takes;
     std::vector<Requester> settles;
   };
+  // Takes out the settlements that must not go into the next entry. None while one is under way.
+  std::vector<Requester> take_settles(const std::function<bool(const LedgerId&)>& is_declined);
   // Nothing waits, or another one is under way.
   std::optional<Batch> next(ShardTime now);
   // That was applied, or is in no log.
