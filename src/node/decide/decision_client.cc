@@ -465,7 +465,7 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   }
   decision.decided_by = from == node_.config.id ? NodeId() : from;
   if (!decision.admitted()) {
-    settle_doubt(pending, decision, now);
+    settle_doubt(pending, decision, now, reply.round.number != 0);
   }
   finish(reply.ticket, std::move(decision), !(reply.again && pending.clients_id), now);
 }
@@ -495,7 +495,8 @@ void DecisionClient::end_wait(const PendingDecision& pending) {
 
 // Not admitted, and yet some copy of the request may be charged: that is called off where it can
 // be. The refund may be lost, so the client must not ask again either way.
-void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& decision, Instant now) {
+void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,
+                                  bool closed) {
   if (!pending.may_be_charged()) {
     return;
   }
@@ -503,8 +504,9 @@ void DecisionClient::settle_doubt(const PendingDecision& pending, Decision& deci
     COVERED("a request that came to nothing may still be charged: it is called off");
     reservations_.call_off(pending.settlement(), false, now);
   }
+  // Clients take both as not charged.
   if (decision.verdict == Verdict::kNoRights ||
-      decision.verdict == Verdict::kTooManyWaiting) {  // clients take both as not charged
+      (decision.verdict == Verdict::kTooManyWaiting && !closed)) {
     COVERED("nobody knows whether a request was charged");
     decision.verdict = Verdict::kUncertain;
   }

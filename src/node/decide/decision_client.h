@@ -111,7 +111,9 @@ class DecisionClient {
   std::optional<Decision> begin_part(const Question& question, const PartId& part, Instant now);
   void ask(PendingDecision& pending, Instant now);
   void ask_at(PendingDecision& pending, TimePoint at);
-  void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now);
+  // `closed`: a leader has refused the request's round, so it charges no copy.
+  void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,
+                    bool closed = false);
   void finish(Ticket ticket, Decision decision, bool ours, Instant now);
   // Who waits is refused: this node drains.
   void end_waits(Instant now);
