@@ -434,7 +434,15 @@ struct Outcome {
   }
 }
 
+enum Excess {
+  uncounted @0;
+  billed @1;
+  unbilled @2;
+  unreserved @3;
+}
+
 struct Settled {
   conflict @0 :Bool;
   refunded @1 :Int64;
+  excess @2 :Excess;
 }

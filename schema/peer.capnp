@@ -399,6 +399,7 @@ struct SlotSettleReply {
   overdraft @6 :Int64;
   ledger @7 :Common.LedgerId;
   keyText @8 :Data;
+  excess @9 :Commands.Excess;
 }
 
 # ---- control plane ----

@@ -68,6 +68,14 @@ Tokens Counter::take(const LimitSpec& policy, const CounterAge& age, Tokens cost
   return cost - covered - beyond;
 }
 
+Tokens Counter::charge(const LimitSpec& policy, const CounterAge& age, Tokens cost) {
+  if (policy.charges) {
+    return take(policy, age, cost);
+  }
+  used = countable(used + cost);
+  return cost;
+}
+
 void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {
   if (made.epoch == epoch && made.period == period) {
     used = countable(used + more);

@@ -58,6 +58,9 @@ struct Counter {
                           base::Tokens floor) const;
   // Counts the cost as used, whatever is left. Returns the part that the quota has not taken.
   base::Tokens take(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
+  // The same for a cost that is known only afterwards. Without `overdraft: charge` it is only
+  // billed.
+  base::Tokens charge(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
   // Whether what was counted at this mark still counts against the quota.
   [[nodiscard]] bool refunds(const CounterMark& made) const {
     return made.period == period && made.resets == resets;

@@ -350,11 +350,13 @@ template <class Builder>
 void put(EncodeOptions, Builder to, const node::Settled& settled) {
   to.setConflict(settled.conflict);
   to.setRefunded(settled.refunded.micro());
+  to.setExcess(static_cast<decltype(to.getExcess())>(settled.excess));
 }
 template <class Reader>
 void get(Reader from, node::Settled& settled, Checks& checks) {
   settled.conflict = from.getConflict();
   settled.refunded = checks.held(from.getRefunded());
+  settled.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
 }
 
 // ---- overrides ----

@@ -208,7 +208,7 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
   if (served != nullptr) {
     served->admitted -= std::min(served->admitted, told.refunded);
   }
-  if (served != nullptr && served->config.spec.charges && told.overdraft > Tokens{}) {
+  if (served != nullptr && told.needs_charge(served->config.spec.charges)) {
     charge_({.request = {.shard = settlement.request.shard,
                          .ledger = ledger,
                          .key_text = reply.key_text},

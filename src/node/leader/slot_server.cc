@@ -236,9 +236,13 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
     const Slot slot =
         owner_.settle(id, first ? request.outcome : bucket::Outcome::kIgnore, now.slow);
     const auto actual = first && !request.all_used ? std::optional(request.actual) : std::nullopt;
-    reply.reply.refunded += refund(id, actual, now);
+    const Settled settled = refund(id, actual, now);
+    reply.reply.refunded += settled.refunded;
     if (actual && spec != nullptr && !spec->has_only_slots()) {
       reply.reply.overdraft = std::max(Tokens{}, *actual - slot.cost);
+      const bool was_free =
+          slot.cost == Tokens{} && context_.store.has_counters(reply.ledger.limit);
+      reply.reply.excess = was_free ? Excess::kUnbilled : settled.excess;
     }
     ended_.add(id, now.slow);
     if (request.named || from != slot.holder.node) {
@@ -260,23 +264,25 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
     reply.key_text = key_text_of(reply.ledger);
     reply.reply = {.verdict = SettleVerdict::kSettled,
                    .overdraft = std::max(Tokens{}, actual - tokens->reserved)};
-    reply.reply.refunded = refund(request.id, actual, now);
+    const Settled settled = refund(request.id, actual, now);
+    reply.reply.refunded = settled.refunded;
+    reply.reply.excess = settled.excess;
   }
 }
 
 std::string SlotServer::key_text_of(const LedgerId& ledger) const {
   const bucket::LimitSpec* spec = owner_.spec_of(ledger);
   const auto pool = owner_.pools().find(ledger.key);
-  return spec != nullptr && spec->charges && pool != owner_.pools().end() ? pool->second.key_text()
-                                                                          : std::string();
+  const bool may_charge = spec != nullptr && (spec->charges || spec->has_windows());
+  return may_charge && pool != owner_.pools().end() ? pool->second.key_text() : std::string();
 }
 
-Tokens SlotServer::refund(const KeyHash& id, std::optional<Tokens> actual, Instant now) {
+Settled SlotServer::refund(const KeyHash& id, std::optional<Tokens> actual, Instant now) {
   if (!actual || buckets_.reservations().find(id) == nullptr) {
     buckets_.close(id);
     return {};
   }
-  return buckets_.settle({.id = id, .actual = *actual}, now).settled.refunded;
+  return buckets_.settle({.id = id, .actual = *actual}, now).settled;
 }
 
 void SlotServer::call_off(const SettlementRequest& request, Instant now) {

@@ -86,7 +86,7 @@ class SlotServer {
                  SlotSettleReply& reply, Instant now);
   // The same for a slot that has ended already, of which only the reservation may be left.
   void settle_late(const SlotSettleRequest& request, SlotSettleReply& reply, Instant now);
-  [[nodiscard]] Tokens refund(const KeyHash& id, std::optional<Tokens> actual, Instant now);
+  [[nodiscard]] Settled refund(const KeyHash& id, std::optional<Tokens> actual, Instant now);
   // What the holder needs to charge an overdraft.
   [[nodiscard]] std::string key_text_of(const LedgerId& ledger) const;
   [[nodiscard]] bool is_changing(const KeyHash& id, Instant now) const;

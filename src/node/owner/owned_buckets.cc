@@ -390,6 +390,7 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
   const Reservation* one = reservations_.find(request.id);
   if (one == nullptr) {
     reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
+    reply.settled = store_.counters().unreserved(request.ledger.limit);
     return reply;
   }
   if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {

@@ -69,7 +69,8 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
     return true;
   }
   if (!looks) {
-    reply.overdraft = next.take(policy, age, take.cost);
+    reply.overdraft =
+        take.charge ? next.charge(policy, age, take.cost) : next.take(policy, age, take.cost);
     next.group = CounterTables::group_of(policy.name);
     if (!count(ask, logged, next, now)) {
       return false;

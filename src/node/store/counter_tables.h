@@ -69,6 +69,10 @@ class CounterTables {
     const Table* const table = find(limit);
     return table != nullptr && table->head.counting ? table : nullptr;
   }
+  // What a settlement is told if no reservation is known.
+  [[nodiscard]] Settled unreserved(std::string_view limit) const {
+    return {.excess = counting(limit) != nullptr ? Excess::kUnreserved : Excess::kUncounted};
+  }
   // The group whose `max_keys` counts the keys of the policy with this name.
   [[nodiscard]] static std::uint32_t group_of(std::string_view policy);
   [[nodiscard]] bool has_room(const Table& table, const Newcomer& key) const;

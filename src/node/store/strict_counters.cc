@@ -42,7 +42,8 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
     return;
   }
   if (!looks) {
-    answer.overdraft = counter.take(policy, age, take.cost);
+    answer.overdraft =
+        take.charge ? counter.charge(policy, age, take.cost) : counter.take(policy, age, take.cost);
     counter.group = CounterTables::group_of(policy.name);
     shard.counters.put(table.head.limit, key, counter, take.key_text);
     answer.remaining = left();

@@ -338,7 +338,7 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
   }
   if (one == nullptr) {
     reservations_.call_off(settle.id, settle.ledger, settle.actual, shard.now, settle.holder);
-    return {};
+    return shard.counters.unreserved(settle.ledger.limit);
   }
   if (settle.holder != 0 && (settle.holder != one->holder || one->repeated || one->settled)) {
     COVERED("others were told that this id is admitted: it stays charged");

@@ -149,13 +149,19 @@ Reservations::Settlement Reservations::settle(const KeyHash& id, Tokens actual, 
 
 Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
                              bucket::Counter& counter) {
-  const Reservation& one = by_id_.at(id);
+  Reservation& one = by_id_.at(id);
   const bool again = one.settled;
-  const bool refunds = counter.refunds(one.counted) || bug_ == Bug::kCounterRefundedLate;
-  const auto [told, back] = settle(id, actual, refunds ? counter.spent : Tokens{});
-  // With `overdraft: charge`, the excess comes as a request of its own.
-  const Tokens billed = limit.charges ? std::min(actual, one.reserved) : actual;
-  counter.settle(one.counted, again ? Tokens{} : billed - one.reserved, back);
+  const bucket::CounterMark made = one.counted;
+  const bool refunds = counter.refunds(made) || bug_ == Bug::kCounterRefundedLate;
+  if (!again && actual > one.reserved && (limit.charges || one.reserved == Tokens{})) {
+    one.counted = {};
+  }
+  auto [told, back] = settle(id, actual, refunds ? counter.spent : Tokens{});
+  const bool billed = one.counted.period != 0;
+  counter.settle(made, again || !billed ? Tokens{} : actual - one.reserved, back);
+  told.excess = one.reserved == Tokens{} ? Excess::kUnreserved
+                : billed                 ? Excess::kBilled
+                                         : Excess::kUnbilled;
   return told;
 }
 

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "bucket/counter.h"
+#include "node/types/decision.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/rights.h"
 
@@ -35,9 +36,10 @@ struct Reservation {
   std::uint64_t holder = 0;  // the request that was charged
   bool repeated = false;     // others were told of it under the same id
   bool settled = false;
-  Tokens actual;                     // settled: what was used
-  Tokens refunded;                   // settled: what went back into the bucket
-  bucket::CounterMark counted = {};  // of a quota with counters; `bucket` then names its limit
+  Tokens actual;    // settled: what was used
+  Tokens refunded;  // settled: what went back into the bucket
+  // Of a quota with counters; `bucket` then names its limit. Cleared if an excess is left unbilled.
+  bucket::CounterMark counted = {};
   friend bool operator==(const Reservation&, const Reservation&) = default;
 };
 // What is read from elsewhere may be senseless.
@@ -47,6 +49,7 @@ struct Reservation {
 struct Settled {
   bool conflict = false;  // it was settled before, and differently
   Tokens refunded;
+  Excess excess = Excess::kUncounted;
   friend bool operator==(const Settled&, const Settled&) = default;
 };
 
