@@ -11,6 +11,7 @@ import struct
 import subprocess
 import tempfile
 import threading
+import time
 
 import debian
 import nodes
@@ -21,6 +22,7 @@ PACKAGES = ROOT / "build/packages"
 USER = 65532
 PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64"}
 HOST_BY_DNS = "node.brigade.test"
+TOKYO_AHEAD = 9 * 3600
 
 
 def section(title):
@@ -98,6 +100,11 @@ def empty_root(image, machine, emulator=None):
             assert nodes.ask(node, {"limit": "nosuch"})[0] == 404
             reply = nodes.Redis(node.redis).ask("CL.THROTTLE", "user1", "15", "30", "60", lines=5)
             assert reply and reply[1:3] == [b":0\r\n", b":16\r\n"], reply
+            node.cli("limit", "apply", "-", stdin="limits: [{name: day, window: day, burst: 1, time_zone: Asia/Tokyo}]")
+            assert nodes.ask(node, {"limit": "day"})[0] == 200
+            status, headers, _ = nodes.ask(node, {"limit": "day"})
+            late = (time.time() + int(headers["Retry-After"]) + TOKYO_AHEAD + 60) % 86400 - 60
+            assert status == 429 and abs(late) < 10, (status, late)
             assert node.end() == 0, node.said()
         finally:
             if node.alive():
