@@ -101,6 +101,7 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
            {"counter-not-withheld", busy_quota, 67},
            {"counter-reset-lost", {"windows", "resets", "hot", "one_key"}, 19},
            {"counter-refunded-late", {"windows", "reserve", "resets", "one_key"}, 3},
+           {"strict-beside-counters", {"windows", "hot", "strict", "one_key"}, 195},
            {"checkpoint-cut-short", {"windows", "crashes", "keys", "hot"}, 8},
            {"converted-from-full", {"windows", "changes"}, 1}}) {
     CAPTURE(name);

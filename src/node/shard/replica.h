@@ -108,6 +108,7 @@ class Replica {
   // ---- state ----
   // Leads and has applied its term's first entry.
   [[nodiscard]] bool serves() const { return leader_.has_value(); }
+  [[nodiscard]] bool hands_over() const { return leader_ && leader_->rotation().under_way(); }
   // Stands for election or has just won it: requests may wait here for the outcome.
   [[nodiscard]] bool may_serve_soon() const {
     return !halted_ &&

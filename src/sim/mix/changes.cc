@@ -254,7 +254,13 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
             stage_.trouble(kRefilled);
           }
           const Effect effect = lags ? Effect::kDone : Effect::kUnknown;
-          console_.when_calm([=, this] { stage_.after(kCopiedWithin, [=] { end(effect); }); });
+          const auto copied = [=, this] { stage_.after(kCopiedWithin, [=] { end(effect); }); };
+          console_.when_calm([=, this] {
+            if (!partly && step.verb == "apply" && stage_.lists_keys) {
+              stage_.trouble(kRefilled);  // nobody was told whether a shard waits for that
+            }
+            console_.when_calm(copied);
+          });
         } else if (refusal == nullptr) {
           end(succeeded != nullptr && succeeded->only_ban ? Effect::kUnknown : Effect::kDone);
         } else {

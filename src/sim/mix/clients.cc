@@ -165,6 +165,9 @@ void Clients::crowd(const Fields& step) {
   for (std::int64_t sent = 0; sent < step.number("keys"); sent += kCrowdAtOnce) {
     const std::int64_t count = std::min(kCrowdAtOnce, step.number("keys") - sent);
     later(static_cast<double>(sent) / 5000, [this, limit, count] {
+      if (!stage_.limits.contains(limit) || !stage_.limits.at(limit).has("per")) {
+        return;  // as tenants, they would spend from a bucket that the model follows
+      }
       stage_.world.at_node(stage_.running(0).value_or(0), [&](node::Node& node, Instant now) {
         for (std::int64_t i = 0; i < count; ++i) {
           const std::string key = "crowd" + std::to_string(crowd_keys_++);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/mix/declaration.h"
 #include "sim/mix/dice.h"
 #include "sim/mix/stage.h"
 #include "sim/model/terms.h"
@@ -163,7 +164,8 @@ class Author {
       if (story_.back().fields.number("times") >= 30 &&
           dice_.chance(50)) {  // a change under traffic
         now_ms_ += 40;
-        write_change();
+        limits_[limit_].has("window") && dice_.uses("strict", 30) ? write_mode_change()
+                                                                  : write_change();
       }
     }
   }
@@ -255,7 +257,7 @@ class Author {
       ask.set("with", limits_[(limit_ + 1) % limits_.size()].text("limit"));
     }
     if (dice_.uses("reserve", 45)) {
-      ask.set("used", dice_.pick({std::int64_t{0}, cost / 2, cost, 2 * cost}));
+      ask.set("used", dice_.pick({std::int64_t{0}, cost / 2, cost, 2 * cost + 1}));
     }
     maybe(ask, "after", (ask.has("used") || limit.has("in_flight")) && dice_.chance(90),
           {0, 40, 600, 3000});
@@ -325,6 +327,16 @@ class Author {
       limit = draw_change(dice_, limit, key_);
       add("apply").fields = limit;
       story_.back().fields.set("node", dice_.between(0, 4));
+    }
+  }
+
+  void write_mode_change() {
+    Fields next = limits_[limit_];
+    if (next.all.erase("strict") == 0) {
+      next.set("strict", "");
+    }
+    if (spec_of(next)) {
+      add("apply").fields = limits_[limit_] = next;
     }
   }
 

@@ -139,6 +139,9 @@ void Mishaps::watch_leaders() {
     const node::ShardId shard(number);
     const node::Replica* const leader = stage_.world.leading(shard);
     led_at_[shard] = leader != nullptr ? conditions.now : led_at_[shard];
+    if (leader != nullptr && leader->hands_over()) {
+      stage_.conditions.handing_over_until = conditions.now + kHandoverTakes;
+    }
     if (conditions.now > led_at_[shard] + kHandoverTakes && conditions.troubled()) {
       conditions.now < stage_.holders_lost_until ? stage_.lose_process(0) : stage_.trouble(0);
     }

@@ -21,6 +21,7 @@ constexpr double kAllowancePart = 0.005;
 constexpr double kAllowanceRefill = 10;
 constexpr double kInMemoryRefills = 20;
 constexpr double kCarriedRefill = 60;
+constexpr double kFillsSoon = 11;
 
 double crash_cost(const Terms& terms) {
   return std::max(1.0, kCrashPart * terms.burst);
@@ -131,7 +132,7 @@ void Balance::begin_window() {
 }
 
 // A change of calendar refills nothing. Use from before a limit had a window is an estimate.
-void Balance::follow_calendar(const Settings& before, double wall) {
+void Balance::follow_calendar(const Settings& before, double wall, double in_flight) {
   const Fields* const next = settings_.limit.get();
   const bool had = before.limit && before.limit->has("window");
   if (next == nullptr || (had && before.limit->has("per") != next->has("per"))) {
@@ -142,7 +143,7 @@ void Balance::follow_calendar(const Settings& before, double wall) {
   }
   // Counters outlast the limit's windows, in case it gets them back.
   if (next != nullptr && !next->has("window") && (bucket_.quota || counted_)) {
-    shelved_ = std::max(shelved_, spent_.most);
+    shelved_ = std::max(shelved_, spent_.most + in_flight);
     may_forget(kEndless);
   } else if (next != nullptr && next->has("window") && !had) {
     may_lose(shelved_);
@@ -159,7 +160,7 @@ void Balance::follow_calendar(const Settings& before, double wall) {
 void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
   const Terms from = std::exchange(terms_, terms_of(settings_, key_));
-  follow_calendar(before, wall);
+  follow_calendar(before, wall, in_flight);
   changed_at_ = conditions_->now;
   idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);
   // What a fault took from the key may or may not come along.
@@ -257,8 +258,10 @@ void Balance::convert(const Terms& from, double in_flight) {
     uncounted_at_ = conditions_->now;
   }
   // Of what a recovery has withheld, a new quota keeps the part and not the amount.
-  if (terms_.quota && !bucket_.quota && burst < bucket_.burst) {
-    may_forget(withheld_ * bucket_.depth() * (1 - burst / bucket_.burst));
+  if (terms_.quota && !bucket_.quota && bucket_.burst > 0) {
+    const bool fills_soon = bucket_.burst <= kFillsSoon * bucket_.rate;
+    const double kept = fills_soon ? 0 : std::min(burst, bucket_.burst) / tables_.largest;
+    may_forget(withheld_ * std::max(bucket_.depth(), tables_.largest) * (1 - kept));
   }
   // Protocol 6.19: a nearly empty key can regain its chunk.
   if (conditions_->old_version && conditions_->began_below_version_9 && !bucket_.quota &&
@@ -403,7 +406,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     if (largest_quota_ > bucket_.burst || !terms_.has_bucket()) {
       may_omit(part, part);
     }
-  } else if (!has_counter && (bucket_.kind != Kind::kStrict || lags_)) {
+  }
+  // A key that is blocked or exempt may not have had a bucket since its limit lost its windows.
+  const bool has_rate = !has_counter || (settings_.limit && !settings_.limit->has("window"));
+  if (has_rate && (bucket_.kind != Kind::kStrict || lags_)) {
     parts_ += std::max(kCrashPart, 1 / tables_.smallest) + kAllowancePart;
     ++losses_;
     lost_at_ = conditions_->now;

@@ -12,10 +12,11 @@ namespace brigade::sim::model {
 // What all keys share. Times are in seconds.
 struct Conditions {
   double now = 0;
-  Range wall;                 // what the nodes' wall clocks show
-  double calm_from = 0;       // until then, a fault or its effects may last
-  double troubled_since = 0;  // when the latest run of faults began
-  bool crowded = false;       // more keys have asked than the model follows
+  Range wall;                             // what the nodes' wall clocks show
+  double calm_from = 0;                   // until then, a fault or its effects may last
+  double troubled_since = 0;              // when the latest run of faults began
+  double handing_over_until = -kEndless;  // some leader has proposed its Handover
+  bool crowded = false;                   // more keys have asked than the model follows
   bool memory_cap = false;
   // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
   // lists what they get wrong.
@@ -97,7 +98,7 @@ class Balance {
 
  private:
   [[nodiscard]] bool misses_windows() const;
-  void follow_calendar(const Settings& before, double wall);
+  void follow_calendar(const Settings& before, double wall, double in_flight);
   void follow_quota(const Terms& from);
   // So much use of this window, and of the one before, may not have been logged.
   void may_omit(double present, double before);

@@ -19,8 +19,6 @@ constexpr double kSharesReturn = 1;
 constexpr double kTransferLasts = 2;
 // A lost owner may not have logged the refunds of so long ago, nor lowered its marks of slots.
 constexpr double kUnlogged = 11;
-// After a crash, the refusals of in-memory buckets do not count until those can be full again.
-constexpr double kRefills = 21;
 // A key that was not asked for in so long has nothing logged ahead.
 constexpr double kInUse = 6;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
@@ -293,7 +291,8 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
                          .priced = outlook.priced,
                          .due = open.alone && !outlook.may_be(Outlook::kChange) &&
                                 !outlook.may_be(Outlook::kHideLevel)};
-    if (sure > 0 && !conditions_->old_version && !conditions_->memory_cap &&
+    if (outlook.burst.least > 0 && (cost > 0 || !outlook.may_be(Outlook::kLackRoom)) &&
+        !conditions_->old_version && !conditions_->memory_cap &&
         !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kTrouble)) {
       branches_.each(
           [&](const Balance& balance) { reservations_[id].billed = balance.settings().limit; });
@@ -340,62 +339,6 @@ void Key::charge(const Open& open, double taken, bool billed, Era counted) {
   for (auto& [id, other] : open_) {
     other.outlook.charged += taken;
   }
-}
-
-// A ban that this request began lasts as long as its limit says.
-std::string Key::judge_ban_length(const Open& open, const Told& told) {
-  Range expected{0, kEndless};
-  if (open.alone && !open.ask.peek && !open.outlook.may_be(Outlook::kChange) &&
-      !bans_.may_hold(BanRule{}, open.asked, 0)) {
-    branches_.each([&](const Balance& balance) {
-      expected = Range::of(ban_rule_of(*balance.settings().limit).lasts);
-    });
-  }
-  return expected.contains(told.ban_left, conditions_->now - open.asked)
-             ? ""
-             : "the ban lasts " + to_text(told.ban_left) + " s, expected " + to_text(expected);
-}
-
-std::string Key::judge_ban(const Open& open, const Told& told) {
-  const Outlook& outlook = open.outlook;
-  const Ask& ask = open.ask;
-  if (ask.charge) {
-    return {};
-  }
-  if (told.outcome == "admitted") {
-    // A ban does not concern a key that is blocked or exempt when its request arrives.
-    const bool screened = !ask.repeats && outlook.is_surely_limited();
-    return bans_.surely_holds(open.asked) && screened ? "the key is banned" : "";
-  }
-  const bool unsettled = outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble);
-  if (told.outcome == "banned") {
-    if (!bans_.may_hold(ban_rule_, open.asked, static_cast<double>(open_.size()))) {
-      return "the key was not refused often enough";
-    }
-    if (const std::string wrong = judge_ban_length(open, told); !wrong.empty()) {
-      return wrong;
-    }
-    bans_.may_last(told.ban_left);
-    if (!outlook.may_be(Outlook::kChange) && lost_at_ < open.asked && !conditions_->troubled()) {
-      bans_.told(open.asked_wall + told.ban_left - kRounding);
-    } else {
-      bans_.may_end();
-    }
-  }
-  const bool lacking = told.outcome == "empty" || told.outcome == "no_slot";
-  if (ask.peek || !(lacking || told.outcome == "too_costly" || told.outcome == "banned")) {
-    return {};
-  }
-  const bool surely = lacking && !unsettled && !told.shadow && !conditions_->memory_cap &&
-                      conditions_->now > lost_at_ + kRefills + std::max(0.0, hold_.most);
-  bans_.may_count(ban_rule_, surely);
-  std::string wrong;
-  if (surely) {
-    branches_.each([&](const Balance& balance) {
-      wrong = bans_.counted(ban_rule_of(*balance.settings().limit), open.asked);
-    });
-  }
-  return wrong;
 }
 
 void Key::settle(RequestId id, double cost) {
@@ -473,9 +416,10 @@ std::string Key::listed(RequestId id, const UsageRow& row) {
   if (!outlook.used.contains(row.used, row.error)) {
     return "its use is " + to_text(row.used) + ", expected " + to_text(outlook.used);
   }
-  if (row.previous && !outlook.previous.contains(*row.previous, row.previous_error)) {
-    return "its previous use is " + to_text(*row.previous) + ", expected " +
-           to_text(outlook.previous);
+  Range previous = outlook.previous;  // the key may have been read before its window ended
+  previous.widen(outlook.first.window != outlook.last.window ? outlook.used : Range::none());
+  if (row.previous && !previous.contains(*row.previous, row.previous_error)) {
+    return "its previous use is " + to_text(*row.previous) + ", expected " + to_text(previous);
   }
   // A listing puts together pages that were read at different moments.
   return outlook.may_be(Outlook::kChange)

@@ -136,7 +136,7 @@ void Settings::declare(std::shared_ptr<const Fields> next) {
 void Settings::put(const Override& wanted, std::optional<Layer> only) {
   const Amounts amounts(wanted.terms);
   Layer layer = amounts.blocked ? kBlock : amounts.plan.empty() ? kLasting : kPlan;
-  const bool repeats = layers[layer] && layers[layer]->terms == wanted.terms;
+  const bool repeats = layers[layer] && Amounts(layers[layer]->terms) == amounts;
   if (wanted.until != kEndless && layer != kBlock && !repeats) {
     layer = kTimed;
   }

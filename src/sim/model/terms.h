@@ -18,6 +18,7 @@ namespace brigade::sim::model {
 // such as "10/s,100", ",500" for a quota, or ",,3".
 struct Amounts {
   explicit Amounts(std::string_view text);
+  friend bool operator==(const Amounts&, const Amounts&) = default;
 
   bool blocked = false;
   bool exempt = false;
