@@ -18,7 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   for (const auto& limit : rules->limits()) {
     const std::vector<envoy::Entry> entries(limit->path.size(), {"key", "value"});
-    (void)rules->match(limit->domain, entries);
+    envoy::MatchBudget budget;
+    (void)rules->match(limit->domain, entries, budget);
   }
   return 0;
 }
