@@ -32,7 +32,7 @@ void put(EncodeOptions options, Builder to, const node::SlotSettleReply& message
   to.setVerdict(static_cast<decltype(to.getVerdict())>(message.reply.verdict));
   to.setRefunded(message.reply.refunded.micro());
   to.setOverdraft(message.reply.overdraft.micro());
-  to.setExcess(static_cast<decltype(to.getExcess())>(message.reply.excess));
+  to.setExcess(static_cast<decltype(to.getExcess())>(message.excess));
   put(options, to.initLedger(), message.ledger);
   put_key_text(to, message.key_text);
 }
@@ -42,8 +42,8 @@ void get(Reader from, node::SlotSettleReply& message, Checks& checks) {
   message.reply = {
       .verdict = checks.choice(from.getVerdict(), node::SettleVerdict::kNoWay, "settle verdict"),
       .refunded = checks.held(from.getRefunded()),
-      .overdraft = checks.held(from.getOverdraft()),
-      .excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess")};
+      .overdraft = checks.held(from.getOverdraft())};
+  message.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
   get(from.getLedger(), message.ledger, checks);
   message.key_text = to_blob(from.getKeyText());
 }

@@ -43,6 +43,9 @@ constexpr auto last(bucket::Outcome) {
 constexpr auto last(node::Verdict) {
   return node::Verdict::kTooManyWaiting;
 }
+constexpr auto last(node::Excess) {
+  return node::Excess::kUnreserved;
+}
 constexpr auto last(node::Reason) {
   return node::Reason::kUnavailable;
 }

@@ -318,14 +318,13 @@ void ReservationClient::finish(const Settlement& settlement, const Settled& sett
   if (!settled.conflict) {
     reply = {.verdict = SettleVerdict::kSettled,
              .refunded = settled.refunded,
-             .overdraft = std::max(Tokens{}, over),
-             .excess = settled.excess == Excess::kUnreserved && settlement.reserved == Tokens{}
-                           ? Excess::kUnbilled
-                           : settled.excess};
+             .overdraft = std::max(Tokens{}, over)};
     unprice(settlement.priced, reply);
   }
   const ServedLimit* const served = limits_.find(settlement.request.ledger.limit);
-  if (served != nullptr && reply.needs_charge(served->config.spec.charges)) {
+  const bool was_free = settled.excess == Excess::kUnreserved && settlement.reserved == Tokens{};
+  if (reply.overdraft > Tokens{} && served != nullptr &&
+      (was_free || needs_charge(settled.excess, served->config.spec.charges))) {
     // Until that is answered it is being settled: its client may ask again meanwhile.
     charge_({.request = settlement.request,
              .client = settlement.client,

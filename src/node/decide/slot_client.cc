@@ -208,7 +208,8 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
   if (served != nullptr) {
     served->admitted -= std::min(served->admitted, told.refunded);
   }
-  if (served != nullptr && told.needs_charge(served->config.spec.charges)) {
+  if (served != nullptr && told.overdraft > Tokens{} &&
+      needs_charge(reply.excess, served->config.spec.charges)) {
     charge_({.request = {.shard = settlement.request.shard,
                          .ledger = ledger,
                          .key_text = reply.key_text},

@@ -242,7 +242,7 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
       reply.reply.overdraft = std::max(Tokens{}, *actual - slot.cost);
       const bool was_free =
           slot.cost == Tokens{} && context_.store.has_counters(reply.ledger.limit);
-      reply.reply.excess = was_free ? Excess::kUnbilled : settled.excess;
+      reply.excess = was_free ? Excess::kUnbilled : settled.excess;
     }
     ended_.add(id, now.slow);
     if (request.named || from != slot.holder.node) {
@@ -266,7 +266,7 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
                    .overdraft = std::max(Tokens{}, actual - tokens->reserved)};
     const Settled settled = refund(request.id, actual, now);
     reply.reply.refunded = settled.refunded;
-    reply.reply.excess = settled.excess;
+    reply.excess = settled.excess;
   }
 }
 

@@ -182,24 +182,10 @@ enum class SettleVerdict : std::uint8_t {
   kBadRequest,  // a cost below zero
   kNoWay        // no leader, or not the node that keeps it, answered: it may be tried again
 };
-// Who bills what was used above a reservation. Only its owner decides, so it is billed once.
-enum class Excess : std::uint8_t {
-  kUncounted,  // the limit has no counters
-  kBilled,     // the settlement did
-  kUnbilled,   // the node must send it as a charge
-  kUnreserved  // the owner has no reserved cost: that was 0, or the reservation is forgotten
-};
 struct SettleReply {
   SettleVerdict verdict = SettleVerdict::kUnknown;
   Tokens refunded;
   Tokens overdraft;  // used above the reservation, and not charged
-  Excess excess = Excess::kUncounted;
-
-  // `charges`: the limit has `overdraft: charge`, as far as this node knows.
-  [[nodiscard]] bool needs_charge(bool charges) const {
-    return overdraft > Tokens{} &&
-           (excess == Excess::kUnbilled || (charges && excess != Excess::kBilled));
-  }
 };
 
 const char* to_text(Source source);

@@ -300,6 +300,7 @@ struct SlotSettleReply {
   SettleReply reply;
   LedgerId ledger;            // of a slot that was settled
   std::string key_text = {};  // with an overdraft, if the leader knows it
+  Excess excess = Excess::kUncounted;
 };
 // A new leader asks a holder for its open slots, in the order of their ids.
 struct SlotsQuery {

@@ -20,7 +20,6 @@
 #include <vector>
 
 #include "bucket/counter.h"
-#include "node/types/decision.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/rights.h"
 
@@ -44,6 +43,18 @@ struct Reservation {
 };
 // What is read from elsewhere may be senseless.
 [[nodiscard]] bool consistent(const Reservation& reservation);
+
+// Who bills what was used above a reservation. Only its owner decides, so it is billed once.
+enum class Excess : std::uint8_t {
+  kUncounted,  // the limit has no counters
+  kBilled,     // the settlement did
+  kUnbilled,   // the node must send it as a charge
+  kUnreserved  // the owner has no reserved cost: that was 0, or the reservation is forgotten
+};
+// `charges`: the limit has `overdraft: charge`, as far as the settling node knows.
+[[nodiscard]] inline bool needs_charge(Excess excess, bool charges) {
+  return excess == Excess::kUnbilled || (charges && excess != Excess::kBilled);
+}
 
 // What a settlement is told; the same whenever it is repeated.
 struct Settled {
