@@ -486,6 +486,52 @@ paths:
         "409": {$ref: "#/components/responses/Conflict"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/plan:
+    parameters:
+      - name: key
+        in: query
+        required: true
+        schema: {type: string, minLength: 1, maxLength: 1024}
+    put:
+      operationId: setPlan
+      tags: [overrides]
+      summary: Put a key on a plan, in every limit that has a plan of that name
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/PlanRequest"}
+      responses:
+        "200":
+          description: The key has the plan.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PlanChanged"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+    delete:
+      operationId: clearPlan
+      tags: [overrides]
+      summary: Take a key off its plan, in every limit
+      x-permission: operate
+      responses:
+        "200":
+          description: The key has no layer `plan`.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/PlanChanged"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/unban:
     post:
       operationId: unban
@@ -671,6 +717,28 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/explain:
+    parameters:
+      - name: key
+        in: query
+        required: true
+        schema: {type: string, minLength: 1, maxLength: 1024}
+    get:
+      operationId: explainKey
+      tags: [state]
+      summary: Explain a key in every limit that has keys
+      x-permission: read
+      responses:
+        "200":
+          description: The explanations, by the names of their limits.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/KeyExplanations"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
   /v1/explain/{limit}:
@@ -1563,6 +1631,29 @@ components:
         key: {type: string, nullable: true}
         reset: {type: boolean}
         only_ban: {type: boolean, description: "Present if the limit has only slots, so that only a ban was lifted."}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    PlanRequest:
+      type: object
+      additionalProperties: false
+      required: [plan]
+      properties:
+        plan: {type: string, maxLength: 64}
+        reason: {type: string, maxLength: 1024}
+        author: {type: string, maxLength: 128}
+    PlanChanged:
+      type: object
+      required: [key, plan, limits]
+      properties:
+        key: {type: string}
+        plan: {type: string, nullable: true}
+        limits: {type: array, items: {type: string}}
+        warnings: {$ref: "#/components/schemas/Warnings"}
+    KeyExplanations:
+      type: object
+      required: [key, limits]
+      properties:
+        key: {type: string}
+        limits: {type: array, maxItems: 200, items: {$ref: "#/components/schemas/Explanation"}}
         warnings: {$ref: "#/components/schemas/Warnings"}
     UnbanRequest:
       type: object

@@ -43,6 +43,7 @@ brigade_room(api
     http/http_bans.cc
     http/http_browser_rules.cc
     http/http_check.cc
+    http/http_customers.cc
     http/http_done.cc
     http/http_key_review.cc
     http/http_message.cc

@@ -1,6 +1,5 @@
 // override set, list, clear; reset; transfer; drain, leave, remove.
 #include <chrono>
-#include <cstdlib>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -24,12 +23,6 @@ double wall_ms() {
   return std::chrono::duration<double, std::milli>(
              std::chrono::system_clock::now().time_since_epoch())
       .count();
-}
-
-// Who did it, for those who look later.
-std::string user_name() {
-  const char* const name = std::getenv("USER");
-  return name != nullptr ? name : "";
 }
 
 // An override's subject: a member's bucket, a key, or with neither an adaptive limit. --node names

@@ -1,5 +1,6 @@
 #include "cli/explain_text.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -196,6 +197,18 @@ Outcome explain_outcome(const json& answer) {
       text_at(answer, "state") == "unknown" && at(at(answer, "decided_by"), "shard").is_number();
   outcome.exit_code = unread ? kFailed : kOk;
   return outcome;
+}
+
+Outcome explain_key_outcome(const json& answer) {
+  Outcome all{.err = warnings_text(texts_at(answer, "warnings"))};
+  for (const json& limit : list_at(answer, "limits")) {
+    const Outcome one = explain_outcome(limit);
+    all.out += (all.out.empty() ? "" : "\n") + one.out;
+    all.err += one.err;
+    all.exit_code = std::max(all.exit_code, one.exit_code);
+  }
+  all.out = all.out.empty() ? "no limit has `per: key`\n" : all.out;
+  return all;
 }
 
 }  // namespace brigade::cli

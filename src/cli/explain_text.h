@@ -7,5 +7,7 @@ namespace brigade::cli {
 
 // Of GET /v1/explain/LIMIT. It fails if the bucket could not be read, and prints what is known.
 Outcome explain_outcome(const json& answer);
+// The same of GET /v1/explain, for each limit of a key.
+Outcome explain_key_outcome(const json& answer);
 
 }  // namespace brigade::cli

@@ -92,6 +92,11 @@ int tell(const Outcome& outcome) {
   return outcome.exit_code;
 }
 
+std::string user_name() {
+  const char* const name = std::getenv("USER");
+  return name != nullptr ? name : "";
+}
+
 CLI::Option* add_key_flags(CLI::App& command, std::string& key, const std::string& what) {
   CLI::Option* const literal = command.add_option("--key", key, what);
   const auto to_key = [](std::string& text) {

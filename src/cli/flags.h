@@ -34,6 +34,9 @@ std::shared_ptr<NodeFlags> add_node_flags(CLI::App& command);
 // The same without --node, for commands where it names a member.
 std::shared_ptr<NodeFlags> add_reply_flags(CLI::App& command);
 
+// The default of --author.
+std::string user_name();
+
 // Adds --key, which it returns, and --address, which sets `key` to a visitor's key.
 CLI::Option* add_key_flags(CLI::App& command, std::string& key, const std::string& what);
 

@@ -71,13 +71,20 @@ void add_explain(CLI::App& app, int& exit_code) {
       "explain", "a limit's or key's terms, what is left, and why it was last refused");
   const auto name = std::make_shared<std::string>();
   const auto key = std::make_shared<std::string>();
-  command->add_option("LIMIT", *name, "name of the limit")->required();
+  const CLI::Option* has_limit =
+      command->add_option("LIMIT", *name, "name of the limit (default: all that have the key)");
   const CLI::Option* has_key =
       add_key_flags(*command, *key, "key, for limits per key or with tenants");
   const auto flags = add_node_flags(*command);
-  command->callback([flags, name, key, has_key, &exit_code] {
+  command->callback([flags, name, key, has_limit, has_key, &exit_code] {
     const bool names_key = has_key->count() > 0 || !key->empty();
     const std::string query = names_key ? "?key=" + percent_encoded(*key) : "";
+    if (has_limit->count() == 0) {
+      exit_code = names_key ? run(*flags, {.ask = {.target = "/v1/explain" + query},
+                                           .show = &explain_key_outcome})
+                            : tell(failed("expected LIMIT, or --key for all limits of a key"));
+      return;
+    }
     exit_code = run(*flags, {.ask = {.target = "/v1/explain/" + percent_encoded(*name) + query},
                              .show = &explain_outcome});
   });

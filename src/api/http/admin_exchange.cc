@@ -6,10 +6,12 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "api/http/hash_veil.h"
 #include "api/http/http_access.h"
 #include "api/http/http_admin.h"
+#include "api/http/http_customers.h"
 #include "api/http/http_key_review.h"
 
 namespace brigade::api {
@@ -149,6 +151,40 @@ void carry_out(const Exchange& exchange, ParsedCall call) {
       });
 }
 
+void exchange_customer(const Exchange& exchange, Route route, const HttpRequest& request,
+                       std::int64_t wall_ms) {
+  auto parsed = customer_call(route, request);
+  if (auto* response = std::get_if<HttpResponse>(&parsed)) {
+    return exchange.answer(std::move(*response));
+  }
+  auto& call = std::get<CustomerCall>(parsed);
+  if (const auto refusal =
+          exchange.user ? access::key_refusal(*exchange.user, call.key) : std::nullopt) {
+    exchange.decisions.denied(Protocol::kHttp, Denial::kNotAllowed);
+    return exchange.answer(error_response(403, "forbidden", *refusal));
+  }
+  const AskRoute ask = [exchange, wall_ms](const Routed& routed, HttpRequest one, AnswerHttp back) {
+    one.client = exchange.who;
+    exchange_admin(exchange.service, exchange.decisions, routed, one, exchange.user,
+                   exchange.open_levels, wall_ms, std::move(back));
+  };
+  const auto serve = [exchange, ask, call = std::move(call)](const node::AdminReply& reply) {
+    if (const auto* refusal = std::get_if<node::Refusal>(&reply)) {
+      return exchange.answer(refusal_response(*refusal));
+    }
+    std::vector<const bucket::LimitSpec*> limits;
+    const auto* status = std::get_if<node::StatusView>(&reply);
+    for (std::size_t i = 0; status != nullptr && i < status->limits.size(); ++i) {
+      const bucket::LimitSpec& spec = status->limits[i].spec;
+      if (spec.per_key && !(exchange.user && access::limit_refusal(*exchange.user, spec.name))) {
+        limits.push_back(&spec);
+      }
+    }
+    serve_customer(call, limits, ask, exchange.answer);
+  };
+  exchange.service.admin(node::GetStatus{.buckets = false}, exchange.who, serve);
+}
+
 }  // namespace
 
 void exchange_admin(AdminService& service, DecisionService& decisions, const Routed& routed,
@@ -162,6 +198,9 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
                           .who = name.empty() ? std::string(request.client) : name,
                           .open_levels = open_levels,
                           .answer = std::move(answer)};
+  if (is_about_customer(routed.route)) {
+    return exchange_customer(exchange, routed.route, request, wall_ms);
+  }
   const bool declares = routed.route == Route::kPutLimits || routed.route == Route::kPutLimit;
   if (!declares ||
       (request.body.size() <= kLargeBody && request.body.find('*') == std::string_view::npos)) {

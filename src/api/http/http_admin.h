@@ -54,14 +54,14 @@ struct LimitSelection {
 };
 base::Result<LimitSelection> read_selection(std::string_view query);
 
-// Whether admin_call answers this route.
+// Whether exchange_admin answers this route.
 bool is_admin(Route route);
 
 // The limit of this name as the node knows it, or null. An empty function knows none.
 using FindLimit = std::function<const bucket::LimitSpec*(const std::string& name)>;
 
 // An answer at once when the request is malformed. `wall_ms` (milliseconds since 1970) dates
-// expiries and what is shown. Requires: is_admin(routed.route).
+// expiries and what is shown. Requires: is_admin(routed.route), and not is_about_customer().
 std::variant<AdminCall, HttpResponse> admin_call(const Routed& routed, const HttpRequest& request,
                                                  std::int64_t wall_ms, const FindLimit& find = {});
 

@@ -9,7 +9,7 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 43> kEntries{{
+constexpr std::array<RouteEntry, 46> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
@@ -22,6 +22,7 @@ constexpr std::array<RouteEntry, 43> kEntries{{
     {"DELETE", "/v1/limits/", Route::kDeleteLimit, Permission::kOperate},
     {"GET", "/v1/buckets/", Route::kBuckets, Permission::kRead},
     {"GET", "/v1/refused/", Route::kRefused, Permission::kRead},
+    {"GET", "/v1/explain", Route::kExplainKey, Permission::kRead},
     {"GET", "/v1/explain/", Route::kExplain, Permission::kRead},
     {"GET", "/v1/usage/", Route::kUsage, Permission::kRead},
     {"GET", "/v1/bans", Route::kBans, Permission::kRead},
@@ -29,6 +30,8 @@ constexpr std::array<RouteEntry, 43> kEntries{{
     {"GET", "/v1/overrides/", Route::kOverride, Permission::kRead},
     {"PUT", "/v1/overrides/", Route::kPutOverride, Permission::kOperate},
     {"DELETE", "/v1/overrides/", Route::kDeleteOverride, Permission::kOperate},
+    {"PUT", "/v1/plan", Route::kPutPlan, Permission::kOperate},
+    {"DELETE", "/v1/plan", Route::kDeletePlan, Permission::kOperate},
     {"POST", "/v1/reset", Route::kReset, Permission::kOperate},
     {"POST", "/v1/unban", Route::kUnban, Permission::kOperate},
     {"POST", "/v1/transfer", Route::kTransfer, Permission::kOperate},
