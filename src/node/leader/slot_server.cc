@@ -149,10 +149,9 @@ void SlotServer::describe(const SlotPool& pool, DecisionReply& reply) const {
   reply.slots.free = reply.reason == Reason::kBanned ? 0 : pool.free();
   reply.slots.term = term_;
   const LedgerId& ledger = pool.ledger();
-  const ConfigRecord* own =
-      pool.key_text().empty() ? context_.store.key_limits().find(ledger.key)
-                              : context_.store.policy_of(ledger.limit, ledger.key, pool.key_text());
-  if (own != nullptr) {
+  // Also the limit's own terms: the asking node may not have heard yet that it has a rate.
+  const ConfigRecord* own = context_.store.policy_of(ledger.limit, ledger.key, pool.key_text());
+  if (own != nullptr && !lacks_text(own, pool.key_text())) {
     reply.own = {.rate = own->spec.rate, .size = own->spec.burst};
   }
 }
