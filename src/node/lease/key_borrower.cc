@@ -69,7 +69,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   if (ago >= kBelieved || !demand.may_be_refused || demand.spec.ban.enabled()) {
     return std::nullopt;
   }
-  if (key.never && cost >= *key.never) {
+  if (key.never && cost >= *key.never && now.fast < key.never_until) {
     return Decided{.remaining = key.level, .retry_after = Duration::max(), .own = key.own};
   }
   if (most >= cost) {
@@ -100,9 +100,11 @@ void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
     }
     return;
   }
-  if (word.never) {
-    known.never = std::min(known.never.value_or(word.cost), word.cost);
-  } else if (known.never && word.cost >= *known.never) {
+  if (word.never &&
+      (!known.never || word.cost <= *known.never || word.asked >= known.never_until)) {
+    known.never = word.cost;
+    known.never_until = word.asked + kBelieved;
+  } else if (!word.never && known.never && word.cost >= *known.never) {
     known.never.reset();  // its terms changed
   }
 }

@@ -126,6 +126,7 @@ class KeyBorrower {
     Duration level_took{0};                 // the leader had that level at most this much later
     BucketTerms own;                        // at its leader
     std::optional<Tokens> never;            // the least cost that it refused for good
+    TimePoint never_until;                  // fast line; answers to other costs do not renew it
     std::optional<KnownBan> ban;
     NodeId giver;             // of the latest lease
     std::uint64_t asked = 0;  // the request that is not answered yet; zero: none
