@@ -38,6 +38,20 @@ std::optional<Settings::Layer> model_layer_in(const Fields& step) {
                               : std::nullopt;
 }
 
+// A shard that misses a change copies the limit, but not its `keys` (protocol 4.8).
+std::function<void(Settings&)> edit_without_keys(const Fields& before, Fields limit) {
+  if (before.below("keys.") == limit.below("keys.")) {
+    return {};
+  }
+  std::erase_if(limit.all, [](const auto& field) { return field.first.starts_with("keys."); });
+  for (const auto& [key, terms] : before.below("keys.").all) {
+    limit.set("keys." + key, terms);
+  }
+  return [half = std::make_shared<const Fields>(std::move(limit))](Settings& settings) {
+    settings.declare(half);
+  };
+}
+
 }  // namespace
 
 bool Changes::perform(const Step& step, const std::function<void()>& done) {
@@ -121,6 +135,7 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
                                           !model::same_calendar(before, *limit));
   return Change{.request = node::PutLimits{.limits = {*spec}},
                 .command = {.edit = [limit](Settings& settings) { settings.declare(limit); },
+                            .half_edit = edit_without_keys(before, *limit),
                             .may_end_ban = other_keys || before.below("ban") != limit->below("ban"),
                             .may_end_slots = other_keys || !limit->has("in_flight") ||
                                              before.text("hold") != limit->text("hold")},

@@ -21,7 +21,8 @@ void Branches::begin(Command command) {
 void Branches::end(Effect effect) {
   command_.reset();
   for (const Branch& branch : std::exchange(all_, {})) {
-    if (effect == Effect::kUnknown || branch.done == (effect == Effect::kDone)) {
+    if (effect == Effect::kUnknown ||
+        (branch.done == (effect == Effect::kDone) && !branch.half_done)) {
       add({branch.balance});
     }
   }
@@ -35,7 +36,8 @@ void Branches::widen(const Branches& other) {
 
 void Branches::add(const Branch& branch) {
   const auto same = std::ranges::find_if(all_, [&](const Branch& one) {
-    return one.done == branch.done && one.balance.joins(branch.balance);
+    return one.done == branch.done && one.half_done == branch.half_done &&
+           one.balance.joins(branch.balance);
   });
   if (same == all_.end()) {
     all_.push_back(branch);
@@ -79,6 +81,13 @@ void Branches::branch_out(double in_flight) {
     }
     if (!command_ || from.done || from.balance.window_ends() <= wall.least) {
       continue;
+    }
+    if (command_->half_edit && conditions_->troubled() && !from.half_done) {
+      Branch next{.balance = from.balance, .half_done = true};
+      Settings settings = from.balance.settings();
+      command_->half_edit(settings);
+      next.balance.change(settings, wall.most, in_flight);
+      add(next);
     }
     for (const double leaders_clock : {wall.least, wall.most}) {
       Branch next{from.balance, true};

@@ -15,6 +15,7 @@ namespace brigade::sim::model {
 // What a command does to one key. The model has one under way at a time.
 struct Command {
   std::function<void(Settings&)> edit = {};
+  std::function<void(Settings&)> half_edit = {};  // what a fault may leave of it
   bool resets = false;
   bool lifts_ban = false;
   bool may_end_ban = false;
@@ -55,6 +56,7 @@ class Branches {
   struct Branch {
     Balance balance;
     bool done = false;  // the command has taken effect
+    bool half_done = false;
   };
 
   void add(const Branch& branch);
