@@ -315,7 +315,8 @@ void Balance::reset() {
 
 void Balance::spend(Range taken, Era asked, double refilled, double since_lowering) {
   // Nodes spend from larger shares until a lowering has reached them all (protocol 4.2).
-  const bool shrinks = conditions_->now < shrunk_at_ + 1;
+  const bool shrinks = conditions_->now < shrunk_at_ + 1 ||
+                       (conditions_->troubled() && conditions_->troubled_since < shrunk_at_ + 1);
   const double least = asked == era_ && !shrinks ? std::max(0.0, taken.least - refilled) : 0;
   spent_.add(least, taken.most);
   const double deepest = bucket_.quota ? kEndless : bucket_.depth() - since_lowering;
@@ -416,6 +417,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     used_.most += unsure;
     may_lose(unsure);
     const bool in_memory = bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory);
+    // Protocol 4.4: every key then owes what a lowering has hidden of any key.
+    if (in_memory && conditions_->old_version && bucket_.burst > 0) {
+      hidden_ = std::max(hidden_, (tables_.largest / bucket_.burst - 1) * bucket_.depth());
+    }
     const double allowance =
         std::max(kAllowanceRefill * bucket_.rate, kAllowancePart * bucket_.burst);
     may_lose(in_memory ? kEndless
