@@ -318,7 +318,9 @@ void Balance::spend(Range taken, Era asked, double refilled, double since_loweri
   const bool shrinks = conditions_->now < shrunk_at_ + 1 ||
                        (conditions_->troubled() && conditions_->troubled_since < shrunk_at_ + 1);
   const double least = asked == era_ && !shrinks ? std::max(0.0, taken.least - refilled) : 0;
-  spent_.add(least, taken.most);
+  // While its chunk is logged, refill that overflows pays nothing that is owed (protocol 4.4).
+  const double wasted = bucket_.kind == Kind::kSlow ? std::min(refilled, hidden_) : 0;
+  spent_.add(least, taken.most + std::max(0.0, wasted));
   const double deepest = bucket_.quota ? kEndless : bucket_.depth() - since_lowering;
   lacks_ = std::clamp(deepest, lacks_, lacks_ + least);
 

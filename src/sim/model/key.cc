@@ -283,6 +283,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
   moved_.push_back({.at = conditions_->now, .spent = cost});
+  closed_at_ = open.ask.returnable && !open.ask.reserves ? conditions_->now : closed_at_;
   has_place_ = cost > 0 && !outlook.may_be(Outlook::kChange);
   if (open.ask.reserves || outlook.slots.most > 0) {
     reservations_[id] = {.cost = cost,
@@ -498,6 +499,11 @@ void Key::hand_over() {
   marked_at_ = conditions_->now < marked_at_ + kUnlogged ? conditions_->now : marked_at_;
   for (auto& [id, open] : open_) {
     open.outlook.new_leader = true;
+  }
+  // A close is not retried, and what it leaves open takes the room of older refunds
+  // (protocol 6.10).
+  for (auto& [id, one] : reservations_) {
+    one.due = one.due && conditions_->now > closed_at_ + kChangeSpreads;
   }
   branches_.each([](Balance& balance) { balance.hand_over(); });
   update();

@@ -143,6 +143,7 @@ class Key {
   double lent_until_ = -kEndless;  // by an operator's transfer
   double lost_at_ = -kEndless;
   double asked_at_ = -kEndless;
+  double closed_at_ = -kEndless;  // when a request that may have had other limits was admitted
   double marked_at_ = -kEndless;  // when a slot may last have been taken or handed over
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
   bool expires_ = false;          // of a saved key: it has a rate for a limited time
