@@ -28,6 +28,8 @@ class Bans {
   // The key was told of a ban that lasts at least until this wall time.
   void told(double until);
   void may_last(double seconds);
+  // A ban that one clock has seen end may be deleted, also if that clock is set back.
+  void follow_clocks() { sure_until_ = conditions_->wall.most < sure_until_ ? sure_until_ : 0; }
   // Counts and ban may be gone.
   void may_end();
   // A leader was lost, with the counts, and with a ban that began in its last moments.

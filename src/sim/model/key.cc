@@ -101,6 +101,7 @@ void Key::update() {
   if (conditions_->troubled()) {
     disturb();
   }
+  bans_.follow_clocks();
   close_ended();
   double reserved = 0;
   for (const auto& [id, reservation] : reservations_) {
