@@ -161,4 +161,6 @@ struct StrictIdRecord {
   idLow @1 :UInt64;
   applied @2 :Int64;
   remaining @3 :Int64;
+  refused @4 :Bool;
+  overdraft @5 :Int64;
 }

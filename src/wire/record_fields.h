@@ -178,12 +178,16 @@ void put(EncodeOptions, Builder to, const node::StrictIdRecord& record) {
   put_hash(to, record.id);
   to.setApplied(record.applied.count());
   to.setRemaining(record.remaining.micro());
+  to.setRefused(record.refused);
+  to.setOverdraft(record.overdraft.micro());
 }
 template <class Reader>
 void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
   record.id = get_hash(from);
   record.applied = checks.span(from.getApplied());
   record.remaining = checks.tokens(from.getRemaining());
+  record.refused = from.getRefused();
+  record.overdraft = checks.held(from.getOverdraft());
 }
 
 // ---- buckets that an owner decides ----

@@ -13,13 +13,25 @@ std::optional<StrictIdRecord> RequestIds::find(const KeyHash& id) const {
   if (effect == nullptr) {
     return std::nullopt;
   }
-  return StrictIdRecord{.id = id, .applied = effect->applied, .remaining = effect->remaining};
+  StrictIdRecord record{.id = id, .applied = effect->applied, .remaining = effect->remaining};
+  if (const Shortfall* const shortfall = shortfalls_.find(id)) {
+    record.refused = shortfall->refused;
+    record.overdraft = shortfall->overdraft;
+  }
+  return record;
+}
+
+void RequestIds::note_shortfall(const StrictIdRecord& record) {
+  if (record.refused || record.overdraft > Tokens{}) {
+    shortfalls_.insert(record.id, {.refused = record.refused, .overdraft = record.overdraft});
+  }
 }
 
 bool RequestIds::add(const StrictIdRecord& record) {
   if (!ids_.insert(record.id, {.applied = record.applied, .remaining = record.remaining})) {
     return false;
   }
+  note_shortfall(record);
   Line& line = line_of(record.id);
   // Only what storage or a snapshot kept comes in another order than it was applied in.
   line.sorted = line.sorted &&
@@ -54,6 +66,8 @@ void RequestIds::sort(Line& line) const {
 
 void RequestIds::replace(const StrictIdRecord& record) {
   *ids_.find(record.id) = {.applied = record.applied, .remaining = record.remaining};
+  shortfalls_.erase(record.id);
+  note_shortfall(record);
   line_of(record.id).sorted = false;
 }
 
@@ -76,6 +90,7 @@ std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most
       while (!ids.empty() && applied(ids.front()) == oldest) {
         old.push_back(*find(ids.front()));
         ids_.erase(ids.front());
+        shortfalls_.erase(ids.front());
         ids.pop_front();
       }
     }
@@ -85,9 +100,7 @@ std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most
 
 void RequestIds::walk(const KeyHash& from,
                       const std::function<bool(const StrictIdRecord&)>& visit) const {
-  ids_.walk(from, [&](const KeyHash& id, const Effect& effect) {
-    return visit({.id = id, .applied = effect.applied, .remaining = effect.remaining});
-  });
+  ids_.walk(from, [&](const KeyHash& id, const Effect&) { return visit(*find(id)); });
 }
 
 bool RequestIds::is_crowded_since(ShardTime since) const {
@@ -97,7 +110,7 @@ bool RequestIds::is_crowded_since(ShardTime since) const {
 }
 
 std::size_t RequestIds::memory() const {
-  return ids_.memory() + ids_.size() * sizeof(KeyHash);
+  return ids_.memory() + shortfalls_.memory() + ids_.size() * sizeof(KeyHash);
 }
 
 void RequestIds::check_invariants() const {

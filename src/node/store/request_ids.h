@@ -69,6 +69,10 @@ class RequestIds {
     ShardTime applied{0};
     Tokens remaining;
   };
+  struct Shortfall {
+    bool refused = false;
+    Tokens overdraft;
+  };
   struct Line {
     std::size_t most;
     std::deque<KeyHash> oldest_first;
@@ -78,8 +82,10 @@ class RequestIds {
   [[nodiscard]] Line& line_of(const KeyHash& id) { return lines_.at(is_clients(id) ? 1 : 0); }
   [[nodiscard]] ShardTime applied(const KeyHash& id) const { return ids_.find(id)->applied; }
   void sort(Line& line) const;
+  void note_shortfall(const StrictIdRecord& record);
 
   base::KeyMap<Effect> ids_;
+  base::KeyMap<Shortfall> shortfalls_;  // of the few charges that have one
   std::array<Line, 2> lines_;
 };
 

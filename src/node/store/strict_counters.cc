@@ -51,7 +51,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
     answer.retry_after = policy.blocked() ? base::Duration::zero() : answer.retry_after;
   }
   if (!take.peek) {
-    remember_take(take, take.ledger, counter.mark(), answer.remaining, shard.now);
+    remember_take(take, take.ledger, counter.mark(), answer, shard);
   }
 }
 

@@ -100,8 +100,9 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take) {
   }
   if (const auto seen = ids_.find(take.id)) {
     return StrictAnswer{.applied = Applied::kDuplicate,
-                        .admitted = seen->remaining >= Tokens{},  // else it was charged below zero
-                        .remaining = seen->remaining};
+                        .admitted = seen->remaining >= Tokens{} && !seen->refused,
+                        .remaining = seen->remaining,
+                        .overdraft = seen->overdraft};
   }
   return std::nullopt;
 }
@@ -122,12 +123,14 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (spec.name != take.ledger.limit) {
     answer.own = {.rate = spec.rate, .size = spec.burst};
   }
+  const bool has_counters = shard.counters.counting(take.ledger.limit) != nullptr;
   if (auto before = take.peek ? std::nullopt : taken_before(take)) {
     before->own = answer.own;
-    before->retry_after = wait_for(-before->remaining);
+    const bool awaits_window = has_counters && !before->admitted && !spec.blocked();
+    before->retry_after = awaits_window ? base::Duration::max() : wait_for(-before->remaining);
     return *before;
   }
-  if (shard.counters.counting(take.ledger.limit) != nullptr) {
+  if (has_counters) {
     if (spec.per_key == KeySpace::is_whole(id.key)) {
       return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
     }
@@ -189,23 +192,28 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
     refunds.newer.amount += take.cost;
     put_refunds(refunds);
   }
-  remember_take(take, id, {}, answer.remaining, shard.now);
+  remember_take(take, id, {}, answer, shard);
 }
 
 void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
-                                 const bucket::CounterMark& mark, Tokens remaining, ShardTime now) {
+                                 const bucket::CounterMark& mark, const StrictAnswer& answer,
+                                 const Context& shard) {
   if (take.reserve) {
     reservations_.add({.id = take.id,
                        .bucket = id,
-                       .since = now,
+                       .since = shard.now,
                        .reserved = take.cost,
-                       .remaining = remaining,
+                       .remaining = answer.remaining,
                        .refundable = take.cost,
                        .holder = take.holder,
                        .counted = mark});
     return;
   }
-  const StrictIdRecord taken{.id = take.id, .applied = now, .remaining = remaining};
+  StrictIdRecord taken{.id = take.id, .applied = shard.now, .remaining = answer.remaining};
+  if (shard.buckets.version() >= kCountersVersion) {
+    taken.refused = !answer.admitted && answer.remaining >= Tokens{};
+    taken.overdraft = answer.overdraft;
+  }
   ids_.add(taken);
   writes_.touch(taken);
 }

@@ -90,7 +90,7 @@ class StrictLimits {
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
   void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
-                     Tokens remaining, ShardTime now);
+                     const StrictAnswer& answer, const Context& shard);
   // The same for a limit with counters.
   void count(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer,
              const Context& shard);
