@@ -364,6 +364,10 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
   pending.request.shard = used.request.shard;
   pending.request.ledger = used.request.ledger;
   pending.request.key_text = used.request.key_text;
+  // A client that has repeated its id can settle twice, and the excess is still charged once.
+  if (const KeyHash& id = used.request.id; is_clients(id)) {
+    pending.request.id = {.high = ~id.high, .low = id.low};
+  }
   pending.client = node_.outbox.new_ticket();
   pending.settles = used;
   if (!begin(std::move(pending), now)) {

@@ -84,6 +84,25 @@ TEST_CASE("a quota that becomes strict decides from all that its owner had count
   CHECK(left_after_turning_strict(Bug::kStrictBesideCounters) == 1999);
 }
 
+TEST_CASE("the excess of a reservation whose id was repeated is billed once") {
+  Quota api(bucket::Mode::kStrict);
+  std::int64_t reserved = 0;
+  SUBCASE("of cost 0") {}
+  SUBCASE("with `overdraft: charge`") {
+    reserved = 2;
+    api.spec.charges = true;
+    api.declare({api.spec});
+  }
+  AcquireRequest request = reserving(of_key("api", "ann", reserved));
+  request.id = "order-1";
+  const Decision first = api.acquire(request);
+  const Decision second = api.acquire(request);
+  const SettleReply told = api.settle(first.reservation, 7);
+  CHECK(told.overdraft == Tokens::whole(reserved == 0 ? 7 : 0));
+  CHECK(api.settle(second.reservation, 7).overdraft == told.overdraft);
+  CHECK(api.logged("ann") == 7);
+}
+
 TEST_CASE("a flood of new keys leaves room for the customers of the last window") {
   for (const bucket::Mode mode : {bucket::Mode::kShared, bucket::Mode::kStrict}) {
     Quota quota(mode, 3);
