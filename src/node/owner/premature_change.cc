@@ -5,6 +5,8 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
+#include "node/owner/chunk_sizes.h"
+#include "node/store/counter_conversion.h"
 #include "node/store/limit_tables.h"
 #include "node/types/key_layers.h"
 
@@ -31,6 +33,20 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
   const bucket::Spent fresh = ended->keys.fresh(base::TimePoint(tables.stamp));
   const Tokens lack = fresh.spent + fresh.owed;
   return ended->keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : Tokens{};
+}
+
+// A quota withholds the same part of itself until its window ends (protocol 6.18).
+bool converts_large_loss(const bucket::LimitSpec& after, const LeadersTables& tables) {
+  const TokenStore& store = tables.store;
+  const auto lacks_much = [&](const std::string& table) {
+    const LoggedBuckets::Limit& logged = *store.buckets().find(TableId(table));
+    const bucket::BucketTerms& terms = logged.keys.terms();
+    const Tokens lack = logged.keys.fresh(base::TimePoint(tables.stamp)).spent;
+    return !is_passing(logged) && lack > largest_loss(terms.size) &&
+           terms.rate.time_for(lack) <= LimitTables::kShortLoss;
+  };
+  return after.has_windows() && after.per_key && store.meta().version >= kCountersVersion &&
+         std::ranges::any_of(store.buckets().tables_of(after.name), lacks_much);
 }
 
 bool passes_on_long_loss(const bucket::LimitSpec& after, const LeadersTables& tables) {
@@ -108,7 +124,7 @@ std::optional<std::string> why_premature(const Configure& change, const LeadersT
   for (std::size_t i = 0; i < change.limits.size(); ++i) {
     const bucket::LimitSpec& after = change.limits[i];
     if (!is_outdated_copy(change, i, store.limit(after.name)) &&
-        passes_on_long_loss(after, tables)) {
+        (passes_on_long_loss(after, tables) || converts_large_loss(after, tables))) {
       return not_yet(after.name, store);
     }
   }

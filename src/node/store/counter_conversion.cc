@@ -29,12 +29,6 @@ bool is_behind(const OldTable& table, std::int64_t window) {
   return table.window != 0 && table.window < window;
 }
 
-// Of an in-memory table, which a crash empties. Keys that could inherit that delay the change (G7).
-bool is_passing(const OldTable& table) {
-  const bucket::BucketTerms& terms = table.keys.terms();
-  return !table.ahead && terms.rate.over(base::seconds(11)) >= terms.size && terms.rate > Rate{};
-}
-
 // What one bucket says of its key.
 struct OldBalance {
   Tokens spent;  // with what a crash took
@@ -122,6 +116,11 @@ Tokens storable_sum(Tokens a, Tokens b) {
 }
 
 }  // namespace
+
+bool is_passing(const OldTable& table) {
+  const bucket::BucketTerms& terms = table.keys.terms();
+  return !table.ahead && terms.rate.over(base::seconds(11)) >= terms.size && terms.rate > Rate{};
+}
 
 bucket::Counter converted_counter(const CounterTables::Table& table, const KeyHash& key,
                                   const LimitCatalog& catalog, const LoggedBuckets& buckets,

@@ -17,6 +17,9 @@
 
 namespace brigade::node {
 
+// Whether the table is of in-memory buckets. What a crash took from those is not converted (G7).
+[[nodiscard]] bool is_passing(const LoggedBuckets::Limit& table);
+
 // The key's counter, up to date, with whatever of it has yet to be converted.
 [[nodiscard]] bucket::Counter converted_counter(const CounterTables::Table& table,
                                                 const KeyHash& key, const LimitCatalog& catalog,
