@@ -56,6 +56,7 @@ bool Upkeep::perform(const Step& step, const Done& done) {
     done();
   } else if (step.verb == "leave") {
     stage_.outcome.commands.insert(node::AdminRequest(node::Leave{}).index());
+    stage_.trouble(0);  // it sends its waiting clients away at once
     world.leave(machine);
     await("a node leaves", [&world, machine] { return world.ended(machine); }, done);
   } else {

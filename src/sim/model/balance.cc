@@ -159,6 +159,7 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
 
 void Balance::change(const Settings& next, double wall, double in_flight) {
   const Settings before = std::exchange(settings_, next);
+  const bool forgot_hidden = forgets_hidden_;
   const Terms from = std::exchange(terms_, terms_of(settings_, key_));
   follow_calendar(before, wall, in_flight);
   changed_at_ = conditions_->now;
@@ -166,8 +167,9 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
   may_forget(missed_window_ ? kEndless : 0);
-  lacks_ = forgets_hidden_ ? std::min(lacks_, bucket_.depth()) : lacks_;
-  spent_.least = forgets_hidden_ ? lacks_ : spent_.least;
+  if (forgot_hidden || forgets_hidden_) {
+    spent_.least = lacks_ = std::min(lacks_, bucket_.depth());
+  }
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_forget(kEndless);
   }
@@ -264,9 +266,10 @@ void Balance::convert(const Terms& from, double in_flight) {
     may_forget(withheld_ * std::max(bucket_.depth(), tables_.largest) * (1 - kept));
   }
   // Protocol 6.19: a nearly empty key can regain its chunk.
+  const double chunk = std::max(crash_cost(bucket_), bucket_.rate);
   if (conditions_->old_version && conditions_->began_below_version_9 && !bucket_.quota &&
-      bucket_.kind == Kind::kSlow && spent_.most + crash_cost(bucket_) > bucket_.burst) {
-    may_forget(crash_cost(bucket_));
+      bucket_.kind == Kind::kSlow && spent_.most + chunk > bucket_.burst) {
+    may_forget(chunk);
   }
   if (losses_ > 0 && burst < bucket_.burst && lags_) {
     may_forget(losses_ * crash_cost(bucket_));
