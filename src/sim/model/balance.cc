@@ -53,6 +53,7 @@ void Balance::widen(const Balance& other) {
   tables_.smallest = std::min(tables_.smallest, other.tables_.smallest);
   tables_.largest = std::max(tables_.largest, other.tables_.largest);
   tables_.several = tables_.several || other.tables_.several;
+  tables_.charges = tables_.charges || other.tables_.charges;
   tables_.in_memory = tables_.in_memory || other.tables_.in_memory;
   debt_.widen(other.debt_);
   used_.widen(other.used_);
@@ -181,6 +182,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     tables_.rate.widen(next.limit->has("terms") ? Range::none() : Range::of(0));
     tables_.largest = std::max(tables_.largest, terms_.burst);
     tables_.several = tables_.several || tables.size() > 1 || terms_.grouped;
+    tables_.charges = tables_.charges || next.limit->has("charge");
     for (const Terms& table : tables) {
       tables_.rate.widen(Range::of(table.rate));
       tables_.smallest = std::min(tables_.smallest, table.burst);
@@ -422,6 +424,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     used_.most += unsure;
     may_lose(unsure);
     const bool in_memory = bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory);
+    // Protocol 6.12: it restarts no deeper in debt than its limit allows now.
+    if (in_memory && tables_.charges && !bucket_.charges) {
+      may_forget(std::max(0.0, spent_.least - bucket_.burst));
+    }
     // Protocol 4.4: every key then owes what a lowering has hidden of any key.
     if (in_memory && conditions_->old_version && bucket_.burst > 0) {
       hidden_ = std::max(hidden_, (tables_.largest / bucket_.burst - 1) * bucket_.depth());

@@ -125,6 +125,7 @@ class Balance {
     double largest = 0;
     bool in_memory = false;
     bool several = false;
+    bool charges = false;
   } tables_;            // all that its limit has had
   Range debt_;          // what counts against the next window
   double carried_ = 0;  // the most that counts against this one, before counters
