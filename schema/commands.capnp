@@ -170,6 +170,7 @@ struct StrictBatch {
     charge @9 :Bool;
     keyText @10 :Data;
     noRoom @11 :Bool;
+    priority @12 :Text;
   }
   struct Settle {
     ledger @0 :Common.LedgerId;

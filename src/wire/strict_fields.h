@@ -19,6 +19,9 @@ void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
   to.setCharge(take.charge);
   put_key_text(to, take.key_text);
   to.setNoRoom(take.no_room);
+  if (!take.priority.empty()) {
+    to.setPriority(text(take.priority));
+  }
 }
 template <class Reader>
 void get(Reader from, node::StrictTake& take, Checks& checks) {
@@ -32,6 +35,7 @@ void get(Reader from, node::StrictTake& take, Checks& checks) {
   take.charge = from.getCharge();
   take.key_text = to_key_text(from.getKeyText(), checks);
   take.no_room = from.getNoRoom();
+  take.priority = to_text(from.getPriority());
   checks.expect(take.cost >= base::Tokens{}, "a cost is negative");
 }
 

@@ -48,6 +48,10 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
                  .holder = request.ticket,
                  .charge = request.charge,
                  .no_room = no_room});
+  // The limit may change before the take is applied.
+  if (store.meta().version >= kStrictClassVersion) {
+    takes_.back().second.priority = request.priority;
+  }
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
   const CounterTables::Table* counted = store.counters().counting(request.ledger.limit);
@@ -133,7 +137,8 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
             : nullptr;
     if (const auto* table =
             config != nullptr ? waits.store.counters().counting(take.ledger.limit) : nullptr) {
-      const Tokens needed = config->spec.needed(take.charge ? Tokens{} : take.cost) + take.floor;
+      const Tokens needed =
+          config->spec.needed(take.charge ? Tokens{} : take.cost) + take.floor_in(config->spec);
       one.retry_after =
           one.applied == Applied::kNoRoom
               ? counters.wait_for_room(*table, config->spec, waits.now)
@@ -148,7 +153,7 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
       continue;
     }
     const bucket::LimitSpec& spec = config->spec;
-    const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor;
+    const Tokens needed = spec.needed(take.charge ? Tokens{} : take.cost) + take.floor_in(spec);
     if (needed <= spec.burst) {
       one.retry_after = waits.windows.wait_for(spec, needed - one.remaining, waits.now);
     }

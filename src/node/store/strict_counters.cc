@@ -29,7 +29,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
   const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
   const bool looks = take.peek || take.cost == Tokens{};
   answer.remaining = left();
-  answer.admitted = counter.fits(policy, age, take.cost, take.floor);
+  answer.admitted = counter.fits(policy, age, take.cost, take.floor_in(policy));
   answer.retry_after = answer.admitted ? base::Duration::zero() : base::Duration::max();
   if (!answer.admitted && (looks || !take.charge)) {
     return;

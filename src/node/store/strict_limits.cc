@@ -157,9 +157,10 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
     answer.applied = Applied::kNoRoom;
     return answer;
   }
-  const Tokens needed = spec.needed(take.cost) + take.floor;
+  const Tokens floor = take.floor_in(spec);
+  const Tokens needed = spec.needed(take.cost) + floor;
   const Tokens usable = bug_ == Bug::kAdmittedInDebt ? level + spec.debt() : level;
-  answer.admitted = needed == take.floor || usable >= needed;
+  answer.admitted = needed == floor || usable >= needed;
   if (!answer.admitted && !take.charge) {
     // The key may be deeper in debt than its limit allows now.
     const Tokens lowest = std::min(level, shard.buckets.level(id, shard.now));
@@ -186,7 +187,7 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
   if (!answer.admitted) {
     answer.overdraft = take.cost - cost;
     answer.retry_after =
-        spec.steady_rate().time_for(spec.needed({}) + take.floor - answer.remaining);
+        spec.steady_rate().time_for(spec.needed({}) + take.floor_in(spec) - answer.remaining);
   }
   if (!take.reserve && !is_clients(take.id) && take.cost > Tokens{} && !take.charge) {
     refunds.newer.amount += take.cost;

@@ -158,6 +158,11 @@ struct StrictTake {
   bool charge = false;        // taken below zero, too
   std::string key_text = {};  // if the store needs it, and from kCustomersVersion on
   bool no_room = false;       // the leader has no memory for the key, if it is new
+  std::string priority = {};  // from kStrictClassVersion on; the log then ignores `floor`
+
+  [[nodiscard]] Tokens floor_in(const bucket::LimitSpec& policy) const {
+    return priority.empty() ? floor : policy.kept_from(priority, policy.burst);
+  }
 };
 // Ends the reservation of this id, once; an id that is not known is called off.
 struct StrictSettle {
@@ -359,6 +364,12 @@ using Command =
 inline ClusterVersion needed_version(const Command& command) {
   if (const auto* batch = std::get_if<StrictBatch>(&command); batch && batch->saves_memory()) {
     return kMemoryVersion;
+  }
+  if (const auto* batch = std::get_if<StrictBatch>(&command);
+      batch != nullptr &&
+      std::any_of(batch->takes.begin(), batch->takes.end(),
+                  [](const StrictTake& take) { return !take.priority.empty(); })) {
+    return kStrictClassVersion;
   }
   if (const auto* entry = std::get_if<Configure>(&command);
       std::holds_alternative<LogCounters>(command) ||

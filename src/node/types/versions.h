@@ -53,6 +53,8 @@ constexpr ClusterVersion kMemoryVersion = 10;
 // From this one on a Handover lists the forwarded requests that were charged lately, and a
 // leader declines a request that may have been charged without its knowledge.
 constexpr ClusterVersion kHandedChargesVersion = 10;
+// From this one on a strict request names its priority class.
+constexpr ClusterVersion kStrictClassVersion = 10;
 // From this one on a key's overrides are layers.
 constexpr ClusterVersion kLayersVersion = 10;
 // From this one on a leader sends back late copies of commands and of refused requests.
