@@ -197,13 +197,17 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   }
   rate_ = lags_ ? rate_ : Range::none();
   rate_.widen(lags_ ? tables_.rate : Range::none());
+  if (conditions_->old_version && !from.has_bucket() && !terms_.has_bucket() && terms_.own_terms) {
+    rate_.widen(Range::of(0));  // protocol 6.19
+  }
   if (terms_.has_bucket()) {
     rate_.widen(Range::of(terms_.rate));
     tables_.rate.widen(rate_);  // the table of a blocked limit may drain at a key's own rate
     convert(from, in_flight);
     bucket_ = terms_;
   }
-  may_lose(withheld_ * terms_.depth());
+  // A key without a record takes along what was withheld of any table of its limit.
+  may_lose(withheld_ * (terms_.quota ? terms_.depth() : std::max(terms_.depth(), tables_.largest)));
   follow_quota(from);
   if (losses_ > 0 && conditions_->old_version) {
     may_lose(kEndless);  // what G7 and the kept records prevent from version 10 on

@@ -83,6 +83,12 @@ void Key::close_ended() {
     if (!open.returned || returns_late || open.outlook.may_be(Outlook::kTrouble) ||
         open.outlook.may_be(Outlook::kChange)) {
       may_have_taken(id, open);
+    } else if (open.outlook.may_be(Outlook::kBeFull)) {
+      // Refill eats into what is refundable (protocol 6.11).
+      const double held = *open.ended - open.asked + kChangeSpreads / 10;
+      branches_.each([&](Balance& balance) {
+        balance.may_lose(std::min(open.ask.cost, held * open.outlook.fastest_rate));
+      });
     }
     it = open_.erase(it);
   }
