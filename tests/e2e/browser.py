@@ -86,7 +86,7 @@ class Page:
     def fits(self):
         """Checks that nothing is wider than a phone's screen, and then returns to a large one."""
         self.look(390, 844)
-        wide = self.run("[document.documentElement, ...document.querySelectorAll('.limit > div, .halves > *')]"
+        wide = self.run("[document.documentElement, ...document.querySelectorAll('.limit > div, section')]"
                         ".filter((box) => box.scrollWidth > Math.min(box.clientWidth, 390)).map((box) => box.innerText)")
         assert wide == [], wide
         self.look(1280, 900)

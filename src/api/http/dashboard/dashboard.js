@@ -3,13 +3,15 @@
 // The node serves this file as /dashboard.js, and the modules beside it under /dashboard/.
 import {address, changeAddress} from './dashboard/address.js';
 import {THROTTLE, ask, get, pathOf} from './dashboard/api.js';
+import {TrafficOverview} from './dashboard/charts.js';
 import {drawHealth, drawMembers, drawShards, memberLink} from './dashboard/cluster.js';
 import {by, update} from './dashboard/dom.js';
 import {drawEvents} from './dashboard/events.js';
 import {clock, span} from './dashboard/format.js';
 import {LINES_MOST, LimitList} from './dashboard/limits.js';
 import {lookUp} from './dashboard/lookup.js';
-import {measuredLimits} from './dashboard/rates.js';
+import {drawNearest} from './dashboard/panels.js';
+import {Quotas, measuredLimits} from './dashboard/rates.js';
 
 const EVERY_MS = 1000;
 const HISTORY_EVERY = 5;  // answers
@@ -20,6 +22,9 @@ const NAMED_MOST = 20;  // limits of the address that are asked for one by one
 const answers = [];  // the last ones, oldest first
 let history = {members: [], events: [], limits: []};
 const limitList = new LimitList(draw);
+const traffic = new TrafficOverview(draw);
+const quotas = new Quotas(draw);
+let seesTraffic = true;  // a user who is restricted to some keys does not
 
 // ---- who looks: the token stays in this tab, and goes with it ----
 
@@ -27,6 +32,7 @@ async function showUser() {
   const user = await (await ask('v1/user')).json();
   by('name').textContent = user.name || '';
   by('user').hidden = !user.name;
+  seesTraffic = user.keys?.includes('*') ?? true;
 }
 
 // Nothing is asked until somebody has signed in.
@@ -101,11 +107,15 @@ function draw() {
   if (!status) return;
   const limits = measuredLimits(answers, history);
   update(by('cluster'), `${status.cluster.name}, seen from ${status.node.name}`);
-  drawHealth(status, limits, history);
+  const {checked, nearest} = quotas.read(status);
+  drawHealth(status, history, checked, seesTraffic && answers.length > 1 ? limits : undefined);
+  by('traffic').hidden = !seesTraffic;
+  traffic.draw(limits, history);
+  drawNearest(checked, nearest);
   limitList.draw(status, limits, history);
   drawEvents([...status.events, ...history.events], isExpanded('all-events'));
   drawMembers(status.cluster.members, isExpanded('all-members'));
-  drawShards(status.shards, by('shards').open);
+  drawShards(status, by('shards').open);
   unfolded = address().limits;
   document.title = [shownKey || unfolded.join(', '), `Brigade ${status.cluster.name}`].filter(Boolean).join(' · ');
 }
@@ -117,6 +127,10 @@ for (const button of ['all-events', 'all-members']) {
   });
 }
 by('shards').addEventListener('toggle', draw);
+by('recount').addEventListener('click', () => {
+  quotas.counts++;
+  draw();
+});
 
 function say(text, stale, ...links) {
   const line = by('freshness');
@@ -182,6 +196,7 @@ async function look() {
     else draw();
     say(`live, brigade ${status.node.version}, up ${span(status.node.uptime_s)}`, false);
   } catch (error) {
+    quotas.outages++;
     const last = answers[answers.length - 1];
     say(`This node does not answer (${error.message}).` + (last ? ` Below: ${clock(last.as_of_ms, true)}. Ask another one:` : ''),
         true, ...(last ? others(last) : []));

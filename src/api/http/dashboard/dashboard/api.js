@@ -2,6 +2,7 @@
 /** @import {Reply} from './types.js' */
 
 const PATIENCE_MS = 5000;
+export const WALK_MS = 60e3;  // the patience for a request that may read every key
 export const THROTTLE = 'cl.throttle';  // the name under which all of CL.THROTTLE is reported
 
 /** @param {string} path */
@@ -42,12 +43,15 @@ export class Cached {
   #busy = false;
   /** @type {unknown} */
   #version;
-  #path;
+  #load;
   #changed;
 
-  /** @param {string} path @param {() => void} changed Called after each reply. */
-  constructor(path, changed) {
-    this.#path = path;
+  /**
+   * @param {string | (() => Promise<Reply<T>>)} source A path, or a function that never rejects.
+   * @param {() => void} changed Called after each reply.
+   */
+  constructor(source, changed) {
+    this.#load = typeof source === 'string' ? () => get(source, WALK_MS) : source;
     this.#changed = changed;
   }
 
@@ -62,7 +66,7 @@ export class Cached {
   /** @param {unknown} version */
   async #request(version) {
     this.#busy = true;
-    this.reply = await get(this.#path, 60e3);
+    this.reply = await this.#load();
     this.received = Date.now();
     this.#version = version;
     this.#busy = false;

@@ -1,19 +1,27 @@
 // Line charts over time. The curves are SVG that stretches to any width, and the labels are HTML around it.
-/** @import {Kind, Level, LevelField, MeasuredLimit, Point} from './types.js' */
-import {element, svgElement} from './dom.js';
-import {clock, number} from './format.js';
+/** @import {ClusterHistory, Kind, Level, LevelField, LimitHistory} from './types.js' */
+/** @import {MeasuredLimit, Point, Reply} from './types.js' */
+import {Cached, get, pathOf} from './api.js';
+import {by, element, note, svgElement, update} from './dom.js';
+import {clock, exact, joined, number} from './format.js';
+import {isIdle} from './rates.js';
 
 /**
  * @typedef {object} Series
  * @property {string} style The class that gives its curve and its entry in the legend their look.
  * @property {string} label
  * @property {number[][]} points Pairs of a time and a value.
+ * @property {boolean} [filled] Whether the area below it is tinted.
  * @property {boolean} [right] Whether it is measured on the right axis.
  */
 
 const HOUR_MS = 3600e3;
 const RECENT_MS = 300e3;  // for which a node keeps every sample of a limit's level
 const SHORTEST_MS = 5000;  // a point that has just begun would show a chance value
+const LIMITS_SUMMED = 20;  // each takes a request
+const SUMMED_EVERY_MS = 10e3;
+/** @type {Kind[]} */
+const KINDS = ['admitted', 'refused', 'would_refuse'];
 
 /** The top of an axis, whose half is a round number too. @param {Series[]} series */
 function axisTop(series) {
@@ -33,12 +41,15 @@ function lineChart({title, series, from, until, units}) {
   const tops = sides.map(axisTop);
   const [left, right] = sides.map((side, i) => !side.length ? [] :
     [tops[i], tops[i] / 2, 0].map((value) => (value < 10 ? Number(value.toPrecision(3)) : number(value)) + units[i]));
-  const curves = series.map(({style, points, right}) => svgElement('polyline', {
-    class: style,
-    points: points.map(([at, value]) => [Math.max(0, (at - from) / (until - from)), 1 - value / tops[right ? 1 : 0]]
-        .map((part) => (100 * part).toFixed(2))).join(' '),
-  }));
-  const grid = svgElement('path', {class: 'grid', d: 'M0 0H100M0 50H100M0 100H100M0 0V100M50 0V100M100 0V100'});
+  const curves = series.flatMap(({style, points, right, filled}) => {
+    const line = points.map(([at, value]) =>
+      [Math.max(0, (at - from) / (until - from)), 1 - value / tops[right ? 1 : 0]]
+          .map((part) => (100 * part).toFixed(2)));
+    const area = [[line[0][0], 100], ...line, [line[line.length - 1][0], 100]];
+    return [...filled ? [svgElement('polygon', {class: style, points: area.join(' ')})] : [],
+            svgElement('polyline', {class: style, points: line.join(' ')})];
+  });
+  const grid = svgElement('path', {class: 'grid', d: 'M0 0H100M0 50H100M0 100H100'});
   return element('figure', 'chart',
       labels('scale', left),
       svgElement('svg', {'viewBox': '0 0 100 100', 'preserveAspectRatio': 'none', 'role': 'img', 'aria-label': title}, grid, ...curves),
@@ -47,20 +58,84 @@ function lineChart({title, series, from, until, units}) {
       element('figcaption', 'legend', ...series.map(({style, label}) => element('span', style, label))));
 }
 
-/** Tokens per second in the last hour, or in as much of it as is known. @param {Point[]} all @param {MeasuredLimit} limit */
-export function trafficChart(all, limit) {
+/** Tokens per second in the last hour, or in as much of it as is known. @param {Point[]} all */
+export function trafficChart(all) {
   const points = all.filter((point, i) => i === 0 || point.until_ms - point.from_ms >= SHORTEST_MS);
   if (!points.length) return '';
-  const until = points[points.length - 1].until_ms;
-  /** @type {Kind[]} */
-  const kinds = limit.hour.would_refuse ? ['admitted', 'refused', 'would_refuse'] : ['admitted', 'refused'];
-  const series = kinds.map((kind) => ({
-    style: kind,
-    label: `${kind.replace('would_refuse', 'would be refused')} (${number(limit.hour[kind])} in all)`,
-    points: points.flatMap((point) => [point.from_ms, point.until_ms].map((at) => [at, point[`${kind}_per_s`]])),
-  }));
-  const from = until - Math.min(HOUR_MS, Math.max(RECENT_MS, until - points[0].from_ms));
-  return lineChart({title: 'Tokens admitted and refused per second', series, from, until, units: ['/s']});
+  const [first, last] = [points[0], points[points.length - 1]];
+  const series = KINDS.flatMap((kind) => {
+    const rate = (/** @type {Point} */ point) => point[`${kind}_per_s`];
+    const total = all.reduce((sum, one) => sum + rate(one) * (one.until_ms - one.from_ms) / 1e3, 0);
+    return kind === 'would_refuse' && !total ? [] : {
+      style: kind,
+      label: `${kind.replace('would_refuse', 'would be refused')} (${number(total)} in all)`,
+      filled: kind !== 'would_refuse',
+      points: [[first.from_ms, rate(first)],
+               ...points.map((point) => [(point.from_ms + point.until_ms) / 2, rate(point)]),
+               [last.until_ms, rate(last)]],
+    };
+  });
+  const until = last.until_ms;
+  const from = Math.max(first.from_ms, until - HOUR_MS);
+  const title = 'Tokens admitted and refused per second';
+  return lineChart({title, series, from, until, units: ['/s']});
+}
+
+/** The chart at the top of the page: the sum of the busiest limits, or the one that is chosen. */
+export class TrafficOverview {
+  #choice = /** @type {HTMLSelectElement} */ (by('charted'));
+  #chosen = '';
+  /** @type {string[]} */
+  #names = [];
+  #sum;
+
+  /** @param {() => void} redraw */
+  constructor(redraw) {
+    this.#sum = new Cached(() => this.#load(), redraw);
+    this.#choice.addEventListener('change', () => {
+      this.#chosen = this.#choice.value;
+      redraw();
+    });
+  }
+
+  /** A node's points begin at the same times for all limits. @returns {Promise<Reply<Point[]>>} */
+  async #load() {
+    /** @type {Map<number, Point>} */
+    const sums = new Map();
+    for (const name of this.#names) {
+      /** @type {Reply<LimitHistory>} */
+      const {value, problem} = await get(pathOf('history', name));
+      if (!value) return {problem};
+      for (const point of value.points) {
+        const sum = sums.get(point.from_ms);
+        for (const kind of KINDS) point[`${kind}_per_s`] += sum?.[`${kind}_per_s`] ?? 0;
+        sums.set(point.from_ms, point);
+      }
+    }
+    return {value: [...sums.values()].sort((a, b) => a.from_ms - b.from_ms)};
+  }
+
+  /** @param {MeasuredLimit[]} limits @param {ClusterHistory} history */
+  draw(limits, history) {
+    const weight = (/** @type {MeasuredLimit} */ {hour}) => hour.admitted + hour.refused;
+    const active = limits.filter((limit) => !isIdle(limit)).sort((a, b) => weight(b) - weight(a));
+    const charted = this.#chosen ? limits.filter(({name}) => name === this.#chosen) :
+        active.slice(0, LIMITS_SUMMED);
+    const all = Math.max(active.length, history.limits_total ?? 0) > LIMITS_SUMMED ?
+        `the ${LIMITS_SUMMED} busiest limits` : 'all limits';
+    const names = [...new Set(['', this.#chosen, ...active.map(({name}) => name)])].sort();
+    update(this.#choice, ...names.map((name) => new Option(name || all, name)));
+    if (this.#choice.value !== this.#chosen) this.#choice.value = this.#chosen;
+    this.#names = [...new Set(charted.map(({name}) => name))].sort();
+    const reply = this.#sum.read(SUMMED_EVERY_MS, joined([this.#chosen, this.#names.length]));
+    const figures = KINDS.slice(0, 2).map((kind) => element('p', kind,
+        element('b', '', exact(charted.reduce((sum, {now}) => sum + now[kind], 0))),
+        ` ${kind}/s now`));
+    update(by('traffic-chart'), element('div', 'figures', ...figures),
+        trafficChart(reply?.value ?? []) ||
+            element('p', 'empty faint', reply?.problem ?? 'No requests to show yet.'),
+        note('In tokens. A request takes one, unless it names a cost.'));
+  }
 }
 
 /**

@@ -1,10 +1,12 @@
-// The state of the cluster: the line that says what is wrong, the members and the shards.
-/** @import {ClusterHistory, MeasuredLimit, Member, Shard, Status} from './types.js' */
+// The state of the cluster: the health marks, the nodes and the shards.
+/** @import {Checked, ClusterHistory, MeasuredLimit, Member, Shard, Status} from './types.js' */
+/** @import {Child} from './dom.js' */
+import {fragment} from './address.js';
 import {by, element, link, separated, table, update} from './dom.js';
-import {bytes, clock, count, joined, number, span} from './format.js';
+import {clock, count, exact, joined, stateText} from './format.js';
 import {isThrottle} from './rates.js';
 
-const MEMBERS_NAMED = 4;
+const NAMED = 4;  // nodes or limits in a health mark
 const MEMBERS_SHOWN = 5;
 
 /** @param {string} text @param {unknown} alarm */
@@ -20,35 +22,94 @@ function byUrgency(members) {
   return [...members].sort((a, b) => rank(a) - rank(b));
 }
 
-/** @param {Shard[]} shards */
-function shardHealth(shards) {
-  const lost = shards.filter((shard) => !shard.leader).length;
-  const broken = shards.reduce((sum, shard) => sum + shard.problems.length, 0);
-  return [marked(lost ? `${count(lost, 'shard has', 'shards have')} no leader` : 'every shard led', lost),
-          ...broken ? [marked(count(broken, 'copy of a shard is broken', 'copies of shards are broken'), true)] : []];
+/** @param {'good' | 'info' | 'warn' | 'bad'} level @param {string} title @param {Child[]} more */
+function healthMark(level, title, ...more) {
+  return element('div', `health ${level}`, element('b', '', title), element('p', '', ...more));
+}
+
+/** @param {Child[]} names */
+function someOf(names, most = NAMED) {
+  const rest = names.length > most ? [`${names.length - most} more`] : [];
+  return separated([...names.slice(0, most), ...rest], ', ');
+}
+
+/** @param {string} name */
+function limitLink(name) {
+  return link(fragment({limits: [name]}), name);
 }
 
 /** @param {Member[]} all @param {ClusterHistory} history */
-function memberHealth(all, history) {
+function nodesMark(all, history) {
   const members = byUrgency(all).filter((member) => member.state !== 'left' || member.votes > 0);
   const unwell = members.filter((member) => member.state !== 'alive' || member.draining);
-  if (!unwell.length) return [`${count(members.length, 'node', 'nodes')} alive`];
-  const rest = unwell.slice(MEMBERS_NAMED);
-  return [...unwell.slice(0, MEMBERS_NAMED).map(({id, name, state, draining}) => {
+  if (!unwell.length) {
+    return healthMark('good', `${count(members.length, 'node is', 'nodes are')} up`,
+        ...someOf(members.map(({name}) => name)));
+  }
+  const up = members.filter(({state}) => state === 'alive').length;
+  const failed = unwell.some(({state}) => state === 'dead' || state === 'suspect');
+  const told = unwell.map(({id, name, state}) => {
     const since = history.members.find((seen) => seen.id === id && seen.state === state)?.since_ms;
-    return marked(draining ? `${name} is draining` : `${name} ${state}${since ? ` since ${clock(since)}` : ''}`, state !== 'left');
-  }), ...rest.length ? [marked(`${rest.length} more`, rest.some(({state}) => state !== 'left'))] : []];
+    return state === 'alive' ? `${name} is draining` :
+        `${name} ${stateText(state)}${since ? ` since ${clock(since)}` : ''}`;
+  });
+  return healthMark(failed ? 'bad' : 'warn',
+      `${up} of ${members.length} nodes ${up === 1 ? 'is' : 'are'} up`, ...someOf(told));
 }
 
-/** @param {Status} status @param {MeasuredLimit[]} limits @param {ClusterHistory} history */
-export function drawHealth(status, limits, history) {
+/** @param {Shard[]} shards */
+function answersMark(shards) {
+  const lost = shards.filter((shard) => !shard.leader).length;
+  const broken = [...new Set(shards.flatMap(({problems}) => problems.map(({member}) => member)))];
+  const damage = broken.length ? ['Data is unusable on ', ...someOf(broken), '.'] : [];
+  if (lost) {
+    return healthMark('bad', `${lost < shards.length ? 'Some requests' : 'Requests'} get no answer`,
+        `No node is in charge of about ${Math.ceil(100 * lost / shards.length)} % of the limits ` +
+        'and keys. ', ...damage);
+  }
+  return broken.length ? healthMark('bad', 'A copy of the data is broken', ...damage) :
+      healthMark('good', 'Requests get answers', 'For every limit and key.');
+}
+
+/** @param {MeasuredLimit[]} limits */
+function refusalsMark(limits) {
   const refusing = limits.filter((limit) => limit.now.refused > 0);
-  const throttle = refusing.some(isThrottle);
-  const declared = refusing.length - Number(throttle);
-  update(by('health'), ...separated([
-    ...memberHealth(status.cluster.members, history), ...shardHealth(status.shards),
-    ...declared || !throttle ? [marked(count(declared, 'limit refuses', 'limits refuse'), declared)] : [],
-    ...throttle ? [marked('CL.THROTTLE refuses', true)] : []], ' · '));
+  if (!refusing.length) return healthMark('good', 'Nothing is refused', 'In the last few seconds.');
+  const declared = refusing.filter((limit) => !isThrottle(limit)).length;
+  return healthMark('info',
+      declared ? count(declared, 'limit refuses', 'limits refuse') : 'CL.THROTTLE refuses',
+      ...someOf(refusing.map(({name}) => limitLink(name))));
+}
+
+/** Green only if all quotas were checked since the cluster changed. @param {Checked} checked */
+function quotasMark({names, withheld, unchecked, unlisted, at, fresh}) {
+  const gaps = joined([
+    unchecked && `${count(unchecked, 'quota was', 'quotas were')} not checked.`,
+    unlisted && `${count(unlisted, 'less busy limit was', 'less busy limits were')} not checked.`,
+  ], ' ');
+  if (withheld.size) {
+    const parts = [...new Set(withheld.values())].sort((a, b) => b - a);
+    const losses = parts.flatMap((part) => [
+      `up to ${exact(Math.round(1000 * part) / 10)} % of their quota in `,
+      ...someOf([...withheld.keys()].filter((name) => withheld.get(name) === part).map(limitLink),
+          Infinity), part === parts.at(-1) ? '. ' : '; ']);
+    return healthMark(parts[0] < 1 ? 'warn' : 'bad', 'Quotas are withheld',
+        'After a crash or a recovery, customers lack ', ...losses,
+        `That lasts until the quota renews. ${gaps}`);
+  }
+  if (at && !names.length && !unlisted) return '';
+  if (!fresh) return healthMark('info', 'Quotas are not checked yet', 'Some may be withheld.');
+  if (gaps) return healthMark('info', 'Not all quotas are checked', gaps);
+  return healthMark('good', 'No quota is withheld', `As of ${clock(at, true)}.`);
+}
+
+/**
+ * @param {Status} status @param {ClusterHistory} history @param {Checked} checked
+ * @param {MeasuredLimit[]} [limits] Missing if their rates are not known.
+ */
+export function drawHealth(status, history, checked, limits) {
+  update(by('health'), nodesMark(status.cluster.members, history), answersMark(status.shards),
+      limits ? refusalsMark(limits) : '', quotasMark(checked));
 }
 
 /** A link to the same view at another member. @param {Member} member */
@@ -61,32 +122,38 @@ function memberCells(member) {
   const {load} = member;
   const state = member.draining ? 'draining' : member.state;
   const figures = member.state !== 'alive' ? ['', '', '', ''] :
-      [`${(100 * load.cpu).toFixed(0)} %`, bytes(load.memory_bytes), `${load.request_ms_p99.toFixed(1)} ms`, number(load.offered_per_s)];
-  return [memberLink(member), marked(state, state !== 'alive' && state !== 'left'), joined([member.region, member.zone], ' / '),
+      [(100 * load.cpu).toFixed(0), exact(Math.round(load.memory_bytes / 2 ** 20)),
+       load.request_ms_p99.toFixed(1), exact(load.offered_per_s)];
+  return [memberLink(member), marked(stateText(state) ?? '', state !== 'alive' && state !== 'left'),
+          joined([member.region, member.zone], ' / '),
           String(member.votes), ...figures];
 }
 
 /** @param {Member[]} members @param {boolean} all */
 export function drawMembers(members, all) {
   update(by('members'), table(
-      [['member', 'wraps'], ['state', 'word'], [members.some((one) => one.region || one.zone) ? 'region / zone' : '', 'wraps wide'],
-       ['votes', 'wide'], ['CPU'], ['memory'], ['p99'], ['offered/s', 'wide']],
+      [['node', 'wraps'], ['state', 'word'],
+       [members.some((one) => one.region || one.zone) ? 'region / zone' : '', 'wraps wide'],
+       ['stores', 'wide', 'shards'], ['CPU', '', '%'], ['memory', '', 'MiB'], ['p99', '', 'ms'],
+       ['asked', 'wide', 'tokens/s']],
       byUrgency(members).slice(0, all ? members.length : MEMBERS_SHOWN).map(memberCells)));
   by('all-members').hidden = members.length <= MEMBERS_SHOWN;
   update(by('all-members'), all ? 'show fewer' : `show all ${members.length}`);
 }
 
-/** @param {Shard} shard */
-function shardCells(shard) {
-  const copies = joined([shard.voters.join(', '), shard.learners.join(', ')], ' + ');
+/** @param {Shard} shard @param {number} now */
+function shardCells(shard, now) {
+  const copies = joined([...shard.voters, ...shard.learners.map((one) => `${one} (catching up)`)]);
   const broken = shard.problems.map((one) => `${one.member} is broken: ${one.problem}`);
-  return [String(shard.id), marked(shard.leader ?? 'nobody', !shard.leader), shard.leader ? span(shard.leader_since_s) : '',
+  return [String(shard.id), marked(shard.leader ?? 'nobody', !shard.leader),
+          shard.leader ? clock(now - 1000 * shard.leader_since_s) : '',
           String(shard.term), marked(joined([copies, ...broken], '; '), broken.length)];
 }
 
-/** @param {Shard[]} shards @param {boolean} open */
-export function drawShards(shards, open) {
-  update(by('shard-count'), `${count(shards.length, 'shard', 'shards')}: `, ...separated(shardHealth(shards), ', '));
-  update(by('shard-table'), !open ? '' :
-    table([['shard'], ['leader', 'word'], ['for'], ['term', 'wide'], ['voters + learners', 'long']], shards.map(shardCells)));
+/** @param {Status} status @param {boolean} open */
+export function drawShards({shards, as_of_ms: now}, open) {
+  update(by('shard-count'), `The data is kept in ${count(shards.length, 'shard', 'shards')}`);
+  update(by('shard-table'), !open ? '' : table(
+      [['shard'], ['in charge', 'word'], ['since'], ['elections', 'wide'], ['stored on', 'long']],
+      shards.map((shard) => shardCells(shard, now))));
 }

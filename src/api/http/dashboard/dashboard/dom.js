@@ -2,7 +2,7 @@
 import {escaped} from './format.js';
 
 /** @typedef {Node | string} Child */
-/** @typedef {[title: string, className?: string]} Column */
+/** @typedef {[title: string, className?: string, unit?: string]} Column */
 
 /** @param {string} id */
 export function by(id) {
@@ -58,7 +58,9 @@ export function separated(parts, separator) {
 export function table(columns, rows) {
   /** @param {'th' | 'td'} name @param {Child[]} cells */
   const row = (name, cells) => element('tr', '', ...cells.map((cell, i) => element(name, columns[i][1], cell)));
-  return element('table', '', row('th', columns.map(([title]) => title)), ...rows.map((cells) => row('td', cells)));
+  const titles = columns.map(([title, , unit]) =>
+    unit ? element('span', '', title, element('small', '', unit)) : title);
+  return element('table', '', row('th', titles), ...rows.map((cells) => row('td', cells)));
 }
 
 /** @param {Element} target @param {Element} source */

@@ -1,7 +1,7 @@
 // The list of recent events: changes by operators, and changes of members and leaders.
 /** @import {ClusterEvent} from './types.js' */
 import {by, note, table, update} from './dom.js';
-import {clock, count, joined} from './format.js';
+import {clock, count, joined, stateText} from './format.js';
 
 const FEW = 5;
 const UNGROUPED = 3;  // events of one request
@@ -10,10 +10,16 @@ const NAMES_FEW = 8;  // of a request's limits, until all events are shown
 
 /** @param {ClusterEvent} event */
 function eventText({shards, who, limit, key, member, from, to}) {
-  if (shards?.length) return `${shards.length > 1 ? 'shards' : 'shard'} ${shards.join(', ')}: led by ${to}, was ${from}`;
-  if (who === undefined) return to ? `${member} is ${to}${from ? `, was ${from}` : ''}` : `${member} is gone`;
+  if (shards?.length) {
+    return `${to} took over ${count(shards.length, 'shard', 'shards')} from ${from}`;
+  }
+  if (who === undefined) {
+    if (!to) return `${member} is gone`;
+    return joined([`${member} is ${stateText(to)}`, from && `was ${stateText(from)}`]);
+  }
   if (!limit) return `${to} changed`;
-  const change = !to ? `gone, was ${from}` : from ? `${from} → ${to}` : /^(reset|unban)/.test(to) ? to : `new, ${to}`;
+  const change = !to ? `gone, was ${from}` : from ? `${from} → ${to}` :
+      /^(reset|unban|credit)/.test(to) ? to : `new, ${to}`;
   return `${joined([limit, key && `key ${key}`, member && `on ${member}`], ' ')}: ${change}`;
 }
 

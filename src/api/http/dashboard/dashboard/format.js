@@ -14,9 +14,9 @@ export function exact(value) {
   return value.toLocaleString('en-US', {maximumFractionDigits: value < 100 ? 1 : 0, ...{roundingMode: 'trunc'}});
 }
 
-/** @param {number} value */
-export function bytes(value) {
-  return value >= 1 << 30 ? (value / (1 << 30)).toFixed(1) + ' GiB' : (value / (1 << 20)).toFixed(0) + ' MiB';
+/** A node's state in plain words. @param {string | null} state */
+export function stateText(state) {
+  return {alive: 'up', suspect: 'unreachable', dead: 'down', left: 'stopped'}[state ?? ''] ?? state;
 }
 
 /** @param {number} seconds */

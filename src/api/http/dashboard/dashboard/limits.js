@@ -3,7 +3,7 @@
 import {presentText} from './adaptive.js';
 import {address, changeAddress, fragment} from './address.js';
 import {by, element, link, note, place, prose, update} from './dom.js';
-import {count, number, termsText} from './format.js';
+import {count, exact, termsText} from './format.js';
 import {LimitDetails} from './limit_details.js';
 import {isIdle, isThrottle} from './rates.js';
 
@@ -17,20 +17,20 @@ function titleOf(limit) {
   const declared = isThrottle(limit) ? 'all calls of CL.THROTTLE' :
       limit.rate === 'none' ? '' : termsText({rate: limit.rate, burst: limit.configured?.burst}, limit.window);
   return element('span', '', element('b', '', limit.name), ' ', ...marks.flatMap((mark) => mark ? [element('span', 'mark', mark), ' '] : []),
-      limit.slots || limit.adapt ? `${presentText(limit)} ` : '', element('span', 'faint', declared));
+      limit.slots || limit.adapt ? `${presentText(limit)} ` : '',
+      element('span', 'faint', declared),
+      limit.shadow ? ` would refuse ${exact(limit.now.would_refuse)}/s` : '');
 }
 
-/** @param {MeasuredLimit} limit */
-function refusalsOf({shadow, now, hour}) {
-  const kind = shadow ? 'would_refuse' : 'refused';
-  const verb = shadow ? 'would refuse' : 'refused';
-  return element('span', now.refused > 0 ? 'number alarm' : 'number',
-      !now[kind] && hour[kind] ? `${number(hour[kind])} ${verb} in 1 h` : `${number(now[kind])} ${verb}/s`);
+/** @param {number} amount @param {string} [style] For an amount other than 0. */
+function figure(amount, style = '') {
+  const text = amount && amount < 0.1 ? '< 0.1' : exact(amount);
+  return element('span', `number ${amount ? style : 'faint'}`, text);
 }
 
 /** A limit's line. It stays the same element from one redraw to the next. */
 class Line {
-  summary = element('summary');
+  summary = element('summary', 'columns');
   box = element('details', 'limit', this.summary);
   /** @type {LimitDetails | undefined} */
   #details;
@@ -49,7 +49,8 @@ class Line {
 
   /** @param {MeasuredLimit} limit @param {Status} status @param {boolean} open */
   draw(limit, status, open) {
-    update(this.summary, titleOf(limit), element('span', 'number', `${number(limit.now.admitted)} admitted/s`), refusalsOf(limit));
+    update(this.summary, titleOf(limit), figure(limit.now.admitted),
+        figure(limit.now.refused, 'alarm'), figure(limit.hour.refused));
     this.box.open = open;
     if (open) {
       this.#details ??= new LimitDetails(limit.name, this.redraw);
@@ -68,7 +69,6 @@ export class LimitList {
   #fold = /** @type {HTMLDetailsElement} */ (by('idle'));
   #notes = element('div');
   #inUse = 0;  // limits that had requests in the last hour
-  #mayUnfold = !location.hash;  // the limit that refuses most unfolds by itself, once
   #reveal = '';  // a limit to scroll to
   #redraw;
 
@@ -93,7 +93,6 @@ export class LimitList {
     const declared = limits.filter((limit) => !isThrottle(limit));
     /** A declared limit may have taken the name of CL.THROTTLE. @param {MeasuredLimit} limit */
     const idOf = (limit) => isThrottle(limit) && declared.some(({name}) => name === limit.name) ? `${limit.name}/` : limit.name;
-    this.#unfoldFirst(limits, idOf);
     const {limits: open, search} = address();
     const wanted = search.trim().toLowerCase();
     const active = declared.filter((limit) => !isIdle(limit)).length;
@@ -132,15 +131,6 @@ export class LimitList {
     if (lines.has(this.#reveal)) {
       lines.get(this.#reveal)?.box.scrollIntoView({block: 'nearest'});
       this.#reveal = '';
-    }
-  }
-
-  /** @param {MeasuredLimit[]} limits @param {(limit: MeasuredLimit) => string} idOf */
-  #unfoldFirst([first], idOf) {
-    this.#mayUnfold &&= !location.hash;
-    if (this.#mayUnfold && first?.now.refused > 0) {
-      this.#mayUnfold = false;
-      changeAddress({limits: [idOf(first)]}, 'replace');
     }
   }
 }

@@ -1,10 +1,11 @@
 // Looks a key up in the limits with keys. A lookup takes no tokens, and is repeated only on request.
-/** @import {Explanation, Limit, Reply, Status} from './types.js' */
+/** @import {Explanation, Reply, Status} from './types.js' */
 import {address, fragment} from './address.js';
 import {THROTTLE, get, pathOf} from './api.js';
 import {by, element, link, note, prose, update} from './dom.js';
 import {clock, count, exact, joined, span, termsText} from './format.js';
 import {authorText} from './panels.js';
+import {asked} from './rates.js';
 
 const LIMITS_READ = 1000;  // the busiest, among which those with keys are chosen
 const LIMITS_ASKED = 50;
@@ -34,6 +35,7 @@ function leftText(left) {
   /** @param {number} ms */
   const wait = (ms) => span(Math.ceil(ms / 1000));
   return joined([remaining !== null && `${exact(remaining)} ${remaining === 1 ? 'token' : 'tokens'}`,
+                 left.credit && `including ${exact(left.credit)} credit`,
                  ends ? `renewed ${clock(ends)}` : joined([next && `next in ${wait(next)}`, full && `full in ${wait(full)}`]),
                  slots !== null && `${free} of ${count(slots, 'slot', 'slots')}`]);
 }
@@ -72,11 +74,6 @@ function card({limit, reply}) {
 /** Limits that refuse the key come first, then those that did, then those with terms for it. @param {Result} result */
 function rank({reply: {value}}) {
   return refuses(value) ? 0 : value?.last_refusal ? 1 : !value?.terms ? 4 : value.terms.source === 'limit' ? 3 : 2;
-}
-
-/** @param {Limit} limit */
-function asked(limit) {
-  return limit.buckets.reduce((sum, bucket) => sum + (bucket.admitted_total ?? 0) + (bucket.refused_total ?? 0), 0);
 }
 
 /** Chooses the unfolded limits with keys, and then the busiest. @param {Status} status */

@@ -1,11 +1,15 @@
-// The tables of an unfolded limit. Each function returns '' if it has nothing to show.
+// The customers nearest their quota, and the panels of an unfolded limit. A panel is '' if it has
+// nothing to show.
+/** @import {Checked, KeyUse, Nearest} from './types.js' */
 /** @import {Authored, Bans, Declaration, Limit, MeasuredBucket, MeasuredLimit, Override, Refused, Reply, Usage} from './types.js' */
-/** @import {Child} from './dom.js' */
+/** @import {Child, Column} from './dom.js' */
 import {keyCell, keyLink} from './address.js';
-import {element, note, prose, table} from './dom.js';
+import {by, element, note, prose, table, update} from './dom.js';
 import {clock, count, exact, joined, number, termsText} from './format.js';
+import {partUsed} from './rates.js';
 
 export const ROWS = 10;
+const NEAR = 0.8;  // of a quota
 
 /** @param {string} title @param {Child[]} children */
 function panel(title, ...children) {
@@ -46,12 +50,13 @@ export function nodesPanel(limit) {
   const shares = [
     ['share of the burst', 'bucket word wide',
      ({size = 0, level = 0}) => bar('share', size / (limit.effective?.burst ?? 0), bar('level', level / size))],
-    ['tokens', '', ({size = 0, level = 0}) => `${number(level)} of ${number(size)}`]];
+    ['tokens', '', ({size = 0, level = 0}) => `${exact(level)} of ${exact(size)}`]];
   /** @type {NodeColumn[]} */
   const loans = [['lent/s', 'wide', ({lent}) => number(lent)], ['borrowed/s', 'wide', ({borrowed}) => number(borrowed)]];
   /** @type {NodeColumn[]} */
   const columns = [
-    ['node', '', ({node}) => node], ...limit.spread ? shares : [], ['offered/s', 'wide', (bucket) => number(bucket.offered_per_s)],
+    ['node', '', ({node}) => node], ...limit.spread ? shares : [],
+    ['asked/s', 'wide', (bucket) => number(bucket.offered_per_s)],
     ['admitted/s', '', ({admitted}) => number(admitted)], ['refused/s', '', ({refused}) => number(refused)], ...limit.spread ? loans : []];
   const made = panel('Nodes',
       table(columns.map(([title, className]) => [title, className]), limit.buckets.map((bucket) => columns.map(([, , cell]) => cell(bucket)))),
@@ -60,18 +65,60 @@ export function nodesPanel(limit) {
   return made;
 }
 
+/** A limit without keys has one entry, with neither key nor hash. @param {KeyUse} entry */
+function customerCell(entry) {
+  return entry.key === null && !entry.hash ? 'all requests' : keyCell(entry);
+}
+
+/** @param {KeyUse} entry */
+function usedText({used, error}) {
+  return (error ? '≈ ' : '') + exact(used);
+}
+
+/** @param {KeyUse} entry */
+function runsOut({remaining, runs_out_ms: at}) {
+  if (remaining !== null && remaining <= 0) return element('span', 'alarm', 'used up');
+  return at ? clock(at) : '';
+}
+
+/** @param {Nearest['keys'][number]} entry */
+function nearestCells(entry) {
+  const {credit, credit_used: spent, overage} = entry;
+  const part = partUsed(entry);
+  const beyond = joined([spent && `${exact(spent)} from credit`,
+                         credit && `${exact(credit)} credit left`,
+                         overage && `${exact(overage)} overage`]);
+  return [element('span', '', customerCell(entry), ' ',
+              element('small', '', joined([entry.limit, beyond], ' · '))),
+          element('div', 'track', bar(part >= 1 ? 'bad' : part >= NEAR ? 'warn' : 'level', part)),
+          exact(Math.floor(100 * entry.used / (entry.quota ?? 1))), usedText(entry),
+          exact(entry.quota ?? 0), runsOut(entry)];
+}
+
+/** @param {Checked} checked @param {Nearest | undefined} nearest */
+export function drawNearest({names, unlisted}, nearest) {
+  by('quotas').hidden = !names.length;
+  if (!nearest) return update(by('nearest'), note('Counting.'));
+  const {keys, ranked, problem, at} = nearest;
+  const scope = ranked < names.length || unlisted ?
+      `Only ${count(ranked, 'busy quota was', 'busy quotas were')} counted, so other customers ` +
+      'may be nearer. Unfold a limit for its largest users.' : '';
+  update(by('nearest'), !keys.length ? element('p', '', 'No use was found.') : table(
+      [['customer', 'wraps'], ['', 'gauge'], ['used', '', '%'], ['used', 'wide', 'tokens'],
+       ['quota', 'wide', 'tokens'], ['runs out', 'wide', 'at this pace']], keys.map(nearestCells)),
+  note(...prose(joined([`As of ${clock(at, true)}.`, scope, problem], ' '))));
+}
+
 /** @param {Reply<Usage> | undefined} reply @param {number} received */
 export function usagePanel(reply, received) {
   return replyPanel('Largest users', reply, ({source, window, keys, notes}) => {
     const quotas = source === 'windows';
-    const rows = keys.map((entry) => {
-      const used = (entry.error ? '≈ ' : '') + exact(entry.used) + (entry.quota === null ? '' : ` of ${exact(entry.quota)}`);
-      const spent = entry.quota !== null && entry.used >= entry.quota;
-      const end = spent ? element('span', 'alarm', 'used up') : entry.runs_out_ms ? clock(entry.runs_out_ms) : '';
-      return [keyCell(entry), used, ...quotas ? [end] : []];
-    });
+    const rows = keys.map((entry) => [customerCell(entry), usedText(entry),
+      ...quotas ? [entry.quota === null ? '' : exact(entry.quota), runsOut(entry)] : []]);
     const again = Object.assign(element('button', 'count-again', 'count again'), {type: 'button'});
-    return [rows.length ? table(quotas ? [['key', 'long'], ['tokens'], ['runs out']] : [['key', 'long'], ['tokens']], rows) : note('None.'),
+    /** @type {Column[]} */
+    const columns = [['key', 'long'], ['tokens'], ['quota'], ['runs out']];
+    return [rows.length ? table(columns.slice(0, rows[0].length), rows) : note('None.'),
             note(`Since ${clock(window.begins_ms)}${quotas ? `, as of ${clock(received, true)}` : ''}. ${notes.join(' ')} `, quotas ? again : '')];
   });
 }
@@ -138,7 +185,8 @@ export function declaredPanels(reply, limit) {
   const cell = (terms) => termsCell(termsText(typeof terms === 'string' ? {plan: terms} : terms, limit.window));
   /**
    * @template T
-   * @param {string} title @param {import('./dom.js').Column[]} columns @param {T[]} all @param {(one: T) => Child[]} row
+   * @param {string} title @param {Column[]} columns @param {T[]} all
+   * @param {(one: T) => Child[]} row
    */
   const listed = (title, columns, all, row) => !all.length ? '' :
     panel(title, table(columns, all.slice(0, ROWS).map(row)), restNote(all.length, `brigade limit get ${limit.name}`));

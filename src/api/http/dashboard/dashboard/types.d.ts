@@ -170,8 +170,35 @@ export interface Usage {
   notes: string[];
   keys: {
     key: string | null, hash: string | null, used: number, error: number, quota: number | null,
-    runs_out_ms: number | null, cut?: boolean,
+    remaining: number | null, runs_out_ms: number | null, cut?: boolean,
+    credit?: number, credit_used?: number, overage?: number,
   }[];
+  withheld?: number;
+}
+
+export type KeyUse = Usage['keys'][number];
+
+/** What the page last found out about the limits with a window. */
+export interface Checked {
+  /** The busiest come first. */
+  names: string[];
+  withheld: Map<string, number>;
+  /** How many of `names` were left out or did not answer. */
+  unchecked: number;
+  /** How many limits were not even listed. They may have a window. */
+  unlisted: number;
+  at: number;
+  /** The changes of the cluster that the page had seen by then. */
+  changes: number;
+  fresh?: boolean;
+}
+
+/** The keys that have used most of their quota, in `ranked` limits. */
+export interface Nearest {
+  keys: (KeyUse & {limit: string})[];
+  ranked: number;
+  problem: string;
+  at: number;
 }
 
 export interface Explanation {
@@ -183,7 +210,7 @@ export interface Explanation {
   terms: null | Terms & {source: string, pattern: string | null, window: string | null, override: Authored | null};
   left: null | {
     remaining: number | null, next_in_ms: number | null, full_in_ms: number | null, window_ends_ms: number | null,
-    slots: number | null, free_slots: number | null,
+    slots: number | null, free_slots: number | null, credit?: number,
   };
   ban: null | {ends_ms: number};
   last_refusal: null | {at_ms: number, reason: string, cost: number, node: string, shadow: boolean};

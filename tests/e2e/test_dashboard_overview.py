@@ -1,0 +1,79 @@
+"""The top of the dashboard, in a browser: health marks, the chart, and customers' quotas."""
+
+import signal
+from collections.abc import Iterator
+
+import pytest
+from browser import CHROMIUM, Page, browser
+from nodes import Node, ask, cluster, until
+
+MARKUP = '<img src=x onerror="alert(1)">' + "x" * 100
+LIMITS = """limits:
+  - {name: calls, per: key, window: year, burst: 1000, keys: {acme: {burst: 100000}}}
+  - {name: exports, per: key, window: year, burst: 10, overage: 2, mode: strict}
+  - {name: whole, window: year, burst: 200, mode: strict}
+"""
+SOONER_THAN_A_MINUTE = 40  # the page must notice a change of the cluster, and not wait for its turn
+
+
+@pytest.fixture(scope="module")
+def page() -> Iterator[Page]:
+    if CHROMIUM is None:
+        pytest.skip("chromium is not installed")
+    with browser() as tab:
+        yield tab
+        assert not tab.errors, tab.errors
+
+
+def spend(node: Node, limit: str, key: str, cost: int, status: int = 200) -> None:
+    body = {"limit": limit, "cost": cost} | ({"key": key} if key else {})
+    until(lambda: ask(node, body)[0] == status, f"{limit} answers {status}")
+
+
+def each(page: Page, selector: str, field: str) -> list[str]:
+    return page.run(f"[...document.querySelectorAll('{selector}')].map((one) => one.{field})")
+
+
+def test_the_overview_and_quotas_that_a_recovery_withholds(page: Page) -> None:
+    with cluster(2, "--shards", "2", limits=LIMITS) as (node, lost):
+        for number in range(9):
+            spend(node, "calls", f"small-{number}", 1)
+        spend(node, "calls", "acme", 5000)
+        spend(node, "calls", MARKUP, 850)
+        node.cli("credit", "exports", "--key", "bob", "--add", "3", "--id", "order-1")
+        spend(node, "exports", "bob", 15)
+        spend(node, "whole", "", 58)
+        page.open(f"http://{node.http}/")
+        page.shows("2 nodes are up", "No quota is withheld",
+                   "bob exports · 3 from credit, 2 overage 150 15 10 used up",
+                   f"{MARKUP} calls 85 850 1,000", "all requests whole 29 58 200", "acme calls 5 ")
+        bars = each(page, ".track div", "style.width")
+        assert bars == ["100%", "85%", "29%", "5%"] + ["0.1%"] * 4
+        assert not page.run("document.images.length")
+        page.fits()
+
+        spend(node, "exports", "bob", 3, 429)
+        page.shows("1 limit refuses exports", "admitted (5932 in all)")
+        page.run("{const choice = document.getElementById('charted'); choice.value = 'exports';"
+                 "choice.dispatchEvent(new Event('change'))}")
+        page.shows("admitted (15 in all) refused (3 in all)")
+
+        lost.end(signal.SIGKILL)
+        page.shows("1 of 2 nodes is up n2 down", "Requests get no answer", "Quotas are not checked")
+        until(lambda: node.run("recover", "--all", "--withhold", "10", "--yes")[0] == 0, "recovery")
+        page.shows("Quotas are withheld", "up to 10 % of their quota in ", "Requests get answers",
+                   within=SOONER_THAN_A_MINUTE)
+        assert sorted(each(page, ".health.warn a", "text")) == ["calls", "exports", "whole"]
+        assert "No quota is withheld" not in page.text()
+        page.fits()
+
+
+def test_the_page_says_which_quotas_it_left_out(page: Page) -> None:
+    limits = "".join(f"  - {{name: q{i}, per: key, window: year, burst: 9}}\n" for i in range(53))
+    with cluster(1, "--shards", "1", limits="limits:\n" + limits) as (node,):
+        spend(node, "q52", "acme", 3)
+        page.open(f"http://{node.http}/")
+        page.shows("3 quotas were not checked", "Only 10 busy quotas", "acme q52 33 3 9")
+        assert "No quota is withheld" not in page.text()
+        asked = page.run("performance.getEntriesByType('resource').map(({name}) => name)")
+        assert sum("/v1/usage/" in path and "top=" in path for path in asked) == 10
