@@ -556,6 +556,30 @@ paths:
         "409": {$ref: "#/components/responses/Conflict"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/credit:
+    post:
+      operationId: credit
+      tags: [overrides]
+      summary: Give a key tokens beyond its calendar quota, once for each id
+      x-permission: operate
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/CreditRequest"}
+      responses:
+        "200":
+          description: The key has had this top-up, now or before.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Credited"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "409": {$ref: "#/components/responses/Conflict"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/transfer:
     post:
       operationId: transfer
@@ -705,6 +729,7 @@ paths:
       x-permission: read
       parameters:
         - {name: top, in: query, description: Only the keys with the most use., schema: {type: integer, minimum: 1, maximum: 10000}}
+        - {name: over, in: query, description: "Only the keys that have used so many percent of their quota. `top` then ranks by that.", schema: {type: integer, minimum: 0, maximum: 1000}}
         - {name: cursor, in: query, description: "`next` of the previous page.", schema: {type: string}}
       responses:
         "200":
@@ -1385,7 +1410,8 @@ components:
         name: {type: string, pattern: "^[A-Za-z0-9._:/-]{1,128}$"}
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
-        window: {type: string, enum: [day, week, month, year]}
+        window: {type: string, enum: [hour, day, week, month, quarter, year]}
+        overage: {$ref: "#/components/schemas/Tokens"}
         time_zone: {type: string, description: 'An IANA name such as `Europe/Berlin`. Needs `window`. Replies leave it out for UTC.'}
         starts_on:
           description: The first day of a weekly or monthly window. Replies leave it out for Monday and for 1.
@@ -1491,6 +1517,7 @@ components:
         burst: {$ref: "#/components/schemas/Tokens"}
         plan: {type: string, maxLength: 64}
         exempt: {type: boolean}
+        overage: {type: number, minimum: 0, description: Only in a plan of a limit with `window`.}
 
     # ---- overrides ----
     KeyOverrideRequest:
@@ -1670,6 +1697,27 @@ components:
         key: {type: string}
         unbanned: {type: boolean}
         warnings: {$ref: "#/components/schemas/Warnings"}
+    CreditRequest:
+      description: It needs either `add` or `remove`.
+      type: object
+      additionalProperties: false
+      required: [limit, id]
+      properties:
+        limit: {type: string}
+        key: {type: string, maxLength: 1024}
+        add: {$ref: "#/components/schemas/Tokens"}
+        remove: {$ref: "#/components/schemas/Tokens"}
+        id: {type: string, description: The same id has one effect on a key in 90 days.}
+        this_window: {type: boolean, default: false}
+    Credited:
+      type: object
+      required: [limit, key, id, repeated]
+      properties:
+        limit: {type: string}
+        key: {type: string, nullable: true}
+        id: {type: string}
+        repeated: {type: boolean, description: The key had had this top-up before.}
+        warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object
       additionalProperties: false
@@ -1829,7 +1877,7 @@ components:
         shadow: {type: boolean}
         overdraft: {type: string, enum: [free, charge]}
         rate: {type: string}
-        window: {type: string, nullable: true, enum: [day, week, month, year, null]}
+        window: {type: string, nullable: true, enum: [hour, day, week, month, quarter, year, null]}
         configured: {$ref: "#/components/schemas/RateAndBurst"}
         effective: {$ref: "#/components/schemas/RateAndBurst"}
         shard: {type: integer}
@@ -1963,6 +2011,7 @@ components:
         previous_window: {$ref: "#/components/schemas/UsageWindow"}
         exact: {type: boolean}
         notes: {type: array, items: {type: string}, description: Why the figures are not exact.}
+        withheld: {type: number, description: The largest part of a quota that crashes or a recovery withhold in this window.}
         next: {type: string, nullable: true, description: The cursor of the next page.}
         keys:
           type: array
@@ -1980,6 +2029,11 @@ components:
               remaining: {type: number, nullable: true}
               runs_out_ms: {type: integer, format: int64, nullable: true, description: Null if the window ends first.}
               exempt: {type: boolean}
+              credit: {type: number, description: What is left of it.}
+              credit_used: {type: number}
+              overage: {type: number}
+              previous_credit_used: {type: number}
+              previous_overage: {type: number}
               cut: {type: boolean, description: "`key` is only the beginning of the key."}
     RefusedKeys:
       type: object
@@ -2025,6 +2079,7 @@ components:
             burst: {type: number, nullable: true}
             window: {type: string, nullable: true}
             in_flight: {type: integer, nullable: true}
+            overage: {type: number}
             blocked: {type: boolean}
             exempt: {type: boolean}
             override: {$ref: "#/components/schemas/ExplainedOverride"}
@@ -2041,6 +2096,9 @@ components:
             window_ends_ms: {type: integer, format: int64, nullable: true}
             slots: {type: integer, nullable: true}
             free_slots: {type: integer, nullable: true}
+            credit: {type: number}
+            window_credit: {type: number, description: The part of `credit` that ends with the window.}
+            overage: {type: number, description: Served in this window.}
         ban:
           type: object
           nullable: true

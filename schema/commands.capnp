@@ -101,6 +101,7 @@ struct Configure {
   keysOf @8 :List(Text);
   restore @9 :Restore;  # null: it is not a step of a restore
   counted @10 :List(Text);
+  topUp @11 :Counters.TopUp;  # null: none
 }
 
 # What is said of one key.
@@ -311,6 +312,7 @@ struct Reservation {
   period @12 :UInt32;  # 0: no counter has counted it
   epoch @13 :UInt16;
   resets @14 :UInt8;
+  drawn @15 :Common.Drawn;
 }
 
 # Where to look, as a walk through the records has it.

@@ -49,6 +49,8 @@ enum Window {
   week @2;
   month @3;
   year @4;
+  hour @5;
+  quarter @6;
 }
 
 enum Fairness {
@@ -96,6 +98,7 @@ struct LimitSpec {
   ban @24 :BanTerms;  # null: none
   windowStart @25 :WindowStart;  # null: UTC, and the first day
   keepKeys @26 :Bool = true;
+  overage @27 :Int64;
 
   struct Adapt {
     minSlots @0 :UInt32;
@@ -134,6 +137,22 @@ struct KeyTerms {
   inFlight @3 :UInt32;
   exempt @4 :Bool;
   plan @5 :Text;  # null: none
+  hasOverage @6 :Bool;
+  overage @7 :Int64;
+}
+
+# Tokens that a key has taken beyond its quota.
+struct Drawn {
+  windowCredit @0 :Int64;
+  credit @1 :Int64;
+  overage @2 :Int64;
+}
+
+struct Purse {
+  windowCredit @0 :Int64;
+  credit @1 :Int64;
+  drawn @2 :Drawn;
+  previous @3 :Drawn;
 }
 
 struct Plan {

@@ -43,6 +43,13 @@ struct CounterTableRecord {
   }
 }
 
+struct PastTopUp {
+  id @0 :UInt64;
+  atMs @1 :Int64;
+  amount @2 :Int64;
+  thisWindow @3 :Bool;
+}
+
 struct KeyCounter {
   idHigh @0 :UInt64;
   idLow @1 :UInt64;
@@ -56,6 +63,8 @@ struct KeyCounter {
   cleared @9 :UInt16;
   resets @10 :UInt8;
   text @11 :Data;
+  purse @12 :Common.Purse;
+  topUps @13 :List(PastTopUp);
 }
 
 struct CounterPage {
@@ -67,6 +76,12 @@ struct CounterPage {
 }
 
 # ---- the log ----
+
+struct TopUp {
+  key @0 :Common.LedgerId;
+  text @1 :Data;
+  order @2 :PastTopUp;
+}
 
 struct LogCounters {
   stamp @0 :Int64;

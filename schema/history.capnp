@@ -2,6 +2,7 @@
 # What a node reports in a survey about its recent decisions.
 
 using Cxx = import "/capnp/c++.capnp";
+using Common = import "common.capnp";
 $Cxx.namespace("brigade::schema");
 
 struct ExplainReport {
@@ -11,6 +12,7 @@ struct ExplainReport {
   ago @3 :Int64;
   seesBack @4 :Int64;
   shares @5 :List(PlannedShare);
+  purse @6 :Common.Purse;
 
   struct PlannedShare {
     node @0 :UInt64;

@@ -163,4 +163,5 @@ struct StrictIdRecord {
   remaining @3 :Int64;
   refused @4 :Bool;
   overdraft @5 :Int64;
+  drawn @6 :Common.Drawn;
 }

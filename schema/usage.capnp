@@ -114,6 +114,7 @@ struct UsageReply {
   more @8 :Bool;
   idHigh @9 :UInt64;  # the next key
   idLow @10 :UInt64;
+  lost @11 :UInt16;
 
   struct Row {
     use @0 :KeyUse;
@@ -121,5 +122,7 @@ struct UsageReply {
     quota @2 :Int64;
     remaining @3 :Int64;
     hasQuota @4 :Bool;
+    purse @5 :Common.Purse;
+    renewed @6 :Int64;
   }
 }

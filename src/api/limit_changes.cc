@@ -269,6 +269,15 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
                  .key = reset.key,
                  .to = only_ban ? kBanLifted : "reset: its bucket is full"}};
       },
+      [&](const node::AddCredit& credit) -> Events {
+        if (done != nullptr && done->repeated) {
+          return {};
+        }
+        std::string text = credit.amount > base::Tokens{} ? "credit: +" : "credit: -";
+        append_json_tokens(text, std::max(credit.amount, -credit.amount));
+        text += (credit.this_window ? " in this window, id " : ", id ") + credit.id;
+        return {{.limit = credit.limit, .key = credit.key, .to = std::move(text)}};
+      },
       [](const node::RecoverShard& recover) -> Events {
         const std::string withheld =
             recover.withhold == 0 ? "" : ", less " + std::to_string(recover.withhold) + " %";
@@ -300,8 +309,8 @@ std::optional<node::ListOverrides> overrides_replaced_by(const node::AdminReques
       [](const node::DeleteOverride& erase) -> Query {
         return node::ListOverrides{.limit = erase.limit, .key = erase.key};
       },
-      [](const base::OneOf<node::ResetBucket, node::RecoverShard, node::RestoreBackup> auto&)
-          -> Query { return {}; },
+      [](const base::OneOf<node::ResetBucket, node::AddCredit, node::RecoverShard,
+                           node::RestoreBackup> auto&) -> Query { return {}; },
       [](const NoIntendedEvents auto&) -> Query { return {}; }};
   return std::visit(query, request);
 }

@@ -11,11 +11,13 @@ Tokens countable(Tokens amount) {
   return std::clamp(amount, Tokens{}, Tokens::micro(Tokens::kMaxMicro));
 }
 
+Tokens withheld_of(const Counter& counter, Tokens quota, const CounterAge& age) {
+  return age.lost > counter.cleared ? parts_of(quota, age.lost - counter.cleared) : Tokens{};
+}
+
 // Below zero if the key has spent more than its present quota.
 Tokens level_of(const Counter& counter, Tokens quota, const CounterAge& age) {
-  const Tokens withheld =
-      age.lost > counter.cleared ? parts_of(quota, age.lost - counter.cleared) : Tokens{};
-  return quota - counter.spent - withheld;
+  return quota - counter.spent - withheld_of(counter, quota, age);
 }
 
 }  // namespace
@@ -34,17 +36,40 @@ Counter Counter::at(const CounterAge& age) const {
     next = {.previous = follows ? used : Tokens{},
             .spent = follows ? debt : Tokens{},
             .period = age.period};
+    if (purse) {
+      next.purse.set({.credit = purse->credit, .previous = follows ? purse->drawn : Drawn()});
+    }
   }
   if (epoch != age.epoch) {
     next.used = next.previous = {};
+    // Overage stays counted, as `spent` does.
+    next.purse.set({.window_credit = next.purse->window_credit,
+                    .credit = next.purse->credit,
+                    .drawn = {.overage = next.purse->drawn.overage}});
   }
   next.epoch = age.epoch;
   return next;
 }
 
+CounterMark Counter::mark_since(const Purse& before) const {
+  CounterMark made = mark();
+  made.drawn = {.window_credit = before.window_credit - purse->window_credit,
+                .credit = before.credit - purse->credit,
+                .overage = purse->drawn.overage - before.drawn.overage};
+  return made;
+}
+
 Tokens Counter::left(const LimitSpec& policy, const CounterAge& age) const {
-  const Tokens level = level_of(*this, quota_of(policy), age);
-  return std::max(level, policy.charges ? -debt : Tokens{});
+  const Tokens quota = quota_of(policy);
+  if ((purse || policy.overage > Tokens{}) && !policy.blocked()) {
+    // What is withheld comes off the end, so that a crash makes no token cost money.
+    const Tokens all = std::max(Tokens{}, quota - spent) + purse->room(policy.overage) -
+                       withheld_of(*this, quota, age);
+    if (all > Tokens{}) {
+      return countable(all);
+    }
+  }
+  return std::max(level_of(*this, quota, age), policy.charges ? -debt : Tokens{});
 }
 
 bool Counter::fits(const LimitSpec& policy, const CounterAge& age, Tokens cost,
@@ -60,9 +85,15 @@ Tokens Counter::take(const LimitSpec& policy, const CounterAge& age, Tokens cost
     return {};
   }
   const Tokens level = level_of(*this, policy.burst, age);
-  const Tokens covered = std::clamp(level, Tokens{}, cost);
-  const Tokens beyond = std::clamp(level - covered + policy.debt(), Tokens{}, cost - covered);
-  spent = countable(spent + covered + beyond);
+  const Tokens covered = std::clamp(left(policy, age), Tokens{}, cost);
+  const Tokens of_quota = std::clamp(policy.burst - spent, Tokens{}, covered);
+  const Tokens beyond = std::clamp(level - of_quota + policy.debt(), Tokens{}, cost - covered);
+  spent = countable(spent + of_quota + beyond);
+  if (covered > of_quota) {
+    Purse next = *purse;
+    next.draw(covered - of_quota);
+    purse.set(next);
+  }
   // A raised quota has room for what was a debt.
   debt = std::min(std::min(debt, std::max(Tokens{}, -level)) + beyond, spent);
   return cost - covered - beyond;
@@ -82,6 +113,11 @@ void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {
   } else if (made.epoch == epoch && made.period + 1 == period) {
     previous = countable(previous + more);
   }
+  if (made.drawn != Drawn()) {
+    Purse next = *purse;
+    refund -= next.give_back(made.drawn, refund, period - made.period);
+    purse.set(next);
+  }
   spent = countable(spent - refund);
   debt = countable(debt - refund);
   group = used + spent > Tokens{} || resets > 0 ? group : 0;
@@ -91,6 +127,12 @@ void Counter::reset(const CounterAge& age) {
   spent = debt = {};
   cleared = age.lost;
   resets = static_cast<std::uint8_t>(resets % UINT8_MAX + 1);
+}
+
+void Counter::top_up(Tokens amount, bool this_window) {
+  Purse next = *purse;
+  next.top_up(amount, this_window);
+  purse.set(next);
 }
 
 }  // namespace brigade::bucket

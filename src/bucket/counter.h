@@ -6,8 +6,10 @@
 
 #include <cstdint>
 
+#include "base/boxed.h"
 #include "base/tokens.h"
 #include "bucket/limit_spec.h"
+#include "bucket/purse.h"
 
 namespace brigade::bucket {
 
@@ -20,6 +22,8 @@ struct CounterAge {
   std::uint16_t epoch = 0;              // rises when all use becomes void
   std::uint16_t lost = 0;               // parts that are withheld in this window
   friend bool operator==(const CounterAge&, const CounterAge&) = default;
+
+  [[nodiscard]] CounterAge next() const { return {.period = period + 1, .epoch = epoch}; }
 };
 
 // Where a counter stood when a request was counted. A period of 0: no counter counted it.
@@ -27,6 +31,7 @@ struct CounterMark {
   std::uint32_t period = 0;
   std::uint16_t epoch = 0;
   std::uint8_t resets = 0;
+  Drawn drawn = {};  // by the request
   friend bool operator==(const CounterMark&, const CounterMark&) = default;
 };
 
@@ -40,6 +45,7 @@ struct Counter {
   std::uint16_t epoch = 0;
   std::uint16_t cleared = 0;  // the parts that were lost before its last reset
   std::uint8_t resets = 0;    // in this window
+  base::Boxed<Purse> purse = {};
   friend bool operator==(const Counter&, const Counter&) = default;
 
   // The same counter, seen from a later time. The functions below need one that is up to date.
@@ -47,16 +53,19 @@ struct Counter {
   // Whether it says no more than the counter of a key that was never seen.
   [[nodiscard]] bool is_blank() const {
     return used == base::Tokens{} && previous == base::Tokens{} && spent == base::Tokens{} &&
-           cleared == 0 && resets == 0;
+           cleared == 0 && resets == 0 && !purse;
   }
   [[nodiscard]] CounterMark mark() const { return {period, epoch, resets}; }
+  // Of the request that has changed the purse from this.
+  [[nodiscard]] CounterMark mark_since(const Purse& before) const;
 
-  // `policy` has the key's terms. What may be admitted; below zero in debt.
+  // `policy` has the key's terms. What may be admitted, with credit and overage; below zero in
+  // debt.
   [[nodiscard]] base::Tokens left(const LimitSpec& policy, const CounterAge& age) const;
   // Whether the cost may be admitted, if `floor` must be left for other classes.
   [[nodiscard]] bool fits(const LimitSpec& policy, const CounterAge& age, base::Tokens cost,
                           base::Tokens floor) const;
-  // Counts the cost as used, whatever is left. Returns the part that the quota has not taken.
+  // Counts the cost as used, whatever is left. Returns the part that nothing has taken.
   base::Tokens take(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
   // The same for a cost that is known only afterwards. Without `overdraft: charge` it is only
   // billed.
@@ -65,10 +74,16 @@ struct Counter {
   [[nodiscard]] bool refunds(const CounterMark& made) const {
     return made.period == period && made.resets == resets;
   }
-  // Corrects the bill of the mark's window by `more`, and gives `refund` back to the quota.
+  // The most that can go back of what a request has taken.
+  [[nodiscard]] base::Tokens refundable(const CounterMark& made, bool to_quota) const {
+    return made.drawn.total() + (to_quota ? spent : base::Tokens{});
+  }
+  // Corrects the bill of the mark's window by `more`, and gives `refund` back: first what the
+  // request drew, and then to the quota.
   void settle(const CounterMark& made, base::Tokens more, base::Tokens refund);
   // Gives the whole quota back. The bill stays.
   void reset(const CounterAge& age);
+  void top_up(base::Tokens amount, bool this_window);
 };
 
 // The key's quota; 0 if it is blocked.

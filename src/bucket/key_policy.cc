@@ -93,6 +93,7 @@ LimitSpec policy_for(const KeyTerms& terms, const LimitSpec& limit) {
     return policy;
   }
   policy.exempt = own->exempt;
+  policy.overage = own->overage.value_or(limit.overage);
   if (limit.has_slots() && own->in_flight > 0) {
     policy.in_flight = own->in_flight;
   }
@@ -130,6 +131,9 @@ base::Status validate_plans(const LimitSpec& spec) {
   for (std::size_t i = 0; i < plans.size(); ++i) {
     if (const auto status = validate_plan(plans[i]); !status) {
       return error_in("plans: " + plans[i].name, status);
+    }
+    if (plans[i].terms.overage && !spec.has_windows()) {
+      return base::Error{"plans: " + plans[i].name + ": overage: expected only with `window`"};
     }
     if (i > 0 && plans[i].name == plans[i - 1].name) {
       return base::Error{"plans: " + plans[i].name + " is given twice"};

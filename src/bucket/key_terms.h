@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,11 +25,12 @@ struct DeclaredRate {
 
 // Either amounts, or a plan, or an exemption. resolve() in key_policy.h looks the plan up.
 struct KeyTerms {
-  DeclaredRate rate;            // an amount of 0: the key is blocked
-  base::Tokens burst;           // of a blocked key: 0
-  std::uint32_t in_flight = 0;  // 0: the limit's
-  bool exempt = false;          // the limit admits all requests of the key
-  std::string plan = {};        // the name of one of the limit's plans; empty: none
+  DeclaredRate rate;                         // an amount of 0: the key is blocked
+  base::Tokens burst;                        // of a blocked key: 0
+  std::uint32_t in_flight = 0;               // 0: the limit's
+  bool exempt = false;                       // the limit admits all requests of the key
+  std::string plan = {};                     // the name of one of the limit's plans; empty: none
+  std::optional<base::Tokens> overage = {};  // only of a plan; nullopt: the limit's
 
   // False: it sets only `in_flight`, names a plan, or exempts the key.
   [[nodiscard]] bool sets_rate() const {

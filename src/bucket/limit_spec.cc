@@ -54,6 +54,9 @@ Status validate_amounts(const LimitSpec& spec) {
   if (auto status = has_tokens ? validate_burst(spec.burst) : base::ok(); !status) {
     return status;
   }
+  if (spec.overage != Tokens{} && !spec.has_windows()) {
+    return Error{"overage: expected only with `window`: only a quota has an end to go beyond"};
+  }
   if (spec.max_keys < 1) {
     return Error{"max_keys: expected at least 1"};
   }
@@ -168,6 +171,9 @@ Status validate(const KeyTerms& terms) {
   }
   if (terms.in_flight > kInFlightMax) {
     return Error{"in_flight: expected at most " + std::to_string(kInFlightMax)};
+  }
+  if (terms.overage && (!terms.sets_rate() || terms.blocked())) {
+    return Error{"overage: expected only beside a quota, which is `burst`"};
   }
   if (!terms.sets_rate()) {
     return base::ok();

@@ -109,8 +109,9 @@ struct LimitSpec {
   BanSpec ban = {};
   Plans plans = {};
   Patterns match = {};
-  bool keep_keys = true;  // the text of a key is stored beside its use and its ban
-  bool exempt = false;    // only in a key's policy (key_policy.h): never declared or sent
+  bool keep_keys = true;      // the text of a key is stored beside its use and its ban
+  base::Tokens overage = {};  // of a quota: served in each window beyond quota and credit
+  bool exempt = false;        // only in a key's policy (key_policy.h): never declared or sent
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }

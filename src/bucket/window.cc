@@ -28,8 +28,15 @@ Dates dates_around(Date today, Window window, unsigned starts_on) {
   constexpr std::chrono::months kMonth(1);
   switch (window) {
     case Window::kNone:
+    case Window::kHour:
     case Window::kDay:
       break;
+    case Window::kQuarter: {
+      const std::chrono::year_month_day date(today);
+      const std::chrono::months into((static_cast<unsigned>(date.month()) - 1) % 3);
+      const std::chrono::year_month first = date.year() / date.month() - into;
+      return {.first = first / 1, .next = (first + 3 * kMonth) / 1};
+    }
     case Window::kWeek: {
       const Date first = today - (std::chrono::weekday(today) - std::chrono::weekday(starts_on));
       return {.first = first, .next = first + std::chrono::days(7)};
@@ -67,11 +74,20 @@ WindowSpan span_of(const Dates& dates, const ZoneRules* rules) {
           .number = first * kMsPerDay};
 }
 
+WindowSpan hour_around(std::int64_t ms) {
+  constexpr std::int64_t kMsPerHour = 3'600'000;
+  const std::int64_t begins = ms - (ms % kMsPerHour + kMsPerHour) % kMsPerHour;
+  return {.begins_ms = begins, .ends_ms = begins + kMsPerHour, .number = begins};
+}
+
 }  // namespace
 
 // It compares with the first moments of days and never asks for the local date, which goes back
 // where clocks are set back across midnight.
 WindowSpan Calendar::at(std::int64_t wall_ms) const {
+  if (window == Window::kHour) {
+    return hour_around(wall_ms);
+  }
   Dates dates = dates_around(date_in_utc(wall_ms), window, starts_on);
   WindowSpan span = span_of(dates, rules);
   while (wall_ms < span.begins_ms || wall_ms >= span.ends_ms) {
@@ -83,13 +99,19 @@ WindowSpan Calendar::at(std::int64_t wall_ms) const {
 }
 
 WindowSpan Calendar::numbered(std::int64_t number) const {
-  return span_of(dates_around(date_in_utc(number), window, starts_on), rules);
+  return window == Window::kHour
+             ? hour_around(number)
+             : span_of(dates_around(date_in_utc(number), window, starts_on), rules);
 }
 
 base::Duration usual_length(Window window) {
   switch (window) {
     case Window::kNone:
       break;
+    case Window::kHour:
+      return std::chrono::hours(1);
+    case Window::kQuarter:
+      return std::chrono::days(91);
     case Window::kDay:
       return std::chrono::days(1);
     case Window::kWeek:
@@ -105,6 +127,9 @@ base::Duration usual_length(Window window) {
 base::Status validate(const WindowStart& start, Window window) {
   if (!start.zone.empty() && window == Window::kNone) {
     return base::Error{"time_zone: expected only with `window`"};
+  }
+  if (!start.zone.empty() && window == Window::kHour) {
+    return base::Error{"time_zone: expected none with `window: hour`, which follows UTC"};
   }
   const auto is_printable = [](char c) { return c > ' ' && c <= '~'; };
   if (start.zone.size() > kZoneNameMax || !std::ranges::all_of(start.zone, is_printable)) {

@@ -9,7 +9,8 @@
 
 namespace brigade::bucket {
 
-enum class Window : std::uint8_t { kNone, kDay, kWeek, kMonth, kYear };
+enum class Window : std::uint8_t { kNone, kDay, kWeek, kMonth, kYear, kHour, kQuarter };
+constexpr Window kLastWindow = Window::kQuarter;
 
 constexpr std::int64_t kMsPerDay = 86'400'000;
 
@@ -44,6 +45,7 @@ struct WindowSpan {
   std::int64_t begins_ms = 0;
   std::int64_t ends_ms = 0;
   // What the log calls it: midnight in UTC of its first local date. No zone's rules change that.
+  // An hour has the time at which it begins.
   std::int64_t number = 0;
 };
 
@@ -63,7 +65,7 @@ struct Calendar {
   [[nodiscard]] WindowSpan numbered(std::int64_t number) const;
 };
 
-// How long one is: of a month 30 days, of a year 365. Zero for kNone.
+// How long one is: of a month 30 days, of a quarter 91, of a year 365. Zero for kNone.
 base::Duration usual_length(Window window);
 
 // Says why `start` does not fit this window. It does not ask whether the zone exists.

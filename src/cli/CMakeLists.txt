@@ -25,6 +25,7 @@ brigade_room(cli
     limits_input.cc
     man_page.cc
     own_token.cc
+    credit_command.cc
     plan_commands.cc
     private_file.cc
     rate_unit.cc

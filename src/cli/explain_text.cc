@@ -40,6 +40,9 @@ std::string explained_terms(const json& terms) {
   } else if (!rate.empty()) {
     parts.push_back("rate " + rate + ", burst " + number_text(number_at(terms, "burst")));
   }
+  if (const double overage = number_at(terms, "overage"); overage > 0) {
+    parts.push_back("overage " + number_text(overage));
+  }
   if (const double slots = number_at(terms, "in_flight"); slots > 0) {
     parts.push_back("in_flight " + number_text(slots));
   }
@@ -85,6 +88,15 @@ std::string explained_tokens(const json& left) {
     parts.push_back(full_ms > 0 ? "full in " + milliseconds_text(full_ms) : "full");
   }
   return joined(parts);
+}
+
+std::string explained_credit(const json& left) {
+  const double credit = number_at(left, "credit");
+  const double ending = number_at(left, "window_credit");
+  return credit == 0
+             ? ""
+             : number_text(credit) +
+                   (ending > 0 ? ", of which " + number_text(ending) + " end with the window" : "");
 }
 
 std::string explained_slots(const json& left) {
@@ -184,6 +196,10 @@ Outcome explain_outcome(const json& answer) {
     line("pinned", "at " + number_text(number_at(pin, "pin")) + " by " + explained_override(pin));
   }
   line("left", explained_tokens(left));
+  line("credit", explained_credit(left));
+  if (const double overage = number_at(left, "overage"); overage > 0) {
+    line("overage", number_text(overage) + " served in this window");
+  }
   line("window ends", time_at(left, "window_ends_ms"));
   line("slots", explained_slots(left));
   line("ban ends", time_at(at(answer, "ban"), "ends_ms"));

@@ -15,6 +15,7 @@ struct UsageFlags {
   std::shared_ptr<NodeFlags> node;
   std::string limit;
   std::int64_t top = 0;
+  std::string over;  // percent; empty: all keys
   bool csv = false;
 };
 
@@ -35,10 +36,15 @@ Outcome list_usage(const UsageFlags& flags) {
   }
   using Format = UsageListing::Format;
   const bool as_json = flags.node->as_json;
-  UsageListing listing(as_json ? Format::kJson : flags.csv ? Format::kCsv : Format::kTable);
-  std::string query = flags.top > 0 ? "?top=" + std::to_string(flags.top) : "";
+  UsageListing listing(as_json     ? Format::kJson
+                       : flags.csv ? Format::kCsv
+                                   : Format::kTable,
+                       !flags.over.empty());
+  const std::string over = flags.over.empty() ? "" : "over=" + percent_encoded(flags.over);
+  std::string query = flags.top > 0 ? "top=" + std::to_string(flags.top) : "";
   for (bool first = true; first || !query.empty(); first = false) {
-    const auto reply = ask_for_usage(*access, flags, query);
+    const std::string both = query + (query.empty() || over.empty() ? "" : "&") + over;
+    const auto reply = ask_for_usage(*access, flags, both.empty() ? "" : "?" + both);
     json page = reply && reply->status == 200 ? json::parse(reply->body, nullptr, false) : json();
     if (!page.is_object()) {
       // A failure in the middle is no answer, whatever its status.
@@ -49,7 +55,7 @@ Outcome list_usage(const UsageFlags& flags) {
       return failure;
     }
     const std::string next = text_at(page, "next");
-    query = next.empty() ? "" : "?cursor=" + percent_encoded(next);
+    query = next.empty() ? "" : "cursor=" + percent_encoded(next);
     if (const int code = tell({.out = listing.add(std::move(page)), .err = {}}); code != kOk) {
       return {.exit_code = code, .out = {}, .err = {}};
     }
@@ -66,6 +72,12 @@ void add_usage_command(CLI::App& app, int& exit_code) {
   command->add_option("LIMIT", flags->limit, "name of the limit")->required();
   command->add_option("--top", flags->top, "only so many keys, those that have used most")
       ->transform(whole_number(1, node::ListUsage::kTopMax));
+  command
+      ->add_option("--over", flags->over,
+                   "only the keys that have used so much of their quota, such as 80%")
+      ->transform([](std::string text) {
+        return text.ends_with('%') ? text.substr(0, text.size() - 1) : text;
+      });
   CLI::Option* csv = command->add_flag("--csv", flags->csv, "print CSV for a spreadsheet");
   flags->node = add_node_flags(*command);
   csv->excludes("--json");

@@ -136,9 +136,12 @@ std::string UsageListing::table() const {
   };
   add_column(true, "USED", "used");
   add_column(errs, "ERROR", "error");
+  add_column(any_has("overage"), "OVERAGE", "overage");
   add_column(windows, "PREVIOUS", "previous");
   add_column(erred, "ERROR", "previous_error");
+  add_column(any_has("previous_overage"), "OVERAGE", "previous_overage");
   add_column(windows, "QUOTA", "quota");
+  add_column(any_has("credit"), "CREDIT", "credit");
   add_column(windows, "LEFT", "remaining");
   if (windows) {
     columns.push_back({"RUNS OUT"});
@@ -190,7 +193,7 @@ Outcome UsageListing::finish() {
   }
   std::string& remarks = format_ == Format::kTable ? outcome.out : outcome.err;
   if (format_ == Format::kTable && printed_ == 0) {
-    remarks += "No key has used it.\n";
+    remarks += filtered_ ? "No key has used so much.\n" : "No key has used it.\n";
   } else if (format_ == Format::kTable && exact_) {
     remarks += "These figures are exact.\n";
   }

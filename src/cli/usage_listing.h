@@ -17,7 +17,9 @@ class UsageListing {
   // Keys are held back, and sorted by use, until there are this many.
   static constexpr std::size_t kSortedMax = 10'000;
 
-  explicit UsageListing(Format format) : format_(format) {}
+  // `filtered`: the pages lack the keys below some use.
+  explicit UsageListing(Format format, bool filtered = false)
+      : format_(format), filtered_(filtered) {}
 
   // Returns what can be printed now.
   std::string add(json page);
@@ -32,6 +34,7 @@ class UsageListing {
   [[nodiscard]] std::string csv_line(const json& key) const;
 
   Format format_;
+  bool filtered_;
   json head_;  // the first page without its keys
   bool exact_ = true;
   std::vector<std::string> notes_;

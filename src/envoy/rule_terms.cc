@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "api/config/ban_field.h"
+#include "base/value_text.h"
 
 namespace brigade::envoy {
 namespace {
@@ -33,6 +34,7 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
                                       : name == "match"      ? &nodes.keys.match
                                       : name == "ban"        ? &nodes.ban
                                       : name == "keep_keys"  ? &nodes.keep_keys
+                                      : name == "overage"    ? &nodes.overage
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -55,6 +57,13 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
     reader.fail(*nodes.ban, "ban: expected a level without a `value`: its values are the keys");
   } else if (nodes.ban != nullptr) {
     reader.within("ban", [&] { api::ban_field(reader, spec.ban)(*nodes.ban); });
+  }
+  if (nodes.overage != nullptr && !spec.has_windows()) {
+    reader.fail(*nodes.overage, "overage: expected only with a calendar quota");
+  } else if (nodes.overage != nullptr) {
+    reader.within("overage", [&] {
+      reader.parsed(spec.overage, "a number of tokens", base::parse_tokens)(*nodes.overage);
+    });
   }
   if (nodes.keep_keys != nullptr) {
     reader.within("keep_keys", [&] { reader.flag(spec.keep_keys)(*nodes.keep_keys); });

@@ -1,5 +1,5 @@
-// `plans`, `keys`, `match`, `ban`, `keep_keys`, `time_zone` and `starts_on` in the metadata of a
-// rule (docs/envoy.md). They are written as in a limits file.
+// `plans`, `keys`, `match`, `ban`, `keep_keys`, `overage`, `time_zone` and `starts_on` in the
+// metadata of a rule (docs/envoy.md). They are written as in a limits file.
 #pragma once
 
 #include <span>
@@ -18,9 +18,11 @@ struct RuleNodes {
   api::WindowStartFields start;
   const api::YamlNode* ban = nullptr;
   const api::YamlNode* keep_keys = nullptr;
+  const api::YamlNode* overage = nullptr;
 
   [[nodiscard]] bool any() const {
-    return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr;
+    return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr ||
+           overage != nullptr;
   }
 };
 

@@ -6,6 +6,7 @@ brigade_room(node
     admin/ban_commands.cc
     admin/bucket_commands.cc
     admin/cluster_status.cc
+    admin/credit_command.cc
     admin/explain_command.cc
     admin/key_commands.cc
     admin/key_plan.cc
@@ -115,6 +116,7 @@ brigade_room(node
     store/token_store_bans.cc
     store/token_store_image.cc
     store/token_store_recovery.cc
+    store/top_ups.cc
     types/backup_page.cc
     types/adapt_messages.cc
     types/customers_version.cc

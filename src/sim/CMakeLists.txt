@@ -68,7 +68,7 @@ brigade_room(sim_model
     model/branches.cc
     model/key.cc
     model/key_bans.cc
-    model/range.cc
+    model/purse.cc model/range.cc
     model/request.cc
     model/terms.cc)
 # The cluster with all features, judged by that model.

@@ -7,6 +7,7 @@
 #include "wire/ban_fields.h"
 #include "wire/charge_fields.h"
 #include "wire/common_fields.h"
+#include "wire/reservation_fields.h"
 #include "wire/restore_fields.h"
 #include "wire/slot_fields.h"
 #include "wire/state_check_fields.h"
@@ -287,6 +288,9 @@ void put(EncodeOptions options, Builder to, const node::Configure& command) {
   put_each(options, to.initCredits(size_of(command.credits)), command.credits);
   put_each(options, to.initKeys(size_of(command.keys)), command.keys);
   put_texts(to.initKeysOf(size_of(command.keys_of)), command.keys_of);
+  if (command.top_up) {
+    put(options, to.initTopUp(), *command.top_up);
+  }
   if (!command.counted.empty()) {
     put_texts(to.initCounted(size_of(command.counted)), command.counted);
   }
@@ -306,57 +310,12 @@ void get(Reader from, node::Configure& command, Checks& checks) {
   get_each(from.getKeys(), command.keys, checks);
   get_texts(from.getKeysOf(), command.keys_of, checks);
   get_texts(from.getCounted(), command.counted, checks);
+  if (from.hasTopUp()) {
+    get(from.getTopUp(), command.top_up.emplace(), checks);
+  }
   if (from.hasRestore()) {
     get(from.getRestore(), command.restore.emplace(), checks);
   }
-}
-
-// ---- reservations ----
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::Reservation& one) {
-  put_hash(to, one.id);
-  put(options, to.initBucket(), one.bucket);
-  to.setSince(one.since.count());
-  to.setReserved(one.reserved.micro());
-  to.setRemaining(one.remaining.micro());
-  to.setRefundable(one.refundable.micro());
-  to.setHolder(one.holder);
-  to.setRepeated(one.repeated);
-  to.setSettled(one.settled);
-  to.setActual(one.actual.micro());
-  to.setRefunded(one.refunded.micro());
-  to.setPeriod(one.counted.period);
-  to.setEpoch(one.counted.epoch);
-  to.setResets(one.counted.resets);
-}
-// Whether its amounts fit together is for node::consistent to say.
-template <class Reader>
-void get(Reader from, node::Reservation& one, Checks& checks) {
-  one.id = get_hash(from);
-  get(from.getBucket(), one.bucket, checks);
-  one.since = checks.span(from.getSince());
-  one.reserved = checks.held(from.getReserved());
-  one.remaining = checks.held(from.getRemaining());
-  one.refundable = checks.held(from.getRefundable());
-  one.holder = from.getHolder();
-  one.repeated = from.getRepeated();
-  one.settled = from.getSettled();
-  one.actual = checks.held(from.getActual());
-  one.refunded = checks.held(from.getRefunded());
-  one.counted = {.period = from.getPeriod(), .epoch = from.getEpoch(), .resets = from.getResets()};
-}
-
-template <class Builder>
-void put(EncodeOptions, Builder to, const node::Settled& settled) {
-  to.setConflict(settled.conflict);
-  to.setRefunded(settled.refunded.micro());
-  to.setExcess(static_cast<decltype(to.getExcess())>(settled.excess));
-}
-template <class Reader>
-void get(Reader from, node::Settled& settled, Checks& checks) {
-  settled.conflict = from.getConflict();
-  settled.refunded = checks.held(from.getRefunded());
-  settled.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
 }
 
 // ---- overrides ----

@@ -8,6 +8,7 @@
 #include "bucket/limit_spec.h"
 #include "node/types/rights.h"
 #include "wire/envelope.h"
+#include "wire/purse_fields.h"
 #include "wire/terms_fields.h"
 #include "zones/database.h"
 
@@ -208,6 +209,7 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setShadow(spec.shadow);
   to.setMaxKeys(spec.max_keys);
   to.setKeepKeys(spec.keep_keys);
+  to.setOverage(spec.overage.micro());
   to.setCharges(spec.charges);
   to.setKeepWhenIsolated(spec.keep_when_isolated);
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
@@ -251,9 +253,10 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.shadow = from.getShadow();
   spec.max_keys = from.getMaxKeys();
   spec.keep_keys = from.getKeepKeys();
+  spec.overage = checks.held(from.getOverage());
   spec.charges = from.getCharges();
   spec.keep_when_isolated = from.getKeepWhenIsolated();
-  spec.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");
+  spec.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");
   spec.window_start = get_window_start(from, checks);
   spec.in_flight = from.getInFlight();
   spec.hold = checks.span(from.getHold());

@@ -81,7 +81,7 @@ void get(Reader from, node::CounterTableRecord& head, Checks& checks) {
   head.counting = from.getCounting();
   head.per_key = from.getPerKey();
   head.keeps_keys = from.getKeepsKeys();
-  head.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");
+  head.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");
   head.window_start = get_window_start(from, checks);
   checks.expect(head.window != bucket::Window::kNone &&
                     bucket::validate(head.window_start, head.window).has_value(),
@@ -102,8 +102,27 @@ void get(Reader from, node::CounterTableRecord& head, Checks& checks) {
 }
 
 template <class Builder>
-void put(EncodeOptions /*options*/, Builder to, const node::KeyCounter& one) {
+void put(EncodeOptions /*options*/, Builder to, const node::PastTopUp& one) {
+  to.setId(one.id);
+  to.setAtMs(one.at_ms);
+  to.setAmount(one.amount.micro());
+  to.setThisWindow(one.this_window);
+}
+template <class Reader>
+void get(Reader from, node::PastTopUp& one, Checks& checks) {
+  one = {.id = from.getId(),
+         .at_ms = to_window_number(from.getAtMs(), checks),
+         .amount = checks.tokens(from.getAmount()),
+         .this_window = from.getThisWindow()};
+}
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::KeyCounter& one) {
   put_counter(to, one.key, one.counter);
+  if (one.counter.purse) {
+    put_purse(to, *one.counter.purse);
+  }
+  put_if_any(options, one.top_ups, [&](unsigned size) { return to.initTopUps(size); });
   if (!one.text.empty()) {
     to.setText(blob(one.text));
   }
@@ -113,6 +132,12 @@ void get(Reader from, node::KeyCounter& one, Checks& checks) {
   one = {.key = get_hash(from),
          .counter = get_counter(from, checks),
          .text = to_key_text(from.getText(), checks)};
+  if (from.hasPurse()) {
+    one.counter.purse.set(get_purse(from, checks));
+  }
+  if (from.hasTopUps()) {
+    get_each(from.getTopUps(), one.top_ups, checks);
+  }
 }
 
 template <class Builder>
@@ -133,6 +158,19 @@ void get(Reader from, node::CounterPage& page, Checks& checks) {
 }
 
 // ---- the log ----
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::TopUp& top_up) {
+  put(options, to.initKey(), top_up.key);
+  to.setText(blob(top_up.text));
+  put(options, to.initOrder(), top_up.order);
+}
+template <class Reader>
+void get(Reader from, node::TopUp& top_up, Checks& checks) {
+  get(from.getKey(), top_up.key, checks);
+  top_up.text = to_key_text(from.getText(), checks);
+  get(from.getOrder(), top_up.order, checks);
+}
 
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::CounterUpdate& update) {

@@ -33,6 +33,7 @@ void put(EncodeOptions options, Builder to, const node::ExplainReport& report) {
   to.setAgo(report.last.ago.count());
   to.setSeesBack(report.sees_back.count());
   put_each(options, to.initShares(size_of(report.shares)), report.shares);
+  put_purse(to, report.purse);
 }
 template <class Reader>
 void get(Reader from, node::ExplainReport& report, Checks& checks) {
@@ -43,6 +44,7 @@ void get(Reader from, node::ExplainReport& report, Checks& checks) {
                  .ago = checks.span(from.getAgo())};
   report.sees_back = checks.span(from.getSeesBack());
   get_each(from.getShares(), report.shares, checks);
+  report.purse = get_purse(from, checks);
 }
 
 template <class Builder>

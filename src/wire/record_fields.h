@@ -180,6 +180,7 @@ void put(EncodeOptions, Builder to, const node::StrictIdRecord& record) {
   to.setRemaining(record.remaining.micro());
   to.setRefused(record.refused);
   to.setOverdraft(record.overdraft.micro());
+  put_drawn(record.drawn, [&] { return to.initDrawn(); });
 }
 template <class Reader>
 void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
@@ -188,6 +189,7 @@ void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
   record.remaining = checks.tokens(from.getRemaining());
   record.refused = from.getRefused();
   record.overdraft = checks.held(from.getOverdraft());
+  record.drawn = get_drawn(from.getDrawn(), checks);
 }
 
 // ---- buckets that an owner decides ----

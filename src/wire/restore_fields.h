@@ -74,7 +74,7 @@ void get(Reader from, node::SavedBuckets& saved, Checks& checks) {
   saved.group = from.getGroup();
   saved.terms = {.rate = checks.rate(from.getRate(), from.getRateParts()),
                  .size = checks.held(from.getSize())};
-  saved.window = checks.choice(from.getWindow(), bucket::Window::kYear, "window");
+  saved.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");
   saved.window_start = get_window_start(from, checks);
   saved.window_began_ms = from.getWindowBeganMs();
   saved.buckets.fresh = {.spent = checks.held(from.getFreshSpent()),

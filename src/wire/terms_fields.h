@@ -19,6 +19,8 @@ void put(EncodeOptions, Builder to, const bucket::KeyTerms& terms) {
   to.setBurst(terms.burst.micro());
   to.setInFlight(terms.in_flight);
   to.setExempt(terms.exempt);
+  to.setHasOverage(terms.overage.has_value());
+  to.setOverage(terms.overage.value_or(base::Tokens{}).micro());
   if (!terms.plan.empty()) {
     to.setPlan(text(terms.plan));
   }
@@ -31,6 +33,9 @@ void get(Reader from, bucket::KeyTerms& terms, Checks& checks) {
       .in_flight = from.getInFlight(),
       .exempt = from.getExempt(),
       .plan = to_text(from.getPlan())};
+  if (from.getHasOverage()) {
+    terms.overage = checks.held(from.getOverage());
+  }
 }
 
 template <class Builder>

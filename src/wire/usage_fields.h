@@ -199,6 +199,8 @@ void put(EncodeOptions options, Builder to, const node::UsageRow& row) {
   to.setHasQuota(row.has_quota);
   to.setQuota(row.quota.micro());
   to.setRemaining(row.remaining.micro());
+  put_purse(to, row.purse);
+  to.setRenewed(row.renewed.micro());
 }
 template <class Reader>
 void get(Reader from, node::UsageRow& row, Checks& checks) {
@@ -207,6 +209,8 @@ void get(Reader from, node::UsageRow& row, Checks& checks) {
   row.has_quota = from.getHasQuota();
   row.quota = checks.held(from.getQuota());
   row.remaining = checks.tokens(from.getRemaining());
+  row.purse = get_purse(from, checks);
+  row.renewed = checks.tokens(from.getRenewed());
 }
 
 template <class Builder>
@@ -220,6 +224,7 @@ void put(EncodeOptions options, Builder to, const node::UsageReply& reply) {
   put(options, to.initPrevious(), reply.previous);
   put_each(options, to.initRows(size_of(reply.rows)), reply.rows);
   to.setMore(reply.more);
+  to.setLost(reply.lost);
   put_hash(to, reply.next);
 }
 template <class Reader>
@@ -233,6 +238,7 @@ void get(Reader from, node::UsageReply& reply, Checks& checks) {
   get(from.getPrevious(), reply.previous, checks);
   get_each(from.getRows(), reply.rows, checks);
   reply.more = from.getMore();
+  reply.lost = from.getLost();
   reply.next = get_hash(from);
 }
 

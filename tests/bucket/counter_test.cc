@@ -131,6 +131,46 @@ TEST_CASE("crashes withhold whole tokens of the present quota, until a reset or 
   CHECK(key.left() == 1000);
 }
 
+TEST_CASE("credit is spent after the quota, the window's first, and only lasting credit stays") {
+  Customer key;
+  key.counter.top_up(Tokens::whole(500), false);
+  key.counter.top_up(Tokens::whole(50), true);
+  CHECK(key.fits(1550));
+  key.take(1250);
+  CHECK(key.counter.purse->drawn ==
+        Drawn{.window_credit = Tokens::whole(50), .credit = Tokens::whole(200)});
+  key.counter.top_up(Tokens::whole(70), true);
+  key.begin_windows(1);
+  CHECK(key.left() == 1300);
+  CHECK(key.counter.purse->previous.total() == Tokens::whole(250));
+  key.counter.top_up(Tokens::whole(-400), false);
+  key.begin_windows(2);
+  CHECK(key.counter.is_blank());
+}
+
+TEST_CASE("a downgrade swallows no credit") {
+  Customer key;
+  key.give(5000);
+  key.take(3000);
+  key.give(1000);
+  key.counter.top_up(Tokens::whole(500), false);
+  CHECK(key.left() == 500);
+}
+
+TEST_CASE("what a crash withholds comes off the end, and a refund returns overage first") {
+  Customer key;
+  key.policy.overage = Tokens::whole(100);
+  key.age.lost = 1;
+  key.take(990);
+  const Purse before = *key.counter.purse;
+  CHECK_FALSE(key.fits(106));
+  key.take(105);
+  CHECK(key.counter.purse->drawn.overage == Tokens::whole(95));
+  key.settle(key.counter.mark_since(before), 100);
+  CHECK(key.counter.purse->drawn.overage == Tokens{});
+  CHECK(key.counter.spent == Tokens::whole(995));
+}
+
 TEST_CASE("a new epoch voids the bills and refills nothing") {
   Customer key;
   key.take(300);

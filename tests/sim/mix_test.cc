@@ -22,7 +22,8 @@ namespace brigade::sim::mix_test {
 std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   const auto& [name, rate, declared, burst, per_key, mode, spread, sizing, lend, fairness,
                priorities, queue, shadow, window, window_start, charges, keep_when_isolated,
-               max_keys, keys, in_flight, hold, adapt, ban, plans, match, keep_keys, exempt] = spec;
+               max_keys, keys, in_flight, hold, adapt, ban, plans, match, keep_keys, overage,
+               exempt] = spec;
   CHECK_FALSE(exempt);  // only a key's policy has it
   const bucket::LimitSpec plain;
   std::set<std::string> names;
@@ -35,7 +36,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   FIELD(sizing) FIELD(lend) FIELD(fairness) FIELD(priorities) FIELD(queue) FIELD(shadow)
   FIELD(window) FIELD(window_start) FIELD(charges) FIELD(keep_when_isolated) FIELD(max_keys)
   FIELD(keys) FIELD(in_flight) FIELD(hold) FIELD(adapt) FIELD(ban) FIELD(plans) FIELD(match)
-  FIELD(keep_keys)
+  FIELD(keep_keys) FIELD(overage)
   // clang-format on
 #undef FIELD
                       return names;
@@ -85,25 +86,30 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
   const mix::Features layers{"overrides", "plans", "layers", "slots", "in_memory"};
   const mix::Features busy_quota{"windows", "crashes", "hot", "one_key"};
   for (const auto& [name, wanted, likely] : std::vector<Search>{
-           {"ban-forgotten", {"bans", "crashes", "hot"}, 14},
-           {"banned-key-lent", {"bans", "crashes", "hot"}, 8},
-           {"late-command-applied", {"weather", "overrides", "changes", "layers", "one_key"}, 210},
-           {"refused-copy-charged", {"weather", "hot"}, 68},
-           {"default-level-spread", {}, 160},
-           {"fuller-record-dropped", {}, 77},
-           {"mixed-record-swept", around_crashes, 8},
-           {"mixed-record-unlisted", around_crashes, 8},
-           {"same-terms-declared", {}, 35},
-           {"lower-layers-lost", layers, 1},
-           {"inheriting-key-not-held", layers, 9},
-           {"counter-answered-early", busy_quota, 58},
-           {"counter-allowance-exceeded", busy_quota, 7},
-           {"counter-not-withheld", busy_quota, 67},
-           {"counter-reset-lost", {"windows", "resets", "hot", "one_key"}, 19},
-           {"counter-refunded-late", {"windows", "reserve", "resets", "one_key"}, 3},
-           {"strict-beside-counters", {"windows", "hot", "strict", "one_key"}, 195},
-           {"checkpoint-cut-short", {"windows", "crashes", "keys", "hot"}, 8},
-           {"converted-from-full", {"windows", "changes"}, 1}}) {
+           {"ban-forgotten", {"bans", "crashes", "hot"}, 5},
+           {"banned-key-lent", {"bans", "crashes", "hot"}, 54},
+           {"late-command-applied", {"weather", "overrides", "changes", "layers", "one_key"}, 51},
+           {"refused-copy-charged", {"weather", "hot"}, 37},
+           {"default-level-spread", {}, 183},
+           {"fuller-record-dropped", {}, 30},
+           {"mixed-record-swept", around_crashes, 33},
+           {"mixed-record-unlisted", around_crashes, 33},
+           {"same-terms-declared", {}, 23},
+           {"lower-layers-lost", layers, 2},
+           {"inheriting-key-not-held", layers, 11},
+           {"counter-answered-early", busy_quota, 209},
+           {"counter-allowance-exceeded", busy_quota, 59},
+           {"counter-not-withheld", busy_quota, 80},
+           {"counter-reset-lost", {"windows", "resets", "hot", "one_key"}, 3},
+           {"counter-refunded-late", {"windows", "reserve", "resets", "one_key"}, 4},
+           {"strict-beside-counters", {"windows", "hot", "strict", "one_key"}, 132},
+           {"checkpoint-cut-short", {"windows", "crashes", "keys", "hot"}, 25},
+           {"credit-answered-early",
+            {"windows", "credit", "overage", "crashes", "hot", "one_key"},
+            145},
+           {"top-up-repeated", {"windows", "credit", "one_key"}, 5},
+           {"top-up-overwritten", {"windows", "credit", "hot", "one_key"}, 4},
+           {"converted-from-full", {"windows", "changes"}, 12}}) {
     CAPTURE(name);
     const auto shows = [&, &features = wanted, bug = bug_named(name).value()](std::uint64_t seed) {
       const mix::Story story = mix::draw(seed, {.wanted = features}).story;

@@ -47,7 +47,9 @@ inline constexpr std::size_t kFields<node::HandedSlots> = 4;
 template <>
 inline constexpr std::size_t kFields<node::KeyRecord> = 5;
 template <>
-inline constexpr std::size_t kFields<node::Configure> = 11;
+inline constexpr std::size_t kFields<node::Configure> = 12;
+template <>
+inline constexpr std::size_t kFields<bucket::KeyTerms> = 6;
 template <>
 inline constexpr std::size_t kFields<node::ProposeRequest> = 5;
 template <>
@@ -169,7 +171,8 @@ template <class T>
 bool same(const T& a, const T& b);
 template <class... Ts>
 bool same(const std::variant<Ts...>& a, const std::variant<Ts...>& b);
-inline bool same(const std::optional<node::Restore>& a, const std::optional<node::Restore>& b);
+template <class T>
+bool same(const std::optional<T>& a, const std::optional<T>& b);
 
 template <class T>
 bool same(const std::vector<T>& a, const std::vector<T>& b) {
@@ -208,7 +211,8 @@ bool same(const T& a, const T& b) {
     }(std::make_index_sequence<kFields<T>>());
   }
 }
-inline bool same(const std::optional<node::Restore>& a, const std::optional<node::Restore>& b) {
+template <class T>
+bool same(const std::optional<T>& a, const std::optional<T>& b) {
   return a && b ? same(*a, *b) : a.has_value() == b.has_value();
 }
 

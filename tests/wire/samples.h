@@ -35,7 +35,7 @@ constexpr auto last(bucket::Spread) {
   return bucket::Spread::kOnRequest;
 }
 constexpr auto last(bucket::Window) {
-  return bucket::Window::kYear;
+  return bucket::kLastWindow;
 }
 constexpr auto last(bucket::Outcome) {
   return bucket::Outcome::kLeft;
@@ -198,6 +198,10 @@ class Sampler {
   void fill(std::shared_ptr<const T>& value) {
     value = std::make_shared<const T>(make<T>());
   }
+  template <class T>
+  void fill(base::Boxed<T>& value) {
+    value.set(rng_.chance(1, 2) ? make<T>() : T());
+  }
   template <class Variant, std::size_t... I>
   void emplace(Variant& value, std::size_t index, std::index_sequence<I...>) {
     ((I == index ? fill(value.template emplace<I>()) : void()), ...);
@@ -220,6 +224,10 @@ class Sampler {
     value.window = bucket::Window::kMonth;
     value.window_start.zone = "Europe/Oslo";
     value.source.window = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::PastTopUp& value) {
+    fill_fields(value);
+    value.at_ms = up_to(std::int64_t{1} << 47);
   }
   void fill(node::CounterUpdate& value) {
     fill_fields(value);

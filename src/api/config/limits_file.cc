@@ -103,9 +103,11 @@ void add_terms_fields(TermsNodes& nodes, Reader::Fields& fields) {
 }
 
 Reader::Field window(Reader& reader, LimitSpec& spec) {
-  return reader.choice(spec.window, {{"day", bucket::Window::kDay},
+  return reader.choice(spec.window, {{"hour", bucket::Window::kHour},
+                                     {"day", bucket::Window::kDay},
                                      {"week", bucket::Window::kWeek},
                                      {"month", bucket::Window::kMonth},
+                                     {"quarter", bucket::Window::kQuarter},
                                      {"year", bucket::Window::kYear}});
 }
 
@@ -213,6 +215,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"on_isolated", on_isolated(reader, spec)},
       {"shadow", reader.flag(spec.shadow)},
       {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
+      {"overage", reader.parsed(spec.overage, "a number of tokens", base::parse_tokens)},
       {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
       {"keep_keys", reader.flag(spec.keep_keys)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},
@@ -322,7 +325,8 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
                          .burst = written.burst.value_or(Tokens{}),
                          .in_flight = written.in_flight,
                          .exempt = written.exempt,
-                         .plan = written.plan};
+                         .plan = written.plan,
+                         .overage = written.overage};
   if (written.rate && written.rate->amount == Tokens{}) {
     if (quota && terms.burst > Tokens{}) {
       return Error{

@@ -40,6 +40,7 @@ struct WrittenTerms {
   std::uint32_t in_flight = 0;
   bool exempt = false;
   std::string plan = {};
+  std::optional<base::Tokens> overage = {};
 };
 // `window` is that of the key's limit: with one, the burst alone is the key's quota.
 base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Window window);

@@ -139,6 +139,8 @@ class TermsReader {
       fields["plan"] = [&](const YamlNode& node) {
         written.plan = reader_.text(node, "a plan's name");
       };
+    } else {
+      fields["overage"] = reader_.parsed(written.overage, "a number of tokens", base::parse_tokens);
     }
     return fields;
   }

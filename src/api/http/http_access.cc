@@ -92,6 +92,7 @@ struct Authorizer {
   Answer operator()(const node::ResetBucket& one) const {
     return change(name_for_access(one.limit), one.key);
   }
+  Answer operator()(const node::AddCredit& one) const { return change(one.limit, one.key); }
   // seen_by() filters the reply.
   Answer operator()(const node::ListBans& list) const {
     const node::BansQuery& query = list.query;

@@ -167,6 +167,38 @@ Call reset(const HttpRequest& request, bool only_ban) {
                    })};
 }
 
+Call credit(const HttpRequest& request, std::int64_t wall_ms) {
+  const auto object = parse_json_object(request.body);
+  if (!object) {
+    return bad_request(object.error().message);
+  }
+  node::AddCredit credit{.wall_ms = wall_ms};
+  base::Tokens removed;
+  JsonFields fields(*object, "credit");
+  fields.name("limit", credit.limit, kNameMax);
+  fields.text("key", credit.key, bucket::kKeyMax);
+  fields.tokens("add", credit.amount);
+  fields.tokens("remove", removed);
+  fields.name("id", credit.id, kNameMax);
+  fields.flag("this_window", credit.this_window);
+  if ((credit.amount > base::Tokens{}) == (removed > base::Tokens{})) {
+    fields.fail("expected either add or remove, with a number above 0");
+  }
+  if (const auto status = fields.done(); !status) {
+    return bad_request(status.error().message);
+  }
+  credit.amount -= removed;
+  ordered_json told{{"limit", credit.limit}};
+  told["key"] = credit.key.empty() ? ordered_json() : ordered_json(credit.key);
+  told["id"] = credit.id;
+  return AdminCall{.request = std::move(credit),
+                   .render = rendered<node::Done>([told](const node::Done& done) {
+                     ordered_json reply = told;
+                     reply["repeated"] = done.repeated;
+                     return json_response(reply);
+                   })};
+}
+
 Call transfer(const HttpRequest& request) {
   const auto object = parse_json_object(request.body);
   if (!object) {
@@ -363,6 +395,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
     case Route::kPutOverride:
     case Route::kDeleteOverride:
       return overrides_call(routed, request, wall_ms, find);
+    case Route::kCredit:
+      return credit(request, wall_ms);
     case Route::kReset:
     case Route::kUnban:
       return reset(request, routed.route == Route::kUnban);

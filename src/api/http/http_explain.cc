@@ -116,6 +116,9 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   out["window"] = name_or_null(has_rate && policy.has_windows() ? window_text(policy.window) : "");
   out["in_flight"] =
       limited && policy.has_slots() ? ordered_json(policy.in_flight) : ordered_json();
+  if (limited && policy.overage > base::Tokens{}) {
+    out["overage"] = policy.overage.as_double();
+  }
   out["blocked"] = blocked;
   out["exempt"] = policy.exempt;
   out["override"] =
@@ -128,13 +131,19 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
 }
 
 ordered_json explained_level_json(const node::ExplainedLevel& level, std::int64_t as_of_ms) {
-  return {
+  ordered_json out{
       {"remaining", level.remaining ? ordered_json(level.remaining->as_double()) : ordered_json()},
       {"next_in_ms", milliseconds_or_null(level.next_in)},
       {"full_in_ms", milliseconds_or_null(level.full_in)},
       {"window_ends_ms", milliseconds_or_null(level.window_left, as_of_ms)},
       {"slots", value_or_null(level.slots)},
       {"free_slots", value_or_null(level.free_slots)}};
+  if (level.purse) {
+    out["credit"] = level.purse->room({}).as_double();
+    out["window_credit"] = level.purse->window_credit.as_double();
+    out["overage"] = level.purse->drawn.overage.as_double();
+  }
+  return out;
 }
 
 ordered_json last_refusal_json(const Explanation& explanation) {

@@ -35,6 +35,9 @@ std::string limit_of_buckets(const node::AdminRequest& request) {
   if (const auto* reset = std::get_if<node::ResetBucket>(&request)) {
     return reset->limit;
   }
+  if (const auto* credit = std::get_if<node::AddCredit>(&request)) {
+    return credit->limit;
+  }
   if (const auto* explain = std::get_if<node::Explain>(&request)) {
     return explain->limit;
   }

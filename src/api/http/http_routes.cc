@@ -9,7 +9,7 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 46> kEntries{{
+constexpr std::array<RouteEntry, 47> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
@@ -34,6 +34,7 @@ constexpr std::array<RouteEntry, 46> kEntries{{
     {"DELETE", "/v1/plan", Route::kDeletePlan, Permission::kOperate},
     {"POST", "/v1/reset", Route::kReset, Permission::kOperate},
     {"POST", "/v1/unban", Route::kUnban, Permission::kOperate},
+    {"POST", "/v1/credit", Route::kCredit, Permission::kOperate},
     {"POST", "/v1/transfer", Route::kTransfer, Permission::kOperate},
     {"POST", "/v1/drain", Route::kDrain, Permission::kOperate},
     {"POST", "/v1/leave", Route::kLeave, Permission::kOperate},

@@ -36,6 +36,7 @@ enum class Route : std::uint8_t {
   kDeletePlan,
   kReset,
   kUnban,
+  kCredit,
   kTransfer,
   kDrain,
   kLeave,

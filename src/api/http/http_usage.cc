@@ -1,5 +1,6 @@
 #include "api/http/http_usage.h"
 
+#include <cmath>
 #include <optional>
 #include <string>
 #include <utility>
@@ -51,6 +52,14 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
   append_usage_amount(out, "remaining", one.remaining);
   out += ",\"runs_out_ms\":";
   out += one.runs_out_ms ? std::to_string(*one.runs_out_ms) : "null";
+  if (const bucket::Purse& purse = one.purse; purse != bucket::Purse()) {
+    append_usage_amount(out, "credit", purse.room({}));
+    append_usage_amount(out, "credit_used", purse.drawn.total() - purse.drawn.overage);
+    append_usage_amount(out, "overage", purse.drawn.overage);
+    append_usage_amount(out, "previous_credit_used",
+                        purse.previous.total() - purse.previous.overage);
+    append_usage_amount(out, "previous_overage", purse.previous.overage);
+  }
   out += one.exempt ? ",\"exempt\":true" : "";
   out += one.cut ? ",\"cut\":true}" : "}";
 }
@@ -64,6 +73,9 @@ HttpResponse usage_response(const node::UsageView& view) {
   out += view.per_key ? R"(,"per_key":true)" : R"(,"per_key":false)";
   out += ",\"window\":" + usage_span_json(view.window);
   out += ",\"previous_window\":" + usage_span_json(view.previous_window);
+  if (view.withheld > 0) {
+    append_usage_amount(out, "withheld", base::Tokens::micro(std::llround(view.withheld * 1e6)));
+  }
   out += view.exact ? R"(,"exact":true,"notes":[)" : R"(,"exact":false,"notes":[)";
   for (const std::string& note : view.notes) {
     out += &note == view.notes.data() ? "" : ",";
@@ -100,6 +112,13 @@ std::variant<AdminCall, HttpResponse> usage_call(std::string_view path, const Ht
       return bad_request("cursor: the answer to `top` has only one page");
     }
     list.top = static_cast<std::size_t>(*most);
+  }
+  if (const auto over = query_value(request.query, "over")) {
+    const auto percent = base::parse_whole(*over, 0, node::ListUsage::kOverMax);
+    if (!percent) {
+      return bad_request("over: " + percent.error().message);
+    }
+    list.over = *percent;
   }
   return AdminCall{.request = std::move(list),
                    .render = rendered<node::UsageView>(&usage_response)};

@@ -101,6 +101,9 @@ ordered_json terms_json(const bucket::KeyTerms& terms) {
   if (terms.in_flight > 0) {
     json["in_flight"] = terms.in_flight;
   }
+  if (terms.overage) {
+    json["overage"] = number(*terms.overage);
+  }
   if (terms.exempt) {
     json["exempt"] = true;
   }
@@ -250,6 +253,9 @@ void append_yaml(std::string& out, const ordered_json& object, const std::string
 void add_window(ordered_json& limit, const LimitSpec& spec) {
   const bucket::WindowStart& start = spec.window_start;
   limit["window"] = window_text(spec.window);
+  if (spec.overage > Tokens{}) {
+    limit["overage"] = number(spec.overage);
+  }
   if (!start.zone.empty()) {
     limit["time_zone"] = start.zone;
   }
@@ -275,7 +281,8 @@ const char* fairness_text(bucket::Fairness fairness) {
 }
 
 const char* window_text(bucket::Window window) {
-  constexpr std::array<const char*, 5> kWindowNames{"none", "day", "week", "month", "year"};
+  constexpr std::array<const char*, 7> kWindowNames{"none", "day",  "week",   "month",
+                                                    "year", "hour", "quarter"};
   return kWindowNames.at(static_cast<std::size_t>(window));
 }
 

@@ -355,8 +355,8 @@ NamedKeys keys_named_by(const node::AdminRequest& request) {
       [](const node::PutOverride& put) {
         return NamedKeys{.changed = std::pair(put.override_.limit, put.override_.key)};
       },
-      [](const node::ResetBucket& reset) {
-        return NamedKeys{.changed = std::pair(reset.limit, reset.key)};
+      [](const base::OneOf<node::ResetBucket, node::AddCredit> auto& one) {
+        return NamedKeys{.changed = std::pair(one.limit, one.key)};
       },
       [](const node::Explain& explain) {
         return NamedKeys{.asked = std::pair(explain.limit, explain.key)};

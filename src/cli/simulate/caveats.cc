@@ -47,6 +47,11 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
   };
   add_if(spec.has_slots(),
          "`in_flight` is not simulated, only the tokens: a log does not say when requests end");
+  add_if(spec.overage > base::Tokens{} ||
+             std::ranges::any_of(
+                 spec.plans.list(),
+                 [](const bucket::Plan& plan) { return plan.terms.overage > base::Tokens{}; }),
+         "`overage` is not simulated: what it would serve counts as refused");
   add_if(spec.adapts_rate(),
          "`adapt` is not simulated: the rate stays at its declared value, which is its highest");
   add_if(spec.queue.max_wait > Duration::zero(),

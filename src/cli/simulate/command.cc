@@ -300,7 +300,8 @@ std::vector<CLI::Option*> add_terms_flags(CLI::App& command, Flags& flags) {
   using bucket::Window;
   LimitFlags& limit = flags.limit;
   const auto set_window = [&limit](const std::string& name) {
-    for (const Window window : {Window::kDay, Window::kWeek, Window::kMonth, Window::kYear}) {
+    for (const Window window : {Window::kHour, Window::kDay, Window::kWeek, Window::kMonth,
+                                Window::kQuarter, Window::kYear}) {
       limit.window = name == api::window_text(window) ? window : limit.window;
     }
   };
@@ -320,7 +321,8 @@ std::vector<CLI::Option*> add_terms_flags(CLI::App& command, Flags& flags) {
           "`key` gives each key its own bucket")
           ->transform(CLI::IsMember({"key"}, CLI::ignore_case)),
       add_text("--window", set_window, "try --burst as a calendar quota in UTC, in place of a rate")
-          ->transform(CLI::IsMember({"day", "week", "month", "year"}, CLI::ignore_case)),
+          ->transform(
+              CLI::IsMember({"hour", "day", "week", "month", "quarter", "year"}, CLI::ignore_case)),
       command
           .add_option("--refuse-at-most", flags.refuse_at_most,
                       "find the smallest limit that refuses at most this share, such as 0.1%")

@@ -16,6 +16,7 @@ CommandPtr make_command(AdminContext& context, const DeleteLimit& request);
 CommandPtr make_command(AdminContext& context, const PutOverride& request);
 CommandPtr make_command(AdminContext& context, const DeleteOverride& request);
 CommandPtr make_command(AdminContext& context, const ResetBucket& request);
+CommandPtr make_command(AdminContext& context, const AddCredit& request);
 CommandPtr make_command(AdminContext& context, const Transfer& request);
 // ban_commands.cc
 CommandPtr make_command(AdminContext& context, const ListBans& request);

@@ -165,8 +165,8 @@ class ExplainCommand final : public SurveyingCommand {
     SurveyRequest survey{.ticket = ticket_, .partial = true, .limits = {request_.limit}};
     survey.explain = request_.limit;
     survey.explain_key = DecisionHistory::id_of(base::HashedName(request_.limit), request_.key);
-    if (spec_ && spec_->per_key && has_one_bucket()) {
-      survey.keys = true;
+    if (spec_ && has_one_bucket()) {
+      survey.keys = spec_->per_key;
       survey.only = {.limit = request_.limit, .key = bucket_key()};
     }
     survey_.start(std::move(survey), now);
@@ -196,6 +196,9 @@ class ExplainCommand final : public SurveyingCommand {
       bucket_ = sum_of_shares(*out.view);
     }
     add_level(out);
+    if (out.level && leader != nullptr) {
+      add_purse(leader->explained.purse, out);
+    }
     return out;
   }
 
@@ -300,6 +303,15 @@ class ExplainCommand final : public SurveyingCommand {
     if (policy.has_windows()) {
       out.level->window_left =
           base::milliseconds(policy.calendar().at(out.as_of_ms).ends_ms - out.as_of_ms);
+    }
+  }
+
+  // With credit or overage, what is left does not tell whether the quota is whole.
+  static void add_purse(const bucket::Purse& purse, Explanation& out) {
+    const bucket::LimitSpec& policy = out.terms->policy;
+    if (purse.room(policy.overage) > Tokens{} || purse.drawn != bucket::Drawn()) {
+      out.level->purse = purse;
+      out.level->next_in = out.level->full_in = std::nullopt;
     }
   }
 

@@ -42,6 +42,9 @@ class LargestUsersCommand final : public SurveyingCommand {
     if (auto mistake = has_keys ? std::nullopt : mistake_in_key(request_.limit, spec)) {
       return mistake;
     }
+    if (request_.over) {
+      return Refusal::bad_request("over: " + request_.limit + " has no `window`, so no quota");
+    }
     if (!request_.cursor.empty()) {
       return Refusal::bad_request("cursor: " + request_.limit +
                                   " has no windows, and its largest users are all on one page");

@@ -84,6 +84,12 @@ void SurveyResponder::report_history(const SurveyRequest& request, Instant now,
     if (replica->serves() && replica->store().is_home(request.explain)) {
       answer.explained.shares = replica->leading()->shares().planned(request.explain);
     }
+    const auto* const table = replica->store().counters().counting(request.explain);
+    if (const auto purse = replica->serves() && table != nullptr
+                               ? table->stored(request.only.key).purse
+                               : base::Boxed<bucket::Purse>()) {
+      answer.explained.purse = *purse;
+    }
   }
 }
 

@@ -64,6 +64,20 @@ bool uses_more(const KeyUsage& a, const KeyUsage& b) {
   return std::tuple(b.used, b.previous, a.hash) < std::tuple(a.used, a.previous, b.hash);
 }
 
+double part_used(const KeyUsage& one) {
+  return one.quota > Tokens{} ? one.used.as_double() / one.quota->as_double() : -1;
+}
+
+bool is_nearer_quota(const KeyUsage& a, const KeyUsage& b) {
+  return part_used(a) != part_used(b) ? part_used(a) > part_used(b) : uses_more(a, b);
+}
+
+bool is_over(const KeyUsage& one, std::int64_t percent) {
+  return one.quota > Tokens{} &&
+         static_cast<base::Wide>(one.used.micro()) * 100 >=
+             static_cast<base::Wide>(one.quota->micro()) * static_cast<base::Wide>(percent);
+}
+
 // What the shards say of one window.
 struct WindowDoubts {
   bool known = false;
@@ -117,7 +131,9 @@ struct WindowDoubts {
 class WindowUsageCommand final : public AdminCommand {
  public:
   WindowUsageCommand(AdminContext& context, ListUsage request)
-      : AdminCommand(context), request_(std::move(request)) {}
+      : AdminCommand(context),
+        request_(std::move(request)),
+        ranks_before_(request_.over ? is_nearer_quota : uses_more) {}
 
   std::optional<Refusal> start(Ticket /*ticket*/, Instant now) override {
     const bucket::LimitSpec* spec = context_.declared(request_.limit);
@@ -131,6 +147,7 @@ class WindowUsageCommand final : public AdminCommand {
     }
     calendar_ = spec->calendar();
     calendar_id_ = calendar_id(*spec);
+    quota_ = spec->burst;
     view_ = {.limit = request_.limit, .per_key = spec->per_key};
     view_.window = calendar_.at(request_.wall_ms);
     if (!request_.cursor.empty()) {
@@ -193,7 +210,7 @@ class WindowUsageCommand final : public AdminCommand {
   }
 
   void ask(ShardId shard, const KeyHash& from, Instant now) {
-    const bool full = request_.top != 0 && view_.keys.size() == request_.top;
+    const bool full = request_.top != 0 && view_.keys.size() == request_.top && !request_.over;
     waiting_[shard] = {.shard = shard,
                        .ticket = context_.node.outbox.new_ticket(),
                        .limit = request_.limit,
@@ -247,6 +264,10 @@ class WindowUsageCommand final : public AdminCommand {
     const std::int64_t wanted = calendar_.numbered(view_.window.number - 1).number;
     const bool has_last = last.number == wanted;
     present_.add(present);
+    // Before cluster version 10, a crash deducts an amount.
+    const double lost = std::max(static_cast<double>(reply.lost) / bucket::CounterAge::kParts,
+                                 present.deducted.as_double() / quota_.as_double());
+    view_.withheld = std::clamp(behind ? 0 : lost, view_.withheld, 1.0);
     if (has_last) {
       previous_.add(last);
     } else if (last.number != 0 && last.number < wanted && !last.estimated) {
@@ -256,14 +277,19 @@ class WindowUsageCommand final : public AdminCommand {
     for (UsageRow& row : reply.rows) {
       if (behind) {
         row.use.before = std::exchange(row.use.used, Tokens{});
-        row.remaining = std::min(row.quota, row.remaining + row.quota);
+        row.remaining =
+            row.renewed > Tokens{} ? row.renewed : std::min(row.quota, row.remaining + row.quota);
+        row.purse = {.credit = row.purse.credit, .previous = row.purse.drawn};
       }
       row.use.before = has_last ? row.use.before : Tokens{};
-      const bool has_use = row.use.used + row.use.before > Tokens{};
+      row.purse.previous = has_last ? row.purse.previous : bucket::Drawn();
+      const bool has_use = row.use.used + row.use.before > Tokens{} || row.purse != bucket::Purse();
       if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
         keys.push_back(usage_of(std::move(row), present, has_last ? last : CountedWindow()));
       }
     }
+    std::erase_if(
+        keys, [&](const KeyUsage& one) { return request_.over && !is_over(one, *request_.over); });
     return keys;
   }
 
@@ -293,6 +319,7 @@ class WindowUsageCommand final : public AdminCommand {
                  .previous = row.use.before,
                  .previous_error = error(last)};
     one.exempt = row.exempt;
+    one.purse = row.purse;
     if (row.has_quota) {
       one.quota = row.quota;
       one.remaining = row.remaining;
@@ -340,9 +367,9 @@ class WindowUsageCommand final : public AdminCommand {
   void add_largest(UsageReply& reply, Instant now) {
     for (KeyUsage& one : keys_of(reply, std::nullopt)) {
       view_.keys.push_back(std::move(one));
-      std::ranges::push_heap(view_.keys, uses_more);
+      std::ranges::push_heap(view_.keys, ranks_before_);
       if (view_.keys.size() > request_.top) {
-        std::ranges::pop_heap(view_.keys, uses_more);
+        std::ranges::pop_heap(view_.keys, ranks_before_);
         view_.keys.pop_back();
       }
     }
@@ -355,7 +382,7 @@ class WindowUsageCommand final : public AdminCommand {
     if (request_.top == 0) {
       std::ranges::sort(view_.keys, {}, &KeyUsage::hash);
     } else {
-      std::ranges::sort(view_.keys, uses_more);
+      std::ranges::sort(view_.keys, ranks_before_);
     }
     present_.add_notes("this window", view_);
     previous_.add_notes("the previous window", view_);
@@ -370,8 +397,10 @@ class WindowUsageCommand final : public AdminCommand {
   }
 
   ListUsage request_;
+  bool (*ranks_before_)(const KeyUsage&, const KeyUsage&);
   bucket::Calendar calendar_;
   std::uint64_t calendar_id_ = 0;
+  Tokens quota_;  // the limit's own
   std::optional<UsageCursor> cursor_;
   std::map<ShardId, UsageRequest> waiting_;
   std::vector<UsageReply> replies_;

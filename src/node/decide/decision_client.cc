@@ -17,24 +17,11 @@ constexpr Duration kAskAgain = base::milliseconds(200);
 constexpr Duration kLookAgain = base::milliseconds(20);
 constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
-Source source_of(const bucket::LimitSpec& spec) {
-  switch (bucket::kind_of(spec)) {
-    case bucket::LimitKind::kStrict:
-      return Source::kStrict;
-    case bucket::LimitKind::kSpread:
-    case bucket::LimitKind::kInMemory:
-    case bucket::LimitKind::kPrepaid:
-    case bucket::LimitKind::kOnlySlots:
-      break;
-  }
-  return Source::kHome;
-}
-
-// No time helps. A key may have terms of its own, which only its leader knows.
+// No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
 bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
   return !spec.per_key && (spec.blocked() ||
                            (!request.charge && request.cost > spec.largest_cost(request.priority) &&
-                            !spec.has_only_slots()));
+                            !spec.has_only_slots() && !spec.has_windows()));
 }
 
 }  // namespace

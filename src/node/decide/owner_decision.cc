@@ -1,5 +1,7 @@
 #include "node/decide/owner_decision.h"
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::node {
 namespace {
 
@@ -42,6 +44,19 @@ void tell_slots(Decision& out, const SlotAnswer& slots) {
 }
 
 }  // namespace
+
+Source source_of(const bucket::LimitSpec& spec) {
+  switch (bucket::kind_of(spec)) {
+    case bucket::LimitKind::kStrict:
+      return Source::kStrict;
+    case bucket::LimitKind::kSpread:
+    case bucket::LimitKind::kInMemory:
+    case bucket::LimitKind::kPrepaid:
+    case bucket::LimitKind::kOnlySlots:
+      break;
+  }
+  return Source::kHome;
+}
 
 void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
                    const WallClock& clock, base::Drift drift, base::Instant now) {

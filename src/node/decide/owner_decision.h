@@ -21,6 +21,9 @@ struct DecisionTerms {
   bucket::Calendar calendar;
 };
 
+// Who decides the limit, if it is not spread.
+[[nodiscard]] Source source_of(const bucket::LimitSpec& spec);
+
 // Requires: `out` is new.
 void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
                    const WallClock& clock, base::Drift drift, base::Instant now);

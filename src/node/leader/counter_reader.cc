@@ -20,10 +20,10 @@ CounterReader::CounterReader(const TokenStore& store, const OwnedCounters& owner
       unlogged_(with_unlogged ? owner.log().find(table.head.limit) : nullptr) {}
 
 KeyCounter CounterReader::key_of(const KeyHash& key) const {
-  KeyCounter one{.key = key, .counter = table_.stored(key)};
-  if (const CounterTables::Entry* const entry = table_.keys.find(key)) {
-    one.text = entry->text;
-  }
+  const CounterTables::Entry* const entry = table_.keys.find(key);
+  KeyCounter one =
+      entry != nullptr ? table_.record_of(key, *entry) : KeyCounter{.key = key, .counter = {}};
+  one.counter = one.counter.at(table_.head.age);
   if (const auto* const known = unlogged_ != nullptr ? unlogged_->keys().find(key) : nullptr) {
     one.counter = known->counter.at(table_.head.age);
     one.text = one.text.empty() ? known->text : one.text;
@@ -55,9 +55,8 @@ std::optional<KeyHash> CounterReader::read(const KeyHash& from, std::size_t& roo
       return key;
     }
     KeyCounter one = key_of(key);
-    room -= std::min(room, 1 + one.text.size() / kTextBytesPerKey);
-    if (!one.counter.is_blank() &&
-        (!KeySpace::is_whole(key) || store_.is_home(table_.head.limit))) {
+    room -= std::min(room, 1 + one.text.size() / kTextBytesPerKey + one.top_ups.size());
+    if (!one.is_blank() && (!KeySpace::is_whole(key) || store_.is_home(table_.head.limit))) {
       keys.push_back(std::move(one));
     }
   }
@@ -89,11 +88,14 @@ UsageRow CounterReader::row_of(KeyCounter key) const {
                        .text = std::move(key.text),
                        .used = key.counter.used,
                        .before = key.counter.previous},
-               .exempt = policy != nullptr && policy->spec.exempt};
+               .exempt = policy != nullptr && policy->spec.exempt,
+               .purse = *key.counter.purse};
   row.has_quota = policy != nullptr && !row.exempt;
   if (row.has_quota && !policy->spec.blocked()) {
     row.quota = policy->spec.burst;
     row.remaining = key.counter.left(policy->spec, table_.head.age);
+    const bucket::CounterAge next = table_.head.age.next();
+    row.renewed = key.counter.at(next).left(policy->spec, next);
   }
   return row;
 }

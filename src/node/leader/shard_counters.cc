@@ -93,6 +93,7 @@ void ShardLeader::list_counters(const CounterTables::Table& table, const UsageRe
                              context_.rules.bug != Bug::kUseFromLog);
   reply.present = table.head.present;
   reply.previous = table.head.previous;
+  reply.lost = table.head.age.lost;
   if (!table.head.per_key) {
     if (context_.store.is_home(request.limit)) {
       reply.rows.push_back(
@@ -106,7 +107,8 @@ void ShardLeader::list_counters(const CounterTables::Table& table, const UsageRe
   reply.next = next.value_or(KeyHash{});
   for (KeyCounter& key : keys) {
     const bucket::Counter& counter = key.counter;
-    if (counter.used >= request.at_least && counter.used + counter.previous > Tokens{} &&
+    if (counter.used >= request.at_least &&
+        (counter.used + counter.previous > Tokens{} || counter.purse) &&
         !KeySpace::is_whole(key.key)) {
       reply.rows.push_back(reader.row_of(std::move(key)));
     }

@@ -219,12 +219,14 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
     reply.verdict = made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused;
     return made->reserved == Tokens{} || counters_.confirm(ask, now);
   }
+  if (!take.reserve) {
+    return counters_.decide(ask, now, reply);
+  }
+  const bucket::Purse before = *counters_.counter(table, take.key).purse;
   if (!counters_.decide(ask, now, reply)) {
     return false;
   }
-  if (take.reserve) {
-    note_reservation(take, reply, now, counters_.counter(table, take.key).mark());
-  }
+  note_reservation(take, reply, now, counters_.counter(table, take.key).mark_since(before));
   return true;
 }
 
@@ -262,7 +264,8 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     reply.retry_after = base::Duration::max();
     return answer(Verdict::kRefused);
   }
-  if (awaiting_shares_.contains(take.limit.text)) {
+  // Only counters know overage, and a limit that was spread gets them when its shares are back.
+  if (awaiting_shares_.contains(take.limit.text) || spec->overage > Tokens{}) {
     COVERED("a limit of few tokens waits until its parts are back");
     return answer(Verdict::kNoRights);
   }
@@ -442,7 +445,7 @@ Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view tex
     // The refusal of a slot does not wait until a new window is logged.
     if (table->head.present.number != 0 &&
         counters_.log().windows().unlogged(table->head, now) != 0) {
-      age = {.period = age.period + 1, .epoch = age.epoch};
+      age = age.next();
     }
     return counters_.counter(*table, of.key)
         .at(age)

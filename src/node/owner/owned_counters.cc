@@ -78,6 +78,7 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
     reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
   }
   if (fits) {
+    reply.remaining = std::max(Tokens{}, reply.remaining);  // credit has hidden a debt
     reply.verdict = Verdict::kAdmitted;
   } else if (policy.blocked()) {
     reply.retry_after = base::Duration::zero();  // tells its node that the charge is counted
@@ -119,14 +120,18 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   UnloggedCounters& unlogged = log_.of(table.head.limit);
   const Tokens allowance =
       bucket::parts_of(bucket::quota_of(policy), bug_ == Bug::kCounterAllowanceExceeded ? 100 : 1);
-  const Tokens ahead = ahead_of_log(next, logged, unlogged.find(take.key), table.head.age);
-  // A crash must not forgive a debt (A8).
-  const bool is_covered = unlogged.may_spend() && ahead <= allowance && next.debt <= logged.debt &&
-                          unlogged.keys().size() < kUnloggedMax;
+  const UnloggedCounters::Key* const before = unlogged.find(take.key);
+  const Tokens ahead = ahead_of_log(next, logged, before, table.head.age);
+  // A crash must not forgive a debt (A8), nor credit or overage (P1).
+  const bool draws =
+      next.purse && bug_ != Bug::kCreditAnsweredEarly &&
+      next.purse != (before != nullptr ? before->counter.at(table.head.age) : logged).purse;
+  const bool is_covered = unlogged.may_spend() && !draws && ahead <= allowance &&
+                          next.debt <= logged.debt && unlogged.keys().size() < kUnloggedMax;
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
-  if (logged.is_blank() && unlogged.find(take.key) == nullptr) {
+  if (logged.is_blank() && before == nullptr) {
     claim_memory(table, take.key, take.text, false);
   }
   UnloggedCounters::Key& known = unlogged.set(take.key, next, logged);
@@ -170,7 +175,7 @@ Settled OwnedCounters::settle(const Table& table, Reservations& reservations, co
     UnloggedCounters& unlogged = log_.of(table.head.limit);
     unlogged.set(key, next, store_.counter(table, key));
     // The bill of an excess is bounded by no allowance.
-    if (next.used > before.used || next.previous > before.previous) {
+    if (next.used > before.used || next.previous > before.previous || next.purse != before.purse) {
       log_.log_now(unlogged, key, 0, now);
     } else if (!unlogged.may_spend() || next.previous != before.previous) {
       log_.log_soon(unlogged, key, now);
@@ -187,10 +192,12 @@ bool OwnedCounters::is_logged(const Table& table, Instant now) {
 
 base::Duration OwnedCounters::wait_for(const Table& table, const bucket::LimitSpec& policy,
                                        const KeyHash& key, Tokens tokens, Instant now) const {
-  if (tokens > bucket::quota_of(policy) || policy.blocked()) {
+  const bucket::Counter present = counter(table, key);
+  const Tokens of_quota = tokens - present.purse->credit - policy.overage;
+  if (of_quota > bucket::quota_of(policy) || policy.blocked()) {
     return base::Duration::max();
   }
-  const bool fits_next = counter(table, key).debt + tokens <= policy.burst;
+  const bool fits_next = of_quota <= Tokens{} || present.debt + of_quota <= policy.burst;
   return log_.windows().wait_for(table.head, fits_next ? 1 : 2, now);
 }
 
@@ -214,13 +221,15 @@ bool OwnedCounters::lacks_counters(const bucket::LimitSpec& spec) const {
 }
 
 bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
+  const auto awaits = [&](const std::string& limit) {
+    const Table* const table = store_.counters().find(limit);
+    bucket::WindowSpan logged;
+    return table != nullptr && log_.windows().unlogged(table->head, now) != 0 &&
+           !log_.windows().is_logged(table->head, logged, now);
+  };
   return !store_.meta().restore.unfinished() &&
-         std::ranges::any_of(change.limits, [&](const bucket::LimitSpec& spec) {
-           const Table* const table = store_.counters().find(spec.name);
-           bucket::WindowSpan logged;
-           return table != nullptr && log_.windows().unlogged(table->head, now) != 0 &&
-                  !log_.windows().is_logged(table->head, logged, now);
-         });
+         (std::ranges::any_of(change.limits, awaits, &bucket::LimitSpec::name) ||
+          (change.top_up && awaits(change.top_up->key.limit)));
 }
 
 void OwnedCounters::begin_change(Configure& change, Instant now) {
@@ -280,6 +289,15 @@ void OwnedCounters::follow(const Configure& change, Reservations& reservations) 
       const Table* const table = store_.counters().counting(id.limit);
       return table != nullptr ? std::optional(counter(*table, id.key)) : std::nullopt;
     });
+  }
+}
+
+void OwnedCounters::follow(const TopUp& top_up) {
+  const auto& [limit, key] = top_up.key;
+  UnloggedCounters::Key* const known = log_.of(limit).find(key);
+  if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
+    known->counter = known->counter.at(store_.counters().find(limit)->head.age);
+    known->counter.top_up(top_up.order.amount, top_up.order.this_window);
   }
 }
 

@@ -68,6 +68,8 @@ class OwnedCounters {
   void begin_change(Configure& change, Instant now);
   // The change is applied. `reservations` are the owner's.
   void follow(const Configure& change, Reservations& reservations);
+  // The log has added the credit.
+  void follow(const TopUp& top_up);
   // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
   // Returns whether the log has everything; call again until then.
   bool wind_down(bool last, Instant now);

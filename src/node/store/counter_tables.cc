@@ -37,6 +37,14 @@ bool CounterTables::Table::lacks_text(const KeyHash& key) const {
           entry->counter.epoch != head.age.epoch);
 }
 
+KeyCounter CounterTables::Table::record_of(const KeyHash& key, const Entry& entry) const {
+  KeyCounter whole{.key = key, .counter = entry.counter, .text = entry.text};
+  if (const auto found = top_ups.find(key); found != top_ups.end()) {
+    whole.top_ups = found->second;
+  }
+  return whole;
+}
+
 std::uint32_t CounterTables::group_of(std::string_view policy) {
   const TableId table(policy);
   if (table.is_of_limit()) {
@@ -204,8 +212,17 @@ CounterTables::Entry& CounterTables::set_counter(Table& table, const KeyHash& ke
     count_place(table, entry->counter, false);
     count_place(table, counter, true);
   }
+  purses_ = purses_ + (counter.purse ? 1 : 0) - (entry->counter.purse ? 1 : 0);
   entry->counter = counter;
   return *entry;
+}
+
+void CounterTables::set_top_ups(Table& table, const KeyCounter& whole) {
+  if (whole.top_ups.empty()) {
+    table.top_ups.erase(whole.key);
+  } else {
+    table.top_ups.insert_or_assign(whole.key, whole.top_ups);
+  }
 }
 
 bool CounterTables::forget(Table& table, const KeyHash& key) {
@@ -214,8 +231,10 @@ bool CounterTables::forget(Table& table, const KeyHash& key) {
     return false;
   }
   set_text(*entry, {});
+  purses_ -= entry->counter.purse ? 1U : 0U;
   count_place(table, entry->counter, false);
   table.keys.erase(key);
+  table.top_ups.erase(key);
   --keys_;
   return true;
 }
@@ -238,14 +257,19 @@ void CounterTables::put(std::string_view limit, const KeyHash& key, const bucket
     return;
   }
   const bucket::Counter next = counter.at(table->head.age);
-  if (next.is_blank()) {
+  if (next.is_blank() && !table->top_ups.contains(key)) {
     return erase(*table, key);
   }
   Entry& entry = set_counter(*table, key, next);
   if (table->head.keeps_keys && !text.empty()) {
     set_text(entry, text.substr(0, bucket::kKeyMax));
   }
-  pages_.changed(table->head.limit, {.key = key, .counter = next, .text = entry.text});
+  pages_.changed(table->head.limit, table->record_of(key, entry));
+}
+
+void CounterTables::put(std::string_view limit, const KeyCounter& whole) {
+  set_top_ups(*table_of(limit), whole);
+  put(limit, whole.key, whole.counter, whole.text);
 }
 
 void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime now) {
@@ -285,6 +309,13 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
   Table& table = *table_of(limit);
   Head& head = table.head;
   std::vector<KeyHash> stale;
+  // A window's number may be a day ahead of the time at which it begins.
+  const auto is_idle = [&](const KeyHash& key, const Entry& entry) {
+    const auto past = table.top_ups.find(key);
+    return entry.counter.at(head.age).is_blank() &&
+           (past == table.top_ups.end() ||
+            past->second.back().at_ms < head.present.number - bucket::kMsPerDay - TopUp::kKeptMs);
+  };
   bool finished = true;
   table.keys.walk(KeyHash(head.next), [&](const KeyHash& key, const Entry& entry) {
     finished = most > 0;
@@ -293,19 +324,19 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
       return false;
     }
     --most;
-    if (entry.counter.at(head.age).is_blank() || (!head.keeps_keys && !entry.text.empty())) {
+    if (is_idle(key, entry) || (!head.keeps_keys && !entry.text.empty())) {
       stale.push_back(key);
     }
     return true;
   });
   for (const KeyHash& key : stale) {
-    if (table.stored(key).is_blank()) {
+    if (is_idle(key, *table.keys.find(key))) {
       COVERED("a counter without use in two windows is dropped");
       erase(table, key);
     } else {
       Entry& entry = *table.keys.find(key);
       set_text(entry, {});
-      pages_.changed(head.limit, {.key = key, .counter = entry.counter});
+      pages_.changed(head.limit, table.record_of(key, entry));
     }
   }
   changed(table);
@@ -397,11 +428,11 @@ void CounterTables::load(const SavedCounters& saved, ShardTime now) {
     head.previous.number = std::max(head.previous.number, last.number);
     head.previous.add_doubts(last);
   }
-  for (const KeyCounter& one : saved.keys) {
-    bucket::Counter counter = one.counter.at(page.age);
-    counter.period = head.age.period - behind;
-    counter.epoch = head.age.epoch;
-    put(head.limit, one.key, counter, one.text);
+  for (KeyCounter one : saved.keys) {
+    one.counter = one.counter.at(page.age);
+    one.counter.period = head.age.period - behind;
+    one.counter.epoch = head.age.epoch;
+    put(head.limit, one);
   }
 }
 
@@ -432,7 +463,7 @@ bool CounterTables::visit_keys(RecordPosition::Bucket& from, std::size_t most,
         from = {.limit = limit, .begun = true, .key = key};
         return false;
       }
-      keys.push_back({.key = key, .counter = entry.counter, .text = entry.text});
+      keys.push_back(named->second.record_of(key, entry));
       if (keys.size() == CounterPages::kKeysMax) {
         end_page();
       }
@@ -472,10 +503,11 @@ bool CounterTables::restore(const CounterPage& page) {
     table->keys.reserve(std::min<std::size_t>(page.keys_of_table, kMaxKeys));
   }
   for (const KeyCounter& one : page.keys) {
-    if (one.counter.is_blank()) {
+    if (one.is_blank()) {
       forget(*table, one.key);
     } else {
       set_text(set_counter(*table, one.key, one.counter), one.text);
+      set_top_ups(*table, one);
     }
   }
   return true;

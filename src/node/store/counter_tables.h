@@ -36,7 +36,8 @@ class CounterTables {
   struct Table {
     Head head;
     base::KeyMap<Entry> keys = {};
-    std::map<std::uint32_t, std::size_t> places = {};  // the keys of this window, by group
+    std::map<std::uint32_t, std::size_t> places = {};        // the keys of this window, by group
+    std::map<KeyHash, std::vector<PastTopUp>> top_ups = {};  // each of these keys has an entry
 
     [[nodiscard]] bool is_converting() const { return head.pass == Head::Pass::kConvert; }
     // Up to date. It lacks what has yet to be converted: see TokenStore::counter().
@@ -44,6 +45,8 @@ class CounterTables {
       const Entry* const entry = keys.find(key);
       return (entry != nullptr ? entry->counter : bucket::Counter()).at(head.age);
     }
+    // With its text and its top-ups. The counter is as it is stored.
+    [[nodiscard]] KeyCounter record_of(const KeyHash& key, const Entry& entry) const;
     // Whether the key's text must go to the log with its next spend.
     [[nodiscard]] bool lacks_text(const KeyHash& key) const;
   };
@@ -80,6 +83,7 @@ class CounterTables {
   [[nodiscard]] const std::set<std::string, std::less<>>& converting() const { return converting_; }
   [[nodiscard]] Bug bug() const { return bug_; }
   [[nodiscard]] std::size_t keys() const { return keys_; }
+  [[nodiscard]] std::size_t purses() const { return purses_; }
   [[nodiscard]] std::size_t text_bytes() const { return text_bytes_; }
 
   // ---- limits ----
@@ -99,6 +103,8 @@ class CounterTables {
   void put(std::string_view limit, const KeyHash& key, const bucket::Counter& counter,
            std::string_view text = {});
   void reset(std::string_view limit, const KeyHash& key, ShardTime now);
+  // Replaces what is remembered of the key's top-ups, and its counter. Requires: the table exists.
+  void put(std::string_view limit, const KeyCounter& whole);
 
   // ---- entries ----
 
@@ -140,6 +146,7 @@ class CounterTables {
   void set_text(Entry& entry, std::string_view text);
   // Neither of these two writes to disk.
   Entry& set_counter(Table& table, const KeyHash& key, const bucket::Counter& counter);
+  static void set_top_ups(Table& table, const KeyCounter& whole);
   bool forget(Table& table, const KeyHash& key);
   void erase(Table& table, const KeyHash& key);
   void drop(Table& table);
@@ -147,6 +154,7 @@ class CounterTables {
   Bug bug_;
   base::CachedMap<Tables> tables_;
   std::size_t keys_ = 0;
+  std::size_t purses_ = 0;
   std::size_t text_bytes_ = 0;
   std::set<std::string, std::less<>> passing_;     // tables with a pass under way
   std::set<std::string, std::less<>> converting_;  // those whose pass is a conversion

@@ -8,6 +8,7 @@
 
 #include "base/coverage.h"
 #include "bucket/key_policy.h"
+#include "node/store/top_ups.h"
 #include "node/types/key_layers.h"
 
 namespace brigade::node {
@@ -220,6 +221,10 @@ void LimitTransitions::change_buckets(const bucket::LimitSpec* before,
 
 void LimitTransitions::change_keys(std::uint64_t index, const Configure& command,
                                    Outcome& outcome) {
+  if (command.top_up) {
+    conversion().move(command.top_up->key.limit, command.top_up->key.key);
+    apply_top_up(*command.top_up, counters_, outcome);
+  }
   const std::vector<KeyChange> changes =
       catalog_.key_changes(command, strict_.ids(), meta_.version);
   if (changes.empty() && !command.keys.empty() && command.limits.empty()) {

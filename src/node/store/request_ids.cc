@@ -14,16 +14,19 @@ std::optional<StrictIdRecord> RequestIds::find(const KeyHash& id) const {
     return std::nullopt;
   }
   StrictIdRecord record{.id = id, .applied = effect->applied, .remaining = effect->remaining};
-  if (const Shortfall* const shortfall = shortfalls_.find(id)) {
-    record.refused = shortfall->refused;
-    record.overdraft = shortfall->overdraft;
+  if (const Details* const details = details_.find(id)) {
+    record.refused = details->refused;
+    record.overdraft = details->overdraft;
+    record.drawn = details->drawn;
   }
   return record;
 }
 
-void RequestIds::note_shortfall(const StrictIdRecord& record) {
-  if (record.refused || record.overdraft > Tokens{}) {
-    shortfalls_.insert(record.id, {.refused = record.refused, .overdraft = record.overdraft});
+void RequestIds::note_details(const StrictIdRecord& record) {
+  if (record.refused || record.overdraft > Tokens{} || record.drawn != bucket::Drawn()) {
+    details_.insert(
+        record.id,
+        {.refused = record.refused, .overdraft = record.overdraft, .drawn = record.drawn});
   }
 }
 
@@ -31,7 +34,7 @@ bool RequestIds::add(const StrictIdRecord& record) {
   if (!ids_.insert(record.id, {.applied = record.applied, .remaining = record.remaining})) {
     return false;
   }
-  note_shortfall(record);
+  note_details(record);
   Line& line = line_of(record.id);
   // Only what storage or a snapshot kept comes in another order than it was applied in.
   line.sorted = line.sorted &&
@@ -66,8 +69,8 @@ void RequestIds::sort(Line& line) const {
 
 void RequestIds::replace(const StrictIdRecord& record) {
   *ids_.find(record.id) = {.applied = record.applied, .remaining = record.remaining};
-  shortfalls_.erase(record.id);
-  note_shortfall(record);
+  details_.erase(record.id);
+  note_details(record);
   line_of(record.id).sorted = false;
 }
 
@@ -90,7 +93,7 @@ std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most
       while (!ids.empty() && applied(ids.front()) == oldest) {
         old.push_back(*find(ids.front()));
         ids_.erase(ids.front());
-        shortfalls_.erase(ids.front());
+        details_.erase(ids.front());
         ids.pop_front();
       }
     }
@@ -110,7 +113,7 @@ bool RequestIds::is_crowded_since(ShardTime since) const {
 }
 
 std::size_t RequestIds::memory() const {
-  return ids_.memory() + shortfalls_.memory() + ids_.size() * sizeof(KeyHash);
+  return ids_.memory() + details_.memory() + ids_.size() * sizeof(KeyHash);
 }
 
 void RequestIds::check_invariants() const {

@@ -62,6 +62,10 @@ class RequestIds {
   [[nodiscard]] bool is_crowded_since(ShardTime since) const;
   // Bytes that all of it takes, about.
   [[nodiscard]] std::size_t memory() const;
+  // The part of that for ids with an overdraft, credit or overage.
+  [[nodiscard]] std::size_t details_memory() const {
+    return details_.empty() ? 0 : details_.memory();
+  }
   void check_invariants() const;
 
  private:
@@ -69,9 +73,10 @@ class RequestIds {
     ShardTime applied{0};
     Tokens remaining;
   };
-  struct Shortfall {
+  struct Details {
     bool refused = false;
     Tokens overdraft;
+    bucket::Drawn drawn;
   };
   struct Line {
     std::size_t most;
@@ -82,10 +87,10 @@ class RequestIds {
   [[nodiscard]] Line& line_of(const KeyHash& id) { return lines_.at(is_clients(id) ? 1 : 0); }
   [[nodiscard]] ShardTime applied(const KeyHash& id) const { return ids_.find(id)->applied; }
   void sort(Line& line) const;
-  void note_shortfall(const StrictIdRecord& record);
+  void note_details(const StrictIdRecord& record);
 
   base::KeyMap<Effect> ids_;
-  base::KeyMap<Shortfall> shortfalls_;  // of the few charges that have one
+  base::KeyMap<Details> details_;  // of the few ids that have any
   std::array<Line, 2> lines_;
 };
 

@@ -26,6 +26,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
   const bucket::CounterAge& age = table.head.age;
   const KeyHash& key = take.ledger.key;
   bucket::Counter counter = counter_to_change(table, key, shard);
+  const base::Boxed<bucket::Purse> purse = counter.purse;
   const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
   const bool looks = take.peek || take.cost == Tokens{};
   answer.remaining = left();
@@ -46,12 +47,13 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
         take.charge ? counter.charge(policy, age, take.cost) : counter.take(policy, age, take.cost);
     counter.group = CounterTables::group_of(policy.name);
     shard.counters.put(table.head.limit, key, counter, take.key_text);
-    answer.remaining = left();
+    // Credit may have hidden a debt, and an admission tells of none.
+    answer.remaining = answer.admitted ? std::max(Tokens{}, left()) : left();
     // A wait of zero tells the node that a blocked key's charge is counted.
     answer.retry_after = policy.blocked() ? base::Duration::zero() : answer.retry_after;
   }
   if (!take.peek) {
-    remember_take(take, take.ledger, counter.mark(), answer, shard);
+    remember_take(take, take.ledger, counter.mark_since(*purse), answer, shard);
   }
 }
 
@@ -77,7 +79,8 @@ Settled StrictLimits::give_back_counted(const StrictSettle& settle, ShardTime ta
   bucket::CounterMark made = counter.mark();
   made.period -= taken <= head.window_since ? 1 : 0;
   made.resets = taken <= head.reset_at ? 0 : made.resets;
-  const Tokens refund = counter.refunds(made) ? std::min(settle.cost, counter.spent) : Tokens{};
+  made.drawn = ids_.find(settle.id)->drawn;
+  const Tokens refund = std::min(settle.cost, counter.refundable(made, counter.refunds(made)));
   counter.settle(made, -settle.cost, refund);
   shard.counters.put(head.limit, settle.ledger.key, counter);
   return {.conflict = false, .refunded = refund};

@@ -147,7 +147,7 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   }
   const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
   const auto most_keys = static_cast<std::size_t>(spec.max_keys);
-  if (known == nullptr || shard.ledgers.outstanding(spec)) {
+  if (known == nullptr || shard.ledgers.outstanding(spec) || spec.overage > Tokens{}) {
     return {.applied = Applied::kNotYet};
   }
   const Tokens level = strict_level(shard, id, spec.debt());
@@ -214,6 +214,7 @@ void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
   if (shard.buckets.version() >= kCountersVersion) {
     taken.refused = !answer.admitted && answer.remaining >= Tokens{};
     taken.overdraft = answer.overdraft;
+    taken.drawn = mark.drawn;
   }
   ids_.add(taken);
   writes_.touch(taken);

@@ -165,6 +165,15 @@ struct ResetBucket {
   std::string key;
   bool only_ban = false;  // lifts the key's ban, and leaves its bucket as it is
 };
+// Gives a key of a calendar quota tokens beyond it, once for each id.
+struct AddCredit {
+  std::string limit;
+  std::string key;
+  base::Tokens amount;  // below zero: it takes credit away
+  std::string id;
+  bool this_window = false;
+  std::int64_t wall_ms = 0;
+};
 struct Transfer {
   std::string limit;
   std::string from;
@@ -222,7 +231,7 @@ struct GetStatus {
 using AdminRequest =
     std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride, ListOverrides,
                  Transfer, Drain, Leave, Remove, ResetBucket, ListRefused, RecoverShard, ReadBackup,
-                 RestoreBackup, ListUsage, Explain, ListBans>;
+                 RestoreBackup, ListUsage, Explain, ListBans, AddCredit>;
 
 // A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
 struct ChangedLimit {
@@ -258,6 +267,7 @@ struct Done {
   std::vector<std::string> laggards;
   ChangedLimits changed = {};
   bool only_ban = false;  // a reset lifted a ban, and the key has no bucket
+  bool repeated = false;  // credit with this id was added before
   // After an override of a key was set or cleared, from kLayersVersion on.
   KeyLayers layers = {};
   KeyLayers removed = {};

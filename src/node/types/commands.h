@@ -144,6 +144,7 @@ struct Configure {
   std::vector<std::string> keys_of;
   std::optional<Restore> restore = {};
   std::vector<std::string> counted = {};  // limits that get counters; the leader lists them
+  std::optional<TopUp> top_up = {};       // it comes alone
 };
 
 // Strict mode: one effect per id while it is remembered; refusals are not (protocol 6.7).
@@ -359,6 +360,9 @@ using Command =
 // Whether the command uses anything that kCustomersVersion introduced.
 [[nodiscard]] bool needs_customers_version(const Command& command);
 
+// Whether the command has a top-up, `overage`, or a window of an hour or a quarter.
+[[nodiscard]] bool needs_billing_version(const Command& command);
+
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
@@ -376,6 +380,9 @@ inline ClusterVersion needed_version(const Command& command) {
       (entry != nullptr &&
        (!entry->counted.empty() || (entry->restore && !entry->restore->counters.empty())))) {
     return kCountersVersion;
+  }
+  if (needs_billing_version(command)) {
+    return kBillingVersion;
   }
   if (const auto* last = std::get_if<Handover>(&command);
       last != nullptr &&

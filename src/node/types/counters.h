@@ -53,13 +53,24 @@ struct CounterTableRecord {
     return bucket::Calendar::of(window, window_start);
   }
 };
+// A top-up that a key has had, so that its id adds nothing again (protocol 6.20).
+struct PastTopUp {
+  std::uint64_t id = 0;  // a hash
+  std::int64_t at_ms = 0;
+  Tokens amount = {};  // below zero: it takes credit away
+  bool this_window = false;
+  friend bool operator==(const PastTopUp&, const PastTopUp&) = default;
+};
 struct KeyCounter {
   KeyHash key;
   bucket::Counter counter;
-  std::string text = {};  // empty in the log: the store has it, or does not keep it
+  std::string text = {};                // empty in the log: the store has it, or does not keep it
+  std::vector<PastTopUp> top_ups = {};  // only in pages and backups
   friend bool operator==(const KeyCounter&, const KeyCounter&) = default;
+
+  [[nodiscard]] bool is_blank() const { return counter.is_blank() && top_ups.empty(); }
 };
-// Some keys of one limit. They replace those of earlier pages, and a blank counter erases its key.
+// Some keys of one limit. They replace those of earlier pages, and a blank one erases its key.
 struct CounterPage {
   std::uint64_t number = 0;  // its place among one replica's pages; 0: it is of a snapshot
   std::string limit = {};
@@ -70,6 +81,16 @@ struct CounterPage {
 };
 
 // ---- the log ----
+
+// Adds credit to one key, once for each id.
+struct TopUp {
+  static constexpr std::int64_t kKeptMs = 90 * bucket::kMsPerDay;
+  static constexpr std::size_t kKeptMax = 500;  // of one key
+
+  LedgerId key;
+  std::string text = {};  // of the key; empty if it must not be stored
+  PastTopUp order = {};
+};
 
 // Applied in the order of its fields.
 struct CounterUpdate {

@@ -1,4 +1,4 @@
-// Which commands need kCustomersVersion (protocol 8.5).
+// Which commands need kCustomersVersion or kBillingVersion (protocol 8.5).
 #include <algorithm>
 #include <variant>
 
@@ -72,6 +72,17 @@ bool needs_customers_version(const Command& command) {
            std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);
   }
   return false;
+}
+
+bool needs_billing_version(const Command& command) {
+  const auto of_limit = [](const bucket::LimitSpec& spec) {
+    return spec.overage != Tokens{} || spec.window > bucket::Window::kYear ||
+           std::ranges::any_of(spec.plans.list(), [](const bucket::Plan& plan) {
+             return plan.terms.overage.has_value();
+           });
+  };
+  const auto* change = std::get_if<Configure>(&command);
+  return change != nullptr && (change->top_up || std::ranges::any_of(change->limits, of_limit));
 }
 
 }  // namespace brigade::node

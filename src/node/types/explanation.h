@@ -41,6 +41,7 @@ struct ExplainedLevel {
   std::optional<base::Duration> window_left = {};
   std::optional<std::uint32_t> slots = {};
   std::optional<std::uint32_t> free_slots = {};
+  std::optional<bucket::Purse> purse = {};  // of a key with credit or overage
 };
 
 struct ExplainedShare {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "bucket/purse.h"
 #include "node/types/reason.h"
 #include "node/types/rights.h"
 
@@ -45,6 +46,7 @@ struct ExplainReport {
   LastRefusal last;
   base::Duration sees_back{0};       // the node has forgotten no refusal that is younger
   std::vector<PlannedShare> shares;  // from the leader of a spread limit's shard
+  bucket::Purse purse = {};          // from the leader of the key's shard
 };
 
 // The tokens that one key was admitted with, apart from the error of sampling.

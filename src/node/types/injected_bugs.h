@@ -140,6 +140,9 @@ enum class Bug : std::uint8_t {
   kCounterNotWithheld,        // C3: a new leader withholds nothing for an open allowance
   kCounterResetLost,          // C4: an unlogged counter replaces one that was reset
   kStrictBesideCounters,      // C5: the log decides a limit whose owner has unlogged counters
+  kCreditAnsweredEarly,       // P1: the allowance covers credit and overage
+  kTopUpRepeated,             // P2: the same id adds credit again
+  kTopUpOverwritten,          // P3: the owner's unlogged counter replaces a top-up
   kCounterRefundedLate,       // C6: a refund lowers what was spent after a window or a reset
   kConvertedFromFull,         // C7: a key's counter starts without what its bucket had spent
   kCheckpointCutShort,        // C8: pages are deleted before all counters are copied

@@ -37,6 +37,7 @@ bucket::KeyTerms laid_over(const bucket::KeyTerms& below, bucket::KeyTerms above
     above.burst = below.burst;
   }
   above.in_flight = above.in_flight > 0 ? above.in_flight : below.in_flight;
+  above.overage = below.overage;
   return above;
 }
 

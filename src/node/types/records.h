@@ -72,9 +72,10 @@ struct StrictIdRecord {
   KeyHash id;
   ShardTime applied{0};
   Tokens remaining;
-  // Of a charge, from cluster version 10 on.
-  bool refused = false;  // it did not fit, although `remaining` is not below zero
+  // From cluster version 10 on.
+  bool refused = false;  // a charge did not fit, although `remaining` is not below zero
   Tokens overdraft = {};
+  bucket::Drawn drawn = {};
   friend bool operator==(const StrictIdRecord&, const StrictIdRecord&) = default;
 };
 // The buckets of a limit that the log knows, but for its keys (logged_buckets.h).

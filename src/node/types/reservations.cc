@@ -156,7 +156,7 @@ Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::Lim
   if (!again && actual > one.reserved && (limit.charges || one.reserved == Tokens{})) {
     one.counted = {};
   }
-  auto [told, back] = settle(id, actual, refunds ? counter.spent : Tokens{});
+  auto [told, back] = settle(id, actual, counter.refundable(made, refunds));
   const bool billed = one.counted.period != 0;
   counter.settle(made, again || !billed ? Tokens{} : actual - one.reserved, back);
   told.excess = one.reserved == Tokens{} ? Excess::kUnreserved

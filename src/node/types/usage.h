@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "bucket/purse.h"
 #include "node/types/rights.h"
 
 namespace brigade::node {
@@ -135,6 +136,8 @@ struct UsageRow {
   bool has_quota = false;  // false also if the key's pattern cannot be told
   Tokens quota = {};
   Tokens remaining = {};
+  bucket::Purse purse = {};
+  Tokens renewed = {};  // what will be left in the next window; 0 also if that is not known
 };
 struct UsageReply {
   ShardId shard;
@@ -146,7 +149,8 @@ struct UsageReply {
   CountedWindow previous = {};
   std::vector<UsageRow> rows = {};  // in the order of their hashes
   bool more = false;
-  KeyHash next = {};  // with `more`: the first key that was not looked at
+  KeyHash next = {};       // with `more`: the first key that was not looked at
+  std::uint16_t lost = 0;  // as in bucket::CounterAge
 };
 
 }  // namespace brigade::node

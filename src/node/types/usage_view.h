@@ -10,6 +10,7 @@
 
 #include "base/key_hash.h"
 #include "base/tokens.h"
+#include "bucket/purse.h"
 #include "bucket/window.h"
 
 namespace brigade::node {
@@ -17,6 +18,7 @@ namespace brigade::node {
 // One page of the keys of a limit with windows, or the largest users of any limit.
 struct ListUsage {
   static constexpr std::size_t kTopMax = 10'000;
+  static constexpr std::int64_t kOverMax = 1000;
 
   std::string limit;
   std::size_t top = 0;      // not 0: only so many keys, the largest users first, on one page
@@ -24,6 +26,8 @@ struct ListUsage {
   std::int64_t wall_ms = 0;
   // The keys that the user may see, by their text. Without it, all, also those without a text.
   std::function<bool(const std::string& key)> matches = {};
+  // Only the keys that have used so many percent of their quota. `top` then ranks them by that.
+  std::optional<std::int64_t> over = {};
 };
 
 struct KeyUsage {
@@ -40,6 +44,7 @@ struct KeyUsage {
   // When nothing is left at the average pace of this window; none if the window ends first.
   std::optional<std::int64_t> runs_out_ms = {};
   bool exempt = false;  // it takes nothing now, so its use no longer grows
+  bucket::Purse purse = {};
 };
 
 struct UsageView {
@@ -53,6 +58,8 @@ struct UsageView {
   bucket::WindowSpan window = {};  // the time in which `used` is counted
   std::optional<bucket::WindowSpan> previous_window = {};
   bool exact = true;
+  double withheld =
+      0;  // the largest part of their quota that crashes or a recovery withhold of keys
   std::vector<std::string> notes = {};  // sentences on what the figures lack, and why
   std::vector<KeyUsage> keys = {};
   std::string next = {};  // the cursor of the next page; empty: this is the last

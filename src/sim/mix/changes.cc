@@ -64,7 +64,7 @@ bool Changes::perform(const Step& step, const std::function<void()>& done) {
   } else if (step.verb == "share" || step.verb == "transfer") {
     change = change_shares(step);
   } else if (step.verb == "override" || step.verb == "clear" || step.verb == "reset" ||
-             step.verb == "unban") {
+             step.verb == "unban" || step.verb == "credit") {
     change = change_key(step);
   } else {
     return false;
@@ -177,6 +177,9 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
         .command = {.resets = step.verb == "reset", .lifts_ban = true},
         .key = key};
   }
+  if (step.verb == "credit") {
+    return credit(step.fields, key);
+  }
   if (key.empty()) {
     return std::nullopt;
   }
@@ -200,8 +203,8 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   if (spec.has_windows() && rule.terms->burst > Tokens{}) {
     // If the limit loses its window, the key has the average rate of its quota.
     wanted.terms.insert(0, std::to_string(rule.terms->burst.floor()) + "/" +
-                               std::to_string(rule.terms->rate.period / std::chrono::hours(24)) +
-                               "d");
+                               std::to_string(rule.terms->rate.period / std::chrono::minutes(1)) +
+                               "m");
   }
   if (step.fields.has("for")) {
     rule.expires_ms = console_.wall_ms() + step.fields.number("for");
@@ -216,6 +219,23 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   return Change{.request = node::PutOverride{{.limit = limit, .rule = rule, .key = key}},
                 .command = old && only ? model::Command() : model::Command{.edit = edit},
                 .key = key};
+}
+
+Changes::Change Changes::credit(const Fields& step, const std::string& key) {
+  const model::TopUp top_up{.amount = static_cast<double>(step.number("add")),
+                            .this_window = step.has("this_window")};
+  // Ids are kept for 90 days, and the clock may jump further.
+  const std::string id =
+      step.text("id") + "/" + std::to_string(console_.wall_ms() / bucket::kMsPerDay);
+  const auto edit = [top_up, id](Settings& settings) { settings.top_ups.try_emplace(id, top_up); };
+  return {.request = node::AddCredit{.limit = step.text("limit"),
+                                     .key = key,
+                                     .amount = Tokens::whole(step.number("add")),
+                                     .id = id,
+                                     .this_window = top_up.this_window,
+                                     .wall_ms = console_.wall_ms()},
+          .command = {.edit = edit},
+          .key = key};
 }
 
 Changes::Change Changes::change_shares(const Step& step) {

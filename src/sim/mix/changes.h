@@ -34,6 +34,7 @@ class Changes {
   std::optional<Change> apply(const Fields& step);
   Change remove(const std::string& limit);
   std::optional<Change> change_key(const Step& step);
+  Change credit(const Fields& step, const std::string& key);
   Change change_shares(const Step& step);
   void when_converted(const std::function<void()>& then);
   void declare_throttle(const Fields& step);

@@ -20,10 +20,10 @@ std::uint32_t count_in(const Fields& limit, const char* name, std::uint32_t othe
 }
 
 void set_calendar(LimitSpec& spec, const Fields& limit) {
-  const std::map<std::string, bucket::Window> windows{{"day", bucket::Window::kDay},
-                                                      {"week", bucket::Window::kWeek},
-                                                      {"month", bucket::Window::kMonth},
-                                                      {"year", bucket::Window::kYear}};
+  const std::map<std::string, bucket::Window> windows{
+      {"hour", bucket::Window::kHour},   {"quarter", bucket::Window::kQuarter},
+      {"day", bucket::Window::kDay},     {"week", bucket::Window::kWeek},
+      {"month", bucket::Window::kMonth}, {"year", bucket::Window::kYear}};
   const auto window = windows.find(limit.text("window"));
   spec.window = window == windows.end() ? bucket::Window::kNone : window->second;
   spec.window_start.zone = limit.text("time_zone");
@@ -38,6 +38,9 @@ void set_keys(LimitSpec& spec, const Fields& limit) {
   std::vector<bucket::Plan> plans;
   for (const auto& [name, terms] : limit.below("plans.").all) {
     plans.push_back({.name = name, .terms = key_terms_of(terms, spec.window)});
+    if (limit.has("overage." + name)) {
+      plans.back().terms.overage = Tokens::whole(limit.number("overage." + name));
+    }
   }
   spec.plans = bucket::Plans(std::move(plans));
   std::vector<bucket::Pattern> patterns;
@@ -111,6 +114,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.mode = limit.has("strict") ? bucket::Mode::kStrict : bucket::Mode::kShared;
   spec.shadow = limit.has("shadow");
   spec.charges = limit.has("charge");
+  spec.overage = Tokens::whole(limit.number("overage"));
   set_calendar(spec, limit);
   if (limit.has("terms")) {
     const bucket::KeyTerms terms = key_terms_of(limit.text("terms"), spec.window);

@@ -18,11 +18,13 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 49> kFeatures{{
+constexpr std::array<Feature, 52> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
     {"zones", 30},
+    {"hours", 20},
+    {"overage", 25},
     {"strict", 30},
     {"charges", 30},
     {"slots", 25},
@@ -54,6 +56,7 @@ constexpr std::array<Feature, 49> kFeatures{{
     {"overrides", 50},
     {"layers", 50},
     {"resets", 30},
+    {"credit", 30},
     {"deletes", 25},
     {"shares", 12},
     {"backups", 20},
@@ -76,12 +79,13 @@ constexpr std::array<Feature, 49> kFeatures{{
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
 // Half of the seeds have one of these sets, and fewer other features.
-const std::array<Features, 5> kThemes{{
+const std::array<Features, 6> kThemes{{
     {"in_memory", "plans", "keys", "blocks", "changes", "crashes", "one_key"},
     {"daily", "plans", "patterns", "changes", "resets", "crashes"},
     {"slow", "hot", "changes", "one_key"},
     {"windows", "hot", "plans", "keys", "overrides", "changes", "one_key"},
     {"windows", "charges", "reserve", "blocks", "overrides", "changes", "one_key"},
+    {"windows", "credit", "overage", "reserve", "hot", "changes", "one_key"},
 }};
 
 class Author {
@@ -310,6 +314,11 @@ class Author {
     }
     if (limit.has("window") && dice_.chance(20)) {
       maybe(add_for_limit("midnight", false), "in", true, {0, 30, 600});
+    } else if (limit.has("window") && dice_.uses("credit", 40)) {
+      write_credit();
+      if (dice_.allowed.contains("crashes") && dice_.uses("hot", 40)) {
+        write_draws_before_crash();
+      }
     } else if (limit.has("per") && dice_.uses("overrides", 45)) {
       write_override();
     } else if (dice_.uses("resets", 20)) {
@@ -330,12 +339,37 @@ class Author {
     }
   }
 
+  // Ids recur, each with its own amount.
+  void write_credit() {
+    Fields& fields = add_for_limit("credit", true);
+    const int amount = dice_.pick({20, 150, 300, 2000, -100});
+    maybe(fields, "this_window", dice_.chance(30));
+    fields.set("add", amount);
+    fields.set("id", std::to_string(amount) + (fields.has("this_window") ? "w" : ""));
+  }
+
+  // A busy key has used up its quota when a leader crashes.
+  void write_draws_before_crash() {
+    add_for_limit("credit", true).all.insert({{"add", "2000"}, {"id", "2000"}});
+    now_ms_ += 100;
+    add_for_limit("ask", true).set("cost", model::Amounts(limits_[limit_].text("terms")).burst);
+    now_ms_ += 50;
+    add_for_limit("ask", true).set("times", 100);
+    now_ms_ += 600;
+    dice_.used.emplace("crashes");
+    maybe(add("crash").fields, "leader", true, {0, 1, 2});
+  }
+
   void write_mode_change() {
     Fields next = limits_[limit_];
     if (next.all.erase("strict") == 0) {
       next.set("strict", "");
     }
     if (spec_of(next)) {
+      Fields peeks = story_.back().fields;  // they wait for the change, and are decided first
+      peeks.all.insert({{"peek", ""}, {"around", ""}});
+      peeks.set("every", 2);
+      add("ask").fields = peeks;
       add("apply").fields = limits_[limit_] = next;
     }
   }

@@ -61,6 +61,14 @@ void draw_plans(Dice& dice, Fields& limit) {
   }
 }
 
+void draw_overage(Dice& dice, Fields& limit) {
+  const bool is_quota = limit.has("window");
+  set_or_erase(limit, "overage", {is_quota && dice.uses("overage", 70), number(dice, {10, 200})});
+  set_or_erase(
+      limit, "overage.gold",
+      {is_quota && limit.has("plans.gold") && dice.uses("overage", 50), number(dice, {0, 60})});
+}
+
 void draw_keys(Dice& dice, Fields& limit) {
   for (const char* key : {"keys.ann", "keys.bob", "keys.t-cat"}) {
     if (limit.has("per") && dice.uses("keys", 50)) {
@@ -83,15 +91,18 @@ void draw_calendar(Dice& dice, Fields& limit) {
   set_or_erase(
       limit, "window",
       {dice.uses("windows", had ? 90 : 70), dice.pick({"day", "day", "week", "month", "year"})});
+  if (limit.has("window") && dice.uses("hours", 50)) {
+    limit.set("window", dice.pick({"hour", "quarter"}));
+  }
   set_or_erase(limit, "time_zone",
-               {limit.has("window") && dice.uses("zones", 60),
+               {limit.has("window") && limit.text("window") != "hour" && dice.uses("zones", 60),
                 dice.pick({"Etc/GMT-9", "Etc/GMT+5", "Etc/GMT-14"})});
   const std::string window = limit.text("window");
   set_or_erase(limit, "starts_on",
                {(window == "week" || window == "month") && dice.uses("zones", 60),
                 window == "week" ? number(dice, {4, 7}) : number(dice, {26, 31})});
   if (had != limit.has("window")) {  // the terms of a quota name no rate
-    for (const char* part : {"plans.", "keys.", "prefix.", "range.", "match_part"}) {
+    for (const char* part : {"plans.", "keys.", "prefix.", "range.", "match_part", "overage"}) {
       erase_below(limit, part);
     }
     draw_terms(dice, limit);
@@ -137,9 +148,9 @@ void draw_sharing(Dice& dice, Fields& limit) {
 }
 
 using Part = void (*)(Dice&, Fields&);
-constexpr std::array<Part, 9> kParts{draw_calendar, draw_slots,  draw_terms,
-                                     draw_mode,     draw_plans,  draw_keys,
-                                     draw_patterns, draw_guards, draw_sharing};
+constexpr std::array<Part, 10> kParts{draw_calendar, draw_slots,  draw_terms,    draw_mode,
+                                      draw_plans,    draw_keys,   draw_patterns, draw_guards,
+                                      draw_sharing,  draw_overage};
 
 // Repeats `attempt` until its limit is valid, and counts only the features of that one.
 template <class Attempt>

@@ -127,7 +127,9 @@ void Inquiries::judge(const Listing& listing) {
                             .previous = as_double(row.previous),
                             .previous_error = error(row.previous_error),
                             .quota = as_double(by_last_table ? std::nullopt : row.quota),
-                            .remaining = as_double(by_last_table ? std::nullopt : row.remaining)}));
+                            .remaining = as_double(by_last_table ? std::nullopt : row.remaining),
+                            .credit = row.purse.room({}).as_double(),
+                            .overage = row.purse.drawn.overage.as_double()}));
   });
 }
 

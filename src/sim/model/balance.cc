@@ -22,6 +22,7 @@ constexpr double kAllowanceRefill = 10;
 constexpr double kInMemoryRefills = 20;
 constexpr double kCarriedRefill = 60;
 constexpr double kFillsSoon = 11;
+constexpr double kHoursTold = 3 * 3600;
 
 double crash_cost(const Terms& terms) {
   return std::max(1.0, kCrashPart * terms.burst);
@@ -33,7 +34,21 @@ Balance::Balance(const Conditions& conditions, std::string key)
     : conditions_(&conditions), key_(std::move(key)) {}
 
 Range Balance::left() const {
-  return {terms_.burst - std::min(spent_.most, terms_.depth()), terms_.burst - lacks_};
+  const Range own{terms_.burst - std::min(spent_.most, terms_.depth()), terms_.burst - lacks_};
+  const Range more = total(pots());
+  if (more.most == 0) {
+    return own;
+  }
+  // What is withheld comes off the end.
+  const double withheld = (withheld_ > 0 || losses_ > 0 ? 2 : parts_) * terms_.burst;
+  const double all = room().least + more.least - withheld;
+  return {all > 0 ? std::max(all, own.least) : own.least, std::max(0.0, own.most) + more.most};
+}
+
+Range Balance::room() const {
+  Range room = Range::of(terms_.quota ? terms_.burst : kEndless);
+  room.add(terms_.quota ? -spent_.most : 0, -std::min(spent_.least, lacks_));
+  return room;
 }
 
 bool Balance::joins(const Balance& other) const {
@@ -57,6 +72,7 @@ void Balance::widen(const Balance& other) {
   tables_.in_memory = tables_.in_memory || other.tables_.in_memory;
   debt_.widen(other.debt_);
   used_.widen(other.used_);
+  purse_.widen(other.purse_);
   previous_.widen(other.previous_);
   losses_ = std::max(losses_, other.losses_);
   lost_at_ = std::max(lost_at_, other.lost_at_);
@@ -112,13 +128,14 @@ void Balance::begin_window() {
   const bool shares_out = conditions_->now < shares_back ||
                           (conditions_->troubled() && conditions_->troubled_since < shares_back);
   const double missed = misses_windows() || shares_out ? spent_.most : 0;
-  const bool wrong_debt = terms_.charges && hidden_ > 0 && conditions_->old_version;
+  const bool wrong_debt = terms_.charges && hidden_ + debt_.most > 0 && conditions_->old_version;
   spent_ = std::exchange(debt_, {});
   lacks_ = spent_.least;
   carried_ = conditions_->old_version ? spent_.most : 0;
   hidden_ = 0;
   may_lose(missed);
   previous_ = std::exchange(used_, {});
+  purse_.begin_window();
   ++era_.window;
   losses_ = 0;
   parts_ = 0;
@@ -127,8 +144,11 @@ void Balance::begin_window() {
   const bool limit_blocked = settings_.limit && settings_.limit->text("terms") == "blocked";
   missed_window_ = misses_windows() || (limit_blocked && conditions_->old_version);
   miscounts_ = misses_windows() || wrong_debt;
+  // Nothing tells apart the hours that a clock has jumped over.
+  const bool hourly = settings_.limit && settings_.limit->text("window") == "hour";
+  const double ended = std::max(window_ends_, hourly ? conditions_->wall.least - kHoursTold : 0);
   window_ends_ = settings_.limit && settings_.limit->has("window")
-                     ? window_end(*settings_.limit, window_ends_)
+                     ? window_end(*settings_.limit, ended)
                      : kEndless;
 }
 
@@ -141,6 +161,9 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
   } else if (!had) {
     used_ = {0, before.limit || spent_.most > 0 ? kEndless : 0};
     previous_ = {};
+  }
+  if (next != nullptr && !next->has("window")) {
+    purse_.lose_calendar();
   }
   // Counters outlast the limit's windows, in case it gets them back.
   if (next != nullptr && !next->has("window") && (bucket_.quota || counted_)) {
@@ -163,6 +186,11 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   const bool forgot_hidden = forgets_hidden_;
   const Terms from = std::exchange(terms_, terms_of(settings_, key_));
   follow_calendar(before, wall, in_flight);
+  for (const auto& [id, top_up] : next.top_ups) {
+    if (!before.top_ups.contains(id)) {
+      purse_.top_up(top_up.amount, top_up.this_window);
+    }
+  }
   changed_at_ = conditions_->now;
   idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);
   // What a fault took from the key may or may not come along.
@@ -409,6 +437,7 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   const bool was_shared = has_counter && conditions_->troubled_since < changed_at_ + 1;
   if (has_counter && (bucket_.kind != Kind::kStrict || was_shared)) {
     const double part = kAllowancePart * largest_quota_;
+    purse_.doubt(unsure, 0);
     parts_ += kAllowancePart;
     omitted_ += part;
     omitted_before_ += part;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "sim/model/purse.h"
 #include "sim/model/terms.h"
 
 namespace brigade::sim::model {
@@ -45,6 +46,11 @@ class Balance {
   [[nodiscard]] double window_ends() const { return window_ends_; }
   // Below zero in debt. Requires: the terms have a bucket.
   [[nodiscard]] Range left() const;
+  // What requests take before they draw from the pots.
+  [[nodiscard]] Range room() const;
+  [[nodiscard]] Pots pots() const { return terms_.quota ? purse_.pots(terms_.overage) : Pots{}; }
+  [[nodiscard]] const Purse& purse() const { return purse_; }
+  [[nodiscard]] Purse& purse() { return purse_; }
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
   // Tokens of a spread limit may be on loan, or on their way between nodes.
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
@@ -131,6 +137,7 @@ class Balance {
   double carried_ = 0;  // the most that counts against this one, before counters
   Range used_;
   Range previous_;
+  Purse purse_;
 
   bool missed_window_ = false;  // so a table of its limit may yet refill for it
   bool forgets_hidden_ = false;

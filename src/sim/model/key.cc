@@ -129,6 +129,10 @@ void Key::update() {
     lent_until_ = balance.settings().shares_by_hand ? changed_at_ + kTransferLasts : lent_until_;
     if (returnable > 0 && now < changed_at_ + kLingers) {
       balance.may_return(returnable);
+      balance.purse().may_keep(returnable);
+    }
+    if (returnable == 0 && open_.empty()) {
+      balance.purse().settle_down();
     }
     if (is_hot() && terms.kind == Kind::kInMemory && terms.has_bucket()) {
       balance.may_lose(kEndless);
@@ -164,6 +168,7 @@ void Key::look(Open& open, double others, double slots) {
 
   note(Outlook::kTrouble, conditions_->troubled());
   note(Outlook::kChange, has_just_changed());
+  branches_.each([&](const Balance& balance) { outlook.add_pots(balance, others); });
   if (open.ended) {
     return;  // no answer is left to judge
   }
@@ -211,10 +216,16 @@ void Key::give_up(RequestId id) {
   }
 }
 
+Range Key::draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken) {
+  balance.purse().draw(drawn, balance.era().window == outlook.first.window);
+  taken.add(-total(drawn).most, -total(drawn).least);
+  return taken;
+}
+
 void Key::may_have_taken(RequestId id, const Open& open) {
   const Range cost{0, open.ask.cost};
   branches_.each([&](Balance& balance) {
-    balance.spend(cost, open.outlook.first);
+    balance.spend(draw(balance, open.outlook, open.outlook.drawn(cost), cost), open.outlook.first);
     balance.may_lose(open.outlook.priced && cost.most > 0 ? kEndless : 0);
     balance.count(cost, open.outlook.first);
     balance.overdraw({0, open.ask.charge ? cost.most : 0}, open.outlook.first);
@@ -249,7 +260,8 @@ std::string Key::answer(RequestId id, const Told& told) {
       told.outcome == "empty" || (told.outcome == "admitted" && !open.ask.peek);
   if (tells_level && told.remaining > kRounding && open.alone && !open.ask.repeats &&
       open.outlook.is_surely_limited() && open.outlook.burst.least > 0 &&
-      !open.outlook.may_be(Outlook::kHideLevel) && open.outlook.first == open.outlook.last) {
+      !open.outlook.may_draw() && !open.outlook.may_be(Outlook::kHideLevel) &&
+      open.outlook.first == open.outlook.last) {
     branches_.each(
         [&](Balance& balance) { balance.observe(*told.remaining, conditions_->now - open.asked); });
   }
@@ -278,13 +290,15 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   }
   const double refilled = outlook.may_be(Outlook::kBeFull) ? outlook.refill : 0;
   const double sure = outlook.burst.least > 0 && outlook.burst.most > 0 ? cost : 0;
+  const Pots drawn = outlook.drawn({sure, cost});
   double lacks = kEndless;
   branches_.each([&](Balance& balance) {
     const Terms& terms = balance.terms();
     const bool counts = terms.has_bucket() && balance.era() == outlook.first;
     const double least = balance.may_have_counted(open.asked) ? 0 : sure;
     lacks = std::min(lacks, counts ? terms.burst - balance.left().most + least - refilled : 0);
-    balance.spend({least, outlook.burst.most > 0 ? cost : 0}, outlook.first, refilled,
+    balance.spend(draw(balance, outlook, drawn, {least, outlook.burst.most > 0 ? cost : 0}),
+                  outlook.first, refilled,
                   outlook.burst.least < outlook.burst.most ? outlook.refill : 0);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
@@ -298,7 +312,8 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
                          .last = outlook.last,
                          .priced = outlook.priced,
                          .due = open.alone && !outlook.may_be(Outlook::kChange) &&
-                                !outlook.may_be(Outlook::kHideLevel)};
+                                !outlook.may_be(Outlook::kHideLevel),
+                         .drawn = drawn};
     if (outlook.burst.least > 0 && (cost > 0 || !outlook.may_be(Outlook::kLackRoom)) &&
         !conditions_->old_version && !conditions_->memory_cap &&
         !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kTrouble)) {
@@ -306,7 +321,8 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
           [&](const Balance& balance) { reservations_[id].billed = balance.settings().limit; });
     }
   }
-  if (sure > 0 && lacks > outlook.burst.most + outlook.charged + kRounding) {
+  if (sure > 0 && !(outlook.may_draw() && outlook.may_be(Outlook::kChange)) &&
+      lacks > outlook.burst.most + outlook.charged + kRounding) {
     return "with it, " + to_text(lacks) + " are spent of a burst of " + to_text(outlook.burst);
   }
   return outlook.slots.most > 0 ? take_slot(id, open) : "";
@@ -334,9 +350,11 @@ void Key::charge(const Open& open, double taken, bool billed, Era counted) {
   const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken : 0;
   const bool in_full = billed && !conditions_->old_version && outlook.is_surely_limited() &&
                        !outlook.may_be(Outlook::kChange);
+  const Pots drawn = outlook.drawn({std::clamp(outlook.left.least, 0.0, sure), taken});
   branches_.each([&](Balance& balance) {
-    balance.spend({balance.may_have_counted(open.asked) ? 0 : sure, taken}, outlook.first,
-                  outlook.refill, outlook.refill);
+    balance.spend(
+        draw(balance, outlook, drawn, {balance.may_have_counted(open.asked) ? 0 : sure, taken}),
+        outlook.first, outlook.refill, outlook.refill);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({in_full ? cost : sure, cost}, counted);
     balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
@@ -365,6 +383,7 @@ void Key::settle(RequestId id, double cost) {
   branches_.each([&](Balance& balance) {
     if (cost < one.cost) {
       balance.may_refund(one.cost - cost, one.first, one.last);
+      balance.purse().may_give_back(one.drawn, one.cost - cost);
       balance.may_forget(one.priced ? kEndless : 0);
     }
   });
@@ -406,7 +425,10 @@ std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
                : one.first);
   }
   branches_.each([&](Balance& balance) {
-    balance.refunded(reply->refunded, unused, one.billed != nullptr, one.first, one.last);
+    balance.purse().gave_back(one.drawn, has_just_changed() ? 0 : reply->refunded,
+                              balance.era().window == one.first.window);
+    balance.refunded(std::max(0.0, reply->refunded - total(one.drawn).most), unused,
+                     one.billed != nullptr, one.first, one.last);
   });
   moved_.push_back({.at = conditions_->now, .refunded = reply->refunded});
   update();
@@ -428,6 +450,11 @@ std::string Key::listed(RequestId id, const UsageRow& row) {
   previous.widen(outlook.first.window != outlook.last.window ? outlook.used : Range::none());
   if (row.previous && !previous.contains(*row.previous, row.previous_error)) {
     return "its previous use is " + to_text(*row.previous) + ", expected " + to_text(previous);
+  }
+  if (!outlook.may_be(Outlook::kAbsent) &&
+      (!outlook.credit.contains(row.credit) || !outlook.overage.contains(row.overage))) {
+    return "its credit and overage are " + to_text(row.credit) + " and " + to_text(row.overage) +
+           ", expected " + to_text(outlook.credit) + " and " + to_text(outlook.overage);
   }
   // A listing puts together pages that were read at different moments.
   return outlook.may_be(Outlook::kChange)
@@ -482,6 +509,10 @@ void Key::restore(const Key& saved) {
   bans_ = saved.bans_;
   slots_.may_all_end();
   slots_.block(open_.empty() ? 0 : conditions_->now + hold_.most);
+  // The saved key has heard of a crash, but not of the requests that it met.
+  if (std::ranges::any_of(open_, [&](const auto& one) { return one.second.asked <= lost_at_; })) {
+    branches_.each([&](Balance& balance) { balance.lose_owner(in_flight(), 0, true); });
+  }
   changed_at_ = lost_at_ = conditions_->now;
   has_place_ = false;
   // A restore refills by a timed override until then, also if that has ended.
@@ -543,6 +574,9 @@ void Key::may_be_recovered(double lag_from) {
   branches_.each([&](Balance& balance) {
     balance.may_forget(moved.spent);
     balance.may_lose(moved.refunded);
+    // The copy may also lack a top-up, or a removal.
+    const bool changed = changed_at_ >= lag_from;
+    balance.purse().doubt(changed ? kEndless : moved.refunded, changed ? kEndless : moved.spent);
   });
   slots_.may_all_end();
   bans_.may_end();

@@ -29,6 +29,8 @@ struct UsageRow {
   double previous_error = 0;
   std::optional<double> quota = {};
   std::optional<double> remaining = {};
+  double credit = 0;
+  double overage = 0;
 };
 
 // Each function that returns a text says what is wrong, or nothing.
@@ -105,6 +107,7 @@ class Key {
     // Its limit, while the key's bill surely follows the settlement. Else null.
     std::shared_ptr<const Fields> billed = {};
     std::optional<double> actual = {};
+    Pots drawn = {};
   };
   struct Moved {
     double at = 0;
@@ -119,6 +122,8 @@ class Key {
   void disturb();
   void close_ended();
   void may_have_taken(RequestId id, const Open& open);
+  // Takes `drawn` from the purse, and returns the part of `taken` that the quota is left with.
+  static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);

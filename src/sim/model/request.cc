@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstddef>
 
 namespace brigade::sim::model {
 namespace {
@@ -79,6 +80,9 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   last = std::max(last, balance.era());
   used.widen({balance.used().least, balance.used().most + in_flight});
   previous.widen({balance.previous().least, balance.previous().most + in_flight});
+  const Range listed = total(balance.purse().pots(0));
+  credit.widen({listed.least - in_flight, listed.most});
+  overage.widen({balance.purse().overage().least, balance.purse().overage().most + in_flight});
   if (!balance.settings().limit) {
     return;
   }
@@ -110,6 +114,25 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
                           balance.shares_move() || ask.low_priority ||
                           ask.cost > kCollectable * level.least);
   }
+}
+
+void Outlook::add_pots(const Balance& balance, double in_flight) {
+  if (!balance.terms().has_bucket()) {
+    return;
+  }
+  room.widen({std::max(0.0, balance.room().least - in_flight), balance.room().most});
+  const Pots present = balance.pots();
+  for (std::size_t i = 0; i < pots.size(); ++i) {
+    pots[i].widen({std::max(0.0, present[i].least - in_flight), present[i].most});
+  }
+}
+
+Pots Outlook::drawn(Range covered) const {
+  if (!may_draw()) {
+    return {};
+  }
+  covered.add(-room.most, -room.least);
+  return split(covered, pots);
 }
 
 std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told) {

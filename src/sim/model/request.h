@@ -57,6 +57,10 @@ struct Outlook {
   Range burst = Range::none();  // 0: there is no bucket
   Range kept = Range::none();   // the part that the request's class must leave
   Range slots = Range::none();
+  Range room = Range::none();  // of the quota alone
+  Pots pots = {Range::none(), Range::none(), Range::none()};
+  Range credit = Range::none();  // as a listing shows them
+  Range overage = Range::none();
   Range used = Range::none();
   Range previous = Range::none();
   double fastest_rate = 0;
@@ -70,6 +74,10 @@ struct Outlook {
 
   // `in_flight`: the cost of the key's other requests that are under way.
   void add(const Balance& balance, const Ask& ask, double in_flight);
+  void add_pots(const Balance& balance, double in_flight);
+  // What a request may have drawn of so many tokens that were left.
+  [[nodiscard]] Pots drawn(Range covered) const;
+  [[nodiscard]] bool may_draw() const { return total(pots).most > 0; }
   [[nodiscard]] bool may_be(May what) const { return (may & what) != 0; }
   [[nodiscard]] bool is_surely_limited() const {
     return (may & (kAbsent | kBlocked | kExempt | kLimited)) == kLimited;

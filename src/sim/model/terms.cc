@@ -9,6 +9,7 @@
 namespace brigade::sim::model {
 namespace {
 
+constexpr double kHour = 3600;
 constexpr double kDay = 86'400;
 constexpr double kInMemoryFill = 10;
 constexpr double kSpreadFill = 120;
@@ -99,8 +100,9 @@ bool begins_window(const Fields& limit, std::chrono::sys_days day) {
     const std::chrono::day last = (date.year() / date.month() / std::chrono::last).day();
     return date.day() == std::min(std::chrono::day(first), last);
   }
+  const unsigned months = window == "quarter" ? 3 : 12;
   return window == "day" ||
-         (date.month() == std::chrono::January && date.day() == std::chrono::day(1));
+         (static_cast<unsigned>(date.month()) % months == 1 && date.day() == std::chrono::day(1));
 }
 
 }  // namespace
@@ -200,6 +202,8 @@ Terms terms_of(const Settings& settings, const std::string& key) {
     lay(terms, limit, layer(Settings::kTimed));
   }
   lay(terms, limit, layer(Settings::kBlock));
+  terms.overage =
+      static_cast<double>(limit.number("overage." + Amounts(base).plan, limit.number("overage")));
   terms.own_terms = own_terms;
   terms.grouped = !terms.own_terms && !base.empty();
   terms.kind = kind_for(terms, limit, settings.shares_by_hand);
@@ -221,6 +225,9 @@ std::vector<Terms> tables_of(const Fields& limit) {
 }
 
 double window_end(const Fields& limit, double wall) {
+  if (limit.text("window") == "hour") {
+    return (std::floor(wall / kHour) + 1) * kHour;
+  }
   // The sign in these names is the opposite of the offset's.
   const std::string zone = limit.text("time_zone");
   const double behind =

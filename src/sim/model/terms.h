@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,6 +36,12 @@ struct Override {
   friend bool operator==(const Override&, const Override&) = default;
 };
 
+struct TopUp {
+  double amount = 0;
+  bool this_window = false;
+  friend bool operator==(const TopUp&, const TopUp&) = default;
+};
+
 // What operators have declared and set for one key.
 struct Settings {
   enum Layer : std::uint8_t { kPlan, kLasting, kTimed, kBlock, kLayers };
@@ -43,6 +50,7 @@ struct Settings {
   std::array<std::optional<Override>, kLayers> layers = {};
   bool old_override = false;    // from before cluster version 10: it hides all other terms
   bool shares_by_hand = false;  // a node override or a transfer was asked for
+  std::map<std::string, TopUp> top_ups = {};  // by id
   friend bool operator==(const Settings&, const Settings&) = default;
 
   void declare(std::shared_ptr<const Fields> next);
@@ -64,6 +72,7 @@ struct Terms {
   double rate = 0;  // tokens a second; 0 for a quota
   double burst = 0;
   double slots = 0;
+  double overage = 0;
   bool quota = false;
   bool charges = false;
   bool priced = false;     // its rate adapts, so a request may take more than its cost

@@ -146,7 +146,8 @@ TEST_CASE("a field that means nothing for this kind of limit is refused") {
   CHECK(quota("window: month, rate: 1/s").find("rate: expected none with `window`") !=
         std::string::npos);
   CHECK(quota("window: day, spread: true").find("expected only without") != std::string::npos);
-  CHECK(quota("window: hour").find("expected day or month or week or year") != std::string::npos);
+  CHECK(quota("window: minute").find("expected day or hour or month or quarter or week or year") !=
+        std::string::npos);
   CHECK(with("overdraft: maybe").find("expected charge or free") != std::string::npos);
   for (const char* field :
        {"bucket: {min: 1}", "lend: {enabled: false}", "lend: {reserve: 3}", "fairness: maxmin"}) {

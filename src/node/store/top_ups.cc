@@ -1,0 +1,45 @@
+#include "node/store/top_ups.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "node/types/key_space.h"
+
+namespace brigade::node {
+
+void apply_top_up(const TopUp& top_up, CounterTables& tables, Outcome& outcome) {
+  const auto refuse = [&](std::string why) {
+    outcome.applied = Applied::kRefused;
+    outcome.reason = std::move(why);
+  };
+  const auto& [limit, key] = top_up.key;
+  const PastTopUp& order = top_up.order;
+  const CounterTables::Table* const table = tables.counting(limit);
+  if (table == nullptr || table->head.per_key == KeySpace::is_whole(key)) {
+    return refuse(limit + " is no such quota in this shard, or not yet: try again in a moment");
+  }
+  KeyCounter next{.key = key, .counter = table->stored(key), .text = top_up.text};
+  if (const auto past = table->top_ups.find(key); past != table->top_ups.end()) {
+    next.top_ups = past->second;
+  }
+  std::erase_if(next.top_ups,
+                [&](const PastTopUp& one) { return one.at_ms < order.at_ms - TopUp::kKeptMs; });
+  const auto same = std::ranges::find(next.top_ups, order.id, &PastTopUp::id);
+  if (same != next.top_ups.end() && tables.bug() != Bug::kTopUpRepeated) {
+    outcome.applied = Applied::kDuplicate;
+    if (same->amount != order.amount || same->this_window != order.this_window) {
+      refuse("id: the key has had other credit with this id; give each top-up an id of its own");
+    }
+    return;
+  }
+  if (next.top_ups.size() >= TopUp::kKeptMax) {
+    return refuse("the key has had " + std::to_string(TopUp::kKeptMax) +
+                  " top-ups in 90 days, which is the most: add larger amounts less often");
+  }
+  next.top_ups.push_back(order);
+  next.counter.top_up(order.amount, order.this_window);
+  tables.put(limit, next);
+}
+
+}  // namespace brigade::node

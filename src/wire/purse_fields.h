@@ -1,0 +1,46 @@
+// schema/common.capnp: credit and overage. Most keys have none, and then nothing is written.
+#pragma once
+
+#include "bucket/purse.h"
+#include "wire/checks.h"
+
+namespace brigade::wire {
+
+// `init` makes the field.
+template <class Init>
+void put_drawn(const bucket::Drawn& drawn, const Init& init) {
+  if (drawn != bucket::Drawn()) {
+    auto to = init();
+    to.setWindowCredit(drawn.window_credit.micro());
+    to.setCredit(drawn.credit.micro());
+    to.setOverage(drawn.overage.micro());
+  }
+}
+template <class Reader>
+bucket::Drawn get_drawn(Reader from, Checks& checks) {
+  return {.window_credit = checks.held(from.getWindowCredit()),
+          .credit = checks.held(from.getCredit()),
+          .overage = checks.held(from.getOverage())};
+}
+
+// These two take the struct that has a field `purse`.
+template <class Builder>
+void put_purse(Builder owner, const bucket::Purse& purse) {
+  if (purse != bucket::Purse()) {
+    auto to = owner.initPurse();
+    to.setWindowCredit(purse.window_credit.micro());
+    to.setCredit(purse.credit.micro());
+    put_drawn(purse.drawn, [&] { return to.initDrawn(); });
+    put_drawn(purse.previous, [&] { return to.initPrevious(); });
+  }
+}
+template <class Reader>
+bucket::Purse get_purse(Reader owner, Checks& checks) {
+  const auto from = owner.getPurse();
+  return {.window_credit = checks.held(from.getWindowCredit()),
+          .credit = checks.held(from.getCredit()),
+          .drawn = get_drawn(from.getDrawn(), checks),
+          .previous = get_drawn(from.getPrevious(), checks)};
+}
+
+}  // namespace brigade::wire

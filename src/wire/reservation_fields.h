@@ -1,0 +1,60 @@
+// schema/commands.capnp: reservations, and what their settlements are told.
+#pragma once
+
+#include "node/types/reservations.h"
+#include "wire/common_fields.h"
+
+namespace brigade::wire {
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::Reservation& one) {
+  put_hash(to, one.id);
+  put(options, to.initBucket(), one.bucket);
+  to.setSince(one.since.count());
+  to.setReserved(one.reserved.micro());
+  to.setRemaining(one.remaining.micro());
+  to.setRefundable(one.refundable.micro());
+  to.setHolder(one.holder);
+  to.setRepeated(one.repeated);
+  to.setSettled(one.settled);
+  to.setActual(one.actual.micro());
+  to.setRefunded(one.refunded.micro());
+  to.setPeriod(one.counted.period);
+  to.setEpoch(one.counted.epoch);
+  to.setResets(one.counted.resets);
+  put_drawn(one.counted.drawn, [&] { return to.initDrawn(); });
+}
+// Whether its amounts fit together is for node::consistent to say.
+template <class Reader>
+void get(Reader from, node::Reservation& one, Checks& checks) {
+  one.id = get_hash(from);
+  get(from.getBucket(), one.bucket, checks);
+  one.since = checks.span(from.getSince());
+  one.reserved = checks.held(from.getReserved());
+  one.remaining = checks.held(from.getRemaining());
+  one.refundable = checks.held(from.getRefundable());
+  one.holder = from.getHolder();
+  one.repeated = from.getRepeated();
+  one.settled = from.getSettled();
+  one.actual = checks.held(from.getActual());
+  one.refunded = checks.held(from.getRefunded());
+  one.counted = {.period = from.getPeriod(),
+                 .epoch = from.getEpoch(),
+                 .resets = from.getResets(),
+                 .drawn = get_drawn(from.getDrawn(), checks)};
+}
+
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::Settled& settled) {
+  to.setConflict(settled.conflict);
+  to.setRefunded(settled.refunded.micro());
+  to.setExcess(static_cast<decltype(to.getExcess())>(settled.excess));
+}
+template <class Reader>
+void get(Reader from, node::Settled& settled, Checks& checks) {
+  settled.conflict = from.getConflict();
+  settled.refunded = checks.held(from.getRefunded());
+  settled.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
+}
+
+}  // namespace brigade::wire

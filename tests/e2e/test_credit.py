@@ -1,0 +1,84 @@
+"""Credit and overage: what they admit, what is billed, and that crashes and backups keep them."""
+
+import concurrent.futures
+import json
+import pathlib
+import signal
+from typing import Any
+
+import pytest
+from nodes import ask, cluster, until
+
+LIMITS = """limits:
+  - {name: calls, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped}}
+  - {name: exact, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped},
+     mode: strict}
+  - {name: whole, window: year, burst: 10}
+  - {name: hourly, per: key, window: hour, burst: 10}
+  - {name: rate, per: key, rate: 1/m, burst: 5}
+"""
+
+
+def rows(node: Any, limit: str, *more: str) -> dict[str, Any]:
+    return {one["key"]: one for one in json.loads(node.cli("usage", limit, "--json", *more))["keys"]}
+
+
+def takes(node: Any, limit: str, key: str, cost: int) -> bool:
+    return node.run("acquire", limit, "--key", key, "--cost", str(cost))[0] == 0
+
+
+def test_credit_comes_after_the_quota_and_overage_after_credit(tmp_path: pathlib.Path) -> None:
+    with cluster(3, limits=LIMITS) as (first, second, _):
+        for limit in ("calls", "exact"):
+            order = ("credit", limit, "--key", "ann", "--id", "order-1")
+            assert "has 500 more credit" in first.cli(*order, "--add", "500")
+            assert "nothing changes" in second.cli(*order, "--add", "500")
+            assert "other credit with this id" in second.run(*order, "--add", "600")[2]
+            first.cli("credit", limit, "--key", "ann", "--id", "gift", "--add", "50", "--this-window")
+            assert "550, of which 50 end with the window" in second.cli("explain", limit, "--key", "ann")
+            assert not takes(first, limit, "ann", 1651)
+            held = ask(second, {"limit": limit, "key": "ann", "cost": 1650, "reserve": True})[2]
+            assert ask(first, {"reservation": held["reservation"], "cost": 1560}, "/v1/settle")[2]["refunded"] == 90
+            assert not takes(first, limit, "bob", 1001) and takes(first, limit, "bob", 790)
+            near = rows(first, limit, "--over", "80%")
+            assert list(near) == ["ann"]
+            assert [near["ann"][name] for name in ("used", "credit_used", "overage", "remaining")] == [1560, 550, 10, 90]
+            first.cli("credit", limit, "--key", "bob", "--id", "order-1", "--add", "300")
+            first.cli("credit", limit, "--key", "bob", "--id", "returned", "--remove", "100")
+
+        first.cli("credit", "whole", "--add", "5", "--id", "a")
+        assert second.run("acquire", "whole", "--cost", "15")[0] == 0
+        window = json.loads(first.cli("usage", "hourly", "--json"))["window"]
+        assert window["begins_ms"] % 3_600_000 == 0 and window["ends_ms"] - window["begins_ms"] == 3_600_000
+        for words, error in ((("rate", "--key", "a", "--add", "1"), "only a quota"), (("calls", "--add", "1"), "--key"),
+                             (("calls", "--key", "a", "--add", "0"), "above 0"), (("calls", "--key", "a"), "--add")):
+            code, _, said = first.run("credit", *words, "--id", "a")
+            assert code == 2 and error in said
+        first.cli("backup", str(tmp_path / "backup"))
+
+    with cluster(1, "--shards", "3") as (node,):
+        node.cli("restore", str(tmp_path / "backup"))
+        for limit in ("calls", "exact"):
+            assert "nothing changes" in node.cli("credit", limit, "--key", "ann", "--id", "order-1", "--add", "500")
+            assert {key: (one["credit"], one["overage"]) for key, one in rows(node, limit).items()} == {"ann": (0, 10), "bob": (200, 0)}
+
+
+@pytest.mark.parametrize("limit", ["calls", "exact"])
+def test_a_crash_neither_loses_nor_doubles_credit(limit: str) -> None:
+    keys = [f"k{number}" for number in range(24)]
+    with cluster(3, limits=LIMITS) as (first, second, _):
+        def buy_and_use(key: str) -> None:
+            for order in map(str, range(20)):
+                until(lambda order=order: ask(second, {"limit": limit, "key": key, "add": 10, "id": order}, "/v1/credit")[0] == 200, "credit")
+                if key == keys[-1] and order == "5":
+                    first.end(signal.SIGKILL)
+                served[key] += ask(second, {"limit": limit, "key": key, "cost": 3})[0] == 200
+
+        assert all(ask(second, {"limit": limit, "key": key, "cost": 1000})[0] == 200 for key in keys)
+        served = dict.fromkeys(keys, 0)
+        with concurrent.futures.ThreadPoolExecutor(len(keys)) as pool:
+            list(pool.map(buy_and_use, keys))
+        for key, row in rows(second, limit).items():
+            assert row["credit"] + row["credit_used"] == 200 and row["overage"] == 0
+            # Unless the limit is strict, the request that was in flight may count once more.
+            assert 3 * served[key] <= row["credit_used"] <= 3 * (20 if limit == "exact" else 21)
