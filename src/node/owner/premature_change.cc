@@ -71,7 +71,8 @@ bool passes_on_long_loss(const bucket::LimitSpec& after, const LeadersTables& ta
     const Tokens lack = inherits ? largest : lack_of(policy.name);
     // What does not fit into the bucket is owed, and the next change must be able to wait for it.
     const bool owes = lack > policy.burst + policy.debt();
-    return spends_tokens(policy) &&
+    // A blocked quota drains nothing.
+    return (spends_tokens(policy) || (policy.has_windows() && policy.blocked())) &&
            policy.steady_rate().time_for(lack) > (owes ? kRefilledWithin : LimitTables::kShortLoss);
   };
   KeyGroups groups;
