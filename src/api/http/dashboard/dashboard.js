@@ -11,7 +11,8 @@ import {clock, span} from './dashboard/format.js';
 import {LINES_MOST, LimitList} from './dashboard/limits.js';
 import {lookUp} from './dashboard/lookup.js';
 import {drawNearest} from './dashboard/panels.js';
-import {Quotas, measuredLimits} from './dashboard/rates.js';
+import {Quotas} from './dashboard/quotas.js';
+import {measuredLimits} from './dashboard/rates.js';
 
 const EVERY_MS = 1000;
 const HISTORY_EVERY = 5;  // answers

@@ -6,7 +6,7 @@
 import {keyCell, keyLink} from './address.js';
 import {by, element, note, prose, table, update} from './dom.js';
 import {clock, count, exact, joined, number, termsText} from './format.js';
-import {partUsed} from './rates.js';
+import {partUsed} from './quotas.js';
 
 export const ROWS = 10;
 const NEAR = 0.8;  // of a quota
