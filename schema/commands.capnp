@@ -228,6 +228,7 @@ struct Handover {
   charges @9 :List(Charge);
   forgotten @10 :List(Forgotten);
   waiting @11 :List(Waiting);
+  refusalsAtMs @12 :Int64;
 
   struct Session {
     account @0 :UInt64;

@@ -434,6 +434,7 @@ void put(EncodeOptions options, Builder to, const node::Handover& command) {
   put_each(options, to.initSessions(size_of(command.sessions)), command.sessions);
   put_each(options, to.initLimits(size_of(command.limits)), command.limits);
   to.setUnbroken(command.unbroken.count());
+  to.setRefusalsAtMs(command.refusals_at_ms);
   put_each(options, to.initReservations(size_of(command.reservations)), command.reservations);
   put_each(options, to.initCredits(size_of(command.credits)), command.credits);
   put_each(options, to.initSlots(size_of(command.slots)), command.slots);
@@ -459,6 +460,7 @@ void get(Reader from, node::Handover& command, Checks& checks) {
   get_each(from.getSessions(), command.sessions, checks);
   get_each(from.getLimits(), command.limits, checks);
   command.unbroken = checks.span(from.getUnbroken());
+  command.refusals_at_ms = from.getRefusalsAtMs();
   get_each(from.getReservations(), command.reservations, checks);
   get_each(from.getCredits(), command.credits, checks);
   get_each(from.getSlots(), command.slots, checks);

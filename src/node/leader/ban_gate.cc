@@ -45,8 +45,26 @@ BanGate::BanGate(const LeaderContext& context, const Handover* handover, Instant
     }
   }
   if (handover != nullptr) {
-    counter_.load(handover->refusals, now.slow);
+    inherited_ = {.counts = handover->refusals, .listed_ms = handover->refusals_at_ms, .at = now};
   }
+}
+
+// All nodes may have been stopped since the Handover.
+void BanGate::follow_clock(const WallClock& clock) {
+  clock_ = clock;
+  if (inherited_.counts.empty() || !clock.known()) {
+    return;
+  }
+  constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
+  const std::int64_t now_ms = clock.ms_at(inherited_.at);
+  const Duration age = base::milliseconds(
+      inherited_.listed_ms <= 0
+          ? 0
+          : std::clamp<std::int64_t>(now_ms - inherited_.listed_ms, 0, kLongestMs));
+  for (bucket::CountedRefusals& counted : inherited_.counts) {
+    counted.left -= age;
+  }
+  counter_.load(std::exchange(inherited_.counts, {}), inherited_.at.slow);
 }
 
 // ---- decisions ----
@@ -286,6 +304,9 @@ void BanGate::hand_over(Handover& handover, Instant now) const {
     return;
   }
   handover.refusals = counter_.list(kHandedOver, now.slow);
+  if (!handover.refusals.empty() && context_.store.meta().version >= kRefusalLimitsVersion) {
+    handover.refusals_at_ms = clock_.ms_at(now);
+  }
   for (bucket::CountedRefusals& counted : handover.refusals) {
     counted.limit = context_.store.meta().version >= kRefusalLimitsVersion ? counted.limit : 0;
   }

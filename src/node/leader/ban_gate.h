@@ -75,7 +75,7 @@ class BanGate {
 
   // ---- the log ----
 
-  void follow_clock(const WallClock& clock) { clock_ = clock; }
+  void follow_clock(const WallClock& clock);
   // The entry to propose now, if any. Call applied() or refused() before there is another.
   std::optional<ChangeBans> next_entry(Instant now);
   // Call for every command that the store has applied. `ours`: it came from next_entry().
@@ -114,6 +114,12 @@ class BanGate {
   WallClock clock_;
   std::optional<base::TimePoint> levels_lost_;  // when a leader last began without a Handover
   bucket::RefusalCounter counter_{kCountedKeys};
+  // The counts of a Handover, until the wall clock tells how old they are.
+  struct {
+    std::vector<bucket::CountedRefusals> counts;
+    std::int64_t listed_ms = 0;
+    Instant at;
+  } inherited_;
   RecentIds counted_;  // tickets, so that a repeated request counts once
   std::map<KeyHash, BanRecord> unlogged_;
   bool proposed_ = false;

@@ -294,6 +294,7 @@ struct Handover {
   std::vector<HandedCharge> charges = {};        // the oldest first; from kHandedChargesVersion on
   std::vector<ForgottenCharges> forgotten = {};  // likewise; covers those that are not listed
   std::vector<WaitingRequest> waiting = {};      // likewise; `forgotten` does not cover these
+  std::int64_t refusals_at_ms = 0;  // when they were listed, by the wall clock; 0: not known
 };
 struct CancelHandover {};
 

@@ -33,7 +33,7 @@ constexpr ClusterVersion kRecountedRoomVersion = 10;
 constexpr ClusterVersion kRetiredSettingsVersion = 8;
 // From this one on limits may have `in_flight`, `hold` and `adapt`.
 constexpr ClusterVersion kSlotsVersion = 8;
-// From this one on a Handover names the limit of each count of refusals.
+// From this one on a Handover names the limit of each count of refusals, and their time.
 constexpr ClusterVersion kRefusalLimitsVersion = 10;
 // What a directory of release b7c2029 is converted to. It never changes.
 constexpr ClusterVersion kConvertedVersion = 8;

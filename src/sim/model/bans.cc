@@ -6,7 +6,7 @@ namespace brigade::sim::model {
 namespace {
 
 constexpr double kDrift = 1.01;
-constexpr double kHandovers = 0.2;  // counts do not age while leadership moves
+constexpr double kHandovers = 0.2;  // the nodes' clocks may differ
 
 }  // namespace
 
@@ -70,8 +70,13 @@ void Bans::lose_owner() {
 }
 
 bool Bans::may_hold(const BanRule& rule, double asked, double more) const {
-  const auto count = std::ranges::count_if(
-      possible_, [&](double at) { return asked - at < rule.within * kDrift + kHandovers; });
+  // Before cluster version 10, they do not age while a shard has no leader.
+  const double stalled = conditions_->old_version
+                             ? std::max(0.0, conditions_->calm_from - conditions_->troubled_since)
+                             : 0;
+  const auto count = std::ranges::count_if(possible_, [&](double at) {
+    return asked - at < rule.within * kDrift + kHandovers + stalled;
+  });
   return asked < possible_until_ || static_cast<double>(count) + more >= rule.after;
 }
 
