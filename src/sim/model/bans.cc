@@ -20,6 +20,7 @@ BanRule ban_rule_of(const Fields& limit) {
 void Bans::may_count(const BanRule& rule, bool surely) {
   const double now = conditions_->now;
   possible_.push_back(now);
+  unsure_at_ = surely ? unsure_at_ : now;
   if (may_hold(rule, now, 0)) {
     may_last(rule.lasts);
     if (!surely) {
@@ -38,6 +39,9 @@ void Bans::may_last(double seconds) {
 }
 
 std::string Bans::counted(const BanRule& rule, double asked) {
+  if (asked <= unsure_at_ && may_hold(rule, asked, 0)) {
+    clear_count();  // that one may have come after this, and begun a ban
+  }
   if (asked <= cleared_at_) {
     return {};  // it may have counted for the last ban
   }

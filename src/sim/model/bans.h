@@ -50,6 +50,7 @@ class Bans {
   const Conditions* conditions_;
   std::vector<double> possible_;  // when each refusal was answered
   std::vector<double> sure_;      // when each was asked for
+  double unsure_at_ = -kEndless;  // when a refusal was last answered that may not have counted
   double cleared_at_ = -kEndless;
   double possible_until_ = -kEndless;
   double sure_until_ = 0;  // wall clock
