@@ -122,6 +122,13 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
                           : base::milliseconds(1);
   if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
+    // This refusal does not wait until a new window is logged.
+    const auto* const table = context_.store.counters().counting(ledger.limit);
+    if (table != nullptr && table->head.present.number != 0 &&
+        buckets_.counters().log().windows().unlogged(table->head, now) != 0) {
+      const bucket::CounterAge next = table->head.age.next();
+      reply.remaining = buckets_.counters().counter(*table, ledger.key).at(next).left(*spec, next);
+    }
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
   ++context_.counters.decided;

@@ -441,15 +441,8 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
 
 Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
   if (const CounterTables::Table* table = store_.counters().counting(of.limit)) {
-    bucket::CounterAge age = table->head.age;
-    // The refusal of a slot does not wait until a new window is logged.
-    if (table->head.present.number != 0 &&
-        counters_.log().windows().unlogged(table->head, now) != 0) {
-      age = age.next();
-    }
     return counters_.counter(*table, of.key)
-        .at(age)
-        .left(store_.policy_of(of.limit, of.key, text)->spec, age);
+        .left(store_.policy_of(of.limit, of.key, text)->spec, table->head.age);
   }
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);
