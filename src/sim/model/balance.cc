@@ -127,7 +127,9 @@ void Balance::begin_window() {
   const double shares_back = unspread_at_ + kSharesSettle;
   const bool shares_out = conditions_->now < shares_back ||
                           (conditions_->troubled() && conditions_->troubled_since < shares_back);
-  const double missed = misses_windows() || shares_out ? spent_.most : 0;
+  // Protocol 6.19: a record that has yet to move may lie in a table without windows.
+  const bool strays = conditions_->old_version && lags_ && tables_.rate.most > 0;
+  const double missed = misses_windows() || shares_out || strays ? spent_.most : 0;
   const bool wrong_debt = terms_.charges && hidden_ + debt_.most > 0 && conditions_->old_version;
   spent_ = std::exchange(debt_, {});
   lacks_ = spent_.least;
