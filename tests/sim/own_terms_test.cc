@@ -67,7 +67,7 @@ TEST_CASE("the tokens of a key whose record has yet to move do not count as lost
 
 TEST_CASE("a reset that is repeated for its answer and counts again is caught") {
   CHECK(caught(
-      {.faults = true, .keys = true, .bug = node::Bug::kResetTwice, .lasts = base::seconds(20)}, 15,
+      {.faults = true, .keys = true, .bug = node::Bug::kResetTwice, .lasts = base::seconds(20)}, 20,
       4));
 }
 
