@@ -43,8 +43,8 @@ Outcome list_usage(const UsageFlags& flags) {
   const std::string over = flags.over.empty() ? "" : "over=" + percent_encoded(flags.over);
   std::string query = flags.top > 0 ? "top=" + std::to_string(flags.top) : "";
   for (bool first = true; first || !query.empty(); first = false) {
-    const std::string both = query + (query.empty() || over.empty() ? "" : "&") + over;
-    const auto reply = ask_for_usage(*access, flags, both.empty() ? "" : "?" + both);
+    query.append(query.empty() || over.empty() ? "" : "&").append(over);
+    const auto reply = ask_for_usage(*access, flags, query.empty() ? "" : "?" + query);
     json page = reply && reply->status == 200 ? json::parse(reply->body, nullptr, false) : json();
     if (!page.is_object()) {
       // A failure in the middle is no answer, whatever its status.
@@ -75,7 +75,7 @@ void add_usage_command(CLI::App& app, int& exit_code) {
   command
       ->add_option("--over", flags->over,
                    "only the keys that have used so much of their quota, such as 80%")
-      ->transform([](std::string text) {
+      ->transform([](const std::string& text) {
         return text.ends_with('%') ? text.substr(0, text.size() - 1) : text;
       });
   CLI::Option* csv = command->add_flag("--csv", flags->csv, "print CSV for a spreadsheet");
