@@ -90,6 +90,8 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   note(limit.has("shadow") ? kShadow : kEnforced, true);
   note(kCharge, terms.charges);
   if (terms.state != Terms::State::kLimited) {
+    // A node that has not heard of `in_flight` yet asks for no slot (protocol 9.1).
+    slots.widen(limit.has("in_flight") ? Range::none() : Range::of(0));
     return;
   }
   const double part = ask.low_priority ? limit.seconds("priorities.low") : 0;
