@@ -412,7 +412,9 @@ void Balance::may_refund(double amount, Era first, Era last) {
 
 void Balance::refunded(double amount, double unused, bool billed, Era first, Era last) {
   if (first == era_ && !bucket_.priced && bucket_.kind != Kind::kSpread) {
-    spent_.add(0, -amount);
+    // A refund becomes credit, which overflowing refill cuts before it pays what is owed.
+    const bool owes = bucket_.kind == Kind::kSlow && !bucket_.quota;
+    spent_.add(0, (owes ? std::min({amount, hidden_, crash_cost(bucket_)}) : 0) - amount);
     debt_.add(0, conditions_->old_version || !billed ? 0 : -amount);
   }
   if (first.window == era_.window) {
