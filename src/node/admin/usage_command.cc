@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -252,6 +253,7 @@ class WindowUsageCommand final : public AdminCommand {
           "the window has ended, or a backup was restored, since the first page: list again");
     }
     view_.window = calendar_.numbered(found.window);
+    previous_ms_ = view_.window.begins_ms - calendar_.at(view_.window.begins_ms - 1).begins_ms;
     return std::nullopt;
   }
 
@@ -323,24 +325,29 @@ class WindowUsageCommand final : public AdminCommand {
     if (row.has_quota) {
       one.quota = row.quota;
       one.remaining = row.remaining;
-      one.runs_out_ms = runs_out(one.used, row.remaining);
+      one.runs_out_ms = runs_out(row.use, row.remaining);
     }
     return one;
   }
 
-  [[nodiscard]] std::optional<std::int64_t> runs_out(Tokens used, Tokens remaining) const {
-    const std::int64_t now_ms = std::max(request_.wall_ms, view_.window.begins_ms + 1);
+  // Early in a window its own pace says little, so that of the window before counts for the part
+  // that is still to come (docs/internals/forecasting.md).
+  [[nodiscard]] std::optional<std::int64_t> runs_out(const KeyUse& use, Tokens remaining) const {
+    const bucket::WindowSpan& window = view_.window;
+    const std::int64_t now_ms = std::max(request_.wall_ms, window.begins_ms + 1);
     if (remaining <= Tokens{}) {
       return now_ms;
     }
-    if (used == Tokens{}) {
+    const auto passed_ms = static_cast<double>(now_ms - window.begins_ms);
+    double pace = use.used.as_double() / passed_ms;
+    if (use.before > Tokens{}) {
+      const double part = passed_ms / static_cast<double>(window.ends_ms - window.begins_ms);
+      pace = part * pace + (1 - part) * use.before.as_double() / static_cast<double>(previous_ms_);
+    }
+    if (remaining.as_double() >= pace * static_cast<double>(window.ends_ms - now_ms)) {
       return std::nullopt;
     }
-    const base::Wide lasts_ms =
-        static_cast<base::Wide>(now_ms - view_.window.begins_ms) * remaining.micro() / used.micro();
-    return lasts_ms < view_.window.ends_ms - now_ms
-               ? std::optional(now_ms + static_cast<std::int64_t>(lasts_ms))
-               : std::nullopt;
+    return now_ms + std::llround(remaining.as_double() / pace);
   }
 
   // The page of a user with `keys` is filled from as many rounds as that takes. Otherwise the
@@ -400,7 +407,8 @@ class WindowUsageCommand final : public AdminCommand {
   bool (*ranks_before_)(const KeyUsage&, const KeyUsage&);
   bucket::Calendar calendar_;
   std::uint64_t calendar_id_ = 0;
-  Tokens quota_;  // the limit's own
+  Tokens quota_;                  // the limit's own
+  std::int64_t previous_ms_ = 1;  // the length of the window before
   std::optional<UsageCursor> cursor_;
   std::map<ShardId, UsageRequest> waiting_;
   std::vector<UsageReply> replies_;

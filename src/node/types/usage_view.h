@@ -41,7 +41,7 @@ struct KeyUsage {
   base::Tokens previous_error = {};
   std::optional<base::Tokens> quota = {};      // none if it is exempt, or its pattern is not known
   std::optional<base::Tokens> remaining = {};  // below zero in debt
-  // When nothing is left at the average pace of this window; none if the window ends first.
+  // When nothing is expected to be left; none if the window ends first.
   std::optional<std::int64_t> runs_out_ms = {};
   bool exempt = false;  // it takes nothing now, so its use no longer grows
   bucket::Purse purse = {};

@@ -167,6 +167,20 @@ TEST_SUITE("node/usage") {
     }
   }
 
+  TEST_CASE("when a quota runs out also follows from the pace of the window before") {
+    Meter meter(daily());
+    meter.spend("ann", 960);
+    meter.spend("bob", 48);
+    meter.clock_shows(kNoon + kDayMs);
+    for (const char* key : {"ann", "bob", "cid"}) {
+      meter.spend(key, 600);
+    }
+    // Today's pace is 50 an hour. Half of the day has passed, so ann goes on at 45 and bob at 26.
+    CHECK(meter.row("ann").runs_out_ms == kNoon + kDayMs + 400 * kHourMs / 45);
+    CHECK_FALSE(meter.row("bob").runs_out_ms);
+    CHECK(meter.row("cid").runs_out_ms == kNoon + kDayMs + 8 * kHourMs);
+  }
+
   TEST_CASE("a window in which the cluster was down has no use") {
     Meter meter(daily());
     meter.spend("ann", 5);

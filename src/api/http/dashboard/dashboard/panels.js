@@ -105,7 +105,7 @@ export function drawNearest({names, unlisted}, nearest) {
       'may be nearer. Unfold a limit for its largest users.' : '';
   update(by('nearest'), !keys.length ? element('p', '', 'No use was found.') : table(
       [['customer', 'wraps'], ['', 'gauge'], ['used', '', '%'], ['used', 'wide', 'tokens'],
-       ['quota', 'wide', 'tokens'], ['runs out', 'wide', 'at this pace']], keys.map(nearestCells)),
+       ['quota', 'wide', 'tokens'], ['runs out', 'wide', 'forecast']], keys.map(nearestCells)),
   note(...prose(joined([`As of ${clock(at, true)}.`, scope, problem], ' '))));
 }
 
