@@ -59,6 +59,29 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations: {summary: "limit {{ $labels.limit }} refuses {{ $value | humanizePercentage }}"}
+      - record: limit:tokens_asked:rate15m
+        expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_tokens_total[15m]))
+      - record: limit:tokens_asked:rise3h
+        expr: max_over_time(limit:tokens_asked:rate15m[3h]) - limit:tokens_asked:rate15m offset 3h
+      # The median rise in the three hours from this time of day, over the last seven days.
+      - record: limit:tokens_asked:usual_rise3h
+        expr: >-
+          quantile without (day) (0.5,
+            label_replace(limit:tokens_asked:rise3h offset 21h, "day", "1", "", "")
+            or label_replace(limit:tokens_asked:rise3h offset 45h, "day", "2", "", "")
+            or label_replace(limit:tokens_asked:rise3h offset 69h, "day", "3", "", "")
+            or label_replace(limit:tokens_asked:rise3h offset 93h, "day", "4", "", "")
+            or label_replace(limit:tokens_asked:rise3h offset 117h, "day", "5", "", "")
+            or label_replace(limit:tokens_asked:rise3h offset 141h, "day", "6", "", "")
+            or label_replace(limit:tokens_asked:rise3h offset 165h, "day", "7", "", ""))
+      - alert: BrigadeLimitSoonReached
+        expr: >-
+          limit:tokens_asked:rate15m < max by (job, namespace, service, cluster, limit) (brigade_limit_total_rate)
+          and limit:tokens_asked:rate15m + limit:tokens_asked:usual_rise3h
+          >= max by (job, namespace, service, cluster, limit) (brigade_limit_total_rate)
+        for: 15m
+        labels: {severity: ticket}
+        annotations: {summary: "limit {{ $labels.limit }} will probably be reached within three hours"}
       - alert: BrigadeLimitAtFloor
         expr: >-
           max by (job, namespace, service, cluster, limit) (max_over_time(brigade_adapt_at_floor[1m])) > 0

@@ -57,6 +57,8 @@ api::SampledFamily tokens(const BucketReports& buckets) {
 // What is declared.
 void add_limits(const node::Node& node, std::vector<api::SampledFamily>& families) {
   api::SampledFamily rate = gauge("brigade_limit_rate", "Tokens per second, as declared.", {});
+  api::SampledFamily total =
+      gauge("brigade_limit_total_rate", "The rate of limits with one bucket and no window.", {});
   api::SampledFamily burst = gauge("brigade_limit_burst", "Burst in tokens, as declared.", {});
   api::SampledFamily shadow =
       gauge("brigade_limit_shadow", "1 for limits in shadow, which refuse nothing.", {});
@@ -68,9 +70,13 @@ void add_limits(const node::Node& node, std::vector<api::SampledFamily>& familie
       add_of_limit(rate, name, config.spec.rate.as_double());
       add_of_limit(burst, name, config.spec.burst.as_double());
     }
+    if (!config.spec.per_key && config.spec.steady_rate() > base::Rate{}) {
+      add_of_limit(total, name, config.spec.rate.as_double());
+    }
     add_of_limit(shadow, name, config.spec.shadow ? 1 : 0);
   }
   families.push_back(std::move(rate));
+  families.push_back(std::move(total));
   families.push_back(std::move(burst));
   families.push_back(std::move(shadow));
   families.push_back(gauge("brigade_limits_with_unknown_zone",
