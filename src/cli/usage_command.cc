@@ -1,10 +1,13 @@
 // brigade usage (docs/customers.md).
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cli/commands.h"
 #include "cli/flags.h"
+#include "cli/table.h"
 #include "cli/usage_listing.h"
 #include "node/types/usage_view.h"
 
@@ -13,54 +16,84 @@ namespace {
 
 struct UsageFlags {
   std::shared_ptr<NodeFlags> node;
-  std::string limit;
+  std::vector<std::string> limits;
+  std::string period;  // empty: both windows
   std::int64_t top = 0;
   std::string over;  // percent; empty: all keys
   bool csv = false;
 };
 
 base::Result<HttpReply> ask_for_usage(const NodeAccess& access, const UsageFlags& flags,
-                                      const std::string& query) {
+                                      const std::string& limit, const std::string& query) {
   return http_request(access.address,
-                      {.target = "/v1/usage/" + percent_encoded(flags.limit) + query,
+                      {.target = "/v1/usage/" + percent_encoded(limit) + query,
                        .body = {},
                        .token = access.token,
                        .trust = access.trust},
                       {.answering = base::milliseconds(milliseconds_of(flags.node->timeout))});
 }
 
-Outcome list_usage(const UsageFlags& flags) {
-  const auto access = access_by(*flags.node);
-  if (!access) {
-    return failed(access.error().message);
-  }
+UsageListing::Format usage_format(const UsageFlags& flags) {
   using Format = UsageListing::Format;
+  if (!flags.period.empty()) {
+    return flags.period == "previous" ? Format::kPreviousBill : Format::kCurrentBill;
+  }
+  return flags.node->as_json ? Format::kJson : flags.csv ? Format::kCsv : Format::kTable;
+}
+
+Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std::string& limit) {
   const bool as_json = flags.node->as_json;
-  UsageListing listing(as_json     ? Format::kJson
-                       : flags.csv ? Format::kCsv
-                                   : Format::kTable,
-                       !flags.over.empty());
+  const bool is_bill = !flags.period.empty();
+  const bool is_first = &limit == &flags.limits.front();
+  UsageListing listing(usage_format(flags), !flags.over.empty());
   const std::string over = flags.over.empty() ? "" : "over=" + percent_encoded(flags.over);
   std::string query = flags.top > 0 ? "top=" + std::to_string(flags.top) : "";
   for (bool first = true; first || !query.empty(); first = false) {
     query.append(query.empty() || over.empty() ? "" : "&").append(over);
-    const auto reply = ask_for_usage(*access, flags, query.empty() ? "" : "?" + query);
+    const auto reply = ask_for_usage(access, flags, limit, query.empty() ? "" : "?" + query);
     json page = reply && reply->status == 200 ? json::parse(reply->body, nullptr, false) : json();
-    if (!page.is_object()) {
+    if (!page.is_object() || (is_bill && text_at(page, "source") != "windows")) {
       // A failure in the middle is no answer, whatever its status.
+      const bool has_printed = listing.has_printed() || !is_first;
       Outcome failure =
-          reply ? outcome_of({.may_be_negative = first}, *reply, as_json && !listing.has_printed())
-                : failed(reply.error().message);
-      failure.err += listing.has_printed() ? failed("the list above is incomplete").err : "";
+          page.is_object() ? failed(printable(limit) + " has no `window`, so it has no periods")
+          : reply
+              ? outcome_of({.may_be_negative = first && is_first}, *reply, as_json && !has_printed)
+              : failed(reply.error().message);
+      failure.err += has_printed ? failed("the list above is incomplete").err : "";
       return failure;
     }
+    std::string out(is_bill && is_first && first ? UsageListing::kBillHeader : "");
     const std::string next = text_at(page, "next");
     query = next.empty() ? "" : "cursor=" + percent_encoded(next);
-    if (const int code = tell({.out = listing.add(std::move(page)), .err = {}}); code != kOk) {
+    out += listing.add(std::move(page));
+    if (const int code = tell({.out = std::move(out), .err = {}}); code != kOk) {
       return {.exit_code = code, .out = {}, .err = {}};
     }
   }
   return listing.finish();
+}
+
+int list_usages(const UsageFlags& flags) {
+  const std::vector<std::string>& limits = flags.limits;
+  if (limits.size() > 1 && flags.period.empty() && (flags.csv || flags.node->as_json)) {
+    return tell(failed("LIMIT: expected only one, or else --period with --csv"));
+  }
+  for (const std::string& limit : limits) {
+    if (std::ranges::count(limits, limit) > 1) {
+      return tell(failed("LIMIT: " + printable(limit) + " is given twice"));
+    }
+  }
+  const auto access = access_by(*flags.node);
+  if (!access) {
+    return tell(failed(access.error().message));
+  }
+  for (const std::string& limit : limits) {
+    if (const int code = tell(list_usage(*access, flags, limit)); code != kOk) {
+      return code;
+    }
+  }
+  return kOk;
 }
 
 }  // namespace
@@ -69,7 +102,7 @@ void add_usage_command(CLI::App& app, int& exit_code) {
   CLI::App* command = app.add_subcommand(
       "usage", "what each key has used of its quota, or a limit's largest users");
   const auto flags = std::make_shared<UsageFlags>();
-  command->add_option("LIMIT", flags->limit, "name of the limit")->required();
+  command->add_option("LIMIT", flags->limits, "names of the limits")->required();
   command->add_option("--top", flags->top, "only so many keys, those that have used most")
       ->transform(whole_number(1, node::ListUsage::kTopMax));
   command
@@ -79,9 +112,13 @@ void add_usage_command(CLI::App& app, int& exit_code) {
         return text.ends_with('%') ? text.substr(0, text.size() - 1) : text;
       });
   CLI::Option* csv = command->add_flag("--csv", flags->csv, "print CSV for a spreadsheet");
+  command->add_option("--period", flags->period, "with --csv: a bill of this window alone")
+      ->check(CLI::IsMember({"current", "previous"}))
+      ->needs(csv)
+      ->excludes("--top", "--over");
   flags->node = add_node_flags(*command);
   csv->excludes("--json");
-  command->callback([flags, &exit_code] { exit_code = tell(list_usage(*flags)); });
+  command->callback([flags, &exit_code] { exit_code = list_usages(*flags); });
 }
 
 }  // namespace brigade::cli

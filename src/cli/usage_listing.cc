@@ -94,6 +94,9 @@ std::string UsageListing::opening() const {
       }
       return text + ",runs_out,window_begins,window_ends\n";
     }
+    case Format::kCurrentBill:
+    case Format::kPreviousBill:
+      return "";
     case Format::kTable:
       break;
   }
@@ -115,6 +118,30 @@ std::string UsageListing::csv_line(const json& key) const {
   for (const json* ms :
        {&at(key, "runs_out_ms"), &at(window, "begins_ms"), &at(window, "ends_ms")}) {
     line += ',' + usage_time(*ms, "%FT%TZ");
+  }
+  return line + '\n';
+}
+
+std::string UsageListing::billed(const char* field) const {
+  if (format_ != Format::kPreviousBill) {
+    return field;
+  }
+  return std::string_view(field) == "used" ? "previous" : std::string("previous_") + field;
+}
+
+std::string UsageListing::bill_line(const json& key) const {
+  if (number_at(key, billed("used").c_str()) <= 0) {
+    return "";
+  }
+  std::string line = csv_key(text_at(head_, "limit")) + ',';
+  line += at(key, "key").is_string() ? csv_key(text_at(key, "key")) : "";
+  line += ',' + printable(text_at(key, "hash"));
+  for (const char* end : {"begins_ms", "ends_ms"}) {
+    line += ',' + usage_time(at(at(head_, billed("window").c_str()), end), "%FT%TZ");
+  }
+  for (const char* field : {"used", "error", "credit_used", "overage"}) {
+    const json& amount = at(key, billed(field).c_str());
+    line += ',' + (amount.is_number() ? amount.dump() : "0");
   }
   return line + '\n';
 }
@@ -162,7 +189,7 @@ std::string UsageListing::flush() {
   std::vector<std::pair<double, json>> sorted;
   sorted.reserve(keys_.size());
   for (json& key : keys_) {
-    const double used = number_at(key, "used");
+    const double used = number_at(key, billed("used").c_str());
     sorted.emplace_back(used, std::move(key));
   }
   std::ranges::stable_sort(sorted, [](const auto& a, const auto& b) { return a.first > b.first; });
@@ -175,6 +202,8 @@ std::string UsageListing::flush() {
   for (const json& key : keys_) {
     if (format_ == Format::kCsv) {
       out += csv_line(key);
+    } else if (is_bill()) {
+      out += bill_line(key);
     } else if (format_ == Format::kJson) {
       out += (printed_ == 0 ? "\n" : ",\n") + key.dump();
     }
@@ -197,8 +226,12 @@ Outcome UsageListing::finish() {
   } else if (format_ == Format::kTable && exact_) {
     remarks += "These figures are exact.\n";
   }
+  const std::string about = is_bill() ? printable(text_at(head_, "limit")) + ": " : "";
+  if (is_bill() && at(head_, billed("window").c_str()).is_null()) {
+    remarks += about + "It had no window before this one.\n";
+  }
   for (const std::string& note : notes_) {
-    remarks += printable(note) + '\n';
+    remarks += about + printable(note) + '\n';
   }
   return outcome;
 }

@@ -13,7 +13,10 @@ namespace brigade::cli {
 
 class UsageListing {
  public:
-  enum class Format : std::uint8_t { kTable, kCsv, kJson };
+  // A bill is CSV about one window. It has no header, since several limits may share one.
+  enum class Format : std::uint8_t { kTable, kCsv, kJson, kCurrentBill, kPreviousBill };
+  static constexpr std::string_view kBillHeader =
+      "limit,key,hash,period_begins,period_ends,used,error,credit_used,overage\n";
   // Keys are held back, and sorted by use, until there are this many.
   static constexpr std::size_t kSortedMax = 10'000;
 
@@ -32,6 +35,10 @@ class UsageListing {
   [[nodiscard]] std::string opening() const;
   [[nodiscard]] std::string table() const;
   [[nodiscard]] std::string csv_line(const json& key) const;
+  [[nodiscard]] std::string bill_line(const json& key) const;
+  [[nodiscard]] bool is_bill() const { return format_ >= Format::kCurrentBill; }
+  // The field that says this of the bill's window.
+  [[nodiscard]] std::string billed(const char* field) const;
 
   Format format_;
   bool filtered_;

@@ -1,6 +1,7 @@
 """Credit and overage: what they admit, what is billed, and that crashes and backups keep them."""
 
 import concurrent.futures
+import csv
 import json
 import pathlib
 import signal
@@ -45,6 +46,14 @@ def test_credit_comes_after_the_quota_and_overage_after_credit(tmp_path: pathlib
             assert [near["ann"][name] for name in ("used", "credit_used", "overage", "remaining")] == [1560, 550, 10, 90]
             first.cli("credit", limit, "--key", "bob", "--id", "order-1", "--add", "300")
             first.cli("credit", limit, "--key", "bob", "--id", "returned", "--remove", "100")
+
+        bill = csv.DictReader(second.cli("usage", "calls", "exact", "--period", "current", "--csv").splitlines())
+        assert [[line[name] for name in ("limit", "key", "used", "credit_used", "overage")] for line in bill] == [
+            [limit, *rest] for limit in ("calls", "exact") for rest in (("ann", "1560", "550", "10"), ("bob", "790", "0", "0"))]
+        for words, error in ((("calls", "rate", "--period", "current"), "no `window`"), (("calls", "exact"), "only one"),
+                             (("calls", "calls", "--period", "current"), "twice"), (("calls", "none", "--period", "current"), "incomplete")):
+            code, _, said = first.run("usage", *words, "--csv")
+            assert code == 2 and error in said
 
         first.cli("credit", "whole", "--add", "5", "--id", "a")
         assert second.run("acquire", "whole", "--cost", "15")[0] == 0
