@@ -412,9 +412,9 @@ void Balance::may_refund(double amount, Era first, Era last) {
 
 void Balance::refunded(double amount, double unused, bool billed, Era first, Era last) {
   if (first == era_ && !bucket_.priced && bucket_.kind != Kind::kSpread) {
-    // A refund becomes credit, which overflowing refill cuts before it pays what is owed.
-    const bool owes = bucket_.kind == Kind::kSlow && !bucket_.quota;
-    spent_.add(0, (owes ? std::min({amount, hidden_, crash_cost(bucket_)}) : 0) - amount);
+    // Protocol 4.4: refill that overflows can displace a refund before it pays what the key owes.
+    const double owed = bucket_.kind == Kind::kSlow && !bucket_.quota ? hidden_ : 0;
+    spent_.add(0, std::min({amount, owed, crash_cost(bucket_)}) - amount);
     debt_.add(0, conditions_->old_version || !billed ? 0 : -amount);
   }
   if (first.window == era_.window) {
