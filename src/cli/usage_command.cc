@@ -41,7 +41,16 @@ UsageListing::Format usage_format(const UsageFlags& flags) {
   return flags.node->as_json ? Format::kJson : flags.csv ? Format::kCsv : Format::kTable;
 }
 
-Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std::string& limit) {
+// Why a page cannot go into the bill. Empty if it can.
+std::string objection_to(const json& page, const std::string& limit, SharedTime& billed_at) {
+  if (text_at(page, "source") != "windows") {
+    return printable(limit) + " has no `window`, so it has no periods";
+  }
+  return billed_at.narrow_to(page) ? "" : "a window has ended since the first limit: list again";
+}
+
+Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std::string& limit,
+                   SharedTime& billed_at) {
   const bool as_json = flags.node->as_json;
   const bool is_bill = !flags.period.empty();
   const bool is_first = &limit == &flags.limits.front();
@@ -52,14 +61,15 @@ Outcome list_usage(const NodeAccess& access, const UsageFlags& flags, const std:
     query.append(query.empty() || over.empty() ? "" : "&").append(over);
     const auto reply = ask_for_usage(access, flags, limit, query.empty() ? "" : "?" + query);
     json page = reply && reply->status == 200 ? json::parse(reply->body, nullptr, false) : json();
-    if (!page.is_object() || (is_bill && text_at(page, "source") != "windows")) {
+    const std::string objection =
+        is_bill && page.is_object() ? objection_to(page, limit, billed_at) : "";
+    if (!page.is_object() || !objection.empty()) {
       // A failure in the middle is no answer, whatever its status.
       const bool has_printed = listing.has_printed() || !is_first;
-      Outcome failure =
-          page.is_object() ? failed(printable(limit) + " has no `window`, so it has no periods")
-          : reply
-              ? outcome_of({.may_be_negative = first && is_first}, *reply, as_json && !has_printed)
-              : failed(reply.error().message);
+      Outcome failure = page.is_object() ? failed(objection)
+                        : reply ? outcome_of({.may_be_negative = first && is_first}, *reply,
+                                             as_json && !has_printed)
+                                : failed(reply.error().message);
       failure.err += has_printed ? failed("the list above is incomplete").err : "";
       return failure;
     }
@@ -88,8 +98,9 @@ int list_usages(const UsageFlags& flags) {
   if (!access) {
     return tell(failed(access.error().message));
   }
+  SharedTime billed_at;
   for (const std::string& limit : limits) {
-    if (const int code = tell(list_usage(*access, flags, limit)); code != kOk) {
+    if (const int code = tell(list_usage(*access, flags, limit, billed_at)); code != kOk) {
       return code;
     }
   }

@@ -60,6 +60,12 @@ std::string csv_key(std::string_view key) {
   return field + '"';
 }
 
+bool SharedTime::narrow_to(const json& page) {
+  begins_ms_ = std::max(begins_ms_, number_at(at(page, "window"), "begins_ms"));
+  ends_ms_ = std::min(ends_ms_, number_at(at(page, "window"), "ends_ms"));
+  return begins_ms_ < ends_ms_;
+}
+
 std::string UsageListing::add(json page) {
   exact_ = exact_ && flag_at(page, "exact");
   for (std::string& note : texts_at(page, "notes")) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,7 +37,9 @@ class UsageListing {
   [[nodiscard]] std::string table() const;
   [[nodiscard]] std::string csv_line(const json& key) const;
   [[nodiscard]] std::string bill_line(const json& key) const;
-  [[nodiscard]] bool is_bill() const { return format_ >= Format::kCurrentBill; }
+  [[nodiscard]] bool is_bill() const {
+    return format_ == Format::kCurrentBill || format_ == Format::kPreviousBill;
+  }
   // The field that says this of the bill's window.
   [[nodiscard]] std::string billed(const char* field) const;
 
@@ -47,6 +50,18 @@ class UsageListing {
   std::vector<std::string> notes_;
   std::vector<json> keys_;
   std::size_t printed_ = 0;
+};
+
+// The time that lies in the present windows of all limits of a bill. The limits are read one after
+// another, so a window can end between them.
+class SharedTime {
+ public:
+  // False if the page's window leaves none.
+  [[nodiscard]] bool narrow_to(const json& page);
+
+ private:
+  double begins_ms_ = -std::numeric_limits<double>::infinity();
+  double ends_ms_ = std::numeric_limits<double>::infinity();
 };
 
 // A quoted CSV field that a spreadsheet takes for text, whatever the key is.

@@ -62,6 +62,17 @@ TEST_CASE("a bill has the dates and figures of one window, and the keys that wer
         "\n");
 }
 
+TEST_CASE("the limits of a bill may have different calendars, but no window may end between them") {
+  const auto window = [](int begins_ms, int ends_ms) {
+    return json{{"window", {{"begins_ms", begins_ms}, {"ends_ms", ends_ms}}}};
+  };
+  SharedTime billed_at;
+  CHECK(billed_at.narrow_to(window(0, 30)));
+  CHECK(billed_at.narrow_to(window(10, 11)));
+  CHECK(billed_at.narrow_to(window(5, 35)));
+  CHECK_FALSE(billed_at.narrow_to(window(11, 12)));
+}
+
 TEST_CASE("a key with a backslash does not look like one with a control character") {
   CHECK(csv_key("a\\n") == R"("a\\n")");
   Table table({{"KEY"}});
