@@ -168,7 +168,7 @@ void Node::wall_clock(std::int64_t wall_ms, Instant now) {
   for (auto& [shard, replica] : replicas_) {
     replica->follow_calendar(wall_clock_, now);
     if (ShardLeader* leader = replica->leading()) {
-      leader->expire_overrides(wall_ms);
+      leader->expire_overrides(wall_ms, now);
     }
   }
 }

@@ -1,6 +1,7 @@
 """A key's layers, and a quota's texts, as the commands and the HTTP routes show them."""
 
 import json
+import signal
 import urllib.error
 import urllib.request
 from typing import Any
@@ -109,3 +110,13 @@ def test_an_old_cluster_refuses_layer_and_converts_its_overrides_later(monkeypat
         node.await_ready()
         until(lambda: terms(node, "old").get("burst") == 5000, "the override lies on the plan")
         assert terms(node, "old")["in_flight"] == 9
+
+
+def test_a_boost_that_ends_just_after_a_crash_leaves_the_daily_bucket_full() -> None:
+    with cluster(1, "--shards", "1", limits="limits: [{name: daily, per: key, rate: 1000/d, burst: 1000}]") as (node,):
+        assert override(node, "set", "daily", "--rate 200/s --burst 1000 --for 2s")[0] == 0
+        node.end(signal.SIGKILL)
+        node.start()
+        node.await_ready()
+        until(lambda: not call(node, "GET", "overrides")[1]["overrides"], "the boost ends")
+        assert call(node, "POST", "acquire", {"limit": "daily", "key": "acme", "cost": 990})[0] == 200

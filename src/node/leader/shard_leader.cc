@@ -527,7 +527,7 @@ void ShardLeader::flush_ahead(Instant now) {
   }
 }
 
-void ShardLeader::expire_overrides(std::int64_t wall_ms) {
+void ShardLeader::expire_overrides(std::int64_t wall_ms, Instant now) {
   if (rotating()) {
     return;
   }
@@ -540,6 +540,10 @@ void ShardLeader::expire_overrides(std::int64_t wall_ms) {
   }
   const TokenStore& store = context_.store;
   Configure change{.keys = store.key_limits().ended(wall_ms, store.meta().version)};
+  const LeadersTables tables{store, owned_.in_memory(), stamp(now), now};
+  std::erase_if(change.keys, [&](const KeyChange& key) {
+    return why_premature({.keys = {key}}, tables, context_.rules.bug).has_value();
+  });
   if (!change.keys.empty() && changes_.empty() && !owned_.change_under_way()) {
     changes_.emplace_back(std::nullopt, std::move(change));
   }

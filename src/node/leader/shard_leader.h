@@ -106,7 +106,7 @@ class ShardLeader {
   void run(Instant now);
   void rotate(Instant now) { take_step(rotation_.run(now), now); }
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
-  void expire_overrides(std::int64_t wall_ms);
+  void expire_overrides(std::int64_t wall_ms, Instant now);
   void follow_calendar(const WallClock& clock, Instant now) {
     owned_.ahead().windows().follow(clock, now);
     owned_.counters().log().windows().follow(clock, now);

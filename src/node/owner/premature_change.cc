@@ -81,10 +81,10 @@ bool passes_on_long_loss(const bucket::LimitSpec& after, const LeadersTables& ta
          std::ranges::any_of(groups.of(after.name), loses_long, &ConfigRecord::spec);
 }
 
-// The same for one key that gets other terms. An expiry cannot wait: it is due.
+// The same for one key that gets other terms, also by an expiry.
 bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit,
                          const LeadersTables& tables) {
-  if (change.act == KeyChange::Act::kReset || (!change.rule.terms && change.rule.expires_ms != 0)) {
+  if (change.act == KeyChange::Act::kReset) {
     return false;
   }
   const LedgerId bucket = tables.store.bucket_of(change.id, change.key);

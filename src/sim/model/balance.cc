@@ -94,6 +94,15 @@ void Balance::widen(const Balance& other) {
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
 
+bool Balance::may_put_off_expiry() const {
+  Settings next = settings_;
+  next.expire(next.next_expiry());
+  const Terms after = terms_of(next, key_);
+  const bool emptied = losses_ > 0 && conditions_->now < conditions_->calm_from + kInMemoryRefills;
+  return emptied && (bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory)) &&
+         after.has_bucket() && after.kind != Kind::kInMemory;
+}
+
 bool Balance::misses_windows() const {
   return (bucket_.quota || window_ends_ != kEndless) && idle_ && conditions_->old_version;
 }

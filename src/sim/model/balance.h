@@ -58,6 +58,8 @@ class Balance {
   [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
   // A request from then may have been counted by a quota that the limit has lost since.
   [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
+  // The next expiry may wait until the key's in-memory bucket has refilled after a crash.
+  [[nodiscard]] bool may_put_off_expiry() const;
   [[nodiscard]] const Range& used() const { return used_; }
   [[nodiscard]] const Range& previous() const { return previous_; }
 

@@ -59,7 +59,8 @@ void Branches::update(double in_flight) {
   }
   std::erase_if(all_, [&](const Branch& branch) {
     return branch.balance.window_ends() <= conditions_->wall.least ||
-           branch.balance.settings().next_expiry() <= settled_wall_;
+           (branch.balance.settings().next_expiry() <= settled_wall_ &&
+            !branch.balance.may_put_off_expiry());
   });
 }
 
