@@ -462,7 +462,11 @@ void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
     BackupReply reply =
         PageReader(context_.store, owned_, context_.rules.bug, now).read(request.from);
     reply.ticket = request.ticket;
-    send(from, std::move(reply));
+    if (std::ranges::none_of(reply.page.limits, [&](const bucket::LimitSpec& spec) {
+          return awaits_counters(context_.store, spec);
+        })) {
+      send(from, std::move(reply));
+    }
   }
 }
 

@@ -140,6 +140,11 @@ std::optional<KeyHash> UsageReader::read(const KeyHash& from, std::size_t& room,
   return std::nullopt;
 }
 
+bool awaits_counters(const TokenStore& store, const bucket::LimitSpec& spec) {
+  return spec.has_windows() && store.meta().version >= kCountersVersion &&
+         store.counters().counting(spec.name) == nullptr && !store.meta().restore.unfinished();
+}
+
 // The credit of a limit is nowhere while a change or a handover takes it back to the log.
 bool ShardLeader::knows_use(Instant now) {
   owned_.want(now);
@@ -154,8 +159,7 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
   const CounterTables::Table* const counted = store.counters().counting(request.limit);
   const bool converts = counted != nullptr
                             ? counted->is_converting()
-                            : config != nullptr && owned_.counters().lacks_counters(config->spec) &&
-                                  !store.meta().restore.unfinished();
+                            : config != nullptr && awaits_counters(store, config->spec);
   if (!knows_use(now) || !same_calendar || converts) {
     return;
   }

@@ -47,4 +47,8 @@ class UsageReader {
   std::vector<std::string> groups_;  // the limit's tables, if it has patterns
 };
 
+// Whether the conversion of this quota has yet to begin (protocol 6.18). Until then, what its keys
+// have spent and their credit lie in different tables.
+[[nodiscard]] bool awaits_counters(const TokenStore& store, const bucket::LimitSpec& spec);
+
 }  // namespace brigade::node

@@ -79,6 +79,12 @@ const UsageTables::Entry* tally_of(const std::string& limit, const KeyHash& key,
   return usage != nullptr ? usage->keys.find(key) : nullptr;
 }
 
+// While a limit waits for its shares (protocol 4.6), its bucket has spent more than any burst. A
+// tally that began then has copied this amount, which is no use.
+bool is_stand_in(const KeyHash& key, Tokens tallied) {
+  return KeySpace::is_whole(key) && tallied > Tokens::whole(1'000'000'000'000);
+}
+
 // The counter that the key's buckets and tally stood for when the conversion began.
 bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& key,
                                 const LimitCatalog& catalog, const LoggedBuckets& buckets,
@@ -99,12 +105,12 @@ bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& k
     const UsageTableRecord& usage = buckets.usage().find(head.limit)->head;
     const bool behind = usage.present.number != 0 && usage.present.number < source.window;
     const Tally tally = entry->tally().in(usage.period + (behind ? 1 : 0));
-    counter.used = tally.used;
-    counter.previous = tally.before;
+    counter.used = is_stand_in(key, tally.used) ? counter.used : tally.used;
+    counter.previous = is_stand_in(key, tally.before) ? Tokens{} : tally.before;
     // The bucket of a blocked key has drained, and has missed its windows.
     const ConfigRecord* const policy = catalog.policy_of(head.limit, key, entry->text);
     if (policy != nullptr && policy->spec.blocked() && (!old || old->drains)) {
-      counter.spent = tally.used;
+      counter.spent = counter.used;
     }
   }
   return counter;

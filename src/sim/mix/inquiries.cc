@@ -8,6 +8,9 @@
 namespace brigade::sim::mix {
 namespace {
 
+// Not even an estimate is wrong by so much, except as protocol 6.19 says.
+constexpr double kMoreThanStoriesSpend = 1e7;
+
 std::optional<double> as_double(const std::optional<Tokens>& tokens) {
   return tokens ? std::optional(tokens->as_double()) : std::nullopt;
 }
@@ -67,10 +70,12 @@ void Inquiries::usage(const Fields& step) {
   if (limit == stage_.limits.end() || limit->first == kThrottle) {
     return;
   }
-  const auto listing = std::make_shared<Listing>(Listing{.limit = limit->first,
-                                                         .request = next_request_++,
-                                                         .machine = step.number("node"),
-                                                         .judged = !stage_.restoring});
+  const auto listing =
+      std::make_shared<Listing>(Listing{.limit = limit->first,
+                                        .request = next_request_++,
+                                        .machine = step.number("node"),
+                                        .judged = !stage_.restoring,
+                                        .old_version = stage_.conditions.old_version});
   stage_.each_key(listing->limit, [&](const Bucket&, model::Key& key) {
     key.ask(listing->request, {.cost = 0, .peek = true});
   });
@@ -109,9 +114,10 @@ void Inquiries::judge(const Listing& listing) {
     }
     const node::KeyUsage row = found == listing.rows.end() ? node::KeyUsage{} : found->second;
     // A note without an error bound says that the figures are estimates, or lack a part.
+    const double unbounded = listing.old_version ? model::kEndless : kMoreThanStoriesSpend;
     const auto error = [&](Tokens stated) {
       return listing.exact || (stated > Tokens{} && !stage_.estimates) ? stated.as_double()
-                                                                       : model::kEndless;
+                                                                       : unbounded;
     };
     // Without its text, a key is listed with the terms by which it last spent.
     const bool by_last_table = row.key.empty() && !bucket.key.empty();

@@ -27,6 +27,7 @@ class Inquiries {
     model::RequestId request = 0;
     std::int64_t machine = 0;
     bool judged = true;
+    bool old_version = false;  // when it began
     bool exact = true;
     std::map<base::KeyHash, node::KeyUsage> rows = {};
   };
