@@ -1428,6 +1428,8 @@ components:
             after: {type: integer, minimum: 1, maximum: 1000000}
             within: {type: string}
             for: {type: string}
+            grow: {type: integer, minimum: 2, maximum: 1000, description: How many times longer a repeated ban lasts. Only with `max`.}
+            max: {type: string, description: The longest that a ban grows to.}
         adapt:
           type: object
           required: [min]

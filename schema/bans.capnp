@@ -10,6 +10,8 @@ struct BanRecord {
   key @1 :Data;
   beganMs @2 :Int64;
   endsMs @3 :Int64;
+  keptMs @4 :Int64;
+  over @5 :Bool;
 }
 
 struct ChangeBans {

@@ -63,6 +63,8 @@ struct BanTerms {
   after @0 :UInt32;
   within @1 :Int64;
   lasts @2 :Int64;
+  grow @3 :UInt32;
+  longest @4 :Int64;
 }
 
 struct WindowStart {

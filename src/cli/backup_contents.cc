@@ -12,7 +12,9 @@ void BackupContents::add(const node::BackupPage& page) {
   limits_ += page.limits.size();
   overrides_ += page.overrides.size();
   ids_ += page.ids.size();
-  bans_ += page.bans.size();
+  for (const node::BanRecord& ban : page.bans) {
+    bans_ += ban.over ? 0 : 1;
+  }
   for (const node::KeyRecord& key : page.keys) {
     own_terms_ += key.declared ? 1 : 0;
     overrides_ += key.by_hand.empty() ? 0 : 1;

@@ -21,6 +21,8 @@ void put(EncodeOptions options, Builder to, const node::BanRecord& ban) {
   to.setKey(blob(ban.key));
   to.setBeganMs(ban.began_ms);
   to.setEndsMs(ban.ends_ms);
+  to.setKeptMs(ban.kept_ms);
+  to.setOver(ban.over);
 }
 template <class Reader>
 void get(Reader from, node::BanRecord& ban, Checks& checks) {
@@ -29,6 +31,8 @@ void get(Reader from, node::BanRecord& ban, Checks& checks) {
   checks.expect(ban.key.size() <= bucket::kKeyMax, "the text of a key is too long");
   ban.began_ms = ban_time(from.getBeganMs(), checks);
   ban.ends_ms = ban_time(from.getEndsMs(), checks);
+  ban.kept_ms = ban_time(from.getKeptMs(), checks);
+  ban.over = from.getOver();
 }
 
 template <class Builder>

@@ -145,12 +145,16 @@ void put(EncodeOptions, Builder to, const bucket::BanSpec& ban) {
   to.setAfter(ban.after);
   to.setWithin(ban.within.count());
   to.setLasts(ban.lasts.count());
+  to.setGrow(ban.grow);
+  to.setLongest(ban.longest.count());
 }
 template <class Reader>
 void get(Reader from, bucket::BanSpec& ban, Checks& checks) {
   ban = {.after = from.getAfter(),
          .within = checks.span(from.getWithin()),
-         .lasts = checks.span(from.getLasts())};
+         .lasts = checks.span(from.getLasts()),
+         .grow = from.getGrow(),
+         .longest = checks.span(from.getLongest())};
 }
 template <class Builder>
 void put(EncodeOptions, Builder to, const bucket::AdaptSpec& adapt) {

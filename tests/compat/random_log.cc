@@ -378,7 +378,11 @@ void RandomLog::change_bans(const LimitSpec& limit) {
   const Key key = key_of(limit);
   const std::int64_t wall_ms = 1 + later() / base::milliseconds(1);
   const node::BanRecord ban{
-      .id = key.id, .key = key.text, .began_ms = wall_ms, .ends_ms = wall_ms + 600'000};
+      .id = key.id,
+      .key = key.text,
+      .began_ms = wall_ms,
+      .ends_ms = wall_ms + 600'000,
+      .kept_ms = knows(node::kBillingVersion) ? wall_ms + 600'000 * (wall_ms % 3) : 0};
   if (rng_.chance(1, 4)) {
     add(node::Handover{.stamp = now_, .bans = {ban}});
   } else {

@@ -88,6 +88,7 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
   for (const auto& [name, wanted, likely] : std::vector<Search>{
            {"ban-forgotten", {"bans", "crashes", "hot"}, 5},
            {"banned-key-lent", {"bans", "crashes", "hot"}, 54},
+           {"ended-ban-dropped", {"bans", "hot", "one_key"}, 1},
            {"late-command-applied", {"weather", "overrides", "changes", "layers", "one_key"}, 51},
            {"refused-copy-charged", {"weather", "hot"}, 37},
            {"default-level-spread", {}, 183},

@@ -350,6 +350,7 @@ class Sampler {
     fill_fields(value);
     value.began_ms /= 4;
     value.ends_ms /= 4;
+    value.kept_ms /= 4;
   }
   void fill(node::BanAsk& value) {
     value = {.wait = make<base::Duration>(),

@@ -72,9 +72,14 @@ const char* text(bucket::Mode mode) {
 }
 
 ordered_json ban_json(const bucket::BanSpec& ban) {
-  return {{"after", ban.after},
-          {"within", duration_text(ban.within)},
-          {"for", duration_text(ban.lasts)}};
+  ordered_json out{{"after", ban.after},
+                   {"within", duration_text(ban.within)},
+                   {"for", duration_text(ban.lasts)}};
+  if (ban.grows()) {
+    out["grow"] = ban.grow;
+    out["max"] = duration_text(ban.longest);
+  }
+  return out;
 }
 
 ordered_json adapt_json(const LimitSpec& spec) {

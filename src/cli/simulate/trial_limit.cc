@@ -117,13 +117,16 @@ Reason TrialLimit::check(const Request& request) {
 
 bool TrialLimit::check_ban(const Request& request, bool is_refused) {
   const base::TimePoint now = time_of(request);
-  if (const auto found = ban_ends_.find(request.key);
-      found != ban_ends_.end() && now < found->second) {
+  const auto last = bans_.find(request.key);
+  if (last != bans_.end() && now < last->second.ends) {
     return true;
   }
   const bool begins = is_refused && refusals_.count(bucket_of(request), spec_->ban, now);
   if (begins) {
-    ban_ends_[request.key] = now + spec_->ban.lasts;
+    const bool repeats = last != bans_.end() && now < last->second.ends + spec_->ban.longest;
+    const base::Duration length =
+        spec_->ban.length_after(repeats ? last->second.length : base::Duration::zero());
+    bans_[request.key] = {.ends = now + length, .length = length};
   }
   return begins;
 }

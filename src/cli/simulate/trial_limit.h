@@ -54,7 +54,11 @@ class TrialLimit {
   std::vector<std::uint32_t> group_by_key_;  // empty if no key can have other terms
   std::int64_t window_ends_ms_ = 0;
   bucket::RefusalCounter refusals_;
-  std::unordered_map<std::uint32_t, base::TimePoint> ban_ends_;  // by key
+  struct Ban {
+    base::TimePoint ends;
+    base::Duration length;
+  };
+  std::unordered_map<std::uint32_t, Ban> bans_;  // each key's latest
 };
 
 }  // namespace brigade::simulate

@@ -224,7 +224,9 @@ void bring_forward(BackupPage& page, std::int64_t wall_ms, Drift drift) {
     }
   }
   give_own_tables(left_plan, page.buckets);
-  std::erase_if(page.bans, [&](const BanRecord& ban) { return ban.ends_ms <= wall_ms; });
+  std::erase_if(page.bans, [&](const BanRecord& ban) {
+    return std::max(ban.ends_ms, ban.kept_ms) <= wall_ms;
+  });
   std::erase_if(page.ids,
                 [&](const SavedId& id) { return id.age + elapsed > RequestIds::kWindow; });
 }

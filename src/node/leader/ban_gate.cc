@@ -16,6 +16,7 @@ constexpr std::size_t kBansInEntry = 512;
 // Also the pause before an entry that Raft refused is proposed again.
 constexpr Duration kBanEntriesApart = base::milliseconds(1);
 constexpr Duration kBanSweepsApart = base::seconds(1);
+constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
 
 // Whether the limit's bucket or its slots said no, and the client will hear of it.
 bool is_final_refusal(const DecisionRequest& request, const DecisionReply& reply) {
@@ -55,7 +56,6 @@ void BanGate::follow_clock(const WallClock& clock) {
   if (inherited_.counts.empty() || !clock.known()) {
     return;
   }
-  constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
   const std::int64_t now_ms = clock.ms_at(inherited_.at);
   const Duration age = base::milliseconds(
       inherited_.listed_ms <= 0
@@ -76,7 +76,6 @@ Duration BanGate::left_of(const KeyHash& key, Instant now) const {
   if (ban == nullptr) {
     return Duration::zero();
   }
-  constexpr std::int64_t kLongestMs = bucket::kBanTimeMax / base::milliseconds(1);
   return base::milliseconds(
       std::clamp<std::int64_t>(ban->ends_ms - clock_.ms_at(now), 0, kLongestMs));
 }
@@ -109,7 +108,7 @@ void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* polic
     return;
   }
   if (policy == nullptr && ask.block > Duration::zero()) {
-    begin(request, std::exchange(ask.block, Duration::zero()), now);
+    begin(request, {.lasts = std::exchange(ask.block, Duration::zero())}, now);
   }
   ask.finding = BanAsk::Finding::kWatched;
   // A strict limit repeats its answer to an id that it has admitted.
@@ -179,11 +178,22 @@ void BanGate::count(const DecisionRequest& request, Instant now) {
   counted_.add(ticket, now.slow);
   if (counter_.count(request.ledger.key, spec->ban, now.slow,
                      base::HashedName(request.ledger.limit).hash)) {
-    begin(request, spec->ban.lasts, now);
+    begin(request, spec->ban, now);
   }
 }
 
-void BanGate::begin(const DecisionRequest& request, Duration lasts, Instant now) {
+Duration BanGate::repeated_length(const KeyHash& key, Instant now) const {
+  const auto fresh = unlogged_.find(key);
+  const BanRecord* ban =
+      fresh != unlogged_.end() ? &fresh->second : context_.store.bans().latest(key);
+  if (ban == nullptr || ban->kept_ms <= clock_.ms_at(now) ||
+      context_.rules.bug == Bug::kEndedBanDropped) {
+    return Duration::zero();
+  }
+  return base::milliseconds(std::clamp<std::int64_t>(ban->ends_ms - ban->began_ms, 0, kLongestMs));
+}
+
+void BanGate::begin(const DecisionRequest& request, const bucket::BanSpec& rule, Instant now) {
   const LedgerId& id = request.ledger;
   const BanTable& table = context_.store.bans();
   const ConfigRecord* declared = context_.store.limit(id.limit);
@@ -201,12 +211,17 @@ void BanGate::begin(const DecisionRequest& request, Duration lasts, Instant now)
   mark(id.limit);
   const bool keeps_text = declared == nullptr || declared->spec.keep_keys;
   const std::int64_t wall_ms = clock_.ms_at(now);
-  const auto lasts_ms =
-      std::chrono::ceil<std::chrono::milliseconds>(std::min(lasts, bucket::kBanTimeMax));
-  unlogged_.insert_or_assign(id.key, BanRecord{.id = id,
-                                               .key = keeps_text ? request.key_text : "",
-                                               .began_ms = wall_ms,
-                                               .ends_ms = wall_ms + lasts_ms.count()});
+  const auto in_ms = [](Duration time) {
+    return std::chrono::ceil<std::chrono::milliseconds>(std::min(time, bucket::kBanTimeMax))
+        .count();
+  };
+  const std::int64_t ends_ms = wall_ms + in_ms(rule.length_after(repeated_length(id.key, now)));
+  unlogged_.insert_or_assign(
+      id.key, BanRecord{.id = id,
+                        .key = keeps_text ? request.key_text : "",
+                        .began_ms = wall_ms,
+                        .ends_ms = ends_ms,
+                        .kept_ms = rule.grows() ? ends_ms + in_ms(rule.longest) : 0});
 }
 
 // ---- the log ----

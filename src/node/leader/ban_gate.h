@@ -101,7 +101,9 @@ class BanGate {
   [[nodiscard]] bool may_be_due_to_crash(const DecisionRequest& request, const DecisionReply& reply,
                                          Instant now) const;
   void count(const DecisionRequest& request, Instant now);
-  void begin(const DecisionRequest& request, base::Duration lasts, Instant now);
+  // The length of the ban that a new one of the key would repeat, or zero.
+  [[nodiscard]] base::Duration repeated_length(const KeyHash& key, Instant now) const;
+  void begin(const DecisionRequest& request, const bucket::BanSpec& rule, Instant now);
   void forget(const KeyHash& key);
   void follow(const Configure& change);
   void logged(const std::vector<BanRecord>& bans);

@@ -3,6 +3,7 @@
 //
 // Threads: single-threaded (owner: TokenStore). Limits: kMost bans, and kMostOfLimit of one limit.
 // A full table takes no further ban, and never drops one to make room. Only a restore exceeds them.
+// Beside those it keeps up to kMost bans that are over, so that the next ones grow.
 #pragma once
 
 #include <cstddef>
@@ -25,21 +26,25 @@ class BanTable {
  public:
   static constexpr std::size_t kMost = 16'384;
   static constexpr std::size_t kMostOfLimit = 4096;
-  // The most ended bans that one entry deletes.
+  // The most records that one entry ends or deletes.
   static constexpr std::size_t kSweptAtOnce = 1024;
 
   using ByKey = std::map<KeyHash, BanRecord>;
   // All limits of CL.THROTTLE count as one, bucket::kThrottleName.
   using CountByLimit = std::map<std::string, std::size_t, std::less<>>;
 
+  // With those that are over.
   [[nodiscard]] const ByKey& all() const { return bans_; }
-  [[nodiscard]] const CountByLimit& counts() const { return counts_; }
-  // Null if the key has no record.
+  [[nodiscard]] const CountByLimit& counts() const { return present_.counts; }
+  // Null if the key has no record, or its ban is over.
   [[nodiscard]] const BanRecord* find(const KeyHash& key) const;
+  // The same, also if it is over.
+  [[nodiscard]] const BanRecord* latest(const KeyHash& key) const;
   // Whether one more ban fits, beside `pending` others that are on their way.
   [[nodiscard]] bool has_room(std::string_view limit, std::size_t pending = 0) const;
+  // Whether sweep() has work.
   [[nodiscard]] bool has_ended(std::int64_t wall_ms) const {
-    return !ends_.empty() && ends_.begin()->first <= wall_ms;
+    return present_.has_due(wall_ms) || over_.has_due(wall_ms) || over_.due.size() > kMost;
   }
   [[nodiscard]] std::vector<BanRecord> select(const BansQuery& query) const;
   // Whether keys of this limit can be banned: it declares `ban`, or is one of CL.THROTTLE.
@@ -52,7 +57,7 @@ class BanTable {
   void load(const BanRecord& ban, const LimitCatalog& catalog);
   // Returns whether the key had a record.
   bool lift(const KeyHash& key);
-  // Deletes up to kSweptAtOnce bans that have ended.
+  // Deletes bans that have ended, or marks them as over while they are kept.
   void sweep(std::int64_t wall_ms);
   // Deletes the bans of limits that were deleted or have dropped `ban`.
   void follow(const LimitCatalog& catalog);
@@ -62,11 +67,21 @@ class BanTable {
   [[nodiscard]] PendingWrites& writes() { return writes_; }
 
  private:
+  struct Index {
+    CountByLimit counts;
+    std::set<std::pair<std::int64_t, KeyHash>> due;  // when each is swept
+
+    [[nodiscard]] bool has_due(std::int64_t wall_ms) const {
+      return !due.empty() && due.begin()->first <= wall_ms;
+    }
+  };
+
+  Index& index_of(const BanRecord& ban) { return ban.over ? over_ : present_; }
   ByKey::iterator erase(ByKey::iterator ban);
 
   ByKey bans_;
-  CountByLimit counts_;
-  std::set<std::pair<std::int64_t, KeyHash>> ends_;
+  Index present_;
+  Index over_;
   PendingWrites writes_;
 };
 

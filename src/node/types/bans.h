@@ -17,12 +17,14 @@ struct BanRecord {
   std::string key;  // its first bucket::kKeyMax bytes; empty if the text is not kept
   std::int64_t began_ms = 0;
   std::int64_t ends_ms = 0;
+  std::int64_t kept_ms = 0;  // until then the key's next ban grows; 0 without `grow`
+  bool over = false;         // a log entry has said that it has ended
   friend bool operator==(const BanRecord&, const BanRecord&) = default;
 };
 
 // Applied in the order of its fields.
 struct ChangeBans {
-  std::int64_t ended_by_ms = 0;  // deletes some of the bans that have ended by this time
+  std::int64_t ended_by_ms = 0;  // ends or deletes some of the bans that are due by this time
   std::vector<base::KeyHash> lifted = {};
   std::vector<BanRecord> begun = {};
 };

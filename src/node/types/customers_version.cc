@@ -76,13 +76,16 @@ bool needs_customers_version(const Command& command) {
 
 bool needs_billing_version(const Command& command) {
   const auto of_limit = [](const bucket::LimitSpec& spec) {
-    return spec.overage != Tokens{} || spec.window > bucket::Window::kYear ||
+    return spec.overage != Tokens{} || spec.window > bucket::Window::kYear || spec.ban.grows() ||
            std::ranges::any_of(spec.plans.list(), [](const bucket::Plan& plan) {
              return plan.terms.overage.has_value();
            });
   };
+  const auto is_kept = [](const BanRecord& ban) { return ban.kept_ms != 0; };
   const auto* change = std::get_if<Configure>(&command);
-  return change != nullptr && (change->top_up || std::ranges::any_of(change->limits, of_limit));
+  return change != nullptr &&
+         (change->top_up || std::ranges::any_of(change->limits, of_limit) ||
+          (change->restore && std::ranges::any_of(change->restore->bans, is_kept)));
 }
 
 }  // namespace brigade::node

@@ -147,8 +147,9 @@ enum class Bug : std::uint8_t {
   kConvertedFromFull,         // C7: a key's counter starts without what its bucket had spent
   kCheckpointCutShort,        // C8: pages are deleted before all counters are copied
   // Bans:
-  kBanForgotten,   // N2: a new leader admits its own node's clients without a look at the bans
-  kBannedKeyLent,  // N3: the keys of a limit with `ban` are leased
+  kBanForgotten,     // N2: a new leader admits its own node's clients without a look at the bans
+  kBannedKeyLent,    // N3: the keys of a limit with `ban` are leased
+  kEndedBanDropped,  // N6: a repeated ban is as short as the first
   // Late copies of messages:
   kLateCommandApplied,  // a leader accepts every copy of an operator's command
   kRefusedCopyCharged,  // a leader decides every copy of a request that it has not charged

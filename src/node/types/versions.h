@@ -55,7 +55,8 @@ constexpr ClusterVersion kMemoryVersion = 10;
 constexpr ClusterVersion kHandedChargesVersion = 10;
 // From this one on a strict request names its priority class.
 constexpr ClusterVersion kStrictClassVersion = 10;
-// From this one on quotas may have credit, `overage`, and windows of an hour or a quarter.
+// From this one on quotas may have credit, `overage`, and windows of an hour or a quarter,
+// and bans may grow.
 constexpr ClusterVersion kBillingVersion = 10;
 // From this one on a key's overrides are layers.
 constexpr ClusterVersion kLayersVersion = 10;

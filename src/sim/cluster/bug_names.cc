@@ -138,6 +138,7 @@ constexpr std::array kBugs{
     std::pair{"use-uncorrected", node::Bug::kUseUncorrected},
     std::pair{"loss-unannounced", node::Bug::kLossUnannounced},
     std::pair{"ban-forgotten", node::Bug::kBanForgotten},
+    std::pair{"ended-ban-dropped", node::Bug::kEndedBanDropped},
     std::pair{"banned-key-lent", node::Bug::kBannedKeyLent},
     std::pair{"late-command-applied", node::Bug::kLateCommandApplied},
     std::pair{"refused-copy-charged", node::Bug::kRefusedCopyCharged},

@@ -66,7 +66,9 @@ void set_keys(LimitSpec& spec, const Fields& limit) {
   if (limit.has("ban")) {
     spec.ban = {.after = count_in(limit, "ban"),
                 .within = base::milliseconds(limit.number("ban.within", 60'000)),
-                .lasts = base::milliseconds(limit.number("ban.for", 2000))};
+                .lasts = base::milliseconds(limit.number("ban.for", 2000)),
+                .grow = count_in(limit, "ban.grow"),
+                .longest = base::milliseconds(limit.number("ban.max"))};
   }
 }
 

@@ -127,6 +127,9 @@ void draw_guards(Dice& dice, Fields& limit) {
   set_or_erase(limit, "ban", {bans, number(dice, {1, 2, 4})});
   set_or_erase(limit, "ban.within", {bans, number(dice, {1500, 60'000})});
   set_or_erase(limit, "ban.for", {bans, number(dice, {800, 3000, 20'000})});
+  const bool grows = bans && dice.chance(50);
+  set_or_erase(limit, "ban.grow", {grows, grows ? number(dice, {2, 3}) : ""});
+  set_or_erase(limit, "ban.max", {grows, grows ? number(dice, {3000, 20'000, 60'000}) : ""});
   set_or_erase(limit, "max_keys", {keyed && dice.uses("max_keys", 70), number(dice, {1, 2, 40})});
   set_or_erase(limit, "hide_keys", {(bans || limit.has("window")) && dice.chance(10)});
 }

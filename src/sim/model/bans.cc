@@ -13,8 +13,14 @@ constexpr double kHandovers = 0.2;  // the nodes' clocks may differ
 BanRule ban_rule_of(const Fields& limit) {
   return limit.has("ban") ? BanRule{.after = static_cast<double>(limit.number("ban")),
                                     .within = limit.seconds("ban.within", 60'000),
-                                    .lasts = limit.seconds("ban.for", 2000)}
+                                    .lasts = limit.seconds("ban.for", 2000),
+                                    .grow = static_cast<double>(limit.number("ban.grow")),
+                                    .longest = limit.seconds("ban.max", 0)}
                           : BanRule{};
+}
+
+double BanRule::length_after(double previous) const {
+  return std::max(lasts, grow > 0 ? std::min(previous * grow, longest) : 0);
 }
 
 void Bans::may_count(const BanRule& rule, bool surely) {
@@ -22,7 +28,12 @@ void Bans::may_count(const BanRule& rule, bool surely) {
   possible_.push_back(now);
   unsure_at_ = surely ? unsure_at_ : now;
   if (may_hold(rule, now, 0)) {
-    may_last(rule.lasts);
+    if (conditions_->wall.most >= measured_until_) {
+      length_.most = rule.length_after(length_.most);
+      kept_until_.most =
+          std::max(kept_until_.most, conditions_->wall.most + length_.most + rule.longest);
+      may_last(length_.most);
+    }
     if (!surely) {
       clear_count();  // it may have begun a ban, which ends the count
     }
@@ -36,6 +47,27 @@ void Bans::clear_count() {
 
 void Bans::may_last(double seconds) {
   possible_until_ = std::max(possible_until_, conditions_->now + seconds * kDrift + kCached);
+}
+
+Range Bans::next_length(const BanRule& rule, double asked_wall) const {
+  return {rule.length_after(length_.least),
+          rule.length_after(asked_wall < kept_until_.most + kRounding ? length_.most : 0)};
+}
+
+void Bans::began(const BanRule& rule, Range length, double asked_wall) {
+  if (rule.grow > 0) {
+    length_ = length;
+    measured_until_ = asked_wall + length.least - kRounding;
+    kept_until_ = {measured_until_ + rule.longest,
+                   std::max(kept_until_.most, conditions_->wall.most + length.most + rule.longest)};
+  }
+}
+
+void Bans::follow_clocks() {
+  const double wall = conditions_->wall.most;
+  sure_until_ = wall < sure_until_ ? sure_until_ : 0;
+  measured_until_ = wall < measured_until_ ? measured_until_ : 0;
+  length_.least = wall < kept_until_.least ? length_.least : 0;
 }
 
 std::string Bans::counted(const BanRule& rule, double asked) {
@@ -65,12 +97,15 @@ void Bans::told(double until) {
 
 void Bans::may_end() {
   clear_count();
-  sure_until_ = 0;
+  sure_until_ = measured_until_ = 0;
+  length_ = {0, length_.most > 0 ? kEndless : 0};  // an older record may come back
 }
 
 void Bans::lose_owner() {
   clear_count();
-  sure_until_ = committed_ ? sure_until_ : 0;
+  if (!committed_) {
+    may_end();
+  }
 }
 
 bool Bans::may_hold(const BanRule& rule, double asked, double more) const {

@@ -12,6 +12,11 @@ struct BanRule {
   double after = kEndless;
   double within = 0;
   double lasts = 0;
+  double grow = 0;  // 0: bans do not grow
+  double longest = 0;
+
+  // `previous`: the length of the ban that it repeats, or 0.
+  [[nodiscard]] double length_after(double previous) const;
 };
 
 BanRule ban_rule_of(const Fields& limit);
@@ -28,8 +33,12 @@ class Bans {
   // The key was told of a ban that lasts at least until this wall time.
   void told(double until);
   void may_last(double seconds);
+  // How long a ban lasts that begins with a request from this wall time.
+  [[nodiscard]] Range next_length(const BanRule& rule, double asked_wall) const;
+  // Such a ban has begun, and no other was under way.
+  void began(const BanRule& rule, Range length, double asked_wall);
   // A ban that one clock has seen end may be deleted, also if that clock is set back.
-  void follow_clocks() { sure_until_ = conditions_->wall.most < sure_until_ ? sure_until_ : 0; }
+  void follow_clocks();
   // Counts and ban may be gone.
   void may_end();
   // A leader was lost, with the counts, and with a ban that began in its last moments.
@@ -56,6 +65,9 @@ class Bans {
   double sure_until_ = 0;  // wall clock
   double told_at_ = 0;
   bool committed_ = false;
+  Range length_;               // of the ban that the next one repeats; 0: none
+  Range kept_until_;           // wall clock
+  double measured_until_ = 0;  // wall clock; no other ban begins before it
 };
 
 }  // namespace brigade::sim::model

@@ -140,7 +140,8 @@ void Key::update() {
     if (const auto& limit = balance.settings().limit) {
       const BanRule rule = ban_rule_of(*limit);
       ban_rule_ = {std::min(ban_rule_.after, rule.after), std::max(ban_rule_.within, rule.within),
-                   std::max(ban_rule_.lasts, rule.lasts)};
+                   std::max(ban_rule_.lasts, rule.lasts), std::max(ban_rule_.grow, rule.grow),
+                   std::max(ban_rule_.longest, rule.longest)};
       hold_.widen(terms.slots > 0 ? Range::of(limit->seconds("hold", 30'000)) : Range::none());
     }
     for (auto& [id, one] : reservations_) {

@@ -13,14 +13,16 @@ constexpr double kRefills = 21;
 
 // A ban that this request began lasts as long as its limit says.
 std::string Key::judge_ban_length(const Open& open, const Told& told) {
+  const double took = conditions_->now - open.asked;
   Range expected{0, kEndless};
   if (open.alone && !open.ask.peek && !open.outlook.may_be(Outlook::kChange) &&
       !bans_.may_hold(BanRule{}, open.asked, 0)) {
-    branches_.each([&](const Balance& balance) {
-      expected = Range::of(ban_rule_of(*balance.settings().limit).lasts);
-    });
+    BanRule rule;
+    branches_.each([&](const Balance& balance) { rule = ban_rule_of(*balance.settings().limit); });
+    expected = bans_.next_length(rule, open.asked_wall);
+    bans_.began(rule, {told.ban_left, told.ban_left + took}, open.asked_wall);
   }
-  return expected.contains(told.ban_left, conditions_->now - open.asked)
+  return expected.contains(told.ban_left, took)
              ? ""
              : "the ban lasts " + to_text(told.ban_left) + " s, expected " + to_text(expected);
 }

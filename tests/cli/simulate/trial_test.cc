@@ -87,6 +87,14 @@ TEST_CASE("trial: a ban outlasts the refill, and ends") {
         "ok empty ok empty banned ok banned ok");
 }
 
+TEST_CASE("trial: a repeated ban grows up to its maximum, and is short again after a pause") {
+  CHECK(
+      answers(
+          "per: key, rate: 1/s, burst: 1, ban: {after: 1, within: 5s, for: 10s, grow: 2, max: 30s}",
+          "0,a\n0,a\n10,a\n10,a\n29,a\n30,a\n30,a\n59,a\n60,a\n90,a\n90,a\n100,a\n") ==
+      "ok banned ok banned banned ok banned banned ok ok banned ok");
+}
+
 TEST_CASE("trial: limits that are asked together charge nothing for a refused request") {
   const Traffic traffic = traffic_of("0,a\n0,a\n0,a\n0,b\n");
   const auto limits = limits_of(

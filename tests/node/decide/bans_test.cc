@@ -402,6 +402,59 @@ TEST_CASE(
   CHECK(gate.list({.most = 5, .key = "bot"}).bans.size() == 2);
 }
 
+TEST_CASE("bans: a repeated ban grows up to its maximum, until a pause or an unban") {
+  for (bucket::LimitSpec spec : every_kind()) {
+    CAPTURE(spec.name);
+    spec.ban = {.after = 1,
+                .within = base::seconds(1),
+                .lasts = base::seconds(2),
+                .grow = 3,
+                .longest = base::seconds(10)};
+    CHECK(needed_version(Configure{.limits = {spec}}) == kBillingVersion);
+    Gate gate({spec});
+    const char* const limit = spec.name.c_str();
+    const auto next_ms = [&] {
+      gate.ban(limit);
+      const BanRecord ban = gate.list().bans.at(0);
+      gate.pass(base::milliseconds(ban.ends_ms - ban.began_ms + 1500));
+      CHECK(gate.table().counts().empty());
+      CHECK(gate.list().bans.empty());
+      return ban.ends_ms - ban.began_ms;
+    };
+    for (const int expected_ms : {2000, 6000, 10'000, 10'000}) {
+      CHECK(next_ms() == expected_ms);
+    }
+    gate.pass(base::seconds(10));
+    CHECK(gate.table().all().empty());
+    CHECK(next_ms() == 2000);
+    CHECK(gate.unban(limit));
+    CHECK(next_ms() == 2000);
+  }
+}
+
+TEST_CASE("bans: those that are over take no room, are bounded, and go with their limit") {
+  TokenStore store(ShardId(0), 1);
+  std::uint64_t index = 0;
+  store.apply(++index, Configure{.limits = {banning("api")}});
+  const auto id_of = [](std::int64_t key) {
+    return LedgerId{.limit = "api", .key = KeySpace("api").hash(std::to_string(key))};
+  };
+  constexpr std::int64_t kKeys = BanTable::kMost + 10;
+  for (std::int64_t ms = 1; ms <= kKeys; ++ms) {
+    const BanRecord ban{
+        .id = id_of(ms), .key = {}, .began_ms = ms, .ends_ms = ms + 1, .kept_ms = ms + 1'000'000};
+    store.apply(++index, ChangeBans{.ended_by_ms = ms, .begun = {ban}});
+  }
+  REQUIRE(store.restore(store.records()));
+  CHECK(store.bans().find(id_of(kKeys).key) != nullptr);
+  CHECK(store.bans().all().size() == BanTable::kMost + 1);
+  CHECK(store.bans().latest(id_of(9).key) == nullptr);
+  CHECK(store.bans().latest(id_of(10).key) != nullptr);
+  store.apply(++index, ChangeBans{.ended_by_ms = kKeys + 1});
+  store.apply(++index, Configure{.limits = {keyed_limit("api", 2)}});
+  CHECK(store.bans().all().empty());
+}
+
 TEST_CASE("bans: a store keeps them in its records, and a late copy of a reset lifts none") {
   TokenStore store(ShardId(0), 1);
   const LedgerId id{.limit = "api", .key = KeySpace("api").hash("bot")};

@@ -133,9 +133,10 @@ export function refusedPanel(reply) {
 /** @param {Reply<Bans> | undefined} reply @param {Declaration['ban']} rule */
 export function bansPanel(reply, rule) {
   const told = rule && `${count(rule.after, 'refusal', 'refusals')} within ${rule.within} ban a key for ${rule.for}.`;
+  const grows = rule?.grow ? `A repeated ban lasts ${rule.grow} times as long, up to ${rule.max}.` : '';
   return replyPanel('Bans', reply, ({bans, next}) => !bans.length && !rule ? [] : [
     bans.length ? table([['key', 'long'], ['until']], bans.map((ban) => [keyCell(ban), clock(ban.ends_ms, true)])) : '',
-    note(joined([!bans.length && 'No key is banned.', next && 'More keys are banned.', told], ' '))]);
+    note(joined([!bans.length && 'No key is banned.', next && 'More keys are banned.', told, grows], ' '))]);
 }
 
 /** "ann: abuse, until 14:00". @param {Authored} override */

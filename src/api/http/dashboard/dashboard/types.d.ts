@@ -134,7 +134,7 @@ export interface Declaration {
   plans?: Record<string, Terms>;
   keys?: Record<string, Terms | string>;
   match?: (Terms & {range?: string, prefix?: string})[];
-  ban?: {after: number, within: string, for: string};
+  ban?: {after: number, within: string, for: string, grow?: number, max?: string};
 }
 
 export interface Authored {
