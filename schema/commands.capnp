@@ -206,6 +206,7 @@ struct Override {
     override @2;
     timed @3;
     block @4;
+    calendar @5;
   }
 }
 
@@ -314,6 +315,7 @@ struct Reservation {
   epoch @13 :UInt16;
   resets @14 :UInt8;
   drawn @15 :Common.Drawn;
+  calendar @16 :UInt16;
 }
 
 # Where to look, as a walk through the records has it.
@@ -435,6 +437,7 @@ struct Outcome {
     ownRateParts @5 :UInt64;
     ownSize @6 :Int64;
     overdraft @7 :Int64;
+    windowLeft @8 :Int64;
   }
 }
 

@@ -72,6 +72,12 @@ struct WindowStart {
   day @1 :UInt8 = 1;
 }
 
+struct KeyStart {
+  zone @0 :Text;  # empty: the limit's
+  day @1 :UInt8;  # 0: the limit's
+  dayOf @2 :Window;
+}
+
 struct LimitSpec {
   name @0 :Text;
   rate @1 :Int64;
@@ -141,6 +147,7 @@ struct KeyTerms {
   plan @5 :Text;  # null: none
   hasOverage @6 :Bool;
   overage @7 :Int64;
+  start @8 :KeyStart;  # null: none
 }
 
 # Tokens that a key has taken beyond its quota.

@@ -14,6 +14,17 @@ struct CounterAge {
 
 # ---- records ----
 
+struct LoggedCalendar {
+  ofKeys @0 :Common.KeyStart;
+  windowStart @1 :Common.WindowStart;
+  age @2 :CounterAge;
+  present @3 :Usage.CountedWindow;
+  previous @4 :Usage.CountedWindow;
+  previousOpen @5 :Bool;
+  windowSince @6 :Int64;
+}
+
+# It has the fields of the limit's own calendar.
 struct CounterTableRecord {
   limit @0 :Text;
   counting @1 :Bool;
@@ -35,6 +46,9 @@ struct CounterTableRecord {
   sourceAge @17 :CounterAge;
   sourceWindow @18 :Int64;
   sourceIsUse @19 :Bool;
+  calendars @20 :List(LoggedCalendar);
+  movedAt @21 :Int64;
+  formerPlans @22 :List(Text);
 
   enum Pass {
     none @0;
@@ -50,6 +64,19 @@ struct PastTopUp {
   thisWindow @3 :Bool;
 }
 
+struct FormerWindow {
+  number @0 :Int64;
+  windowStart @1 :Common.WindowStart;
+}
+
+struct CounterPast {
+  hasTerms @0 :Bool;
+  quota @1 :Int64;
+  plan @2 :UInt32;
+  began @3 :FormerWindow;
+  previousBegan @4 :FormerWindow;
+}
+
 struct KeyCounter {
   idHigh @0 :UInt64;
   idLow @1 :UInt64;
@@ -60,11 +87,16 @@ struct KeyCounter {
   period @6 :UInt32;
   group @7 :UInt32;
   epoch @8 :UInt16;
-  cleared @9 :UInt16;
+  cleared @9 :Int16;
   resets @10 :UInt8;
   text @11 :Data;
   purse @12 :Common.Purse;
   topUps @13 :List(PastTopUp);
+  quota @14 :Int64;  # whole tokens
+  quotaRest @15 :UInt32;  # micro-tokens
+  plan @16 :UInt32;
+  calendar @17 :UInt16;
+  past @18 :CounterPast;  # null: none
 }
 
 struct CounterPage {
@@ -92,7 +124,12 @@ struct LogCounters {
     keys @1 :List(KeyCounter);
     endsPrevious @2 :Bool;
     act @3 :Act;
-    window @4 :Int64;
+    window @4 :Int64;  # only read: as a first item of `windows`, for calendar 0
+    windows @5 :List(Window);
+  }
+  struct Window {
+    calendar @0 :UInt16;
+    number @1 :Int64;
   }
   enum Act {
     none @0;

@@ -300,6 +300,7 @@ struct DecisionReply {
   strict @17 :Bool;
   round @18 :UInt64;
   term @19 :UInt64;
+  windowLeft @20 :Int64;
 }
 
 struct DecisionRequests {

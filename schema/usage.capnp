@@ -102,6 +102,20 @@ struct UsageRequest {
   calendar @7 :UInt64;  # 0: any
 }
 
+struct PeriodTerms {
+  quota @0 :Int64;
+  plan @1 :Text;
+}
+
+struct OwnWindows {
+  previousBeginsMs @0 :Int64;
+  beginsMs @1 :Int64;
+  endsMs @2 :Int64;
+  present @3 :CountedWindow;
+  previous @4 :CountedWindow;
+  lost @5 :UInt16;
+}
+
 struct UsageReply {
   shard @0 :UInt32;
   ticket @1 :UInt64;
@@ -124,5 +138,8 @@ struct UsageReply {
     hasQuota @4 :Bool;
     purse @5 :Common.Purse;
     renewed @6 :Int64;
+    terms @7 :PeriodTerms;
+    previousTerms @8 :PeriodTerms;
+    own @9 :OwnWindows;  # null: none
   }
 }

@@ -175,6 +175,13 @@ std::string override_text(const node::OverrideRule& rule, bucket::Window window)
   if (rule.terms && rule.terms->exempt) {
     add("exempt");
   }
+  if (rule.terms && rule.terms->start) {
+    nlohmann::ordered_json start;
+    add_key_start(start, *rule.terms->start);
+    for (const auto& [name, value] : start.items()) {
+      add(name + " " + (value.is_string() ? value.get<std::string>() : value.dump()));
+    }
+  }
   if (rule.freeze) {
     add("freeze");
   }

@@ -46,7 +46,7 @@ class Boxed {
     }
   };
 
-  static constexpr T kEmpty{};
+  static inline const T kEmpty{};
   std::unique_ptr<Box, Release> box_;
 };
 

@@ -35,13 +35,22 @@ Counter Counter::at(const CounterAge& age) const {
     const bool follows = period + 1 == age.period;
     next = {.previous = follows ? used : Tokens{},
             .spent = follows ? debt : Tokens{},
-            .period = age.period};
+            .quota = quota,
+            .plan = plan,
+            .period = age.period,
+            .calendar = calendar};
+    if (past && follows) {
+      next.past.set({.previous_began = past->began});
+    }
     if (purse) {
       next.purse.set({.credit = purse->credit, .previous = follows ? purse->drawn : Drawn()});
     }
   }
   if (epoch != age.epoch) {
     next.used = next.previous = {};
+    next.past = {};
+    next.quota = {};
+    next.plan = 0;
     // Overage stays counted, as `spent` does.
     next.purse.set({.window_credit = next.purse->window_credit,
                     .credit = next.purse->credit,
@@ -60,16 +69,16 @@ CounterMark Counter::mark_since(const Purse& before) const {
 }
 
 Tokens Counter::left(const LimitSpec& policy, const CounterAge& age) const {
-  const Tokens quota = quota_of(policy);
+  const Tokens whole = quota_of(policy);
   if ((purse || policy.overage > Tokens{}) && !policy.blocked()) {
     // What is withheld comes off the end, so that a crash makes no token cost money.
-    const Tokens all = std::max(Tokens{}, quota - spent) + purse->room(policy.overage) -
-                       withheld_of(*this, quota, age);
+    const Tokens all = std::max(Tokens{}, whole - spent) + purse->room(policy.overage) -
+                       withheld_of(*this, whole, age);
     if (all > Tokens{}) {
       return countable(all);
     }
   }
-  return std::max(level_of(*this, quota, age), policy.charges ? -debt : Tokens{});
+  return std::max(level_of(*this, whole, age), policy.charges ? -debt : Tokens{});
 }
 
 bool Counter::fits(const LimitSpec& policy, const CounterAge& age, Tokens cost,
@@ -107,6 +116,26 @@ Tokens Counter::charge(const LimitSpec& policy, const CounterAge& age, Tokens co
   return cost;
 }
 
+void Counter::note_terms(const LimitSpec& policy) {
+  const BilledTerms present{.quota = policy.exempt ? Tokens{} : policy.burst, .plan = policy.plan};
+  if (policy.blocked() || present == terms()) {
+    return;
+  }
+  if (previous > Tokens{} && !past->terms) {
+    CounterPast next = *past;
+    next.terms = terms();
+    past.set(next);
+  }
+  quota = present.quota;
+  plan = present.plan;
+}
+
+Tokens Counter::count(const LimitSpec& policy, const CounterAge& age, Tokens cost,
+                      Counting counting) {
+  note_terms(policy);
+  return counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
+}
+
 void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {
   if (made.epoch == epoch && made.period == period) {
     used = countable(used + more);
@@ -125,7 +154,7 @@ void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {
 
 void Counter::reset(const CounterAge& age) {
   spent = debt = {};
-  cleared = age.lost;
+  cleared = static_cast<std::int16_t>(age.lost);
   resets = static_cast<std::uint8_t>(resets % UINT8_MAX + 1);
 }
 

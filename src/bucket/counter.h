@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/boxed.h"
 #include "base/tokens.h"
@@ -13,7 +14,7 @@
 
 namespace brigade::bucket {
 
-// What all counters of one limit share.
+// What all counters of one calendar share.
 struct CounterAge {
   static constexpr std::uint32_t kFirstPeriod = 3;  // no earlier period is 0
   static constexpr int kParts = 200;                // a crash withholds one part of each quota
@@ -30,9 +31,36 @@ struct CounterAge {
 struct CounterMark {
   std::uint32_t period = 0;
   std::uint16_t epoch = 0;
+  std::uint16_t calendar = 0;  // that `period` is of
   std::uint8_t resets = 0;
   Drawn drawn = {};  // by the request
   friend bool operator==(const CounterMark&, const CounterMark&) = default;
+};
+
+// What a bill says of a key's terms.
+struct BilledTerms {
+  base::Tokens quota = {};  // 0: not known, or the key was exempt
+  std::uint32_t plan = 0;   // plan_id()
+  friend bool operator==(const BilledTerms&, const BilledTerms&) = default;
+};
+// The beginning of a window of a calendar that the key has left.
+struct FormerWindow {
+  std::int64_t number = 0;  // as in WindowSpan; 0: none
+  WindowStart start = {};
+  friend bool operator==(const FormerWindow&, const FormerWindow&) = default;
+};
+// What a counter needs only after its key's terms or calendar have changed.
+struct CounterPast {
+  std::optional<BilledTerms> terms = {};  // of the previous window
+  FormerWindow began = {};                // when `used` began to count
+  FormerWindow previous_began = {};
+  friend bool operator==(const CounterPast&, const CounterPast&) = default;
+};
+
+// How a request is counted.
+enum class Counting : std::uint8_t {
+  kTake,   // it was admitted
+  kCharge  // its cost is known only afterwards
 };
 
 struct Counter {
@@ -40,12 +68,18 @@ struct Counter {
   base::Tokens previous = {};  // the bill of the window before
   base::Tokens spent = {};     // what counts against the quota
   base::Tokens debt = {};      // the part of `spent` that also counts against the next window
+  base::Tokens quota = {};     // with `plan`: the BilledTerms of its latest request
+  std::uint32_t plan = 0;
   std::uint32_t period = 0;
   std::uint32_t group = 0;  // where it has a place among `max_keys`; 0: it has none
   std::uint16_t epoch = 0;
-  std::uint16_t cleared = 0;  // the parts that were lost before its last reset
-  std::uint8_t resets = 0;    // in this window
+  std::uint16_t calendar = 0;  // its place in its table; 0: the limit's own
+  // The lost parts that are not withheld of this key, such as those from before its last reset.
+  // Below zero if it has brought more from another calendar.
+  std::int16_t cleared = 0;
+  std::uint8_t resets = 0;  // in this window
   base::Boxed<Purse> purse = {};
+  base::Boxed<CounterPast> past = {};
   friend bool operator==(const Counter&, const Counter&) = default;
 
   // The same counter, seen from a later time. The functions below need one that is up to date.
@@ -53,9 +87,13 @@ struct Counter {
   // Whether it says no more than the counter of a key that was never seen.
   [[nodiscard]] bool is_blank() const {
     return used == base::Tokens{} && previous == base::Tokens{} && spent == base::Tokens{} &&
-           cleared == 0 && resets == 0 && !purse;
+           cleared == 0 && resets == 0 && calendar == 0 && !purse;
   }
-  [[nodiscard]] CounterMark mark() const { return {period, epoch, resets}; }
+  // A key with a calendar of its own has a record, and needs no place.
+  [[nodiscard]] std::uint32_t place() const { return calendar == 0 ? group : 0; }
+  [[nodiscard]] BilledTerms terms() const { return {.quota = quota, .plan = plan}; }
+  [[nodiscard]] BilledTerms previous_terms() const { return past->terms.value_or(terms()); }
+  [[nodiscard]] CounterMark mark() const { return {period, epoch, calendar, resets}; }
   // Of the request that has changed the purse from this.
   [[nodiscard]] CounterMark mark_since(const Purse& before) const;
 
@@ -70,6 +108,9 @@ struct Counter {
   // The same for a cost that is known only afterwards. Without `overdraft: charge` it is only
   // billed.
   base::Tokens charge(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
+  // One of these two, which also notes the key's terms.
+  base::Tokens count(const LimitSpec& policy, const CounterAge& age, base::Tokens cost,
+                     Counting counting);
   // Whether what was counted at this mark still counts against the quota.
   [[nodiscard]] bool refunds(const CounterMark& made) const {
     return made.period == period && made.resets == resets;
@@ -84,6 +125,9 @@ struct Counter {
   // Gives the whole quota back. The bill stays.
   void reset(const CounterAge& age);
   void top_up(base::Tokens amount, bool this_window);
+
+ private:
+  void note_terms(const LimitSpec& policy);
 };
 
 // The key's quota; 0 if it is blocked.

@@ -1,12 +1,17 @@
 #include "bucket/key_policy.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "bucket/slot_spec.h"
 
 namespace brigade::bucket {
 namespace {
+
+constexpr const char* kOnlyOfKeys = "starts_on and time_zone: expected only in `keys`";
 
 base::Error error_in(const std::string& place, const base::Status& status) {
   return {place + ": " + status.error().message};
@@ -19,7 +24,7 @@ base::Status validate_plan(const Plan& plan) {
   if (!plan.terms.plan.empty()) {
     return base::Error{"expected terms: a plan cannot name another plan"};
   }
-  return validate(plan.terms);
+  return plan.terms.start ? base::Error{kOnlyOfKeys} : validate(plan.terms);
 }
 
 base::Status validate_match(const Patterns& match) {
@@ -92,6 +97,7 @@ LimitSpec policy_for(const KeyTerms& terms, const LimitSpec& limit) {
   if (own == nullptr) {
     return policy;
   }
+  policy.plan = plan_id(terms.plan);
   policy.exempt = own->exempt;
   policy.overage = own->overage.value_or(limit.overage);
   if (limit.has_slots() && own->in_flight > 0) {
@@ -111,6 +117,9 @@ LimitSpec policy_for(const KeyTerms& terms, const LimitSpec& limit) {
 
 base::Status check_terms(const KeyTerms& terms, const LimitSpec& limit) {
   if (auto status = validate(terms); !status) {
+    return status;
+  }
+  if (auto status = terms.start ? validate(*terms.start, limit.window) : base::ok(); !status) {
     return status;
   }
   if (resolve(terms, limit) == nullptr) {
@@ -142,7 +151,9 @@ base::Status validate_plans(const LimitSpec& spec) {
   if (const auto status = validate_match(spec.match); !status) {
     return error_in("match", status);
   }
-  return check_groups(spec.match, [&](const KeyTerms& terms) { return check_terms(terms, spec); });
+  return check_groups(spec.match, [&](const KeyTerms& terms) {
+    return terms.start ? base::Error{kOnlyOfKeys} : check_terms(terms, spec);
+  });
 }
 
 base::Status meaningful_keys(const LimitSpec& spec) {
@@ -154,8 +165,8 @@ base::Status meaningful_keys(const LimitSpec& spec) {
       return error_in("plans: " + plan.name, status);
     }
   }
-  const auto own = static_cast<std::size_t>(
-      std::ranges::count_if(spec.keys, [](const auto& one) { return one.terms.plan.empty(); }));
+  const auto own = static_cast<std::size_t>(std::ranges::count_if(
+      spec.keys, [](const auto& one) { return one.terms.needs_own_policy(); }));
   if (own > kKeyTermsMax) {
     return base::Error{"keys: expected at most " + std::to_string(kKeyTermsMax) +
                        " with terms of their own: give the others a plan"};
@@ -163,7 +174,13 @@ base::Status meaningful_keys(const LimitSpec& spec) {
   if (spec.keys.size() - own > kPlanKeysMax) {
     return base::Error{"keys: expected at most " + std::to_string(kPlanKeysMax) + " with a plan"};
   }
+  std::set<std::pair<std::uint8_t, std::string_view>> starts;
   for (const NamedKeyTerms& one : spec.keys) {
+    if (const auto& start = one.terms.start;
+        start && starts.emplace(start->day, start->zone).second && starts.size() > kKeyStartsMax) {
+      return base::Error{"keys: expected at most " + std::to_string(kKeyStartsMax) +
+                         " different pairs of starts_on and time_zone"};
+    }
     const base::Status status = one.key.empty() || one.key.size() > kKeyMax
                                     ? base::Error{"expected a key of 1 to 1024 bytes"}
                                     : check_terms(one.terms, spec);

@@ -3,7 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/key_hash.h"
+
 namespace brigade::bucket {
+
+std::uint32_t plan_id(std::string_view name) {
+  return name.empty() ? 0 : std::max(1U, static_cast<std::uint32_t>(base::hash_key(name, 0).low));
+}
 
 Plans::Plans(std::vector<Plan> plans) {
   if (!plans.empty()) {

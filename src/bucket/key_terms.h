@@ -11,8 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "base/boxed.h"
 #include "base/time.h"
 #include "base/tokens.h"
+#include "bucket/window.h"
 
 namespace brigade::bucket {
 
@@ -31,11 +33,18 @@ struct KeyTerms {
   bool exempt = false;                       // the limit admits all requests of the key
   std::string plan = {};                     // the name of one of the limit's plans; empty: none
   std::optional<base::Tokens> overage = {};  // only of a plan; nullopt: the limit's
+  base::Boxed<KeyStart> start = {};          // only of one key; it may stand beside any terms
 
-  // False: it sets only `in_flight`, names a plan, or exempts the key.
+  // False: it sets only `in_flight` or `start`, names a plan, or exempts the key.
   [[nodiscard]] bool sets_rate() const {
-    return !exempt && plan.empty() && (in_flight == 0 || rate.period > base::Duration::zero());
+    return !exempt && plan.empty() &&
+           ((in_flight == 0 && !start) || rate.period > base::Duration::zero());
   }
+  [[nodiscard]] bool has_only_start() const {
+    return !sets_rate() && !exempt && plan.empty() && in_flight == 0;
+  }
+  // Whether a key with these terms needs a policy of its own.
+  [[nodiscard]] bool needs_own_policy() const { return plan.empty() && !has_only_start(); }
   [[nodiscard]] bool blocked() const { return sets_rate() && rate.amount == base::Tokens{}; }
   friend bool operator==(const KeyTerms&, const KeyTerms&) = default;
 };
@@ -54,6 +63,8 @@ struct Plan {
   KeyTerms terms;  // these name no plan
   friend bool operator==(const Plan&, const Plan&) = default;
 };
+// What counters store of a plan's name. 0 for the empty one.
+[[nodiscard]] std::uint32_t plan_id(std::string_view name);
 constexpr std::size_t kPlansMax = 1000;
 constexpr std::size_t kPlanNameMax = 64;
 

@@ -159,10 +159,10 @@ std::vector<std::string> retired_settings(const LimitSpec& spec) {
 }
 
 Status validate(const KeyTerms& terms) {
-  if (terms.exempt && terms != KeyTerms{.exempt = true}) {
+  if (terms.exempt && terms != KeyTerms{.exempt = true, .start = terms.start}) {
     return Error{"exempt: expected no other terms beside it"};
   }
-  if (!terms.plan.empty() && terms != KeyTerms{.plan = terms.plan}) {
+  if (!terms.plan.empty() && terms != KeyTerms{.plan = terms.plan, .start = terms.start}) {
     return Error{"plan: expected no other terms beside it: the plan has them"};
   }
   if (terms.plan.size() > kPlanNameMax ||
@@ -175,8 +175,10 @@ Status validate(const KeyTerms& terms) {
   if (terms.overage && (!terms.sets_rate() || terms.blocked())) {
     return Error{"overage: expected only beside a quota, which is `burst`"};
   }
-  if (!terms.sets_rate()) {
-    return base::ok();
+  const KeyStart& start = *terms.start;
+  if (auto status = validate(start, start.day != 0 ? start.day_of : Window::kDay);
+      !status || !terms.sets_rate()) {
+    return status;
   }
   if (terms.rate.period <= base::Duration::zero() || terms.rate.amount < Tokens{}) {
     return Error{"rate: expected tokens in a time"};

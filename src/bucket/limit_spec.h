@@ -112,6 +112,7 @@ struct LimitSpec {
   bool keep_keys = true;      // the text of a key is stored beside its use and its ban
   base::Tokens overage = {};  // of a quota: served in each window beyond quota and credit
   bool exempt = false;        // only in a key's policy (key_policy.h): never declared or sent
+  std::uint32_t plan = 0;     // likewise: the plan_id() of the key's plan
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }

@@ -82,6 +82,27 @@ WindowSpan hour_around(std::int64_t ms) {
 
 }  // namespace
 
+KeyStart KeyStart::over(KeyStart below) const {
+  if (!zone.empty()) {
+    below.zone = zone;
+    below.rules = rules;
+  }
+  if (day != 0) {
+    below.day = day;
+    below.day_of = day_of;
+  }
+  return below;
+}
+
+WindowStart KeyStart::over(WindowStart below, Window window) const {
+  if (!zone.empty() && window != Window::kHour) {
+    below.zone = zone;
+    below.rules = rules;
+  }
+  below.day = day != 0 && day_of == window ? day : below.day;
+  return below;
+}
+
 // It compares with the first moments of days and never asks for the local date, which goes back
 // where clocks are set back across midnight.
 WindowSpan Calendar::at(std::int64_t wall_ms) const {
@@ -142,6 +163,19 @@ base::Status validate(const WindowStart& start, Window window) {
     return base::Error{"starts_on: expected a day of the week or of the month"};
   }
   return base::ok();
+}
+
+base::Status validate(const KeyStart& start, Window window) {
+  if (start.day != 0 &&
+      (start.day_of != window || (window != Window::kWeek && window != Window::kMonth))) {
+    return base::Error{"starts_on: expected only with `window: week` or `window: month`"};
+  }
+  return validate(WindowStart{.zone = start.zone, .day = std::max<std::uint8_t>(1, start.day)},
+                  window);
+}
+
+base::Status validate(const KeyStart& start) {
+  return validate(start, start.day != 0 ? start.day_of : Window::kDay);
 }
 
 }  // namespace brigade::bucket

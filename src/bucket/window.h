@@ -1,6 +1,7 @@
 // Calendar windows (protocol 6.13).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -40,6 +41,24 @@ struct WindowStart {
   }
 };
 
+// The billing day and time zone of one key (protocol 6.21).
+struct KeyStart {
+  std::string zone = {};             // empty: not given
+  const ZoneRules* rules = nullptr;  // as in WindowStart
+  std::uint8_t day = 0;              // 0: not given
+  Window day_of = Window::kNone;     // the day holds only in a limit with this window
+
+  // These two take from `below` what is not given.
+  [[nodiscard]] KeyStart over(KeyStart below) const;
+  [[nodiscard]] WindowStart over(WindowStart below, Window window) const;
+
+  friend bool operator==(const KeyStart& a, const KeyStart& b) {
+    return a.day == b.day && a.day_of == b.day_of && a.zone == b.zone;
+  }
+};
+// Different ones that the keys of one limit may have.
+constexpr std::size_t kKeyStartsMax = 1024;
+
 // In milliseconds of Unix time.
 struct WindowSpan {
   std::int64_t begins_ms = 0;
@@ -70,5 +89,8 @@ base::Duration usual_length(Window window);
 
 // Says why `start` does not fit this window. It does not ask whether the zone exists.
 base::Status validate(const WindowStart& start, Window window);
+base::Status validate(const KeyStart& start, Window window);
+// The same, for the window that it was meant for.
+base::Status validate(const KeyStart& start);
 
 }  // namespace brigade::bucket

@@ -30,6 +30,17 @@ std::string time_text(double ms) {
 
 }  // namespace
 
+std::string start_text(const json& terms) {
+  std::vector<std::string> parts;
+  if (const json& day = at(terms, "starts_on"); !day.is_null()) {
+    parts.push_back("starts_on " + (day.is_string() ? day.get<std::string>() : day.dump()));
+  }
+  if (const std::string zone = text_at(terms, "time_zone"); !zone.empty()) {
+    parts.push_back("time_zone " + zone);
+  }
+  return joined(parts);
+}
+
 std::string settings_text(const json& override_) {
   std::vector<std::string> settings;
   for (const char* key : {"pin", "min", "max"}) {
@@ -52,6 +63,9 @@ std::string settings_text(const json& override_) {
   }
   if (flag_at(override_, "exempt")) {
     settings.emplace_back("exempt");
+  }
+  if (std::string start = start_text(override_); !start.empty()) {
+    settings.push_back(std::move(start));
   }
   if (flag_at(override_, "freeze")) {
     settings.emplace_back("freeze");

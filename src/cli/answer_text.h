@@ -31,5 +31,7 @@ Outcome transfer_outcome(const json& answer);
 std::string events_text(const json& answer);
 // A table of GET /v1/overrides; `now_ms` (milliseconds since 1970) tells how long each still lasts.
 Outcome overrides_outcome(const json& answer, double now_ms);
+// "starts_on 17, time_zone Asia/Tokyo"; empty if the terms have neither.
+std::string start_text(const json& terms);
 
 }  // namespace brigade::cli

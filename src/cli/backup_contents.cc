@@ -22,19 +22,21 @@ void BackupContents::add(const node::BackupPage& page) {
   for (const node::SavedBuckets& saved : page.buckets) {
     buckets_ += saved.buckets.keys.size();
   }
-  const auto note_windows = [&](const auto& saved) {
+  const auto note_windows = [&](const std::string& limit, const auto& saved) {
     for (const node::CountedWindow& window : {saved.present, saved.previous}) {
       if (window.losses > 0 || window.omitted > 0 || window.recovered) {
-        inexact_.insert(saved.limit);
+        inexact_.insert(limit);
       }
     }
   };
   for (const node::SavedUsage& saved : page.usage) {
-    note_windows(saved);
+    note_windows(saved.limit, saved);
   }
   for (const node::SavedCounters& saved : page.counters) {
     buckets_ += saved.keys.size();
-    note_windows(saved.table);
+    for (std::uint16_t id = 0; id < saved.table.calendars(); ++id) {
+      note_windows(saved.table.limit, saved.table.logged(id));
+    }
   }
 }
 

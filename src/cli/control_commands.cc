@@ -47,7 +47,7 @@ void add_subject(CLI::App& command, Subject& subject, NodeFlags& flags) {
       });
   add_key_flags(command, subject.key, "the key to override, instead of a member");
   command.add_option("--layer", subject.layer, "with --key: change only this layer of its terms")
-      ->check(CLI::IsMember({"plan", "override", "timed", "block"}));
+      ->check(CLI::IsMember({"calendar", "plan", "override", "timed", "block"}));
 }
 
 std::string target_of(const Subject& subject) {
@@ -83,6 +83,7 @@ struct Override {
   std::string burst;
   std::string in_flight;
   std::string plan;
+  StartFlags start;
   bool block = false;
   bool exempt = false;
   std::string lasting;
@@ -110,6 +111,7 @@ json body_of(const Override& wanted) {
   if (!wanted.plan.empty()) {
     body["plan"] = wanted.plan;
   }
+  wanted.start.fill(body);
   if (!wanted.subject.layer.empty()) {
     body["layer"] = wanted.subject.layer;
   }
@@ -175,6 +177,7 @@ void add_override_set(CLI::App& parent, int& exit_code) {
   settings->add_option("--plan", wanted->plan, "with --key: one of the limit's plans");
   settings->add_flag("--exempt", wanted->exempt, "with --key: admit every request");
   settings->add_flag("--block", wanted->block, "with --key: refuse every request");
+  wanted->start.add_to(*settings);
   settings->require_option(1, 0);
   for (const char* name : {"--pin", "--min", "--max", "--rate", "--burst", "--in-flight"}) {
     // As a transform it runs first, while the text is as it was written.

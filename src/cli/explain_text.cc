@@ -43,6 +43,9 @@ std::string explained_terms(const json& terms) {
   if (const double overage = number_at(terms, "overage"); overage > 0) {
     parts.push_back("overage " + number_text(overage));
   }
+  if (std::string start = start_text(terms); !start.empty()) {
+    parts.push_back(std::move(start));
+  }
   if (const double slots = number_at(terms, "in_flight"); slots > 0) {
     parts.push_back("in_flight " + number_text(slots));
   }

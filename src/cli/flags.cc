@@ -92,6 +92,26 @@ int tell(const Outcome& outcome) {
   return outcome.exit_code;
 }
 
+CLI::Validator not_empty() {
+  return {[](const std::string& text) { return text.empty() ? "expected a value" : ""; }, ""};
+}
+
+void StartFlags::add_to(CLI::App& command) {
+  command.add_option("--starts-on", starts_on, "the key's billing day, such as 17 or sunday")
+      ->check(not_empty());
+  command.add_option("--time-zone", time_zone, "the zone of the key's days, such as Asia/Tokyo")
+      ->check(not_empty());
+}
+
+void StartFlags::fill(json& body) const {
+  if (!starts_on.empty()) {
+    body["starts_on"] = starts_on;
+  }
+  if (!time_zone.empty()) {
+    body["time_zone"] = time_zone;
+  }
+}
+
 std::string user_name() {
   const char* const name = std::getenv("USER");
   return name != nullptr ? name : "";

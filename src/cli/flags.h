@@ -40,6 +40,19 @@ std::string user_name();
 // Adds --key, which it returns, and --address, which sets `key` to a visitor's key.
 CLI::Option* add_key_flags(CLI::App& command, std::string& key, const std::string& what);
 
+// Refuses an empty value, as a shell variable gives that is not set.
+CLI::Validator not_empty();
+
+// --starts-on and --time-zone of one key.
+struct StartFlags {
+  std::string starts_on;
+  std::string time_zone;
+
+  void add_to(CLI::App& command);
+  // Adds those that were given to a request's body.
+  void fill(json& body) const;
+};
+
 // Whom to ask, and how.
 struct NodeAccess {
   net::HostPort address;

@@ -13,6 +13,7 @@ namespace {
 struct WantedPlan {
   std::string key;
   std::string plan;
+  StartFlags start;
   std::string reason;
   std::string author = user_name();
 
@@ -35,11 +36,13 @@ void add_plan_set(CLI::App& parent, int& exit_code) {
   const auto wanted = std::make_shared<WantedPlan>();
   command->add_option("KEY", wanted->key, "the customer's key")->required();
   command->add_option("PLAN", wanted->plan, "name of the plan")->required();
+  wanted->start.add_to(*command);
   command->add_option("--reason", wanted->reason, "the reason, for the audit log");
   command->add_option("--author", wanted->author, "who (default: USER)");
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
-    const json body{{"plan", wanted->plan}, {"reason", wanted->reason}, {"author", wanted->author}};
+    json body{{"plan", wanted->plan}, {"reason", wanted->reason}, {"author", wanted->author}};
+    wanted->start.fill(body);
     exit_code =
         run(*flags, {.ask = {.method = "PUT",
                              .target = wanted->target(),

@@ -120,7 +120,7 @@ std::string UsageListing::csv_line(const json& key) const {
     line += ',';
     line += at(key, field).is_number() ? at(key, field).dump() : "";
   }
-  const json& window = at(head_, "window");
+  const json& window = window_of(key, "window");
   for (const json* ms :
        {&at(key, "runs_out_ms"), &at(window, "begins_ms"), &at(window, "ends_ms")}) {
     line += ',' + usage_time(*ms, "%FT%TZ");
@@ -143,12 +143,15 @@ std::string UsageListing::bill_line(const json& key) const {
   line += at(key, "key").is_string() ? csv_key(text_at(key, "key")) : "";
   line += ',' + printable(text_at(key, "hash"));
   for (const char* end : {"begins_ms", "ends_ms"}) {
-    line += ',' + usage_time(at(at(head_, billed("window").c_str()), end), "%FT%TZ");
+    line += ',' + usage_time(at(window_of(key, billed("window").c_str()), end), "%FT%TZ");
   }
   for (const char* field : {"used", "error", "credit_used", "overage"}) {
     const json& amount = at(key, billed(field).c_str());
     line += ',' + (amount.is_number() ? amount.dump() : "0");
   }
+  const json& terms = at(key, billed("terms").c_str());
+  line += ',' + (at(terms, "plan").is_string() ? csv_key(text_at(terms, "plan")) : "");
+  line += ',' + (at(terms, "quota").is_number() ? at(terms, "quota").dump() : "");
   return line + '\n';
 }
 
@@ -176,6 +179,11 @@ std::string UsageListing::table() const {
   add_column(windows, "QUOTA", "quota");
   add_column(any_has("credit"), "CREDIT", "credit");
   add_column(windows, "LEFT", "remaining");
+  const bool has_own_windows =
+      std::ranges::any_of(keys_, [](const json& key) { return at(key, "window").is_object(); });
+  if (has_own_windows) {
+    columns.push_back({"WINDOW ENDS"});
+  }
   if (windows) {
     columns.push_back({"RUNS OUT"});
   }
@@ -184,6 +192,9 @@ std::string UsageListing::table() const {
     std::vector<std::string> cells{usage_key_cell(key)};
     for (const char* field : fields) {
       cells.push_back(usage_cell(key, field));
+    }
+    if (has_own_windows) {
+      cells.push_back(usage_minute(at(window_of(key, "window"), "ends_ms")));
     }
     cells.push_back(runs_out_cell(key));
     table.row(std::move(cells));
@@ -209,7 +220,9 @@ std::string UsageListing::flush() {
     if (format_ == Format::kCsv) {
       out += csv_line(key);
     } else if (is_bill()) {
-      out += bill_line(key);
+      const std::string line = bill_line(key);
+      has_billed_ = has_billed_ || !line.empty();
+      out += line;
     } else if (format_ == Format::kJson) {
       out += (printed_ == 0 ? "\n" : ",\n") + key.dump();
     }
@@ -233,7 +246,7 @@ Outcome UsageListing::finish() {
     remarks += "These figures are exact.\n";
   }
   const std::string about = is_bill() ? printable(text_at(head_, "limit")) + ": " : "";
-  if (is_bill() && at(head_, billed("window").c_str()).is_null()) {
+  if (is_bill() && !has_billed_ && at(head_, billed("window").c_str()).is_null()) {
     remarks += about + "It had no window before this one.\n";
   }
   for (const std::string& note : notes_) {

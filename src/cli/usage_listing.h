@@ -17,7 +17,7 @@ class UsageListing {
   // A bill is CSV about one window. It has no header, since several limits may share one.
   enum class Format : std::uint8_t { kTable, kCsv, kJson, kCurrentBill, kPreviousBill };
   static constexpr std::string_view kBillHeader =
-      "limit,key,hash,period_begins,period_ends,used,error,credit_used,overage\n";
+      "limit,key,hash,period_begins,period_ends,used,error,credit_used,overage,plan,quota\n";
   // Keys are held back, and sorted by use, until there are this many.
   static constexpr std::size_t kSortedMax = 10'000;
 
@@ -40,6 +40,10 @@ class UsageListing {
   [[nodiscard]] bool is_bill() const {
     return format_ == Format::kCurrentBill || format_ == Format::kPreviousBill;
   }
+  // The key's own, or else its limit's.
+  [[nodiscard]] const json& window_of(const json& key, const char* field) const {
+    return at(at(key, field).is_object() ? key : head_, field);
+  }
   // The field that says this of the bill's window.
   [[nodiscard]] std::string billed(const char* field) const;
 
@@ -47,6 +51,7 @@ class UsageListing {
   bool filtered_;
   json head_;  // the first page without its keys
   bool exact_ = true;
+  bool has_billed_ = false;
   std::vector<std::string> notes_;
   std::vector<json> keys_;
   std::size_t printed_ = 0;

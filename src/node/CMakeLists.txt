@@ -102,6 +102,7 @@ brigade_room(node
     store/ban_table.cc
     store/change_plan.cc
     store/counter_conversion.cc
+    store/key_calendars.cc
     store/key_groups.cc
     store/key_limits.cc
     store/limit_tables.cc
@@ -123,6 +124,7 @@ brigade_room(node
     types/decision.cc
     types/key_layers.cc
     types/ledger.cc
+    types/logged_calendar.cc
     types/reservations.cc
     types/slots.cc
     types/table_id.cc

@@ -1,6 +1,8 @@
 // schema/commands.capnp: the token store's commands.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <variant>
 
 #include "node/types/commands.h"
@@ -215,6 +217,12 @@ void get(Reader from, node::LimitCredits& credits, Checks& checks) {
 }
 
 // ---- what operators say, also of single keys ----
+
+// In the order of the schema.
+constexpr std::array kLayersOnWire{node::KeyLayer::kNone,     node::KeyLayer::kPlan,
+                                   node::KeyLayer::kOverride, node::KeyLayer::kTimed,
+                                   node::KeyLayer::kBlock,    node::KeyLayer::kCalendar};
+
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::OverrideRule& rule) {
   to.setHasPin(rule.pin.has_value());
@@ -231,7 +239,8 @@ void put(EncodeOptions options, Builder to, const node::OverrideRule& rule) {
   to.setAuthor(text(rule.author));
   to.setReason(text(rule.reason));
   to.setExpiresMs(rule.expires_ms);
-  to.setLayer(static_cast<decltype(to.getLayer())>(rule.layer));
+  to.setLayer(static_cast<decltype(to.getLayer())>(std::ranges::find(kLayersOnWire, rule.layer) -
+                                                   kLayersOnWire.begin()));
 }
 template <class Reader>
 void get(Reader from, node::OverrideRule& rule, Checks& checks) {
@@ -246,7 +255,8 @@ void get(Reader from, node::OverrideRule& rule, Checks& checks) {
           .author = to_text(from.getAuthor()),
           .reason = to_text(from.getReason()),
           .expires_ms = from.getExpiresMs(),
-          .layer = checks.choice(from.getLayer(), node::KeyLayer::kBlock, "layer")};
+          .layer = kLayersOnWire.at(static_cast<std::size_t>(
+              checks.choice(from.getLayer(), node::KeyLayer::kBlock, "layer")))};
   if (from.hasTerms()) {
     get(from.getTerms(), rule.terms.emplace(), checks);
   }

@@ -25,12 +25,46 @@ void get(Reader from, bucket::CounterAge& age, Checks& /*checks*/) {
 }
 
 template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const bucket::FormerWindow& window) {
+  to.setNumber(window.number);
+  put_window_start(to, window.start);
+}
+template <class Reader>
+void get(Reader from, bucket::FormerWindow& window, Checks& checks) {
+  window = {.number = to_window_number(from.getNumber(), checks),
+            .start = get_window_start(from, checks)};
+}
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const bucket::CounterPast& past) {
+  to.setHasTerms(past.terms.has_value());
+  to.setQuota(past.terms.value_or(bucket::BilledTerms()).quota.micro());
+  to.setPlan(past.terms.value_or(bucket::BilledTerms()).plan);
+  put(options, to.initBegan(), past.began);
+  put(options, to.initPreviousBegan(), past.previous_began);
+}
+template <class Reader>
+bucket::CounterPast get_past(Reader from, Checks& checks) {
+  bucket::CounterPast past;
+  if (from.getHasTerms()) {
+    past.terms = {.quota = checks.held(from.getQuota()), .plan = from.getPlan()};
+  }
+  get(from.getBegan(), past.began, checks);
+  get(from.getPreviousBegan(), past.previous_began, checks);
+  return past;
+}
+
+template <class Builder>
 void put_counter(Builder to, const base::KeyHash& key, const bucket::Counter& counter) {
   put_hash(to, key);
   to.setUsed(counter.used.micro());
   to.setPrevious(counter.previous.micro());
   to.setUnspent((counter.used - counter.spent).micro());
   to.setDebt(counter.debt.micro());
+  to.setQuota(counter.quota.floor());
+  to.setQuotaRest(static_cast<std::uint32_t>(counter.quota.micro() % base::Tokens::kMicro));
+  to.setPlan(counter.plan);
+  to.setCalendar(counter.calendar);
   to.setPeriod(counter.period);
   to.setGroup(counter.group);
   to.setEpoch(counter.epoch);
@@ -40,18 +74,55 @@ void put_counter(Builder to, const base::KeyHash& key, const bucket::Counter& co
 template <class Reader>
 bucket::Counter get_counter(Reader from, Checks& checks) {
   const base::Tokens used = checks.held(from.getUsed());
-  return {.used = used,
-          .previous = checks.held(from.getPrevious()),
-          .spent = checks.held((used - checks.tokens(from.getUnspent())).micro()),
-          .debt = checks.held(from.getDebt()),
-          .period = from.getPeriod(),
-          .group = from.getGroup(),
-          .epoch = from.getEpoch(),
-          .cleared = from.getCleared(),
-          .resets = from.getResets()};
+  const std::int64_t quota = checks.held(from.getQuota()).micro();
+  checks.expect(quota <= base::Tokens::kMaxMicro / base::Tokens::kMicro, "a quota is too large");
+  return {
+      .used = used,
+      .previous = checks.held(from.getPrevious()),
+      .spent = checks.held((used - checks.tokens(from.getUnspent())).micro()),
+      .debt = checks.held(from.getDebt()),
+      .quota = checks.held(checks.ok() ? quota * base::Tokens::kMicro + from.getQuotaRest() : 0),
+      .plan = from.getPlan(),
+      .period = from.getPeriod(),
+      .group = from.getGroup(),
+      .epoch = from.getEpoch(),
+      .calendar = from.getCalendar(),
+      .cleared = from.getCleared(),
+      .resets = from.getResets()};
 }
 
 // ---- records ----
+
+// These two leave out `of_keys`.
+template <class Builder>
+void put_calendar(EncodeOptions options, Builder to, const node::LoggedCalendar& calendar) {
+  put_window_start(to, calendar.start);
+  put(options, to.initAge(), calendar.age);
+  put(options, to.initPresent(), calendar.present);
+  put(options, to.initPrevious(), calendar.previous);
+  to.setPreviousOpen(calendar.previous_open);
+  to.setWindowSince(calendar.since.count());
+}
+template <class Reader>
+void get_calendar(Reader from, node::LoggedCalendar& calendar, Checks& checks) {
+  calendar.start = get_window_start(from, checks);
+  get(from.getAge(), calendar.age, checks);
+  get(from.getPresent(), calendar.present, checks);
+  get(from.getPrevious(), calendar.previous, checks);
+  calendar.previous_open = from.getPreviousOpen();
+  calendar.since = checks.span(from.getWindowSince());
+}
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::LoggedCalendar& calendar) {
+  put(options, to.initOfKeys(), calendar.of_keys);
+  put_calendar(options, to, calendar);
+}
+template <class Reader>
+void get(Reader from, node::LoggedCalendar& calendar, Checks& checks) {
+  calendar.of_keys = get_key_start(from.getOfKeys(), checks);
+  get_calendar(from, calendar, checks);
+}
 
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::CounterTableRecord& head) {
@@ -60,14 +131,12 @@ void put(EncodeOptions options, Builder to, const node::CounterTableRecord& head
   to.setPerKey(head.per_key);
   to.setKeepsKeys(head.keeps_keys);
   to.setWindow(static_cast<decltype(to.getWindow())>(head.window));
-  put_window_start(to, head.window_start);
-  put(options, to.initAge(), head.age);
-  put(options, to.initPresent(), head.present);
-  put(options, to.initPrevious(), head.previous);
+  put_calendar(options, to, head.own);
+  put_if_any(options, head.of_keys, [&](unsigned size) { return to.initCalendars(size); });
+  put_texts(to.initFormerPlans(size_of(head.former_plans)), head.former_plans);
   to.setAllowanceOpen(head.allowance_open);
-  to.setPreviousOpen(head.previous_open);
   to.setEpochSince(head.epoch_since.count());
-  to.setWindowSince(head.window_since.count());
+  to.setMovedAt(head.moved_at.count());
   to.setResetAt(head.reset_at.count());
   to.setPass(static_cast<decltype(to.getPass())>(head.pass));
   put_hash(to, head.next);
@@ -82,17 +151,18 @@ void get(Reader from, node::CounterTableRecord& head, Checks& checks) {
   head.per_key = from.getPerKey();
   head.keeps_keys = from.getKeepsKeys();
   head.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");
-  head.window_start = get_window_start(from, checks);
-  checks.expect(head.window != bucket::Window::kNone &&
-                    bucket::validate(head.window_start, head.window).has_value(),
+  get_calendar(from, head.own, checks);
+  get_each(from.getCalendars(), head.of_keys, checks);
+  checks.expect(head.window != bucket::Window::kNone && head.of_keys.size() < UINT16_MAX,
                 "counters have no calendar");
-  get(from.getAge(), head.age, checks);
-  get(from.getPresent(), head.present, checks);
-  get(from.getPrevious(), head.previous, checks);
+  for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+    checks.expect(bucket::validate(head.logged(id).start, head.window).has_value(),
+                  "counters have no calendar");
+  }
+  get_texts(from.getFormerPlans(), head.former_plans, checks);
   head.allowance_open = from.getAllowanceOpen();
-  head.previous_open = from.getPreviousOpen();
   head.epoch_since = checks.span(from.getEpochSince());
-  head.window_since = checks.span(from.getWindowSince());
+  head.moved_at = checks.span(from.getMovedAt());
   head.reset_at = checks.span(from.getResetAt());
   head.pass = checks.choice(from.getPass(), node::CounterTableRecord::Pass::kConvert, "pass");
   head.next = get_hash(from);
@@ -122,6 +192,9 @@ void put(EncodeOptions options, Builder to, const node::KeyCounter& one) {
   if (one.counter.purse) {
     put_purse(to, *one.counter.purse);
   }
+  if (one.counter.past) {
+    put(options, to.initPast(), *one.counter.past);
+  }
   put_if_any(options, one.top_ups, [&](unsigned size) { return to.initTopUps(size); });
   if (!one.text.empty()) {
     to.setText(blob(one.text));
@@ -134,6 +207,9 @@ void get(Reader from, node::KeyCounter& one, Checks& checks) {
          .text = to_key_text(from.getText(), checks)};
   if (from.hasPurse()) {
     one.counter.purse.set(get_purse(from, checks));
+  }
+  if (from.hasPast()) {
+    one.counter.past.set(get_past(from.getPast(), checks));
   }
   if (from.hasTopUps()) {
     get_each(from.getTopUps(), one.top_ups, checks);
@@ -173,12 +249,22 @@ void get(Reader from, node::TopUp& top_up, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const node::BegunWindow& window) {
+  to.setCalendar(window.calendar);
+  to.setNumber(window.number);
+}
+template <class Reader>
+void get(Reader from, node::BegunWindow& window, Checks& checks) {
+  window = {.calendar = from.getCalendar(), .number = to_window_number(from.getNumber(), checks)};
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::CounterUpdate& update) {
   to.setLimit(text(update.limit));
   put_each(options, to.initKeys(size_of(update.keys)), update.keys);
   to.setEndsPrevious(update.ends_previous);
   to.setAct(static_cast<decltype(to.getAct())>(update.act));
-  to.setWindow(update.window);
+  put_if_any(options, update.windows, [&](unsigned size) { return to.initWindows(size); });
 }
 template <class Reader>
 void get(Reader from, node::CounterUpdate& update, Checks& checks) {
@@ -186,7 +272,11 @@ void get(Reader from, node::CounterUpdate& update, Checks& checks) {
   get_each(from.getKeys(), update.keys, checks);
   update.ends_previous = from.getEndsPrevious();
   update.act = checks.choice(from.getAct(), node::CounterUpdate::Act::kDrop, "act");
-  update.window = to_window_number(from.getWindow(), checks);
+  get_each(from.getWindows(), update.windows, checks);
+  if (from.getWindow() != 0) {
+    update.windows.insert(update.windows.begin(),
+                          {.number = to_window_number(from.getWindow(), checks)});
+  }
 }
 
 template <class Builder>

@@ -57,6 +57,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setRemaining(message.remaining.micro());
   to.setRetryAfter(message.retry_after.count());
   to.setBannedFor(message.banned_for.count());
+  to.setWindowLeft(message.window_left.count());
   to.setAgain(message.again);
   to.setExempt(message.exempt);
   to.setDeclined(message.declined);
@@ -76,6 +77,7 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.remaining = checks.tokens(from.getRemaining());
   message.retry_after = checks.wait(from.getRetryAfter());
   message.banned_for = checks.span(from.getBannedFor());
+  message.window_left = checks.span(from.getWindowLeft());
   message.again = from.getAgain();
   message.exempt = from.getExempt();
   message.declined = from.getDeclined();

@@ -13,6 +13,7 @@ void put(EncodeOptions, Builder to, const node::StrictAnswer& answer) {
   to.setAdmitted(answer.admitted);
   to.setRemaining(answer.remaining.micro());
   to.setRetryAfter(answer.retry_after.count());
+  to.setWindowLeft(answer.window_left.count());
   put_own(to, answer);
 }
 template <class Reader>
@@ -21,6 +22,7 @@ void get(Reader from, node::StrictAnswer& answer, Checks& checks) {
   answer.admitted = from.getAdmitted();
   answer.remaining = checks.tokens(from.getRemaining());
   answer.retry_after = checks.wait(from.getRetryAfter());
+  answer.window_left = checks.span(from.getWindowLeft());
   get_own(from, answer, checks);
 }
 

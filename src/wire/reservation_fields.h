@@ -21,6 +21,7 @@ void put(EncodeOptions options, Builder to, const node::Reservation& one) {
   to.setRefunded(one.refunded.micro());
   to.setPeriod(one.counted.period);
   to.setEpoch(one.counted.epoch);
+  to.setCalendar(one.counted.calendar);
   to.setResets(one.counted.resets);
   put_drawn(one.counted.drawn, [&] { return to.initDrawn(); });
 }
@@ -40,6 +41,7 @@ void get(Reader from, node::Reservation& one, Checks& checks) {
   one.refunded = checks.held(from.getRefunded());
   one.counted = {.period = from.getPeriod(),
                  .epoch = from.getEpoch(),
+                 .calendar = from.getCalendar(),
                  .resets = from.getResets(),
                  .drawn = get_drawn(from.getDrawn(), checks)};
 }

@@ -9,11 +9,31 @@
 #include "bucket/key_terms.h"
 #include "bucket/patterns.h"
 #include "wire/envelope.h"
+#include "zones/database.h"
 
 namespace brigade::wire {
 
 template <class Builder>
-void put(EncodeOptions, Builder to, const bucket::KeyTerms& terms) {
+void put(EncodeOptions /*options*/, Builder to, const bucket::KeyStart& start) {
+  to.setZone(text(start.zone));
+  to.setDay(start.day);
+  to.setDayOf(static_cast<decltype(to.getDayOf())>(start.day_of));
+}
+template <class Reader>
+bucket::KeyStart get_key_start(Reader from, Checks& checks) {
+  bucket::KeyStart start{.zone = to_text(from.getZone()),
+                         .day = from.getDay(),
+                         .day_of = checks.choice(from.getDayOf(), bucket::kLastWindow, "window")};
+  checks.expect(bucket::validate(start).has_value(), "a key has no calendar");
+  start.rules = zones::find(start.zone);
+  return start;
+}
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const bucket::KeyTerms& terms) {
+  if (terms.start) {
+    put(options, to.initStart(), *terms.start);
+  }
   to.setAmount(terms.rate.amount.micro());
   to.setPeriod(terms.rate.period.count());
   to.setBurst(terms.burst.micro());
@@ -33,6 +53,9 @@ void get(Reader from, bucket::KeyTerms& terms, Checks& checks) {
       .in_flight = from.getInFlight(),
       .exempt = from.getExempt(),
       .plan = to_text(from.getPlan())};
+  if (from.hasStart()) {
+    terms.start.set(get_key_start(from.getStart(), checks));
+  }
   if (from.getHasOverage()) {
     terms.overage = checks.held(from.getOverage());
   }

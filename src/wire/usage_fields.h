@@ -193,7 +193,44 @@ void get(Reader from, node::UsageRequest& request, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const node::PeriodTerms& terms) {
+  to.setQuota(terms.quota.micro());
+  to.setPlan(text(terms.plan));
+}
+template <class Reader>
+void get(Reader from, node::PeriodTerms& terms, Checks& checks) {
+  terms = {.quota = checks.held(from.getQuota()), .plan = to_text(from.getPlan())};
+}
+
+template <class Builder>
+void put(EncodeOptions options, Builder to, const node::OwnWindows& own) {
+  to.setPreviousBeginsMs(own.previous_begins_ms);
+  to.setBeginsMs(own.begins_ms);
+  to.setEndsMs(own.ends_ms);
+  put(options, to.initPresent(), own.present);
+  put(options, to.initPrevious(), own.previous);
+  to.setLost(own.lost);
+}
+template <class Reader>
+void get(Reader from, node::OwnWindows& own, Checks& checks) {
+  own = {.previous_begins_ms = from.getPreviousBeginsMs(),
+         .begins_ms = from.getBeginsMs(),
+         .ends_ms = from.getEndsMs(),
+         .lost = from.getLost()};
+  for (const std::int64_t ms : {own.previous_begins_ms, own.begins_ms, own.ends_ms}) {
+    checks.expect(ms > -kWindowNumberMax && ms < kWindowNumberMax, "a window is out of range");
+  }
+  get(from.getPresent(), own.present, checks);
+  get(from.getPrevious(), own.previous, checks);
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::UsageRow& row) {
+  put(options, to.initTerms(), row.terms);
+  put(options, to.initPreviousTerms(), row.previous_terms);
+  if (row.own) {
+    put(options, to.initOwn(), *row.own);
+  }
   put(options, to.initUse(), row.use);
   to.setExempt(row.exempt);
   to.setHasQuota(row.has_quota);
@@ -205,6 +242,11 @@ void put(EncodeOptions options, Builder to, const node::UsageRow& row) {
 template <class Reader>
 void get(Reader from, node::UsageRow& row, Checks& checks) {
   get(from.getUse(), row.use, checks);
+  get(from.getTerms(), row.terms, checks);
+  get(from.getPreviousTerms(), row.previous_terms, checks);
+  if (from.hasOwn()) {
+    get(from.getOwn(), row.own.emplace(), checks);
+  }
   row.exempt = from.getExempt();
   row.has_quota = from.getHasQuota();
   row.quota = checks.held(from.getQuota());

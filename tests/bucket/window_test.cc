@@ -49,12 +49,12 @@ TEST_CASE("a window starts on its day, or on the last day of a shorter month") {
 }
 
 TEST_CASE("a start day must fit its window, and a zone needs a window") {
-  CHECK(validate({.zone = "Mars/Olympus", .day = 31}, Window::kMonth));
-  CHECK_FALSE(validate({.zone = {}, .day = 8}, Window::kWeek));
-  CHECK_FALSE(validate({.zone = {}, .day = 0}, Window::kMonth));
-  CHECK_FALSE(validate({.zone = {}, .day = 2}, Window::kDay));
-  CHECK_FALSE(validate({.zone = "Europe/Berlin"}, Window::kNone));
-  CHECK_FALSE(validate({.zone = "a\nb"}, Window::kDay));
+  CHECK(validate(WindowStart{.zone = "Mars/Olympus", .day = 31}, Window::kMonth));
+  CHECK_FALSE(validate(WindowStart{.zone = {}, .day = 8}, Window::kWeek));
+  CHECK_FALSE(validate(WindowStart{.zone = {}, .day = 0}, Window::kMonth));
+  CHECK_FALSE(validate(WindowStart{.zone = {}, .day = 2}, Window::kDay));
+  CHECK_FALSE(validate(WindowStart{.zone = "Europe/Berlin"}, Window::kNone));
+  CHECK_FALSE(validate(WindowStart{.zone = "a\nb"}, Window::kDay));
 }
 
 TEST_CASE("a limit with windows has an owner that mints nothing in between") {

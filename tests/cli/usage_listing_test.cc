@@ -43,22 +43,26 @@ TEST_CASE("a key in CSV stays text in a spreadsheet") {
 }
 
 TEST_CASE("a bill has the dates and figures of one window, and the keys that were used in it") {
-  json ann = key_of("ann", 3);
-  ann.update({{"previous", 15}, {"previous_credit_used", 4}, {"previous_overage", 1}});
-  json page = page_of({ann, key_of("bob", 2)});
+  json page = page_of({key_of("ann", 3), key_of("bob", 2)});
   const auto bill = [&](Format format) {
     UsageListing listing(format);
     CHECK(listing.add(page).empty());
     return listing.finish();
   };
   CHECK(bill(Format::kCurrentBill)
-            .out.ends_with(R"("bob",00ff,1970-01-01T00:00:00Z,1970-01-02T00:00:00Z,2,0,0,0)"
+            .out.ends_with(R"("bob",00ff,1970-01-01T00:00:00Z,1970-01-02T00:00:00Z,2,0,0,0,,)"
                            "\n"));
   CHECK(bill(Format::kPreviousBill).err == "calls: It had no window before this one.\n");
+  page["keys"][0].update({{"previous", 15}, {"previous_credit_used", 4}, {"previous_overage", 1}});
   page["previous_window"] = page["window"];
   page["window"] = {{"begins_ms", 86'400'000}, {"ends_ms", 172'800'000}};
   CHECK(bill(Format::kPreviousBill).out ==
-        R"("calls","ann",00ff,1970-01-01T00:00:00Z,1970-01-02T00:00:00Z,15,0,4,1)"
+        R"("calls","ann",00ff,1970-01-01T00:00:00Z,1970-01-02T00:00:00Z,15,0,4,1,,)"
+        "\n");
+  page["keys"][0].update({{"previous_terms", {{"plan", "=gold"}, {"quota", 10}}},
+                          {"previous_window", {{"begins_ms", 1000}, {"ends_ms", 2000}}}});
+  CHECK(bill(Format::kPreviousBill).out ==
+        R"("calls","ann",00ff,1970-01-01T00:00:01Z,1970-01-01T00:00:02Z,15,0,4,1,"'=gold",10)"
         "\n");
 }
 

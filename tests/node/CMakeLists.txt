@@ -65,6 +65,7 @@ brigade_test(node
     store/deleted_limits_test.cc
     store/conversion_test.cc
     store/counter_pages_test.cc
+    store/key_calendars_test.cc
     store/kept_records_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc

@@ -23,8 +23,8 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   const auto& [name, rate, declared, burst, per_key, mode, spread, sizing, lend, fairness,
                priorities, queue, shadow, window, window_start, charges, keep_when_isolated,
                max_keys, keys, in_flight, hold, adapt, ban, plans, match, keep_keys, overage,
-               exempt] = spec;
-  CHECK_FALSE(exempt);  // only a key's policy has it
+               exempt, plan] = spec;
+  CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
   const bucket::LimitSpec plain;
   std::set<std::string> names;
 #define FIELD(field)                   \
@@ -85,6 +85,7 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
                                      "changes",   "crashes", "one_key"};
   const mix::Features layers{"overrides", "plans", "layers", "slots", "in_memory"};
   const mix::Features busy_quota{"windows", "crashes", "hot", "one_key"};
+  const mix::Features billing_days{"windows", "billing_days", "crashes", "hot", "one_key"};
   for (const auto& [name, wanted, likely] : std::vector<Search>{
            {"ban-forgotten", {"bans", "crashes", "hot"}, 5},
            {"banned-key-lent", {"bans", "crashes", "hot"}, 54},
@@ -108,6 +109,9 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
            {"credit-answered-early",
             {"windows", "credit", "overage", "crashes", "hot", "one_key"},
             145},
+           {"calendar-change-refills", billing_days, 1},
+           {"calendar-change-lost", billing_days, 1},
+           {"key-calendar-not-withheld", billing_days, 1},
            {"top-up-repeated", {"windows", "credit", "one_key"}, 5},
            {"top-up-overwritten", {"windows", "credit", "hot", "one_key"}, 4},
            {"converted-from-full", {"windows", "changes"}, 12}}) {

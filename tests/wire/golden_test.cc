@@ -111,7 +111,7 @@ TEST_SUITE("wire/golden") {
                                 .settled = true,
                                 .actual = base::Tokens::micro(10),
                                 .refunded = base::Tokens::micro(11)}))) ==
-          "10135001010109500a020101010201050106010701080103010a010b01095104"
+          "10145001010109500b020101010201050106010701080103010a010b010900005104"
           "020100000103010411012207617069");
     const node::StrictBatch batch{
         .stamp = base::Duration(1),
@@ -121,7 +121,7 @@ TEST_SUITE("wire/golden") {
                      .actual = base::Tokens::micro(5),
                      .holder = 6}}};
     CHECK(base::hex(StoreCodec().encode(node::Command(batch))) ==
-          "10135001010105500202010100001105071105375007035104050101030104010501"
+          "10145001010105500302010100011105071105375007035104050101030104010501"
           "0600005002010101010211012207617069");
     // As version 9 wrote it.
     CHECK(same(

@@ -49,7 +49,11 @@ inline constexpr std::size_t kFields<node::KeyRecord> = 5;
 template <>
 inline constexpr std::size_t kFields<node::Configure> = 12;
 template <>
-inline constexpr std::size_t kFields<bucket::KeyTerms> = 6;
+inline constexpr std::size_t kFields<bucket::KeyTerms> = 7;
+template <>
+inline constexpr std::size_t kFields<bucket::CounterPast> = 3;
+template <>
+inline constexpr std::size_t kFields<node::UsageRow> = 10;
 template <>
 inline constexpr std::size_t kFields<node::ProposeRequest> = 5;
 template <>

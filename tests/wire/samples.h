@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/one_of.h"
 #include "base/printable.h"
 #include "base/prng.h"
 #include "tests/wire/reflection.h"
@@ -222,16 +223,30 @@ class Sampler {
   void fill(node::CounterTableRecord& value) {
     fill_fields(value);
     value.window = bucket::Window::kMonth;
-    value.window_start.zone = "Europe/Oslo";
+    value.own.of_keys = {};
+    for (std::uint16_t id = 0; id < value.calendars(); ++id) {
+      value.logged(id).start.zone = "Europe/Oslo";
+    }
     value.source.window = up_to(std::int64_t{1} << 47);
   }
   void fill(node::PastTopUp& value) {
     fill_fields(value);
     value.at_ms = up_to(std::int64_t{1} << 47);
   }
-  void fill(node::CounterUpdate& value) {
+  void fill(base::OneOf<node::BegunWindow, bucket::FormerWindow> auto& value) {
     fill_fields(value);
-    value.window = up_to(std::int64_t{1} << 47);
+    value.number = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::OwnWindows& value) {
+    fill_fields(value);
+    for (std::int64_t* ms : {&value.previous_begins_ms, &value.begins_ms, &value.ends_ms}) {
+      *ms = up_to(std::int64_t{1} << 47);
+    }
+  }
+  void fill(bucket::KeyStart& value) {
+    fill(value.zone);
+    fill(value.day_of);
+    value.day = static_cast<std::uint8_t>(rng_.below(32));
   }
   // A tally without a period is none.
   void fill(node::Tally& value) {
@@ -306,6 +321,7 @@ class Sampler {
     fill_fields(value);
     value.keys.clear();  // never sent
     value.exempt = false;
+    value.plan = 0;
     if (value.declared.period > base::Duration::zero()) {
       value.set_rate(value.declared);
     }

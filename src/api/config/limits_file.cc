@@ -327,6 +327,11 @@ base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Wi
                          .exempt = written.exempt,
                          .plan = written.plan,
                          .overage = written.overage};
+  const auto start = read_key_start(written.starts_on, written.time_zone, window);
+  if (!start) {
+    return start.error();
+  }
+  terms.start.set(*start);
   if (written.rate && written.rate->amount == Tokens{}) {
     if (quota && terms.burst > Tokens{}) {
       return Error{

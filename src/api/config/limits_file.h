@@ -41,6 +41,8 @@ struct WrittenTerms {
   bool exempt = false;
   std::string plan = {};
   std::optional<base::Tokens> overage = {};
+  std::string starts_on = {};
+  std::string time_zone = {};
 };
 // `window` is that of the key's limit: with one, the burst alone is the key's quota.
 base::Result<bucket::KeyTerms> key_terms(const WrittenTerms& written, bucket::Window window);

@@ -91,7 +91,16 @@ class TermsReader {
     if (of_key && node.is_text() && !node.text().empty()) {
       written.plan = node.text();
     } else {
-      reader_.map(node, "rate: 100/s", fields_of(written, of_key));
+      YamlFields::Fields fields = fields_of(written, of_key);
+      if (of_key) {
+        fields["starts_on"] = [&](const YamlNode& day) {
+          written.starts_on = reader_.text(day, "a day");
+        };
+        fields["time_zone"] = [&](const YamlNode& zone) {
+          written.time_zone = reader_.text(zone, "a time zone");
+        };
+      }
+      reader_.map(node, "rate: 100/s", fields);
     }
     return reader_.mistakes().count() > before
                ? bucket::KeyTerms()

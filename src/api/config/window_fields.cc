@@ -55,6 +55,35 @@ void WindowStartFields::read(YamlFields& reader, bucket::LimitSpec& spec) const 
   }
 }
 
+base::Result<bucket::KeyStart> read_key_start(std::string_view starts_on,
+                                              std::string_view time_zone, bucket::Window window) {
+  bucket::KeyStart start;
+  if (!time_zone.empty()) {
+    const auto zone = zones::parse(time_zone);
+    if (!zone) {
+      return base::Error{"time_zone: " + zone.error().message};
+    }
+    start = {.zone = zone->zone.empty() ? "UTC" : zone->zone};
+    start.rules = zones::find(start.zone);
+  }
+  const auto set_day = [&](const auto& day) -> base::Status {
+    if (!day) {
+      return base::Error{"starts_on: " + day.error().message};
+    }
+    start.day = static_cast<std::uint8_t>(*day);
+    start.day_of = window;
+    return base::ok();
+  };
+  base::Status status = base::ok();
+  if (!starts_on.empty()) {
+    status = window == bucket::Window::kWeek    ? set_day(read_weekday(starts_on))
+             : window == bucket::Window::kMonth ? set_day(read_day_of_month(starts_on))
+                                                : set_day(base::Result<int>(1));
+  }
+  status = status ? bucket::validate(start, window) : status;
+  return status ? base::Result<bucket::KeyStart>(start) : status.error();
+}
+
 std::string_view weekday_text(unsigned day) {
   return kWeekdays.at(day - 1);
 }

@@ -1,4 +1,4 @@
-// A limit's `time_zone` and `starts_on` as text.
+// A limit's or a key's `time_zone` and `starts_on` as text.
 #pragma once
 
 #include <string_view>
@@ -25,6 +25,10 @@ class WindowStartFields {
   const YamlNode* time_zone_ = nullptr;
   const YamlNode* starts_on_ = nullptr;
 };
+
+// An empty text is not given. `window` is that of the key's limit.
+base::Result<bucket::KeyStart> read_key_start(std::string_view starts_on,
+                                              std::string_view time_zone, bucket::Window window);
 
 // "monday" for 1. Requires: 1 to 7.
 std::string_view weekday_text(unsigned day);

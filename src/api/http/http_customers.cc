@@ -9,6 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "api/config/window_fields.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_views.h"
 #include "base/hex.h"
@@ -25,7 +26,45 @@ constexpr std::size_t kExplainedLimitsMax = 200;
 struct CustomerStep {
   std::string limit;
   Route route = Route::kExplain;
+  std::string body = {};
 };
+
+// Empty if the limit's window has no such day or zone.
+std::string fitting(const std::string& starts_on, const std::string& time_zone,
+                    bucket::Window window) {
+  return read_key_start(starts_on, time_zone, window) ? starts_on + time_zone : std::string();
+}
+
+std::string plan_body(const CustomerCall& call, bucket::Window window) {
+  return dump(ordered_json{{"plan", call.plan},
+                           {"layer", "plan"},
+                           {"reason", call.reason.empty() ? "plan set" : call.reason},
+                           {"author", call.author},
+                           {"starts_on", fitting(call.starts_on, "", window)},
+                           {"time_zone", fitting("", call.time_zone, window)}});
+}
+
+// Says which of the two no limit with the plan would take.
+base::Status check_start(const CustomerCall& call,
+                         const std::vector<const bucket::LimitSpec*>& limits) {
+  using Start = std::pair<std::string, std::string>;
+  for (const auto& [day, zone] : {Start(call.starts_on, ""), Start("", call.time_zone)}) {
+    std::optional<base::Error> error;
+    bool fits = false;
+    for (const bucket::LimitSpec* limit : limits) {
+      if (limit->plans.find(call.plan) != nullptr) {
+        const auto start = read_key_start(day, zone, limit->window);
+        fits = fits || start.has_value();
+        const bool tells_more = !error || limit->window == bucket::Window::kMonth;
+        error = !start && tells_more ? start.error() : error;
+      }
+    }
+    if (error && !fits) {
+      return *error;
+    }
+  }
+  return base::ok();
+}
 
 std::vector<CustomerStep> steps_of(const CustomerCall& call,
                                    const std::vector<const bucket::LimitSpec*>& limits) {
@@ -34,7 +73,9 @@ std::vector<CustomerStep> steps_of(const CustomerCall& call,
     if (call.route == Route::kExplainKey) {
       steps.push_back({.limit = limit->name, .route = Route::kExplain});
     } else if (call.route == Route::kPutPlan && limit->plans.find(call.plan) != nullptr) {
-      steps.push_back({.limit = limit->name, .route = Route::kPutOverride});
+      steps.push_back({.limit = limit->name,
+                       .route = Route::kPutOverride,
+                       .body = plan_body(call, limit->window)});
     } else if (!limit->plans.empty()) {
       // A limit that lacks the new plan is only read, to tell of a plan that the key keeps there.
       steps.push_back(
@@ -78,8 +119,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
         call_.query + (step.route == Route::kDeleteOverride ? "&layer=plan" : "");
     // A limit's name has no character that a path must encode.
     ask_({.route = step.route, .needs = access::Permission::kAny, .rest = step.limit},
-         {.query = query, .body = call_.body},
-         [self = shared_from_this()](const HttpResponse& got) {
+         {.query = query, .body = step.body}, [self = shared_from_this()](const HttpResponse& got) {
            self->hear(self->steps_[self->next_++], got);
            self->is_waiting_ = false;
            if (!self->is_looping_) {
@@ -115,7 +155,7 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   void note_layer(const CustomerStep& step, const ordered_json& layer) {
     const std::string name = layer.value("layer", "");
     const std::string plan = layer.value("plan", "");
-    if (step.route == Route::kPutOverride && name != "plan") {
+    if (step.route == Route::kPutOverride && name != "plan" && name != "calendar") {
       warnings_.push_back(step.limit + ": the key keeps its layer `" + name +
                           "`, which lies above the plan");
     } else if (step.route != Route::kPutOverride && !plan.empty()) {
@@ -179,16 +219,12 @@ base::Status read_plan(std::string_view text, CustomerCall& call) {
   if (!object) {
     return object.error();
   }
-  std::string reason;
-  std::string author;
   JsonFields fields(*object, "plan");
   fields.name("plan", call.plan, bucket::kPlanNameMax);
-  fields.text("reason", reason, kPlanReasonMax);
-  fields.text("author", author, kNameMax);
-  call.body = dump(ordered_json{{"plan", call.plan},
-                                {"layer", "plan"},
-                                {"reason", reason.empty() ? "plan set" : reason},
-                                {"author", author}});
+  fields.text("reason", call.reason, kPlanReasonMax);
+  fields.text("author", call.author, kNameMax);
+  fields.word("starts_on", call.starts_on, kNameMax);
+  fields.text("time_zone", call.time_zone, kNameMax);
   return fields.done();
 }
 
@@ -215,6 +251,9 @@ std::variant<CustomerCall, HttpResponse> customer_call(Route route, const HttpRe
 
 void serve_customer(CustomerCall call, const std::vector<const bucket::LimitSpec*>& limits,
                     AskRoute ask, AnswerHttp answer) {
+  if (const auto status = check_start(call, limits); !status) {
+    return answer(bad_request("plan: " + status.error().message));
+  }
   std::vector<CustomerStep> steps = steps_of(call, limits);
   std::make_shared<CustomerSteps>(std::move(call), std::move(steps), std::move(ask),
                                   std::move(answer))

@@ -20,7 +20,11 @@ struct CustomerCall {
   std::string key = {};
   std::string query = {};  // names only the key
   std::string plan = {};
-  std::string body = {};  // of the override that sets the plan
+  std::string reason = {};
+  std::string author = {};
+  // Each is set in the limits whose window it fits.
+  std::string starts_on = {};
+  std::string time_zone = {};
 };
 
 [[nodiscard]] inline bool is_about_customer(Route route) {

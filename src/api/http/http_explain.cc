@@ -119,6 +119,11 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
   if (limited && policy.overage > base::Tokens{}) {
     out["overage"] = policy.overage.as_double();
   }
+  if (const bucket::WindowStart& start = policy.window_start; start != bucket::WindowStart()) {
+    add_key_start(out, {.zone = start.zone,
+                        .day = start.day != 1 ? start.day : std::uint8_t{0},
+                        .day_of = policy.window});
+  }
   out["blocked"] = blocked;
   out["exempt"] = policy.exempt;
   out["override"] =

@@ -92,7 +92,7 @@ AdminCall get_override(Pair pair) {
 }
 
 // Of one key: its rate and burst, or that it is blocked; its slots; or both. Or else its plan,
-// or that it is exempt.
+// or that it is exempt. Its calendar may stand alone, or beside any of these.
 void read_key_terms(JsonFields& fields, bucket::Window window,
                     std::optional<bucket::KeyTerms>& terms) {
   std::string rate;
@@ -103,6 +103,9 @@ void read_key_terms(JsonFields& fields, bucket::Window window,
   fields.flag("block", block);
   fields.flag("exempt", written.exempt);
   fields.text("plan", written.plan, bucket::kPlanNameMax);
+  fields.word("starts_on", written.starts_on, kNameMax);
+  fields.text("time_zone", written.time_zone, kNameMax);
+  const bool has_start = !written.starts_on.empty() || !written.time_zone.empty();
   std::int64_t slots = 0;
   fields.integer("in_flight", slots, 1, bucket::kInFlightMax);
   written.in_flight = static_cast<std::uint32_t>(slots);
@@ -115,8 +118,8 @@ void read_key_terms(JsonFields& fields, bucket::Window window,
     written.rate = *read;
   }
   const bool blocks = written.rate && written.rate->amount == base::Tokens{};
-  const bool only_slots = slots > 0 && !written.rate && !written.burst;
-  const bool complete = blocks || only_slots || written.exempt || !written.plan.empty() ||
+  const bool keeps_rate = (slots > 0 || has_start) && !written.rate && !written.burst;
+  const bool complete = blocks || keeps_rate || written.exempt || !written.plan.empty() ||
                         (written.burst && (written.rate || window != bucket::Window::kNone));
   if (!complete || (block && (!rate.empty() || written.burst))) {
     fields.fail(window == bucket::Window::kNone
@@ -198,7 +201,8 @@ std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, P
   const auto render = [wanted](const node::Done& done) {
     node::Override set = wanted;
     if (set.rule.layer == node::KeyLayer::kNone && !done.layers.empty()) {
-      set.rule.layer = done.layers.back().layer;
+      const bool is_calendar = set.rule.terms->has_only_start();
+      set.rule.layer = (is_calendar ? done.layers.front() : done.layers.back()).layer;
     }
     return override_changed(override_json(set), done, set.window);
   };

@@ -36,6 +36,17 @@ std::string usage_span_json(const std::optional<bucket::WindowSpan>& span) {
               : "null";
 }
 
+void append_period_terms(std::string& out, std::string_view field, const node::PeriodTerms& terms) {
+  if (terms.quota == base::Tokens{} && terms.plan.empty()) {
+    return;
+  }
+  out.append(",\"").append(field).append(R"(":{"plan":)");
+  append_text_or_null(out, terms.plan);
+  append_usage_amount(out, "quota",
+                      terms.quota > base::Tokens{} ? std::optional(terms.quota) : std::nullopt);
+  out += '}';
+}
+
 void append_key_usage(std::string& out, const node::KeyUsage& one) {
   constexpr int kDigits = 16;
   out += "{\"key\":";
@@ -59,6 +70,12 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
     append_usage_amount(out, "previous_credit_used",
                         purse.previous.total() - purse.previous.overage);
     append_usage_amount(out, "previous_overage", purse.previous.overage);
+  }
+  append_period_terms(out, "terms", one.terms);
+  append_period_terms(out, "previous_terms", one.previous_terms);
+  if (one.window) {
+    out += ",\"window\":" + usage_span_json(one.window);
+    out += ",\"previous_window\":" + usage_span_json(one.previous_window);
   }
   out += one.exempt ? ",\"exempt\":true" : "";
   out += one.cut ? ",\"cut\":true}" : "}";

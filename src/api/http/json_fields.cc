@@ -171,6 +171,15 @@ void JsonFields::text(const char* key, std::string& out, std::size_t longest) {
   out = content;
 }
 
+void JsonFields::word(const char* key, std::string& out, std::size_t longest) {
+  const auto found = object_.find(key);
+  if (found != object_.end() && found->is_number_integer()) {
+    out = find(key)->dump();
+  } else {
+    text(key, out, longest);
+  }
+}
+
 void JsonFields::name(const char* key, std::string& out, std::size_t longest) {
   if (!has(key)) {
     fail(std::string(key) + " is missing");

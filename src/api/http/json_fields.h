@@ -36,6 +36,8 @@ class JsonFields {
   JsonFields(const nlohmann::json& object, std::string what);
 
   void text(const char* key, std::string& out, std::size_t longest);
+  // The same, but a whole number is read as its digits.
+  void word(const char* key, std::string& out, std::size_t longest);
   // A text that must be there and not be empty.
   void name(const char* key, std::string& out, std::size_t longest);
   void flag(const char* key, bool& out);

@@ -115,6 +115,7 @@ ordered_json terms_json(const bucket::KeyTerms& terms) {
   if (!terms.plan.empty()) {
     json["plan"] = terms.plan;
   }
+  add_key_start(json, *terms.start);
   return json;
 }
 
@@ -166,7 +167,8 @@ void add_terms(const LimitSpec& spec, Audience audience, ordered_json& limit) {
   if (!spec.keys.empty()) {
     auto& keys = new_object(limit, "keys", spec.keys.size());
     for (const bucket::NamedKeyTerms& one : spec.keys) {
-      keys.push_back({one.key, !one.terms.plan.empty()         ? ordered_json(one.terms.plan)
+      keys.push_back({one.key, !one.terms.plan.empty() && !one.terms.start
+                                   ? ordered_json(one.terms.plan)
                                : audience == Audience::kPeople ? group_json(one.terms, spec)
                                                                : terms_json(one.terms)});
     }
@@ -255,6 +257,12 @@ void append_yaml(std::string& out, const ordered_json& object, const std::string
   }
 }
 
+ordered_json day_json(std::uint8_t day, bucket::Window window) {
+  constexpr std::uint8_t kSunday = 7;
+  return window == bucket::Window::kWeek && day <= kSunday ? ordered_json(weekday_text(day))
+                                                           : ordered_json(day);
+}
+
 void add_window(ordered_json& limit, const LimitSpec& spec) {
   const bucket::WindowStart& start = spec.window_start;
   limit["window"] = window_text(spec.window);
@@ -265,13 +273,20 @@ void add_window(ordered_json& limit, const LimitSpec& spec) {
     limit["time_zone"] = start.zone;
   }
   if (start.day != 1) {
-    limit["starts_on"] = spec.window == bucket::Window::kWeek
-                             ? ordered_json(weekday_text(start.day))
-                             : ordered_json(start.day);
+    limit["starts_on"] = day_json(start.day, spec.window);
   }
 }
 
 }  // namespace
+
+void add_key_start(ordered_json& terms, const bucket::KeyStart& start) {
+  if (start.day != 0) {
+    terms["starts_on"] = day_json(start.day, start.day_of);
+  }
+  if (!start.zone.empty()) {
+    terms["time_zone"] = start.zone;
+  }
+}
 
 const char* fairness_text(bucket::Fairness fairness) {
   switch (fairness) {

@@ -40,4 +40,7 @@ std::string limits_json(std::span<const bucket::LimitSpec> specs);
 std::string limits_yaml(std::span<const bucket::LimitSpec> specs,
                         Audience audience = Audience::kPrograms);
 
+// Adds `starts_on` and `time_zone`, as far as they are given.
+void add_key_start(nlohmann::ordered_json& terms, const bucket::KeyStart& start);
+
 }  // namespace brigade::api

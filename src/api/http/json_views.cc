@@ -228,6 +228,7 @@ ordered_json key_terms_json(const bucket::KeyTerms& terms, bucket::Window window
   if (!terms.plan.empty()) {
     out["plan"] = terms.plan;
   }
+  add_key_start(out, *terms.start);
   return out;
 }
 

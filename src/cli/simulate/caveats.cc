@@ -52,6 +52,8 @@ std::vector<std::string> caveats_of(const bucket::LimitSpec& spec, const Traffic
                  spec.plans.list(),
                  [](const bucket::Plan& plan) { return plan.terms.overage > base::Tokens{}; }),
          "`overage` is not simulated: what it would serve counts as refused");
+  add_if(std::ranges::any_of(spec.keys, [](const auto& one) { return bool(one.terms.start); }),
+         "a key's own `starts_on` and `time_zone` are not simulated: all have the limit's windows");
   add_if(spec.adapts_rate(),
          "`adapt` is not simulated: the rate stays at its declared value, which is its highest");
   add_if(spec.queue.max_wait > Duration::zero(),

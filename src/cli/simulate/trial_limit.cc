@@ -41,7 +41,9 @@ void TrialLimit::group_keys() {
   }
   std::unordered_map<std::string_view, const bucket::KeyTerms*> named;
   for (const bucket::NamedKeyTerms& one : spec_->keys) {
-    named.emplace(one.key, &one.terms);
+    if (!one.terms.has_only_start()) {
+      named.emplace(one.key, &one.terms);
+    }
   }
   const auto terms_of = [&](const std::string& key) -> const bucket::KeyTerms* {
     if (const auto found = named.find(key); found != named.end()) {

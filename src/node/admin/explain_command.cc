@@ -43,10 +43,15 @@ ExplainedTerms explained_terms(const bucket::LimitSpec& limit, std::string_view 
   for (const OverrideRule& layer : converted(key.by_hand)) {
     layers.push_back({.source = Source::kOverride, .rule = layer});
   }
-  const ExplainedTerms::Layer top = layers.back();
+  // A calendar says nothing of what the key may spend.
+  const ExplainedTerms::Layer top =
+      *std::find_if(layers.rbegin(), layers.rend(),
+                    [](const auto& one) { return !one.rule.terms->has_only_start(); });
   const std::optional<bucket::KeyTerms> own = terms_of(key, limit);
+  bucket::LimitSpec policy = own ? bucket::policy_for(*own, limit) : limit;
+  policy.window_start = start_of(key).over(limit.window_start, limit.window);
   return {.source = top.source,
-          .policy = own ? bucket::policy_for(*own, limit) : limit,
+          .policy = std::move(policy),
           .plan = top.rule.terms->plan,
           .pattern = top.pattern,
           .by_hand = top.source == Source::kOverride ? top.rule : OverrideRule(),

@@ -54,7 +54,7 @@ KeyDifferences KeyPlan::differences() const {
       });
   // A key that gets a plan frees a place that another may need for terms of its own.
   std::stable_partition(found.changed.begin(), found.changed.end(),
-                        [&](std::size_t at) { return !after_.keys[at].terms.plan.empty(); });
+                        [&](std::size_t at) { return !after_.keys[at].terms.needs_own_policy(); });
   return found;
 }
 
@@ -67,27 +67,27 @@ std::optional<Refusal> KeyPlan::check_count() const {
   // A restore may have left a shard with too many. Those may stay, but no key may join them.
   std::set<std::uint32_t> gain_key;
   std::set<std::uint32_t> gain_own;
-  for_each_key([&](const std::string& key, const bucket::NamedKeyTerms* wanted,
-                   const KnownKey* known) {
-    const bool by_hand = known != nullptr && !known->by_hand.empty();
-    if (wanted == nullptr && !by_hand) {
-      return;
-    }
-    const KeyHash hash = known != nullptr ? known->hash : space_.hash(key);
-    const std::uint32_t shard = space_.home(hash, shards_).value();
-    ++all[shard];
-    if (known == nullptr) {
-      gain_key.insert(shard);
-    }
-    if (by_hand && std::ranges::count(known->by_hand, std::string(), &bucket::KeyTerms::plan) > 0) {
-      ++own[shard];
-    } else if (wanted != nullptr && wanted->terms.plan.empty()) {
-      ++own[shard];
-      if (known == nullptr || !known->declared || !known->declared->plan.empty()) {
-        gain_own.insert(shard);
-      }
-    }
-  });
+  for_each_key(
+      [&](const std::string& key, const bucket::NamedKeyTerms* wanted, const KnownKey* known) {
+        const bool by_hand = known != nullptr && !known->by_hand.empty();
+        if (wanted == nullptr && !by_hand) {
+          return;
+        }
+        const KeyHash hash = known != nullptr ? known->hash : space_.hash(key);
+        const std::uint32_t shard = space_.home(hash, shards_).value();
+        ++all[shard];
+        if (known == nullptr) {
+          gain_key.insert(shard);
+        }
+        if (by_hand && std::ranges::any_of(known->by_hand, &bucket::KeyTerms::needs_own_policy)) {
+          ++own[shard];
+        } else if (wanted != nullptr && wanted->terms.needs_own_policy()) {
+          ++own[shard];
+          if (known == nullptr || !known->declared || !known->declared->needs_own_policy()) {
+            gain_own.insert(shard);
+          }
+        }
+      });
   const bool too_many_own = std::ranges::any_of(
       gain_own, [&](std::uint32_t shard) { return own[shard] > bucket::kKeyTermsMax; });
   if (!too_many_own && std::ranges::all_of(gain_key, [&](std::uint32_t shard) {

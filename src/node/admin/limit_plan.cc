@@ -19,7 +19,9 @@ void sort_keys(bucket::LimitSpec& limit) {
 }
 
 bool has_many_plan_keys(const bucket::LimitSpec& limit, std::size_t keys) {
-  return !limit.plans.empty() && keys > kKeysPerStep;
+  const auto has_start = [](const bucket::NamedKeyTerms& one) { return bool(one.terms.start); };
+  return keys > kKeysPerStep && (!limit.plans.empty() || keys > bucket::kKeyTermsMax ||
+                                 std::ranges::any_of(limit.keys, has_start));
 }
 
 }  // namespace

@@ -217,9 +217,9 @@ void bring_forward(BackupPage& page, std::int64_t wall_ms, Drift drift) {
   }
   std::set<KeyHash> left_plan;
   for (KeyRecord& key : page.keys) {
-    const bool had_plan = key.in_force() && !key.in_force()->plan.empty();
+    const bool had_plan = !key.has_own_policy();
     std::erase_if(key.by_hand, expired);
-    if (had_plan && key.in_force() && key.in_force()->plan.empty()) {
+    if (had_plan && key.has_own_policy()) {
       left_plan.insert(key.id.key);
     }
   }

@@ -90,6 +90,9 @@ struct WindowDoubts {
 
   void add(const CountedWindow& window) {
     known = true;
+    add_doubts(window);
+  }
+  void add_doubts(const CountedWindow& window) {
     lost = lost || window.losses > 0;
     omitted = std::max<int>(omitted, window.omitted);
     estimated = estimated || window.estimated;
@@ -277,17 +280,22 @@ class WindowUsageCommand final : public AdminCommand {
     }
     std::vector<KeyUsage> keys;
     for (UsageRow& row : reply.rows) {
-      if (behind) {
+      if (behind && !row.own) {
+        row.previous_terms = row.terms;
         row.use.before = std::exchange(row.use.used, Tokens{});
         row.remaining =
             row.renewed > Tokens{} ? row.renewed : std::min(row.quota, row.remaining + row.quota);
         row.purse = {.credit = row.purse.credit, .previous = row.purse.drawn};
       }
-      row.use.before = has_last ? row.use.before : Tokens{};
-      row.purse.previous = has_last ? row.purse.previous : bucket::Drawn();
+      if (!has_last && !row.own) {
+        row.use.before = {};
+        row.purse.previous = {};
+      }
       const bool has_use = row.use.used + row.use.before > Tokens{} || row.purse != bucket::Purse();
       if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
-        keys.push_back(usage_of(std::move(row), present, has_last ? last : CountedWindow()));
+        keys.push_back(row.own
+                           ? own_usage_of(std::move(row))
+                           : usage_of(std::move(row), present, has_last ? last : CountedWindow()));
       }
     }
     std::erase_if(
@@ -298,6 +306,15 @@ class WindowUsageCommand final : public AdminCommand {
   // Nobody can tell whose key a bare hash is.
   [[nodiscard]] bool is_visible(const KeyUse& use) const {
     return !request_.matches || (!use.text.empty() && request_.matches(use.text));
+  }
+
+  KeyUsage own_usage_of(UsageRow row) {
+    const OwnWindows own = *row.own;
+    present_.add(own.present);
+    previous_.add_doubts(own.previous);
+    view_.withheld =
+        std::clamp(static_cast<double>(own.lost) / bucket::CounterAge::kParts, view_.withheld, 1.0);
+    return usage_of(std::move(row), own.present, own.previous);
   }
 
   [[nodiscard]] KeyUsage usage_of(UsageRow row, const CountedWindow& present,
@@ -322,27 +339,37 @@ class WindowUsageCommand final : public AdminCommand {
                  .previous_error = error(last)};
     one.exempt = row.exempt;
     one.purse = row.purse;
+    one.terms = one.used > Tokens{} ? std::move(row.terms) : PeriodTerms();
+    one.previous_terms = one.previous > Tokens{} ? std::move(row.previous_terms) : PeriodTerms();
+    if (const auto& own = row.own) {
+      one.window = {.begins_ms = own->begins_ms, .ends_ms = own->ends_ms};
+      one.previous_window = {.begins_ms = own->previous_begins_ms, .ends_ms = own->begins_ms};
+    }
     if (row.has_quota) {
       one.quota = row.quota;
       one.remaining = row.remaining;
-      one.runs_out_ms = runs_out(row.use, row.remaining);
+      one.runs_out_ms = runs_out(one, row.remaining);
     }
     return one;
   }
 
   // Early in a window its own pace says little, so that of the window before counts for the part
   // that is still to come (docs/internals/forecasting.md).
-  [[nodiscard]] std::optional<std::int64_t> runs_out(const KeyUse& use, Tokens remaining) const {
-    const bucket::WindowSpan& window = view_.window;
+  [[nodiscard]] std::optional<std::int64_t> runs_out(const KeyUsage& use, Tokens remaining) const {
+    const bucket::WindowSpan window = use.window.value_or(view_.window);
+    const std::int64_t previous_ms =
+        use.window ? std::max<std::int64_t>(1, window.begins_ms - use.previous_window->begins_ms)
+                   : previous_ms_;
     const std::int64_t now_ms = std::max(request_.wall_ms, window.begins_ms + 1);
     if (remaining <= Tokens{}) {
       return now_ms;
     }
     const auto passed_ms = static_cast<double>(now_ms - window.begins_ms);
     double pace = use.used.as_double() / passed_ms;
-    if (use.before > Tokens{}) {
+    if (use.previous > Tokens{}) {
       const double part = passed_ms / static_cast<double>(window.ends_ms - window.begins_ms);
-      pace = part * pace + (1 - part) * use.before.as_double() / static_cast<double>(previous_ms_);
+      pace =
+          part * pace + (1 - part) * use.previous->as_double() / static_cast<double>(previous_ms);
     }
     if (remaining.as_double() >= pace * static_cast<double>(window.ends_ms - now_ms)) {
       return std::nullopt;
@@ -397,7 +424,7 @@ class WindowUsageCommand final : public AdminCommand {
       view_.previous_window = calendar_.numbered(view_.window.number - 1);
     } else {
       for (KeyUsage& one : view_.keys) {
-        one.previous.reset();
+        one.previous = one.window ? one.previous : std::nullopt;
       }
     }
     return std::move(view_);

@@ -70,7 +70,9 @@ void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionRepl
   if (reply.slots.allowed > 0) [[unlikely]] {
     tell_slots(out, reply.slots);
   }
-  if (terms.calendar.window != bucket::Window::kNone) {
+  if (reply.window_left > Duration::zero()) {
+    out.window_left = reply.window_left;
+  } else if (terms.calendar.window != bucket::Window::kNone) {
     const std::int64_t wall_ms = clock.ms_at(now);
     out.window_left = base::milliseconds(terms.calendar.at(wall_ms).ends_ms - wall_ms);
   }

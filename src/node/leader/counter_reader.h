@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "node/owner/owned_counters.h"
@@ -26,11 +29,13 @@ class CounterReader {
   [[nodiscard]] KeyCounter key_of(const KeyHash& key) const;
 
  private:
+  [[nodiscard]] PeriodTerms named(const bucket::BilledTerms& terms) const;
   [[nodiscard]] const ConfigRecord* policy_of(const KeyCounter& key) const;
 
   const TokenStore& store_;
   const CounterTables::Table& table_;
-  const UnloggedCounters* unlogged_;  // may be null
+  const UnloggedCounters* unlogged_;                         // may be null
+  mutable std::map<std::uint32_t, std::string_view> plans_;  // by id; filled when first needed
 };
 
 }  // namespace brigade::node

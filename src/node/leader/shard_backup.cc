@@ -327,14 +327,14 @@ class PageReader {
 
   // Whether a key with a plan may have a bucket in this table, which is not its plan's.
   [[nodiscard]] bool is_left_behind(const KeyRecord& key, const SourceTable& table) const {
-    return !key.in_force()->plan.empty() && store_.bucket_of(key.id).limit != table.policy;
+    return !key.has_own_policy() && store_.bucket_of(key.id).limit != table.policy;
   }
 
   void read_own_key(const KeyRecord& own, std::vector<SourceTable>& tables) {
     if (bug_ != Bug::kBackupWithoutTerms || own.by_hand.empty()) {
       reply_.page.keys.push_back(own);
     }
-    const bool has_plan = !own.in_force()->plan.empty();
+    const bool has_plan = !own.has_own_policy();
     std::size_t bytes = own.key.size();
     for (const OverrideRule& layer : own.by_hand) {
       bytes += layer.reason.size();

@@ -53,9 +53,10 @@ void ShardLeader::refuse_counted() {
   held_.merge(held_for_counters_);
 }
 
-bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, Instant now) {
+bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, const KeyHash& key,
+                                    Instant now) {
   const auto* const table = context_.store.counters().counting(TableId(policy.name).limit());
-  return table != nullptr ? owned_.counters().is_logged(*table, now)
+  return table != nullptr ? owned_.counters().is_logged(*table, key, now)
                           : owned_.ahead().windows().is_logged(policy, now);
 }
 
@@ -91,9 +92,9 @@ void ShardLeader::list_counters(const CounterTables::Table& table, const UsageRe
                                 std::size_t room, UsageReply& reply) const {
   const CounterReader reader(context_.store, owned_.counters(), table,
                              context_.rules.bug != Bug::kUseFromLog);
-  reply.present = table.head.present;
-  reply.previous = table.head.previous;
-  reply.lost = table.head.age.lost;
+  reply.present = table.head.own.present;
+  reply.previous = table.head.own.previous;
+  reply.lost = table.head.own.age.lost;
   if (!table.head.per_key) {
     if (context_.store.is_home(request.limit)) {
       reply.rows.push_back(

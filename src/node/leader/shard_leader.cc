@@ -155,7 +155,7 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
 
 bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
                                 const bucket::LimitSpec& spec, Instant now) {
-  if (spec.has_windows() && !has_logged_window(spec, now)) {
+  if (spec.has_windows() && !has_logged_window(spec, request.ledger.key, now)) {
     owned_.want(now);
     return false;
   }

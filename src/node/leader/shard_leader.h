@@ -193,7 +193,8 @@ class ShardLeader {
   void send_released(Instant now);
   void refuse_counted();
   // Whether the log may decide a strict request under this policy, which has windows.
-  [[nodiscard]] bool has_logged_window(const bucket::LimitSpec& policy, Instant now);
+  [[nodiscard]] bool has_logged_window(const bucket::LimitSpec& policy, const KeyHash& key,
+                                       Instant now);
   void look_for_quotas(const Command& command, std::size_t ledgers);
   void convert_quotas();
   void list_counters(const CounterTables::Table& table, const UsageRequest& request,

@@ -122,13 +122,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
                           : base::milliseconds(1);
   if (spec != nullptr && !spec->has_only_slots()) {
     reply.remaining = buckets_.level(ledger, now, asked.request.key_text);
-    // This refusal does not wait until a new window is logged.
-    const auto* const table = context_.store.counters().counting(ledger.limit);
-    if (table != nullptr && table->head.present.number != 0 &&
-        buckets_.counters().log().windows().unlogged(table->head, now) != 0) {
-      const bucket::CounterAge next = table->head.age.next();
-      reply.remaining = buckets_.counters().counter(*table, ledger.key).at(next).left(*spec, next);
-    }
+    reply.window_left = buckets_.counters().window_left(ledger, now);
     reply.own = {.rate = spec->rate, .size = spec->burst};
   }
   ++context_.counters.decided;
@@ -145,6 +139,7 @@ void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticke
     reply.remaining = buckets_.level(pool.ledger(), now, pool.key_text());
   }
   reply.slots.hold = std::max(Duration::zero(), slot.ends - now.slow);
+  reply.window_left = buckets_.counters().window_left(pool.ledger(), now);
   describe(pool, reply);
   if (!buckets_.counters().log().replies().withhold(slot.holder.node, reply, now.slow)) {
     send(slot.holder.node, reply, nullptr);

@@ -160,7 +160,10 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
   const bool converts = counted != nullptr
                             ? counted->is_converting()
                             : config != nullptr && awaits_counters(store, config->spec);
-  if (!knows_use(now) || !same_calendar || converts) {
+  // The node that asks can move only the limit's own calendar on to its next window.
+  const bool lags = counted != nullptr && !counted->head.of_keys.empty() &&
+                    owned_.counters().log().windows().awaits_any(*counted, now);
+  if (!knows_use(now) || !same_calendar || converts || lags) {
     return;
   }
   UsageReply reply{.shard = store.shard(),

@@ -153,8 +153,8 @@ void CounterLog::add_windows(Updates& updates, Instant now) {
       later.push_back(name);  // the answers of a window leave before it ends
     } else if (CounterWindows::is_spent(*table) && !busy_.contains(name)) {
       update_of(updates, name).act = CounterUpdate::Act::kDrop;
-    } else if (const std::int64_t window = windows_.unlogged(table->head, now); window != 0) {
-      update_of(updates, name).window = window;
+    } else if (auto windows = windows_.unlogged(*table, now); !windows.empty()) {
+      update_of(updates, name).windows = std::move(windows);
     }
   }
   for (std::string& name : later) {
@@ -196,7 +196,7 @@ std::optional<LogCounters> CounterLog::flush(ShardTime stamp, bool works, Instan
   add_keys(updates);
   LogCounters entry{.stamp = stamp};
   for (auto& [limit, update] : updates) {
-    if (!update.keys.empty() || update.ends_previous || update.window != 0 ||
+    if (!update.keys.empty() || update.ends_previous || !update.windows.empty() ||
         update.act != CounterUpdate::Act::kNone) {
       entry.updates.push_back(std::move(update));
     }
@@ -219,7 +219,7 @@ void CounterLog::applied(Instant now) {
   for (const CounterUpdate& update : entry.updates) {
     const auto found = limits_.find(update.limit);
     const CounterTables::Table* const table = tables_.find(update.limit);
-    if (table != nullptr && (update.window != 0 || !table->head.counting)) {
+    if (table != nullptr && (!update.windows.empty() || !table->head.counting)) {
       windows_.changed();
     }
     if (found == limits_.end()) {
@@ -227,7 +227,7 @@ void CounterLog::applied(Instant now) {
     }
     UnloggedCounters& limit = found->second;
     limit.applied(update, table);
-    if (!limit.is_idle() && update.window != 0) {
+    if (!limit.is_idle() && !update.windows.empty()) {
       begin_pass(limit);
     } else if (limit.is_idle()) {
       busy_.erase(update.limit);

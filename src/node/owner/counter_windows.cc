@@ -20,70 +20,102 @@ void CounterWindows::scan(Instant now) {
   next_scan_ = now.slow + base::seconds(1);
   next_window_ms_ = INT64_MAX;
   for (const auto& [limit, table] : tables_.all()) {
-    const bucket::WindowSpan present = table.head.calendar().at(clock_.ms_at(now));
-    next_window_ms_ = std::min(next_window_ms_, present.ends_ms);
-    if (unlogged(table.head, now) != 0 || is_spent(table)) {
+    plan_scan(table, clock_.ms_at(now));
+    if (!unlogged(table, now).empty() || is_spent(table)) {
       due_.insert(limit);
     }
   }
 }
 
+void CounterWindows::plan_scan(const CounterTables::Table& table, std::int64_t wall_ms) {
+  const Head& head = table.head;
+  for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+    next_window_ms_ = std::min(next_window_ms_, head.calendar(head.logged(id)).at(wall_ms).ends_ms);
+  }
+}
+
 bool CounterWindows::is_spent(const CounterTables::Table& table) {
   const Head& head = table.head;
-  return !head.counting && table.keys.empty() && !table.is_converting() && head.age.lost == 0 &&
+  return !head.counting && table.keys.empty() && !table.is_converting() && head.own.age.lost == 0 &&
          !head.allowance_open;
 }
 
 void CounterWindows::look_at(const std::string& limit) {
   if (const auto* const table = tables_.find(limit); table != nullptr && clock_.known()) {
     due_.insert(limit);
-    next_window_ms_ = std::min(next_window_ms_, table->head.calendar().at(clock_.read_ms).ends_ms);
+    plan_scan(*table, clock_.read_ms);
   }
 }
 
-std::int64_t CounterWindows::unlogged(const Head& head, Instant now) const {
+std::int64_t CounterWindows::unlogged(const Head& head, const LoggedCalendar& calendar,
+                                      Instant now) const {
   if (!clock_.known()) {
     return 0;
   }
   const std::int64_t wall_ms = clock_.ms_at(now);
-  const bucket::WindowSpan shown =
-      head.calendar().at(head.present.number == 0 ? std::min(changed_at_ms_, wall_ms) : wall_ms);
+  const bucket::WindowSpan shown = head.calendar(calendar).at(
+      calendar.present.number == 0 ? std::min(changed_at_ms_, wall_ms) : wall_ms);
   const std::int64_t window = bug_ == Bug::kWindowByTime ? shown.begins_ms : shown.number;
-  const bool again = bug_ == Bug::kWindowAgain && window != head.present.number;
-  return window > head.present.number || again ? window : 0;
+  const bool again = bug_ == Bug::kWindowAgain && window != calendar.present.number;
+  return window > calendar.present.number || again ? window : 0;
 }
 
-bool CounterWindows::is_logged(const Head& head, bucket::WindowSpan& logged, Instant now) {
+std::vector<BegunWindow> CounterWindows::unlogged(const CounterTables::Table& table,
+                                                  Instant now) const {
+  std::vector<BegunWindow> all;
+  for (std::uint16_t id = 0; id < table.head.calendars(); ++id) {
+    const std::int64_t number =
+        table.is_in_use(id) ? unlogged(table.head, table.head.logged(id), now) : 0;
+    if (number != 0) {
+      all.push_back({.calendar = id, .number = number});
+    }
+  }
+  return all;
+}
+
+bool CounterWindows::awaits_any(const CounterTables::Table& table, Instant now) {
+  bucket::WindowSpan logged;
+  return std::ranges::any_of(unlogged(table, now), [&](const BegunWindow& window) {
+    logged = {};
+    return !is_logged(table.head, table.head.logged(window.calendar), logged, now);
+  });
+}
+
+bool CounterWindows::is_logged(const Head& head, const LoggedCalendar& calendar,
+                               bucket::WindowSpan& logged, Instant now) {
   if (!clock_.known()) {
     return false;
   }
-  if (logged.number != head.present.number) {
-    logged = head.present.number == 0 ? bucket::WindowSpan()
-                                      : head.calendar().numbered(head.present.number);
+  if (logged.number != calendar.present.number) {
+    logged = calendar.present.number == 0
+                 ? bucket::WindowSpan()
+                 : head.calendar(calendar).numbered(calendar.present.number);
   }
   const std::int64_t wall_ms = clock_.ms_at(now);
-  if (bug_ == Bug::kWindowByTime && unlogged(head, now) == 0) {
+  if (bug_ == Bug::kWindowByTime && unlogged(head, calendar, now) == 0) {
     return true;
   }
   if (bug_ != Bug::kWindowByTime && wall_ms + CalendarWindows::kDoubtMs < logged.ends_ms &&
       (wall_ms >= logged.begins_ms || bug_ != Bug::kWindowAgain)) {
     return true;
   }
-  if (unlogged(head, now) != 0) {
+  if (unlogged(head, calendar, now) != 0) {
     COVERED("a request waits until its quota's window is logged");
     due_.insert(head.limit);
   }
   return bug_ == Bug::kWindowUnlogged;
 }
 
-base::Duration CounterWindows::wait_for(const Head& head, int windows, Instant now) const {
+base::Duration CounterWindows::wait_for(const Head& head, const LoggedCalendar& calendar,
+                                        int windows, Instant now) const {
   const std::int64_t wall_ms = clock_.ms_at(now);
   // The logged window is a later one than the clock's if another leader's clock was ahead.
-  const bucket::Calendar calendar = head.calendar();
-  std::int64_t begins_ms =
-      head.present.number == 0 ? wall_ms : calendar.numbered(head.present.number).begins_ms;
+  const bucket::Calendar windows_of = head.calendar(calendar);
+  std::int64_t begins_ms = calendar.present.number == 0
+                               ? wall_ms
+                               : windows_of.numbered(calendar.present.number).begins_ms;
   for (; windows > 0; --windows) {
-    begins_ms = calendar.at(begins_ms).ends_ms;
+    begins_ms = windows_of.at(begins_ms).ends_ms;
   }
   return base::milliseconds(std::max<std::int64_t>(1, begins_ms - wall_ms));
 }

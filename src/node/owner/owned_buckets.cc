@@ -205,7 +205,13 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
                                                     const KeyRequest& take, Ticket ticket,
                                                     Instant now, DecisionReply& reply) {
   const bucket::LimitSpec& policy = store_.policy_of(take.limit.text, take.key, take.text)->spec;
+  const auto tell_window = [&] {
+    reply.window_left = table.calendar_of(take.key) == 0
+                            ? base::Duration::zero()
+                            : counters_.window_left({table.head.limit, take.key}, now);
+  };
   if (policy.name.size() != take.limit.text.size() && is_answered_by_terms(policy, take, reply)) {
+    tell_window();
     return true;
   }
   if (!bucket::is_owned(bucket::kind_of(policy)) ||
@@ -215,6 +221,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   }
   const OwnedCounters::Ask ask{.table = table, .policy = policy, .take = take, .ticket = ticket};
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
+    tell_window();
     reply.remaining = made->remaining;
     reply.verdict = made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused;
     return made->reserved == Tokens{} || counters_.confirm(ask, now);
@@ -339,7 +346,9 @@ bool OwnedBuckets::is_in_doubt(const DecisionRequest& request, bool strict) cons
 std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
   if (const ChargedRequest* before = charged_.find(request.ticket)) {
     COVERED("a request that is repeated is charged once");
-    return reply_again(*before);
+    DecisionReply reply = reply_again(*before);
+    reply.window_left = counters_.window_left(request.ledger, now);
+    return reply;
   }
   auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
                                  .key = request.ledger.key,
@@ -441,8 +450,7 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
 
 Tokens OwnedBuckets::level(const LedgerId& of, Instant now, std::string_view text) const {
   if (const CounterTables::Table* table = store_.counters().counting(of.limit)) {
-    return counters_.counter(*table, of.key)
-        .left(store_.policy_of(of.limit, of.key, text)->spec, table->head.age);
+    return counters_.left(*table, store_.policy_of(of.limit, of.key, text)->spec, of.key, now);
   }
   const LedgerId id = store_.bucket_of(of, text);
   const auto in_memory = in_memory_.level(id, now);

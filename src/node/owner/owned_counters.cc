@@ -1,6 +1,8 @@
 #include "node/owner/owned_counters.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
@@ -26,16 +28,26 @@ Tokens ahead_of_log(const bucket::Counter& next, const bucket::Counter& logged,
 UnloggedCounters& OwnedCounters::unlogged_of(const Table& table) {
   UnloggedCounters& unlogged = log_.of(table.head.limit);
   if (std::exchange(unlogged.checked_at_change, changes_) != changes_) {
-    unlogged.window = {};  // another calendar may have a window with the same number
+    unlogged.windows.clear();  // another calendar may have a window with the same number
   }
   return unlogged;
+}
+
+const bucket::WindowSpan* OwnedCounters::window_of(const Table& table, std::uint16_t calendar,
+                                                   UnloggedCounters& unlogged, Instant now) {
+  if (calendar >= unlogged.windows.size()) {
+    unlogged.windows.resize(std::size_t{calendar} + 1);
+  }
+  bucket::WindowSpan& span = unlogged.windows[calendar];
+  return log_.windows().is_logged(table.head, table.head.logged(calendar), span, now) ? &span
+                                                                                      : nullptr;
 }
 
 bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) const {
   const UnloggedCounters* const unlogged = log_.find(table.head.limit);
   const UnloggedCounters::Key* const known =
       unlogged != nullptr ? unlogged->keys().find(key) : nullptr;
-  return known != nullptr ? known->counter.at(table.head.age) : store_.counter(table, key);
+  return known != nullptr ? table.head.up_to_date(known->counter) : store_.counter(table, key);
 }
 
 // ---- decisions ----
@@ -49,11 +61,15 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
     return true;
   }
   UnloggedCounters& unlogged = unlogged_of(table);
-  if (!log_.windows().is_logged(table.head, unlogged.window, now)) {
+  const bucket::Counter logged = store_.counter(table, take.key);
+  const bucket::WindowSpan* const window = window_of(table, logged.calendar, unlogged, now);
+  if (window == nullptr) {
     return false;
   }
-  const bucket::CounterAge& age = table.head.age;
-  const bucket::Counter logged = store_.counter(table, take.key);
+  if (logged.calendar != 0) {
+    reply.window_left = log_.windows().left_of(*window, now);
+  }
+  const bucket::CounterAge& age = table.head.age_of(logged);
   const UnloggedCounters::Key* const known = unlogged.find(take.key);
   bucket::Counter next = known != nullptr ? known->counter.at(age) : logged;
   const Tokens floor = policy.kept_from(take.priority, policy.burst);
@@ -63,14 +79,13 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);
     return true;
   }
-  if (next.group == 0 && !has_room(ask, next, unlogged)) {
+  if (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged)) {
     reply.verdict = Verdict::kTooManyKeys;
     reply.retry_after = wait_for_room(table, policy, now);
     return true;
   }
   if (!looks) {
-    reply.overdraft =
-        take.charge ? next.charge(policy, age, take.cost) : next.take(policy, age, take.cost);
+    reply.overdraft = next.count(policy, age, take.cost, counting_of(take));
     next.group = CounterTables::group_of(policy.name);
     if (!count(ask, logged, next, now)) {
       return false;
@@ -121,11 +136,11 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   const Tokens allowance =
       bucket::parts_of(bucket::quota_of(policy), bug_ == Bug::kCounterAllowanceExceeded ? 100 : 1);
   const UnloggedCounters::Key* const before = unlogged.find(take.key);
-  const Tokens ahead = ahead_of_log(next, logged, before, table.head.age);
+  const Tokens ahead = ahead_of_log(next, logged, before, table.head.age_of(next));
   // A crash must not forgive a debt (A8), nor credit or overage (P1).
   const bool draws =
       next.purse && bug_ != Bug::kCreditAnsweredEarly &&
-      next.purse != (before != nullptr ? before->counter.at(table.head.age) : logged).purse;
+      next.purse != (before != nullptr ? table.head.up_to_date(before->counter) : logged).purse;
   const bool is_covered = unlogged.may_spend() && !draws && ahead <= allowance &&
                           next.debt <= logged.debt && unlogged.keys().size() < kUnloggedMax;
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
@@ -184,10 +199,32 @@ Settled OwnedCounters::settle(const Table& table, Reservations& reservations, co
   return told;
 }
 
-bool OwnedCounters::is_logged(const Table& table, Instant now) {
+bool OwnedCounters::is_logged(const Table& table, const KeyHash& key, Instant now) {
   UnloggedCounters& unlogged = unlogged_of(table);
-  return log_.windows().is_logged(table.head, unlogged.window, now) &&
+  return window_of(table, table.calendar_of(key), unlogged, now) != nullptr &&
          (unlogged.is_idle() || bug_ == Bug::kStrictBesideCounters);
+}
+
+base::Duration OwnedCounters::window_left(const LedgerId& key, Instant now) const {
+  const Table* const table = store_.counters().counting(key.limit);
+  const std::uint16_t id = table != nullptr ? table->calendar_of(key.key) : 0;
+  if (id == 0) {
+    return base::Duration::zero();
+  }
+  const LoggedCalendar& calendar = table->head.logged(id);
+  const std::int64_t begun = log_.windows().unlogged(table->head, calendar, now);
+  return log_.windows().left_of(
+      table->head.calendar(calendar).numbered(std::max(begun, calendar.present.number)), now);
+}
+
+Tokens OwnedCounters::left(const Table& table, const bucket::LimitSpec& policy, const KeyHash& key,
+                           Instant now) const {
+  const bucket::Counter present = counter(table, key);
+  const LoggedCalendar& calendar = table.head.logged(present.calendar);
+  const bool has_ended =
+      calendar.present.number != 0 && log_.windows().unlogged(table.head, calendar, now) != 0;
+  const bucket::CounterAge age = has_ended ? calendar.age.next() : calendar.age;
+  return present.at(age).left(policy, age);
 }
 
 base::Duration OwnedCounters::wait_for(const Table& table, const bucket::LimitSpec& policy,
@@ -198,7 +235,8 @@ base::Duration OwnedCounters::wait_for(const Table& table, const bucket::LimitSp
     return base::Duration::max();
   }
   const bool fits_next = of_quota <= Tokens{} || present.debt + of_quota <= policy.burst;
-  return log_.windows().wait_for(table.head, fits_next ? 1 : 2, now);
+  return log_.windows().wait_for(table.head, table.head.logged(present.calendar), fits_next ? 1 : 2,
+                                 now);
 }
 
 base::Duration OwnedCounters::wait_for_room(const Table& table, const bucket::LimitSpec& policy,
@@ -207,8 +245,9 @@ base::Duration OwnedCounters::wait_for_room(const Table& table, const bucket::Li
   const std::size_t places =
       unlogged != nullptr ? unlogged->places(CounterTables::group_of(policy.name)) : 0;
   const bool is_full = !store_.counters().has_room(table, {.policy = policy, .unlogged = places});
-  return is_full || memory_->is_held_by_quotas() ? log_.windows().wait_for(table.head, 1, now)
-                                                 : base::Duration::zero();
+  return is_full || memory_->is_held_by_quotas()
+             ? log_.windows().wait_for(table.head, table.head.own, 1, now)
+             : base::Duration::zero();
 }
 
 // ---- changes and handovers ----
@@ -223,12 +262,15 @@ bool OwnedCounters::lacks_counters(const bucket::LimitSpec& spec) const {
 bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
   const auto awaits = [&](const std::string& limit) {
     const Table* const table = store_.counters().find(limit);
-    bucket::WindowSpan logged;
-    return table != nullptr && log_.windows().unlogged(table->head, now) != 0 &&
-           !log_.windows().is_logged(table->head, logged, now);
+    return table != nullptr && log_.windows().awaits_any(*table, now);
   };
+  std::set<std::string> of_keys(change.keys_of.begin(), change.keys_of.end());
+  for (const KeyChange& one : change.keys) {
+    of_keys.insert(one.id.limit);
+  }
   return !store_.meta().restore.unfinished() &&
          (std::ranges::any_of(change.limits, awaits, &bucket::LimitSpec::name) ||
+          std::ranges::any_of(of_keys, awaits) ||
           (change.top_up && awaits(change.top_up->key.limit)));
 }
 
@@ -255,22 +297,66 @@ void OwnedCounters::begin_change(Configure& change, Instant now) {
   }
 }
 
+void OwnedCounters::follow_calendar(const Table& table, const KeyHash& key,
+                                    Reservations& reservations) {
+  const std::uint16_t id = table.calendar_of(key);
+  reservations.follow_calendar(table.head, key, id);
+  UnloggedCounters::Key* const known = log_.of(table.head.limit).find(key);
+  if (known != nullptr && known->counter.calendar != id && bug_ != Bug::kCalendarChangeLost) {
+    COVERED("a key changes its calendar while its counter is not logged");
+    const LoggedCalendar& from = table.head.logged(known->counter.calendar);
+    known->counter = moved(known->counter, from, table.head.logged(id), id);
+  }
+}
+
+void OwnedCounters::follow_calendars(const Configure& change, Reservations& reservations) {
+  std::map<std::string, std::vector<KeyHash>> changed;
+  for (const KeyChange& one : change.keys) {
+    changed[one.id.limit].push_back(one.id.key);
+  }
+  // Such a change does not name the keys that it concerns.
+  std::set<std::string> whole(change.keys_of.begin(), change.keys_of.end());
+  whole.insert(change.counted.begin(), change.counted.end());
+  for (const bucket::LimitSpec& spec : change.limits) {
+    whole.insert(spec.name);
+  }
+  for (const std::string& limit : whole) {
+    changed.try_emplace(limit);
+  }
+  for (auto& [limit, keys] : changed) {
+    const Table* const table = store_.counters().counting(limit);
+    if (table == nullptr || table->head.of_keys.empty()) {
+      continue;
+    }
+    if (whole.contains(limit)) {
+      keys = reservations.keys_of(limit);
+      log_.of(limit).keys().for_each(
+          [&all = keys](const KeyHash& key, const auto&) { all.push_back(key); });
+    }
+    for (const KeyHash& key : keys) {
+      follow_calendar(*table, key, reservations);
+    }
+    log_.windows().look_at(limit);
+  }
+}
+
 void OwnedCounters::follow(const Configure& change, Reservations& reservations) {
   ++changes_;
   log_.windows().changed();
   if (store_.meta().restore.unfinished()) {
     return log_.clear();
   }
+  follow_calendars(change, reservations);
   for (const KeyChange& one : change.keys) {
     const Table* const table =
         one.act == KeyChange::Act::kReset ? store_.counters().find(one.id.limit) : nullptr;
     UnloggedCounters::Key* const known =
         table != nullptr ? log_.of(one.id.limit).find(one.id.key) : nullptr;
     if (known != nullptr && bug_ != Bug::kCounterResetLost &&
-        known->counter.at(table->head.age).resets != table->stored(one.id.key).resets) {
+        table->head.up_to_date(known->counter).resets != table->stored(one.id.key).resets) {
       COVERED("a key is reset while its counter is not logged");
-      known->counter = known->counter.at(table->head.age);
-      known->counter.reset(table->head.age);
+      known->counter = table->head.up_to_date(known->counter);
+      known->counter.reset(table->head.age_of(known->counter));
     }
   }
   for (const bucket::LimitSpec& spec : change.limits) {
@@ -296,7 +382,7 @@ void OwnedCounters::follow(const TopUp& top_up) {
   const auto& [limit, key] = top_up.key;
   UnloggedCounters::Key* const known = log_.of(limit).find(key);
   if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
-    known->counter = known->counter.at(store_.counters().find(limit)->head.age);
+    known->counter = store_.counters().find(limit)->head.up_to_date(known->counter);
     known->counter.top_up(top_up.order.amount, top_up.order.this_window);
   }
 }

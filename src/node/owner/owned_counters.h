@@ -48,7 +48,12 @@ class OwnedCounters {
   Settled settle(const Table& table, Reservations& reservations, const KeyHash& id, Tokens actual,
                  Instant now);
   // Whether the log may decide the limit's requests: it has the window, and all that was counted.
-  [[nodiscard]] bool is_logged(const Table& table, Instant now);
+  [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);
+  // Until the window of a key with a calendar of its own ends. Zero for other keys.
+  [[nodiscard]] base::Duration window_left(const LedgerId& key, Instant now) const;
+  // What the key has left, also in a window that is not logged yet.
+  [[nodiscard]] Tokens left(const Table& table, const bucket::LimitSpec& policy, const KeyHash& key,
+                            Instant now) const;
   // Until the key can have so many tokens. Duration::max(): never.
   [[nodiscard]] base::Duration wait_for(const Table& table, const bucket::LimitSpec& policy,
                                         const KeyHash& key, Tokens tokens, Instant now) const;
@@ -88,6 +93,11 @@ class OwnedCounters {
 
  private:
   UnloggedCounters& unlogged_of(const Table& table);
+  // The logged window of that calendar. Null: the present one is not logged yet.
+  const bucket::WindowSpan* window_of(const Table& table, std::uint16_t calendar,
+                                      UnloggedCounters& unlogged, Instant now);
+  void follow_calendar(const Table& table, const KeyHash& key, Reservations& reservations);
+  void follow_calendars(const Configure& change, Reservations& reservations);
   [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
                               const UnloggedCounters& unlogged);
   // Stores the counter that the request leaves. False: the request must be decided again later.

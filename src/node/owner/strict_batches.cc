@@ -115,7 +115,8 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
                       .retry_after = answer.retry_after,
                       .again = answer.applied == Applied::kDuplicate,
                       .own = answer.own,
-                      .overdraft = answer.overdraft};
+                      .overdraft = answer.overdraft,
+                      .window_left = answer.window_left};
   if (answer.applied == Applied::kRefused) {
     reply.verdict = Verdict::kUnknownLimit;
   } else if (answer.applied == Applied::kNoRoom) {
@@ -131,6 +132,7 @@ void StrictBatches::add_waits(const StrictBatch& batch, const RoomWaits& waits,
   for (std::size_t i = 0; i < batch.takes.size(); ++i) {
     const StrictTake& take = batch.takes[i];
     StrictAnswer& one = outcome.answers[i];
+    one.window_left = counters.window_left(take.ledger, waits.now);
     const ConfigRecord* config =
         one.retry_after == base::Duration::max() || one.applied == Applied::kNoRoom
             ? waits.store.policy_of(take.ledger.limit, take.ledger.key, take.key_text)

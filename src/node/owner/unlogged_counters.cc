@@ -33,7 +33,7 @@ UnloggedCounters::Key& UnloggedCounters::set(const KeyHash& key, const bucket::C
   }
   known->counter = counter;
   leave_place(*known);
-  if (counter.group != 0 && logged.group == 0) {
+  if (counter.place() != 0 && logged.group == 0) {
     known->placed_in = counter.group;
     ++places_[counter.group];
   }
@@ -126,7 +126,7 @@ void UnloggedCounters::applied(const CounterUpdate& update, const CounterTables:
   } else if (update.act == CounterUpdate::Act::kClose) {
     allowance_ = Allowance::kClosed;
   }
-  ends_previous_ = ends_previous_ || (update.window != 0 && allowance_ != Allowance::kClosed);
+  ends_previous_ = ends_previous_ || (!update.windows.empty() && allowance_ != Allowance::kClosed);
 }
 
 void UnloggedCounters::failed(const CounterUpdate& update) {

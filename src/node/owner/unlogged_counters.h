@@ -10,6 +10,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/key_map.h"
 #include "base/time.h"
@@ -78,7 +79,7 @@ class UnloggedCounters {
   bool passing = false;
   std::size_t waiting = 0;  // requests whose replies wait for the log
   std::uint64_t checked_at_change = 0;
-  bucket::WindowSpan window = {};  // the logged one, as of that change
+  std::vector<bucket::WindowSpan> windows;  // the logged one of each calendar, as of that change
 
  private:
   void enqueue(const KeyHash& key, Key& known);

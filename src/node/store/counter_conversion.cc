@@ -96,7 +96,7 @@ bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& k
     // The table's `lost` stands for the default level, except for a key that has more than that.
     const bool whole_story = old->alone || old->own() < Tokens{};
     counter.spent = whole_story ? old->spent : old->own();
-    counter.cleared = whole_story ? source.age.lost : 0;
+    counter.cleared = static_cast<std::int16_t>(whole_story ? source.age.lost : 0);
     counter.debt = old->debt;
     counter.used = source.is_use ? std::max(Tokens{}, old->own()) : Tokens{};
     counter.group = counter.spent > Tokens{} ? old->group : 0;
@@ -134,12 +134,12 @@ bucket::Counter converted_counter(const CounterTables::Table& table, const KeyHa
   // A key has both if its limit has lost its windows and got them back.
   bucket::Counter sum = table.stored(key);
   const bucket::Counter old =
-      derived_counter(table.head, key, catalog, buckets, now).at(table.head.age);
+      derived_counter(table.head, key, catalog, buckets, now).at(table.head.own.age);
   sum.used = storable_sum(sum.used, old.used);
   sum.previous = storable_sum(sum.previous, old.previous);
   sum.spent = storable_sum(sum.spent, old.spent);
   sum.debt = std::min(sum.debt + old.debt, sum.spent);
-  sum.cleared = static_cast<std::uint16_t>(sum.cleared + old.cleared);
+  sum.cleared = static_cast<std::int16_t>(sum.cleared + old.cleared);
   sum.group = sum.group != 0 ? sum.group : old.group;
   return sum;
 }
@@ -181,26 +181,27 @@ void CounterConversion::begin(const bucket::LimitSpec* before, const bucket::Lim
   const std::int64_t logged = was_quota ? latest_window(limit) : 0;
   counters_.declare(spec, now_);
   if (logged != 0) {
-    counters_.begin_window(limit, logged, now_);
+    counters_.begin_window(limit, {.number = logged}, now_);
   }
   const UsageTables::Table* const usage = buckets_.usage().find(limit);
   counters_.edit(limit, [&](CounterTableRecord& head) {
-    const std::int64_t present = was_quota ? head.present.number : 0;
+    const std::int64_t present = was_quota ? head.own.present.number : 0;
     const auto lost = static_cast<std::uint16_t>(spec.per_key ? lost_parts(limit, present) : 0);
-    head.age.lost = static_cast<std::uint16_t>(std::min(head.age.lost + lost, int{UINT16_MAX}));
-    head.source = {.age = {.period = head.age.period, .epoch = head.age.epoch, .lost = lost},
-                   .window = present,
-                   .is_use = before != nullptr && before->per_key == spec.per_key};
+    head.own.withhold(lost);
+    head.source = {
+        .age = {.period = head.own.age.period, .epoch = head.own.age.epoch, .lost = lost},
+        .window = present,
+        .is_use = before != nullptr && before->per_key == spec.per_key};
     head.pass = CounterTableRecord::Pass::kConvert;
     head.epoch_since = was_quota ? head.epoch_since : now_;
     if (usage == nullptr) {
-      head.present.estimated = head.present.estimated || head.source.is_use;
+      head.own.present.estimated = head.own.present.estimated || head.source.is_use;
     } else if (usage->head.present.number >= present || usage->head.present.number == 0) {
-      head.present.add_doubts(usage->head.present);
-      head.previous.number = std::max(head.previous.number, usage->head.previous.number);
-      head.previous.add_doubts(usage->head.previous);
+      head.own.present.add_doubts(usage->head.present);
+      head.own.previous.number = std::max(head.own.previous.number, usage->head.previous.number);
+      head.own.previous.add_doubts(usage->head.previous);
     } else {
-      head.previous.add_doubts(usage->head.present);
+      head.own.previous.add_doubts(usage->head.present);
     }
   });
 }
@@ -228,8 +229,8 @@ void CounterConversion::move(std::string_view limit, const KeyHash& key) {
   counter.spent = counters_.bug() == Bug::kConvertedFromFull ? Tokens{} : counter.spent;
   const UsageTables::Entry* const tally = tally_of(name, key, buckets_);
   if (tally == nullptr && counter.used != table->stored(key).used &&
-      !table->head.present.estimated) {
-    counters_.edit(name, [](CounterTableRecord& head) { head.present.estimated = true; });
+      !table->head.own.present.estimated) {
+    counters_.edit(name, [](CounterTableRecord& head) { head.own.present.estimated = true; });
   }
   counters_.put(name, key, counter, tally != nullptr ? tally->text : std::string());
   forget(name, key);

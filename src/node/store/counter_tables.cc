@@ -1,6 +1,7 @@
 #include "node/store/counter_tables.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -16,15 +17,6 @@ using CounterPass = CounterTableRecord::Pass;
 constexpr std::uint32_t kOwnTermsGroup = 1;
 constexpr std::uint32_t kLimitsGroup = 2;
 
-std::uint16_t raised(std::uint16_t count, int more) {
-  return static_cast<std::uint16_t>(std::min(count + more, int{UINT16_MAX}));
-}
-
-// Numbers are dates, so they need no zone.
-std::int64_t window_before(const CounterTableRecord& head, std::int64_t window) {
-  return bucket::Calendar{head.window, head.window_start.day}.numbered(window - 1).number;
-}
-
 }  // namespace
 
 // ---- views ----
@@ -32,9 +24,20 @@ std::int64_t window_before(const CounterTableRecord& head, std::int64_t window) 
 bool CounterTables::Table::lacks_text(const KeyHash& key) const {
   // A blank counter may be dropped, with its text, before the spend is logged.
   const Entry* const entry = head.keeps_keys ? keys.find(key) : nullptr;
-  return head.keeps_keys &&
-         (entry == nullptr || entry->text.empty() || entry->counter.period != head.age.period ||
-          entry->counter.epoch != head.age.epoch);
+  return head.keeps_keys && (entry == nullptr || entry->text.empty() ||
+                             entry->counter.period != head.age_of(entry->counter).period ||
+                             entry->counter.epoch != head.own.age.epoch);
+}
+
+std::uint16_t CounterTables::Table::place_for(const bucket::KeyStart& start) const {
+  std::uint16_t vacant = head.calendars();
+  for (std::uint16_t id = vacant; id-- > 0;) {
+    if (is_in_use(id) && head.logged(id).of_keys == start) {
+      return id;
+    }
+    vacant = is_in_use(id) ? vacant : id;
+  }
+  return vacant;
 }
 
 KeyCounter CounterTables::Table::record_of(const KeyHash& key, const Entry& entry) const {
@@ -104,11 +107,15 @@ void CounterTables::start_tidying(Table& table) {
 
 void CounterTables::void_use(Table& table, ShardTime now) {
   Head& head = table.head;
-  ++head.age.epoch;
   head.epoch_since = now;
-  head.present = {.number = head.present.number};
-  head.previous = {};
-  head.previous_open = false;
+  head.former_plans.clear();
+  for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+    LoggedCalendar& one = head.logged(id);
+    ++one.age.epoch;
+    one.present = {.number = one.present.number};
+    one.previous = {};
+    one.previous_open = false;
+  }
   start_tidying(table);
 }
 
@@ -121,15 +128,20 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
   if (head.per_key != spec.per_key) {
     void_use(table, now);
   }
-  if (head.window != spec.window || head.window_start != spec.window_start) {
+  for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+    LoggedCalendar& one = head.logged(id);
+    bucket::WindowStart start = one.of_keys.over(spec.window_start, spec.window);
+    if (head.window == spec.window && one.start == start) {
+      continue;
+    }
     // What was spent stays spent until the new window ends, and so it stays counted.
     if (head.counting && (!table.keys.empty() || head.allowance_open || table.is_converting())) {
-      head.present.estimated = head.previous.estimated = true;
+      one.present.estimated = one.previous.estimated = true;
     }
-    head.window = spec.window;
-    head.window_start = spec.window_start;
-    head.present.number = bug_ == Bug::kZoneChangeRefills ? head.present.number : 0;
+    one.start = std::move(start);
+    one.present.number = bug_ == Bug::kZoneChangeRefills ? one.present.number : 0;
   }
+  head.window = spec.window;
   head.counting = true;
   head.per_key = spec.per_key;
   if (std::exchange(head.keeps_keys, spec.per_key && spec.keep_keys) && !head.keeps_keys) {
@@ -145,29 +157,42 @@ void CounterTables::end(std::string_view limit, ShardTime now) {
   }
 }
 
-void CounterTables::begin_window(std::string_view limit, std::int64_t window, ShardTime now) {
+void CounterTables::begin_window(std::string_view limit, const BegunWindow& window, ShardTime now) {
   Table* const table = table_of(limit);
-  if (table == nullptr || window == table->head.present.number ||
-      (window < table->head.present.number && bug_ != Bug::kWindowAgain)) {
+  if (table == nullptr || window.calendar >= table->head.calendars()) {
     return;
   }
   Head& head = table->head;
-  changed(*table);
-  if (head.present.number == 0) {
-    head.present.number = window;  // it only says which one it is
+  LoggedCalendar& one = head.logged(window.calendar);
+  if (window.number == one.present.number ||
+      (window.number < one.present.number && bug_ != Bug::kWindowAgain)) {
     return;
   }
-  const std::int64_t before = window_before(head, window);
-  const bool skips = before > head.present.number;
-  head.previous = skips ? CountedWindow{.number = before} : head.present;
-  head.present = {.number = window};
-  head.age.period += skips ? 2 : 1;
-  head.age.lost = 0;
-  head.previous_open = head.allowance_open && !skips;
-  head.window_since = now;
-  head.epoch_since = skips ? now : head.epoch_since;
-  table->places.clear();
-  start_tidying(*table);
+  changed(*table);
+  const int passed = one.begin(head.window, window.number, now);
+  one.previous_open = passed == 0 ? one.previous_open : head.allowance_open && passed == 1;
+  head.epoch_since = passed > 1 ? now : head.epoch_since;
+  if (passed > 0 && window.calendar == 0) {
+    table->places.clear();
+    start_tidying(*table);
+  }
+}
+
+// A place that is used again keeps its age, which counters and marks of its last keys may need.
+std::uint16_t CounterTables::open_calendar(std::string_view limit, const bucket::KeyStart& start) {
+  Table& table = *table_of(limit);
+  Head& head = table.head;
+  const std::uint16_t id = table.place_for(start);
+  if (id == head.calendars()) {
+    head.of_keys.push_back({.age = {.epoch = head.own.age.epoch}});
+  }
+  if (!table.is_in_use(id)) {
+    head.logged(id) = {.of_keys = start,
+                       .start = start.over(head.own.start, head.window),
+                       .age = head.logged(id).age};
+    changed(table);
+  }
+  return id;
 }
 
 void CounterTables::edit(std::string_view limit, const std::function<void(Head&)>& change) {
@@ -183,7 +208,11 @@ void CounterTables::edit(std::string_view limit, const std::function<void(Head&)
 // ---- keys ----
 
 void CounterTables::count_place(Table& table, const bucket::Counter& counter, bool taken) {
-  if (counter.group == 0 || counter.period != table.head.age.period) {
+  if (const std::size_t id = counter.calendar; id != 0) {
+    table.members.resize(std::max(table.members.size(), id + 1));
+    taken ? ++table.members[id] : --table.members[id];
+  }
+  if (counter.place() == 0 || counter.period != table.head.own.age.period) {
     return;
   }
   if (taken) {
@@ -208,7 +237,8 @@ CounterTables::Entry& CounterTables::set_counter(Table& table, const KeyHash& ke
     entry = table.keys.find(key);
     ++keys_;
   }
-  if (entry->counter.group != counter.group || entry->counter.period != counter.period) {
+  if (entry->counter.group != counter.group || entry->counter.period != counter.period ||
+      entry->counter.calendar != counter.calendar) {
     count_place(table, entry->counter, false);
     count_place(table, counter, true);
   }
@@ -256,7 +286,7 @@ void CounterTables::put(std::string_view limit, const KeyHash& key, const bucket
   if (table == nullptr) {
     return;
   }
-  const bucket::Counter next = counter.at(table->head.age);
+  const bucket::Counter next = table->head.up_to_date(counter);
   if (next.is_blank() && !table->top_ups.contains(key)) {
     return erase(*table, key);
   }
@@ -275,7 +305,7 @@ void CounterTables::put(std::string_view limit, const KeyCounter& whole) {
 void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime now) {
   if (Table* const table = table_of(limit)) {
     bucket::Counter counter = table->stored(key);
-    counter.reset(table->head.age);
+    counter.reset(table->head.age_of(counter));
     put(limit, key, counter);
     table->head.reset_at = now;
     changed(*table);
@@ -288,7 +318,7 @@ void CounterTables::apply(const CounterUpdate& update, ShardTime now) {
   using Act = CounterUpdate::Act;
   Table* const table = table_of(update.limit);
   if (table == nullptr ||
-      (!update.ends_previous && update.act == Act::kNone && update.window == 0)) {
+      (!update.ends_previous && update.act == Act::kNone && update.windows.empty())) {
     return;
   }
   Head& head = table->head;
@@ -298,10 +328,13 @@ void CounterTables::apply(const CounterUpdate& update, ShardTime now) {
   }
   head.allowance_open =
       update.act == Act::kOpen || (head.allowance_open && update.act != Act::kClose);
-  head.previous_open = head.previous_open && head.allowance_open && !update.ends_previous;
+  for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+    bool& open = head.logged(id).previous_open;
+    open = open && head.allowance_open && !update.ends_previous;
+  }
   changed(*table);
-  if (update.window != 0) {
-    begin_window(update.limit, update.window, now);
+  for (const BegunWindow& window : update.windows) {
+    begin_window(update.limit, window, now);
   }
 }
 
@@ -312,9 +345,11 @@ void CounterTables::tidy(std::string_view limit, std::size_t& most) {
   // A window's number may be a day ahead of the time at which it begins.
   const auto is_idle = [&](const KeyHash& key, const Entry& entry) {
     const auto past = table.top_ups.find(key);
-    return entry.counter.at(head.age).is_blank() &&
-           (past == table.top_ups.end() ||
-            past->second.back().at_ms < head.present.number - bucket::kMsPerDay - TopUp::kKeptMs);
+    bucket::Counter counter = head.up_to_date(entry.counter);
+    counter.calendar = head.counting ? counter.calendar : 0;
+    return counter.is_blank() && (past == table.top_ups.end() ||
+                                  past->second.back().at_ms <
+                                      head.own.present.number - bucket::kMsPerDay - TopUp::kKeptMs);
   };
   bool finished = true;
   table.keys.walk(KeyHash(head.next), [&](const KeyHash& key, const Entry& entry) {
@@ -352,11 +387,11 @@ void CounterTables::lose_leader() {
       continue;
     }
     COVERED("a new leader withholds a part of every quota");
-    head.age.lost = raised(head.age.lost, bug_ == Bug::kCounterNotWithheld ? 0 : 1);
-    const int omitted = bug_ == Bug::kLossUnannounced ? 0 : 1;
-    head.present.omitted = raised(head.present.omitted, omitted);
-    if (std::exchange(head.previous_open, false)) {
-      head.previous.omitted = raised(head.previous.omitted, omitted);
+    for (std::uint16_t id = 0; id < head.calendars(); ++id) {
+      const bool skips =
+          bug_ == Bug::kCounterNotWithheld || (id != 0 && bug_ == Bug::kKeyCalendarNotWithheld);
+      head.logged(id).withhold(skips ? 0 : 1);
+      head.logged(id).lose_spends(bug_ == Bug::kLossUnannounced ? 0 : 1);
     }
     changed(table);
   }
@@ -368,14 +403,17 @@ void CounterTables::recover(int withhold_percent, std::int64_t wall_ms, ShardTim
   const int parts =
       withhold_percent * bucket::CounterAge::kParts / kAll * (withhold_percent == kAll ? 2 : 1);
   for (auto& [limit, table] : tables_) {
-    const std::uint32_t period = table.head.age.period;
-    if (wall_ms != 0) {
-      begin_window(limit, table.head.calendar().at(wall_ms).number, now);
+    for (std::uint16_t id = 0; id < table.head.calendars(); ++id) {
+      LoggedCalendar& one = table.head.logged(id);
+      const std::uint32_t period = one.age.period;
+      if (wall_ms != 0) {
+        begin_window(limit, {.calendar = id, .number = table.head.calendar(one).at(wall_ms).number},
+                     now);
+      }
+      one.present.recovered = true;
+      one.previous.recovered = one.previous.recovered || period != one.age.period;
+      one.withhold(parts);
     }
-    table.head.present.recovered = true;
-    table.head.previous.recovered =
-        table.head.previous.recovered || period != table.head.age.period;
-    table.head.age.lost = raised(table.head.age.lost, parts);
   }
 }
 
@@ -407,31 +445,33 @@ void CounterTables::load(const SavedCounters& saved, ShardTime now) {
                                                              .per_key = page.per_key,
                                                              .keeps_keys = page.keeps_keys,
                                                              .window = page.window,
-                                                             .window_start = page.window_start}})
+                                                             .own = {.start = page.own.start}}})
                      .first->second;
   Head& head = table.head;
   changed(table);
-  std::uint32_t behind = 0;
-  if (page.present.number != 0 && page.window == head.window &&
-      page.window_start == head.window_start) {
-    begin_window(head.limit, page.present.number, now);
-    behind = page.present.number == head.present.number                        ? 0
-             : page.present.number == window_before(head, head.present.number) ? 1
-                                                                               : 2;
+  for (const std::string& plan : page.former_plans) {
+    if (std::ranges::find(head.former_plans, plan) == head.former_plans.end()) {
+      head.former_plans.push_back(plan);
+    }
   }
-  if (behind == 0) {
-    head.age.lost = std::max(head.age.lost, page.age.lost);
-    head.present.add_doubts(page.present);
-  }
-  if (behind < 2) {
-    const CountedWindow& last = behind == 0 ? page.previous : page.present;
-    head.previous.number = std::max(head.previous.number, last.number);
-    head.previous.add_doubts(last);
-  }
+  // Gives the place and the period here of a calendar of the page.
+  const auto merge = [&](LoggedCalendar theirs) {
+    const std::uint16_t id = open_calendar(head.limit, theirs.of_keys);
+    if (page.window != head.window || theirs.start != head.logged(id).start) {
+      theirs.present.number = 0;
+    }
+    begin_window(head.limit, {.calendar = id, .number = theirs.present.number}, now);
+    return std::pair(id, head.logged(id).age.period - head.logged(id).merge(head.window, theirs));
+  };
+  std::map<std::uint16_t, std::pair<std::uint16_t, std::uint32_t>> merged{{0, merge(page.own)}};
   for (KeyCounter one : saved.keys) {
-    one.counter = one.counter.at(page.age);
-    one.counter.period = head.age.period - behind;
-    one.counter.epoch = head.age.epoch;
+    bucket::Counter& counter = one.counter;
+    counter = page.up_to_date(counter);
+    if (!merged.contains(counter.calendar)) {
+      merged.emplace(counter.calendar, merge(page.logged(counter.calendar)));
+    }
+    std::tie(counter.calendar, counter.period) = merged.at(counter.calendar);
+    counter.epoch = head.own.age.epoch;
     put(head.limit, one);
   }
 }
@@ -517,8 +557,8 @@ void CounterTables::check_invariants() const {
   std::size_t keys = 0;
   for (const auto& [limit, table] : tables_) {
     std::map<std::uint32_t, std::size_t> places;
-    table.keys.for_each([&, &age = table.head.age](const KeyHash&, const Entry& entry) {
-      if (const std::uint32_t group = entry.counter.at(age).group; group != 0) {
+    table.keys.for_each([&, &head = table.head](const KeyHash&, const Entry& entry) {
+      if (const std::uint32_t group = head.up_to_date(entry.counter).place(); group != 0) {
         ++places[group];
       }
     });

@@ -38,13 +38,24 @@ class CounterTables {
     base::KeyMap<Entry> keys = {};
     std::map<std::uint32_t, std::size_t> places = {};        // the keys of this window, by group
     std::map<KeyHash, std::vector<PastTopUp>> top_ups = {};  // each of these keys has an entry
+    std::vector<std::size_t> members = {};                   // the keys of each calendar
 
     [[nodiscard]] bool is_converting() const { return head.pass == Head::Pass::kConvert; }
     // Up to date. It lacks what has yet to be converted: see TokenStore::counter().
     [[nodiscard]] bucket::Counter stored(const KeyHash& key) const {
       const Entry* const entry = keys.find(key);
-      return (entry != nullptr ? entry->counter : bucket::Counter()).at(head.age);
+      return entry != nullptr ? head.up_to_date(entry->counter) : head.up_to_date({});
     }
+    [[nodiscard]] std::uint16_t calendar_of(const KeyHash& key) const {
+      const Entry* const entry = head.of_keys.empty() ? nullptr : keys.find(key);
+      return entry != nullptr ? entry->counter.calendar : 0;
+    }
+    // Windows are logged only for such a calendar.
+    [[nodiscard]] bool is_in_use(std::uint16_t calendar) const {
+      return calendar == 0 || (calendar < members.size() && members[calendar] > 0);
+    }
+    // The place of the calendar for keys with this start: its present one, or else a free one.
+    [[nodiscard]] std::uint16_t place_for(const bucket::KeyStart& start) const;
     // With its text and its top-ups. The counter is as it is stored.
     [[nodiscard]] KeyCounter record_of(const KeyHash& key, const Entry& entry) const;
     // Whether the key's text must go to the log with its next spend.
@@ -93,7 +104,9 @@ class CounterTables {
   // The limit is deleted or has lost its windows. Its use is void, and what was spent stays.
   void end(std::string_view limit, ShardTime now);
   // Does nothing unless the window is a later one.
-  void begin_window(std::string_view limit, std::int64_t window, ShardTime now);
+  void begin_window(std::string_view limit, const BegunWindow& window, ShardTime now);
+  // Returns its place. Requires: the table exists, and a key is put into the calendar next.
+  std::uint16_t open_calendar(std::string_view limit, const bucket::KeyStart& start);
   // Changes the table's head. Requires: the table exists, and the period stays.
   void edit(std::string_view limit, const std::function<void(Head&)>& change);
 
@@ -142,6 +155,7 @@ class CounterTables {
   void note_pass(const Head& head);
   void start_tidying(Table& table);
   void void_use(Table& table, ShardTime now);
+  // Counts the key among those of its calendar and its group, or no longer.
   void count_place(Table& table, const bucket::Counter& counter, bool taken);
   void set_text(Entry& entry, std::string_view text);
   // Neither of these two writes to disk.

@@ -11,6 +11,7 @@ namespace {
 bucket::LimitSpec policy_of(const KeyRecord& record, const bucket::LimitSpec& limit) {
   bucket::LimitSpec policy = bucket::policy_for(*terms_of(record, limit), limit);
   policy.name = TableId::name_of_key(record.id);
+  policy.plan = bucket::plan_id(plan_of(record, limit));
   return policy;
 }
 
@@ -25,11 +26,16 @@ std::shared_ptr<const ConfigRecord> policy_of_plan(const std::string& plan,
   return std::make_shared<const ConfigRecord>(std::move(policy));
 }
 
+// Of a key without a policy of its own. One with only a calendar is like one whose plan is missing.
+std::string shared_plan(const KeyRecord& record) {
+  return record.in_force() ? record.in_force()->plan : std::string();
+}
+
 // When a layer ends, the terms below it hold again without a check for room.
 bool has_terms(const KeyRecord& record) {
-  return (record.declared && record.declared->plan.empty()) ||
+  return (record.declared && record.declared->needs_own_policy()) ||
          std::ranges::any_of(record.by_hand,
-                             [](const auto& one) { return one.terms->plan.empty(); });
+                             [](const auto& one) { return one.terms->needs_own_policy(); });
 }
 
 // 0: no layer ends.
@@ -74,7 +80,7 @@ void KeyLimits::put(const KeyRecord& record, const ConfigRecord& limit) {
   one.record = record;
   keys.all.insert(key);
   keys.with_terms += has_terms(record) ? 1 : 0;
-  if (const std::string& plan = record.in_force()->plan; plan.empty()) {
+  if (record.has_own_policy()) {
     one.own = std::make_shared<const ConfigRecord>(
         ConfigRecord{.spec = policy_of(record, limit.spec), .version = record.version});
     keys.own.insert(key);
@@ -82,7 +88,7 @@ void KeyLimits::put(const KeyRecord& record, const ConfigRecord& limit) {
       old_overrides_.insert(key);
     }
   } else {
-    one.plan = use_plan(keys, plan, limit);
+    one.plan = use_plan(keys, shared_plan(record), limit);
   }
   if (const std::int64_t end = first_end(record); end > 0) {
     ends_.emplace(end, key);
@@ -105,7 +111,7 @@ void KeyLimits::erase(const KeyHash& key) {
   if (const std::size_t plan = found->second.plan; !found->second.own && --plans_[plan].keys == 0) {
     plans_[plan].policy.reset();
     free_plans_.push_back(plan);
-    keys.plans.erase(record.in_force()->plan);
+    keys.plans.erase(shared_plan(record));
   }
   if (keys.all.empty()) {
     by_limit_.erase(limit);
@@ -168,7 +174,7 @@ bool KeyLimits::visit_plan_records(RecordPosition::Bucket& from, std::size_t& mo
   }
   bool more = false;
   walk({.limit = from.limit, .key = from.key}, [&](const KeyRecord& one) {
-    if (one.in_force()->plan.empty()) {
+    if (one.has_own_policy()) {
       return true;
     }
     more = most == 0;

@@ -42,7 +42,7 @@ class KeyLimits {
   // The policy with this name; null: no key's has it.
   [[nodiscard]] const ConfigRecord* named(std::string_view name) const;
 
-  // Requires: record.in_force(); `limit` is the key's.
+  // Requires: the record is not empty; `limit` is the key's.
   void put(const KeyRecord& record, const ConfigRecord& limit);
   void erase(const KeyHash& key);
   // Whether the record may be put, in place of the key's present one.

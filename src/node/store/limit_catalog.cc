@@ -137,7 +137,7 @@ bool LimitCatalog::restore(const ConfigRecord& record) {
 
 bool LimitCatalog::restore(const KeyRecord& record) {
   const ConfigRecord* whole = limit(record.id.limit);
-  if (whole == nullptr || !record.in_force() || key_limits_.record(record.id.key) != nullptr) {
+  if (whole == nullptr || record.is_empty() || key_limits_.record(record.id.key) != nullptr) {
     return false;
   }
   key_limits_.put(record, *whole);

@@ -79,7 +79,7 @@ class LimitCatalog {
   void put(const ConfigRecord& config);
   // Requires: the limit is declared.
   void erase(const std::string& name);
-  // Requires: record.in_force(); `limit` is the key's.
+  // Requires: the record is not empty; `limit` is the key's.
   void put_key(const KeyRecord& record, const ConfigRecord& limit);
   // Derives the key's policy again, after its limit changed. Requires: it has terms of its own.
   void refresh_key(const KeyHash& key, const ConfigRecord& limit);

@@ -18,6 +18,20 @@ namespace {
 // While nodes have shares still, all of the limit's one bucket counts as spent, however long.
 constexpr bucket::Spent kNothingLeft{.spent = Tokens::micro(Tokens::kMaxMicro), .owed = {}};
 
+// A bill names the plan that a key had, also if the limit has it no more.
+void keep_removed_plans(const bucket::Plans& before, const bucket::Plans& after,
+                        std::vector<std::string>& former) {
+  std::erase_if(former, [&](const std::string& name) { return after.find(name) != nullptr; });
+  for (const bucket::Plan& plan : before.list()) {
+    if (after.find(plan.name) == nullptr) {
+      former.push_back(plan.name);
+    }
+  }
+  if (former.size() > bucket::kPlansMax) {
+    former.erase(former.begin(), former.end() - bucket::kPlansMax);
+  }
+}
+
 }  // namespace
 
 Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
@@ -39,7 +53,7 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
     }
   }
   if (converted_) {
-    strict_.follow_counters({catalog_, ledgers_, buckets_, counters_, meta_.stamp});
+    strict_.follow_counters(context());
   }
   Outcome outcome{.version = meta_.config_version};
   change_keys(index, command, outcome);
@@ -113,6 +127,7 @@ void LimitTransitions::convert_quotas(const Configure& command) {
     const ConfigRecord* const known = catalog_.declared(limit);
     if (known != nullptr && known->spec.has_windows() && !has_counters(limit)) {
       conversion().begin(&known->spec, known->spec);
+      calendars().follow_all(limit);
       converted_ = true;
     }
   }
@@ -128,16 +143,23 @@ void LimitTransitions::set_counted_limit(const ConfigRecord& config) {
     catalog_.erase_key(key);
   }
   catalog_.put(config);
-  if (has_counters(spec.name)) {
+  const bool had_counters = has_counters(spec.name);
+  if (had_counters) {
     counters_.declare(spec, meta_.stamp);
+    counters_.edit(spec.name, [&](CounterTableRecord& head) {
+      keep_removed_plans(before->plans, spec.plans, head.former_plans);
+    });
   } else {
     std::size_t all = SIZE_MAX;
     conversion().work(spec.name, all);  // of the limit as it was before it was deleted
     conversion().begin(before ? &*before : nullptr, spec);
     converted_ = true;
     if (before && kept_for(*before).reservations && !kept_for(spec).reservations) {
-      strict_.follow_counters({catalog_, ledgers_, buckets_, counters_, meta_.stamp});
+      strict_.follow_counters(context());
     }
+  }
+  if (!had_counters || before->per_key != spec.per_key) {
+    calendars().follow_all(spec.name);
   }
   if (before) {
     follow_settings(*before, spec);
@@ -288,9 +310,13 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
     return limit + " has terms for " + std::to_string(bucket::kKeyTermsMax) +
            " keys, or plans for " + std::to_string(bucket::kPlanKeysMax) + ": no more have a place";
   }
+  if (!calendars().has_room(next)) {
+    return limit + " has keys with " + std::to_string(bucket::kKeyStartsMax) +
+           " different pairs of starts_on and time_zone: no more have a place";
+  }
   conversion().move(limit, change.id.key);  // while its terms still say what its bucket means
   const bucket::LimitSpec before = catalog_.policy_of(limit, change.id.key, next.key)->spec;
-  if (next.in_force()) {
+  if (!next.is_empty()) {
     next.version = Version(index);
     catalog_.put_key(next, *whole);
   } else if (known != nullptr) {
@@ -298,6 +324,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   }
   const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (has_counters(limit)) {
+    calendars().follow(change.id);
     return {};
   }
   if (before.name != after.name || !TableId(after).is_of_key()) {

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "node/store/counter_conversion.h"
+#include "node/store/key_calendars.h"
 #include "node/store/limit_catalog.h"
 #include "node/store/limit_tables.h"
 #include "node/store/logged_buckets.h"
@@ -56,6 +57,10 @@ class LimitTransitions {
   [[nodiscard]] CounterConversion conversion() const {
     return {counters_, buckets_, strict_, catalog_, meta_.stamp};
   }
+  [[nodiscard]] StrictLimits::Context context() const {
+    return {catalog_, ledgers_, buckets_, counters_, meta_.stamp};
+  }
+  [[nodiscard]] KeyCalendars calendars() const { return {strict_, context()}; }
   // Whether the policy's limit has counters, which no change of terms touches.
   [[nodiscard]] bool has_counters(std::string_view policy) const {
     return counters_.counting(TableId(policy).limit()) != nullptr;

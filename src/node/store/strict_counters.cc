@@ -23,9 +23,9 @@ void StrictLimits::follow_counters(const Context& shard) {
 void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy,
                          StrictAnswer& answer, const Context& shard) {
   const CounterTables::Table& table = *shard.counters.counting(take.ledger.limit);
-  const bucket::CounterAge& age = table.head.age;
   const KeyHash& key = take.ledger.key;
   bucket::Counter counter = counter_to_change(table, key, shard);
+  const bucket::CounterAge& age = table.head.age_of(counter);
   const base::Boxed<bucket::Purse> purse = counter.purse;
   const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
   const bool looks = take.peek || take.cost == Tokens{};
@@ -36,15 +36,15 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
     return;
   }
   const bool known = !counter.is_blank() || shard.catalog.key_limits().record(key) != nullptr;
-  if (counter.group == 0 && ((take.no_room && counter.is_blank()) ||
-                             !shard.counters.has_room(table, {.policy = policy, .known = known}))) {
+  if (counter.group == 0 && counter.calendar == 0 &&
+      ((take.no_room && counter.is_blank()) ||
+       !shard.counters.has_room(table, {.policy = policy, .known = known}))) {
     answer.applied = Applied::kNoRoom;
     answer.admitted = false;
     return;
   }
   if (!looks) {
-    answer.overdraft =
-        take.charge ? counter.charge(policy, age, take.cost) : counter.take(policy, age, take.cost);
+    answer.overdraft = counter.count(policy, age, take.cost, counting_of(take));
     counter.group = CounterTables::group_of(policy.name);
     shard.counters.put(table.head.limit, key, counter, take.key_text);
     // Credit may have hidden a debt, and an admission tells of none.
@@ -72,12 +72,17 @@ Settled StrictLimits::give_back_counted(const StrictSettle& settle, ShardTime ta
                                         const Context& shard) {
   const CounterTables::Table& table = *shard.counters.counting(settle.ledger.limit);
   const CounterTableRecord& head = table.head;
-  if (taken <= head.epoch_since) {
+  // The key may have come from a calendar whose window began at another time.
+  bool may_have_moved = false;
+  for (std::uint16_t id = 0; id < head.calendars() && taken <= head.moved_at; ++id) {
+    may_have_moved = may_have_moved || taken <= head.logged(id).since;
+  }
+  if (taken <= head.epoch_since || may_have_moved) {
     return {};
   }
   bucket::Counter counter = counter_to_change(table, settle.ledger.key, shard);
   bucket::CounterMark made = counter.mark();
-  made.period -= taken <= head.window_since ? 1 : 0;
+  made.period -= taken <= head.logged(counter.calendar).since ? 1 : 0;
   made.resets = taken <= head.reset_at ? 0 : made.resets;
   made.drawn = ids_.find(settle.id)->drawn;
   const Tokens refund = std::min(settle.cost, counter.refundable(made, counter.refunds(made)));

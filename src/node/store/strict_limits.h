@@ -59,6 +59,10 @@ class StrictLimits {
   void end_refunds(const LedgerId& id);
   // Call when limits have got counters: their reservations follow.
   void follow_counters(const Context& shard);
+  // The key's counter has changed its calendar.
+  void follow_calendar(const CounterTables::Table& table, const KeyHash& key) {
+    reservations_.follow_calendar(table.head, key, table.calendar_of(key));
+  }
   // Forgets the reservations and refunds of these limits. Their tokens stay spent.
   void forget_limits(const std::set<std::string>& limits);
 

@@ -25,7 +25,7 @@ bool is_storable_name(std::string_view name) {
 }
 
 bool has_valid_terms(const KeyRecord& key) {
-  return key.in_force() && (!key.declared || bucket::validate(*key.declared)) &&
+  return !key.is_empty() && (!key.declared || bucket::validate(*key.declared)) &&
          are_valid(key.by_hand);
 }
 

@@ -361,7 +361,7 @@ using Command =
 // Whether the command uses anything that kCustomersVersion introduced.
 [[nodiscard]] bool needs_customers_version(const Command& command);
 
-// Whether the command has a top-up, `overage`, or a window of an hour or a quarter.
+// Whether the command uses anything that kBillingVersion introduced.
 [[nodiscard]] bool needs_billing_version(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
@@ -452,8 +452,9 @@ struct StrictAnswer {
   bool admitted = false;
   Tokens remaining;
   base::Duration retry_after{0};
-  BucketTerms own;   // of a key with terms of its own; a size of 0: of its limit
-  Tokens overdraft;  // of a charge: what was not taken
+  BucketTerms own;                // of a key with terms of its own; a size of 0: of its limit
+  Tokens overdraft;               // of a charge: what was not taken
+  base::Duration window_left{0};  // as in DecisionReply; the leader adds it
 };
 
 struct Outcome {

@@ -1,15 +1,23 @@
 // The counters of calendar quotas, as they are logged, stored and saved (protocol 6.13).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "bucket/counter.h"
+#include "node/types/logged_calendar.h"
 #include "node/types/rights.h"
 #include "node/types/usage.h"
 
 namespace brigade::node {
+
+// Of a KeyRequest or a StrictTake.
+template <class Take>
+[[nodiscard]] bucket::Counting counting_of(const Take& take) {
+  return take.charge ? bucket::Counting::kCharge : bucket::Counting::kTake;
+}
 
 // ---- records ----
 
@@ -34,23 +42,38 @@ struct CounterTableRecord {
   bool per_key = false;
   bool keeps_keys = false;
   bucket::Window window = bucket::Window::kNone;
-  bucket::WindowStart window_start = {};
-  bucket::CounterAge age = {};
-  CountedWindow present = {};
-  CountedWindow previous = {};
+  LoggedCalendar own = {};
+  // Those of keys with a billing day or zone. One without keys stays until another takes its place.
+  std::vector<LoggedCalendar> of_keys = {};
   bool allowance_open = false;  // any key may have spent one part of its quota unlogged
-  bool previous_open = false;   // and that may have been in the previous window
-  // When the epoch and the window began, and when a key was last reset.
+  // When the epoch began, when a key was last reset, and when one last changed its calendar.
   ShardTime epoch_since{0};
-  ShardTime window_since{0};
   ShardTime reset_at{0};
+  ShardTime moved_at{0};
+  std::vector<std::string> former_plans = {};  // that counters may still name, the oldest first
   Pass pass = Pass::kNone;
   KeyHash next = {};  // where kTidy goes on
   Source source = {};
   friend bool operator==(const CounterTableRecord&, const CounterTableRecord&) = default;
 
-  [[nodiscard]] bucket::Calendar calendar() const {
-    return bucket::Calendar::of(window, window_start);
+  // Calendars have places from 0, which is the limit's own, to calendars() - 1.
+  [[nodiscard]] std::uint16_t calendars() const {
+    return static_cast<std::uint16_t>(of_keys.size() + 1);
+  }
+  [[nodiscard]] const LoggedCalendar& logged(std::uint16_t id) const {
+    return id == 0 || id > of_keys.size() ? own : of_keys[id - 1];
+  }
+  [[nodiscard]] LoggedCalendar& logged(std::uint16_t id) {
+    return id == 0 || id > of_keys.size() ? own : of_keys[id - 1];
+  }
+  [[nodiscard]] bucket::Calendar calendar(const LoggedCalendar& one) const {
+    return bucket::Calendar::of(window, one.start);
+  }
+  [[nodiscard]] const bucket::CounterAge& age_of(const bucket::Counter& counter) const {
+    return logged(counter.calendar).age;
+  }
+  [[nodiscard]] bucket::Counter up_to_date(const bucket::Counter& counter) const {
+    return counter.at(age_of(counter));
   }
 };
 // A top-up that a key has had, so that its id adds nothing again (protocol 6.20).
@@ -92,6 +115,10 @@ struct TopUp {
   PastTopUp order = {};
 };
 
+struct BegunWindow {
+  std::uint16_t calendar = 0;
+  std::int64_t number = 0;
+};
 // Applied in the order of its fields.
 struct CounterUpdate {
   enum class Act : std::uint8_t {
@@ -104,7 +131,7 @@ struct CounterUpdate {
   std::vector<KeyCounter> keys = {};  // they replace the logged counters
   bool ends_previous = false;         // nothing of the previous window is unlogged any more
   Act act = Act::kNone;
-  std::int64_t window = 0;  // not 0: this one has begun
+  std::vector<BegunWindow> windows = {};
 };
 // What an owner has counted. Every such entry also goes on with the tables' passes.
 struct LogCounters {

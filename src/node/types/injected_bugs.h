@@ -146,6 +146,9 @@ enum class Bug : std::uint8_t {
   kCounterRefundedLate,       // C6: a refund lowers what was spent after a window or a reset
   kConvertedFromFull,         // C7: a key's counter starts without what its bucket had spent
   kCheckpointCutShort,        // C8: pages are deleted before all counters are copied
+  kCalendarChangeRefills,     // K1: a key that changes its calendar has its whole quota again
+  kCalendarChangeLost,        // K2: an unlogged counter takes its key back to its old calendar
+  kKeyCalendarNotWithheld,    // K3: a new leader withholds nothing of keys with a calendar
   // Bans:
   kBanForgotten,     // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,    // N3: the keys of a limit with `ban` are leased

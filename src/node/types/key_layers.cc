@@ -11,9 +11,13 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::array<std::string_view, 5> kLayerNames{"", "plan", "override", "timed", "block"};
+constexpr std::array<std::string_view, 6> kLayerNames{"",         "calendar", "plan",
+                                                      "override", "timed",    "block"};
 
 KeyLayer lasting_layer(const bucket::KeyTerms& terms) {
+  if (terms.has_only_start()) {
+    return KeyLayer::kCalendar;
+  }
   if (terms.blocked()) {
     return KeyLayer::kBlock;
   }
@@ -41,6 +45,42 @@ bucket::KeyTerms laid_over(const bucket::KeyTerms& below, bucket::KeyTerms above
   return above;
 }
 
+bool has_calendar(const KeyLayers& layers) {
+  return !layers.empty() && layers.front().layer == KeyLayer::kCalendar;
+}
+
+void set_calendar(KeyLayers& layers, const OverrideRule& command) {
+  if (!has_calendar(layers)) {
+    layers.insert(layers.begin(), {.terms = bucket::KeyTerms(), .layer = KeyLayer::kCalendar});
+  }
+  OverrideRule& layer = layers.front();
+  layer.terms->start.set(command.terms->start->over(*layer.terms->start));
+  layer.author = command.author;
+  layer.reason = command.reason;
+}
+
+// The terms that are taken whole, before their plan is looked up, and the layers that lie on them.
+struct KeyBase {
+  const bucket::KeyTerms* terms = nullptr;  // null: the limit's
+  KeyLayers::const_iterator above;
+};
+
+// A timed plan is a base too, and so hides the lasting override.
+KeyBase base_of(const KeyRecord& key, const bucket::LimitSpec& limit) {
+  KeyBase base{.terms = key.declared && !key.declared->has_only_start() ? &*key.declared : nullptr,
+               .above = key.by_hand.begin() + (has_calendar(key.by_hand) ? 1 : 0)};
+  for (auto layer = base.above; layer != key.by_hand.end(); ++layer) {
+    if (!layer->terms->plan.empty()) {
+      base = {.terms = &*layer->terms, .above = std::next(layer)};
+    }
+  }
+  if (base.terms == nullptr || bucket::resolve(*base.terms, limit) == nullptr) {
+    const bucket::Pattern* const pattern = key.key.empty() ? nullptr : limit.match.find(key.key);
+    base.terms = pattern != nullptr ? &limit.match.terms_of(*pattern) : nullptr;
+  }
+  return base;
+}
+
 }  // namespace
 
 std::string_view layer_name(KeyLayer layer) {
@@ -53,20 +93,24 @@ base::Result<KeyLayer> parse_layer(std::string_view name) {
       return static_cast<KeyLayer>(i);
     }
   }
-  return base::Error{"expected plan, override, timed or block"};
+  return base::Error{"expected calendar, plan, override, timed or block"};
 }
 
 base::Status check_layer(const OverrideRule& rule) {
+  if (rule.terms && rule.terms->start && rule.expires_ms > 0) {
+    return base::Error{"starts_on and time_zone: expected no expiry beside them"};
+  }
   if (!rule.terms || rule.layer == KeyLayer::kNone) {
     return base::ok();
   }
   const KeyLayer lasting = lasting_layer(*rule.terms);
-  if (rule.layer == KeyLayer::kTimed && lasting != KeyLayer::kBlock) {
+  const bool may_be_timed = lasting != KeyLayer::kBlock && lasting != KeyLayer::kCalendar;
+  if (rule.layer == KeyLayer::kTimed && may_be_timed) {
     return rule.expires_ms > 0 ? base::ok() : base::Error{"layer: `timed` needs an expiry"};
   }
   if (rule.layer != lasting) {
     return base::Error{"layer: expected `" + std::string(layer_name(lasting)) +
-                       (lasting == KeyLayer::kBlock ? "`" : "` or `timed`") + " for these terms"};
+                       (may_be_timed ? "` or `timed`" : "`") + " for these terms"};
   }
   return base::ok();
 }
@@ -96,6 +140,13 @@ KeyLayers after_command(KeyLayers layers, OverrideRule command) {
     });
     return layers;
   }
+  if (command.terms->start) {
+    set_calendar(layers, command);
+    if (command.terms->has_only_start()) {
+      return layers;
+    }
+    command.terms->start = {};
+  }
   command.layer = named ? command.layer : chosen_layer(command, layers);
   std::erase_if(layers, [&](const OverrideRule& one) {
     return named ? one.layer == command.layer : one.layer >= command.layer;
@@ -109,20 +160,9 @@ std::optional<bucket::KeyTerms> terms_of(const KeyRecord& key, const bucket::Lim
   if (is_old_override(key.by_hand) && key.in_force()->plan.empty()) {
     return key.in_force();
   }
-  // The base is taken whole. A timed plan is one too, and so hides the lasting override.
-  const bucket::KeyTerms* base = key.declared ? &*key.declared : nullptr;
-  auto above = key.by_hand.begin();
-  for (auto layer = above; layer != key.by_hand.end(); ++layer) {
-    if (!layer->terms->plan.empty()) {
-      base = &*layer->terms;
-      above = std::next(layer);
-    }
-  }
-  base = base != nullptr ? bucket::resolve(*base, limit) : nullptr;
-  if (const bucket::Pattern* pattern =
-          base != nullptr || key.key.empty() ? nullptr : limit.match.find(key.key)) {
-    base = bucket::resolve(limit.match.terms_of(*pattern), limit);
-  }
+  auto [unresolved, above] = base_of(key, limit);
+  const bucket::KeyTerms* const base =
+      unresolved != nullptr ? bucket::resolve(*unresolved, limit) : nullptr;
   std::optional<bucket::KeyTerms> terms = base != nullptr ? std::optional(*base) : std::nullopt;
   for (; above != key.by_hand.end(); ++above) {
     terms = terms ? laid_over(*terms, *above->terms) : *above->terms;
@@ -130,8 +170,19 @@ std::optional<bucket::KeyTerms> terms_of(const KeyRecord& key, const bucket::Lim
   return terms;
 }
 
+std::string_view plan_of(const KeyRecord& key, const bucket::LimitSpec& limit) {
+  const bucket::KeyTerms* const base = base_of(key, limit).terms;
+  return base != nullptr ? base->plan : std::string_view();
+}
+
+bucket::KeyStart start_of(const KeyRecord& key) {
+  const bucket::KeyStart declared = key.declared ? *key.declared->start : bucket::KeyStart();
+  return has_calendar(key.by_hand) ? key.by_hand.front().terms->start->over(declared) : declared;
+}
+
 bool inherits_rate(const KeyRecord& key) {
-  return !key.by_hand.empty() && !is_old_override(key.by_hand) && key.in_force()->in_flight > 0 &&
+  return key.by_hand.size() > (has_calendar(key.by_hand) ? 1U : 0U) &&
+         !is_old_override(key.by_hand) && key.in_force()->in_flight > 0 &&
          !key.in_force()->sets_rate();
 }
 

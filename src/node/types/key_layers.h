@@ -11,7 +11,7 @@
 
 namespace brigade::node {
 
-// "plan", "override", "timed" or "block". Empty for kNone.
+// "calendar", "plan", "override", "timed" or "block". Empty for kNone.
 [[nodiscard]] std::string_view layer_name(KeyLayer layer);
 [[nodiscard]] base::Result<KeyLayer> parse_layer(std::string_view name);
 
@@ -29,12 +29,16 @@ namespace brigade::node {
 
 // The layers after a command. With terms it sets the layer that it names. If it names none, the
 // terms choose their layer, and those above it are removed. Without terms it removes the layer that
-// it names, or those that have ended by its `expires_ms`, or else all.
+// it names, or those that have ended by its `expires_ms`, or else all. A `start` goes into a
+// layer of its own, and removes none.
 [[nodiscard]] KeyLayers after_command(KeyLayers layers, OverrideRule command);
 
 // The terms that hold for a key. They name no plan. Nullopt: those of its limit hold.
 [[nodiscard]] std::optional<bucket::KeyTerms> terms_of(const KeyRecord& key,
                                                        const bucket::LimitSpec& limit);
+// The plan that those terms are based on. Empty: none.
+[[nodiscard]] std::string_view plan_of(const KeyRecord& key, const bucket::LimitSpec& limit);
+[[nodiscard]] bucket::KeyStart start_of(const KeyRecord& key);
 // Whether the key has a policy of its own whose rate may come from a plan or a pattern.
 [[nodiscard]] bool inherits_rate(const KeyRecord& key);
 

@@ -234,6 +234,7 @@ struct DecisionReply {
   // Its number: the round that is refused or, with `elsewhere`, sent back. Its term: the leader's,
   // if it is sent back.
   Round round = {};
+  base::Duration window_left{0};  // of a key with a calendar of its own
 };
 // What one turn asks of one node, or answers to it.
 template <class One>

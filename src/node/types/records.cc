@@ -80,6 +80,13 @@ struct KeyOf {
 
 }  // namespace
 
+const std::optional<bucket::KeyTerms>& KeyRecord::in_force() const {
+  static const std::optional<bucket::KeyTerms> kNoTerms;
+  const bool is_overridden = !by_hand.empty() && by_hand.back().layer != KeyLayer::kCalendar;
+  const std::optional<bucket::KeyTerms>& top = is_overridden ? by_hand.back().terms : declared;
+  return top && top->has_only_start() ? kNoTerms : top;
+}
+
 std::vector<std::string> unlisted(const ConfigsByName& limits,
                                   const std::vector<bucket::LimitSpec>& listed) {
   std::set<std::string_view> names;

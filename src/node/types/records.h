@@ -106,10 +106,11 @@ struct KeyRecord {
   std::optional<bucket::KeyTerms> declared;
   KeyLayers by_hand;
   Version version;  // index of the command that said so
-  // Those of the highest layer. If they name a plan, the key shares that plan's policy.
-  [[nodiscard]] const std::optional<bucket::KeyTerms>& in_force() const {
-    return by_hand.empty() ? declared : by_hand.back().terms;
-  }
+  [[nodiscard]] bool is_empty() const { return !declared && by_hand.empty(); }
+  // Those of the highest layer. Nullopt if the key has only a calendar.
+  [[nodiscard]] const std::optional<bucket::KeyTerms>& in_force() const;
+  // False: the key shares the policy of its plan, or else of its pattern or limit.
+  [[nodiscard]] bool has_own_policy() const { return in_force() && in_force()->plan.empty(); }
   friend bool operator==(const KeyRecord&, const KeyRecord&) = default;
 };
 

@@ -190,6 +190,21 @@ void Reservations::adopt(
   }
 }
 
+void Reservations::follow_calendar(const CounterTableRecord& table, const KeyHash& key,
+                                   std::uint16_t calendar) {
+  const auto open = open_.find(View(table.limit, key));
+  if (open == open_.end()) {
+    return;
+  }
+  for (const Age& age : open->second.oldest_first) {
+    Reservation& one = by_id_.at(age.second);
+    if (bucket::CounterMark& mark = one.counted; mark.period != 0 && mark.calendar != calendar) {
+      mark = moved(mark, table.logged(mark.calendar), table.logged(calendar), calendar);
+      note(one);
+    }
+  }
+}
+
 // What is not refundable any more keeps the old name: nothing comes of it.
 void Reservations::move(const LedgerId& from, const LedgerId& to) {
   auto open = open_.extract(from);

@@ -19,7 +19,7 @@
 #include <utility>
 #include <vector>
 
-#include "bucket/counter.h"
+#include "node/types/counters.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/rights.h"
 
@@ -114,6 +114,8 @@ class Reservations {
                  bucket::Counter& counter);
   // Moves reservations from buckets to the counters that `counter_of` finds for their limits' keys.
   void adopt(const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of);
+  // The counter of this key is in that calendar of its table now.
+  void follow_calendar(const CounterTableRecord& table, const KeyHash& key, std::uint16_t calendar);
   // The bucket has another name.
   void move(const LedgerId& from, const LedgerId& to);
   void forget(const KeyHash& id);

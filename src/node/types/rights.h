@@ -53,7 +53,7 @@ struct Rights {
 };
 
 // Where terms that were set by hand lie among those of their key, lowest first (protocol 4.9).
-enum class KeyLayer : std::uint8_t { kNone, kPlan, kOverride, kTimed, kBlock };
+enum class KeyLayer : std::uint8_t { kNone, kCalendar, kPlan, kOverride, kTimed, kBlock };
 
 // What an operator says about the size of one member's share (protocol 7.4), or about one key
 // (protocol 4.9): wins over the algorithm, and over the limits file, inside the guarantee.

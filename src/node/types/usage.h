@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "bucket/purse.h"
 #include "node/types/rights.h"
+#include "node/types/usage_view.h"
 
 namespace brigade::node {
 
@@ -130,6 +132,15 @@ inline std::uint64_t calendar_id(const bucket::LimitSpec& spec) {
                              (spec.per_key ? 1U : 0U);
   return base::hash_key(spec.window_start.zone, rest).low | 1U;
 }
+// Of a key whose windows are not its limit's. The previous one ends where the present one begins.
+struct OwnWindows {
+  std::int64_t previous_begins_ms = 0;  // 0: it had none
+  std::int64_t begins_ms = 0;
+  std::int64_t ends_ms = 0;
+  CountedWindow present = {};
+  CountedWindow previous = {};
+  std::uint16_t lost = 0;  // as in bucket::CounterAge
+};
 struct UsageRow {
   KeyUse use;
   bool exempt = false;
@@ -138,6 +149,9 @@ struct UsageRow {
   Tokens remaining = {};
   bucket::Purse purse = {};
   Tokens renewed = {};  // what will be left in the next window; 0 also if that is not known
+  PeriodTerms terms = {};
+  PeriodTerms previous_terms = {};
+  std::optional<OwnWindows> own = {};
 };
 struct UsageReply {
   ShardId shard;

@@ -30,6 +30,12 @@ struct ListUsage {
   std::optional<std::int64_t> over = {};
 };
 
+// Those of a key's last request in one window.
+struct PeriodTerms {
+  base::Tokens quota = {};  // 0: not known, or the key was exempt
+  std::string plan = {};
+};
+
 struct KeyUsage {
   std::string key;                         // empty: its text is not kept, or the limit has no keys
   std::optional<base::KeyHash> hash = {};  // of a key of a limit with windows
@@ -45,6 +51,11 @@ struct KeyUsage {
   std::optional<std::int64_t> runs_out_ms = {};
   bool exempt = false;  // it takes nothing now, so its use no longer grows
   bucket::Purse purse = {};
+  PeriodTerms terms = {};  // of a window without use: none
+  PeriodTerms previous_terms = {};
+  // Of a key whose windows are not its limit's.
+  std::optional<bucket::WindowSpan> window = {};
+  std::optional<bucket::WindowSpan> previous_window = {};
 };
 
 struct UsageView {

@@ -50,7 +50,7 @@ bool OtherZonesCodec::decode(std::string_view bytes, node::StateRecord& out) con
   if (auto* config = std::get_if<node::ConfigRecord>(&out); decoded && config != nullptr) {
     replace_rules(config->spec.window_start);
   } else if (auto* head = std::get_if<node::CounterTableRecord>(&out); decoded && head != nullptr) {
-    replace_rules(head->window_start);
+    replace_rules(head->own.start);
   }
   return decoded;
 }

@@ -40,12 +40,15 @@ std::optional<Settings::Layer> model_layer_in(const Fields& step) {
 
 // A shard that misses a change copies the limit, but not its `keys` (protocol 4.8).
 std::function<void(Settings&)> edit_without_keys(const Fields& before, Fields limit) {
-  if (before.below("keys.") == limit.below("keys.")) {
+  if (before.below("keys") == limit.below("keys")) {
     return {};
   }
-  std::erase_if(limit.all, [](const auto& field) { return field.first.starts_with("keys."); });
-  for (const auto& [key, terms] : before.below("keys.").all) {
-    limit.set("keys." + key, terms);
+  std::erase_if(limit.all, [](const auto& field) { return field.first.starts_with("keys"); });
+  for (const auto& [key, terms] : before.below("keys").all) {
+    limit.set("keys" + key, terms);
+  }
+  if (!before.below("keys_start.").all.empty()) {
+    limit.set("keys_window", before.text("window"));  // that their days are meant for
   }
   return [half = std::make_shared<const Fields>(std::move(limit))](Settings& settings) {
     settings.declare(half);
@@ -64,7 +67,7 @@ bool Changes::perform(const Step& step, const std::function<void()>& done) {
   } else if (step.verb == "share" || step.verb == "transfer") {
     change = change_shares(step);
   } else if (step.verb == "override" || step.verb == "clear" || step.verb == "reset" ||
-             step.verb == "unban" || step.verb == "credit") {
+             step.verb == "unban" || step.verb == "credit" || step.verb == "calendar") {
     change = change_key(step);
   } else {
     return false;
@@ -183,6 +186,9 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   if (key.empty()) {
     return std::nullopt;
   }
+  if (step.verb == "calendar") {
+    return change_calendar(step.fields, declared->second);
+  }
   // An old cluster must refuse `layer`, so the model then expects no change.
   const bool old = stage_.conditions.old_version;
   const std::optional<Settings::Layer> only = model_layer_in(step.fields);
@@ -219,6 +225,29 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
   return Change{.request = node::PutOverride{{.limit = limit, .rule = rule, .key = key}},
                 .command = old && only ? model::Command() : model::Command{.edit = edit},
                 .key = key};
+}
+
+// Without `start`, it clears the layer.
+Changes::Change Changes::change_calendar(const Fields& step, const Fields& limit) {
+  const std::string key = step.text("key");
+  if (!step.has("start")) {
+    return {.request =
+                node::DeleteOverride{
+                    .limit = step.text("limit"), .key = key, .layer = node::KeyLayer::kCalendar},
+            .command = {.edit = [](Settings& settings) { settings.start = {}; }},
+            .key = key};
+  }
+  node::OverrideRule rule{.terms = bucket::KeyTerms()};
+  rule.terms->start.set(key_start_of(step.text("start"), spec_of(limit)->window));
+  const auto edit =
+      [start = model::start_in(step.text("start"), limit.text("window"))](Settings& settings) {
+        for (const auto& [name, value] : start.all) {
+          settings.start.set(name, value);
+        }
+      };
+  return {.request = node::PutOverride{{.limit = step.text("limit"), .rule = rule, .key = key}},
+          .command = {.edit = edit},
+          .key = key};
 }
 
 Changes::Change Changes::credit(const Fields& step, const std::string& key) {

@@ -1,6 +1,6 @@
 // The steps of a story that change limits and keys: `apply`, `delete`, `override`, `clear`,
-// `reset`, `unban`, `share` and `transfer`. Each is one command, which the model hears of when it
-// is sent and when its effect is known.
+// `calendar`, `credit`, `reset`, `unban`, `share` and `transfer`. Each is one command, which the
+// model hears of when it is sent and when its effect is known.
 #pragma once
 
 #include <functional>
@@ -34,6 +34,7 @@ class Changes {
   std::optional<Change> apply(const Fields& step);
   Change remove(const std::string& limit);
   std::optional<Change> change_key(const Step& step);
+  std::optional<Change> change_calendar(const Fields& step, const Fields& limit);
   Change credit(const Fields& step, const std::string& key);
   Change change_shares(const Step& step);
   void when_converted(const std::function<void()>& then);

@@ -40,7 +40,8 @@ model::Told told_of(const node::Decision& decision) {
                    .shadow = decision.source == node::Source::kShadow,
                    .remaining = decision.remaining.as_double(),
                    .burst = decision.burst.as_double(),
-                   .ban_left = in_seconds(decision.ban_left)};
+                   .ban_left = in_seconds(decision.ban_left),
+                   .window_left = in_seconds(decision.window_left)};
   if (decision.exempt) {
     told.outcome = "exempt";
   } else if (told.outcome.empty()) {

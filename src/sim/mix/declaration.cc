@@ -35,6 +35,11 @@ void set_keys(LimitSpec& spec, const Fields& limit) {
   for (const auto& [key, terms] : limit.below("keys.").all) {
     spec.keys.push_back({.key = key, .terms = key_terms_of(terms, spec.window)});
   }
+  for (const auto& [key, start] : limit.below("keys_start.").all) {
+    auto one = std::ranges::lower_bound(spec.keys, key, {}, &bucket::NamedKeyTerms::key);
+    one = one != spec.keys.end() && one->key == key ? one : spec.keys.insert(one, {.key = key});
+    one->terms.start.set(key_start_of(start, spec.window));
+  }
   std::vector<bucket::Plan> plans;
   for (const auto& [name, terms] : limit.below("plans.").all) {
     plans.push_back({.name = name, .terms = key_terms_of(terms, spec.window)});
@@ -102,6 +107,14 @@ bucket::KeyTerms key_terms_of(const std::string& text, bucket::Window window) {
                   .period = base::seconds(amounts.period_s)};
   }
   return terms;
+}
+
+bucket::KeyStart key_start_of(const std::string& text, bucket::Window window) {
+  const Fields start = model::start_in(text, "");
+  return {.zone = start.text("time_zone"),
+          .rules = zones::find(start.text("time_zone")),
+          .day = static_cast<std::uint8_t>(start.number("day")),
+          .day_of = start.has("day") ? window : bucket::Window::kNone};
 }
 
 bool fits(const std::string& text, bucket::Window window) {

@@ -15,5 +15,6 @@ bucket::KeyTerms key_terms_of(const std::string& text, bucket::Window window);
 bool fits(const std::string& text, bucket::Window window);
 // Nullopt if a limits file with these fields would be rejected.
 std::optional<bucket::LimitSpec> spec_of(const model::Fields& limit);
+bucket::KeyStart key_start_of(const std::string& text, bucket::Window window);
 
 }  // namespace brigade::sim::mix

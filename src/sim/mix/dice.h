@@ -44,6 +44,7 @@ Fields draw_change(Dice& dice, const Fields& limit, const std::string& key);
 Fields draw_key_change(Dice& dice, const Fields& limit, const std::string& key);
 Fields draw_plan_change(Dice& dice, const Fields& limit);
 // For a key of this limit, or for one of its patterns.
+std::string draw_key_start(Dice& dice, const Fields& limit);
 std::string draw_key_terms(Dice& dice, const Fields& limit);
 // For CL.THROTTLE.
 std::string draw_rate(Dice& dice);

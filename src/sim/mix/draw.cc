@@ -18,12 +18,13 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 52> kFeatures{{
+constexpr std::array<Feature, 53> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
     {"zones", 30},
     {"hours", 20},
+    {"billing_days", 30},
     {"overage", 25},
     {"strict", 30},
     {"charges", 30},
@@ -79,13 +80,14 @@ constexpr std::array<Feature, 52> kFeatures{{
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
 // Half of the seeds have one of these sets, and fewer other features.
-const std::array<Features, 6> kThemes{{
+const std::array<Features, 7> kThemes{{
     {"in_memory", "plans", "keys", "blocks", "changes", "crashes", "one_key"},
     {"daily", "plans", "patterns", "changes", "resets", "crashes"},
     {"slow", "hot", "changes", "one_key"},
     {"windows", "hot", "plans", "keys", "overrides", "changes", "one_key"},
     {"windows", "charges", "reserve", "blocks", "overrides", "changes", "one_key"},
     {"windows", "credit", "overage", "reserve", "hot", "changes", "one_key"},
+    {"windows", "billing_days", "reserve", "hot", "changes", "crashes", "one_key"},
 }};
 
 class Author {
@@ -313,7 +315,12 @@ class Author {
       return;
     }
     if (limit.has("window") && dice_.chance(20)) {
-      maybe(add_for_limit("midnight", false), "in", true, {0, 30, 600});
+      maybe(add_for_limit("midnight", dice_.uses("billing_days", 70)), "in", true, {0, 30, 600});
+    } else if (limit.has("window") && limit.has("per") && dice_.uses("billing_days", 30)) {
+      Fields& fields = add_for_limit("calendar", true);
+      if (dice_.chance(80)) {
+        fields.set("start", draw_key_start(dice_, limit));
+      }
     } else if (limit.has("window") && dice_.uses("credit", 40)) {
       write_credit();
       if (dice_.allowed.contains("crashes") && dice_.uses("hot", 40)) {

@@ -75,6 +75,11 @@ void draw_keys(Dice& dice, Fields& limit) {
       set_or_erase(limit, key, {dice.chance(70), draw_key_terms(dice, limit)});
     }
   }
+  for (const char* key : {"keys_start.ann", "keys_start.t-cat", "keys_start.t-dan"}) {
+    if (limit.has("per") && limit.has("window") && dice.uses("billing_days", 50)) {
+      set_or_erase(limit, key, {dice.chance(70), draw_key_start(dice, limit)});
+    }
+  }
 }
 
 void draw_patterns(Dice& dice, Fields& limit) {
@@ -88,6 +93,7 @@ void draw_patterns(Dice& dice, Fields& limit) {
 
 void draw_calendar(Dice& dice, Fields& limit) {
   const bool had = limit.has("window");
+  const std::string before = limit.text("window");
   set_or_erase(
       limit, "window",
       {dice.uses("windows", had ? 90 : 70), dice.pick({"day", "day", "week", "month", "year"})});
@@ -101,6 +107,9 @@ void draw_calendar(Dice& dice, Fields& limit) {
   set_or_erase(limit, "starts_on",
                {(window == "week" || window == "month") && dice.uses("zones", 60),
                 window == "week" ? number(dice, {4, 7}) : number(dice, {26, 31})});
+  if (window != before) {
+    erase_below(limit, "keys_start.");
+  }
   if (had != limit.has("window")) {  // the terms of a quota name no rate
     for (const char* part : {"plans.", "keys.", "prefix.", "range.", "match_part", "overage"}) {
       erase_below(limit, part);
@@ -180,6 +189,15 @@ std::string draw_rate(Dice& dice) {
   }
   return dice.pick({"20/s,100", "50/s,200", "10/s,30", "2/s,100", "100/m,100", "5/s,400",
                     "100/d,100", "1000/d,1000", "30/d,30"});
+}
+
+std::string draw_key_start(Dice& dice, const Fields& limit) {
+  const std::string window = limit.text("window");
+  const std::string day = window == "week"    ? number(dice, {4, 5, 7})
+                          : window == "month" ? number(dice, {17, 26, 31})
+                                              : "";
+  const std::string zone = dice.pick({"Etc/GMT-9", "Etc/GMT+5", "Etc/GMT-14"});
+  return day.empty() ? "/" + zone : dice.pick({day + "/", day + "/" + zone, "/" + zone});
 }
 
 std::string draw_key_terms(Dice& dice, const Fields& limit) {

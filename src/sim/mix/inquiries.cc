@@ -26,6 +26,9 @@ model::Told told_by(const node::Explanation& explained) {
     told.burst = explained.terms->policy.burst.as_double();
   }
   told.shadow = explained.terms && explained.terms->policy.shadow && told.outcome != "admitted";
+  if (explained.level && explained.level->window_left) {
+    told.window_left = std::chrono::duration<double>(*explained.level->window_left).count();
+  }
   told.ban_left = std::chrono::duration<double>(explained.ban_left.value_or(Duration{0})).count();
   return told;
 }
@@ -126,16 +129,22 @@ void Inquiries::judge(const Listing& listing) {
     if (found != listing.rows.end()) {
       stage_.tell(subject + " with " + model::to_text(row.used.as_double()));
     }
-    stage_.fail(subject,
-                key.listed(listing.request,
-                           {.used = row.used.as_double(),
-                            .error = error(row.error),
-                            .previous = as_double(row.previous),
-                            .previous_error = error(row.previous_error),
-                            .quota = as_double(by_last_table ? std::nullopt : row.quota),
-                            .remaining = as_double(by_last_table ? std::nullopt : row.remaining),
-                            .credit = row.purse.room({}).as_double(),
-                            .overage = row.purse.drawn.overage.as_double()}));
+    stage_.fail(
+        subject,
+        key.listed(listing.request,
+                   {.used = row.used.as_double(),
+                    .error = error(row.error),
+                    .previous = as_double(row.previous),
+                    .previous_error = error(row.previous_error),
+                    .quota = as_double(by_last_table ? std::nullopt : row.quota),
+                    .remaining = as_double(by_last_table ? std::nullopt : row.remaining),
+                    .credit = row.purse.room({}).as_double(),
+                    .overage = row.purse.drawn.overage.as_double(),
+                    .billed_quota = row.terms.quota.as_double(),
+                    .previous_quota = row.previous_terms.quota.as_double(),
+                    .window_ends =
+                        row.window ? std::optional(static_cast<double>(row.window->ends_ms) / 1000)
+                                   : std::nullopt}));
   });
 }
 

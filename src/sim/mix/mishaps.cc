@@ -106,8 +106,12 @@ void Mishaps::jump_to_midnight(const Fields& step) {
   }
   const double wall = stage_.wall_at_start + stage_.conditions.now;
   stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
-  const double jump =
-      std::max(0.0, model::window_end(limit->second, wall) - step.seconds("in", 200) - wall);
+  // With `key`, it is the end of that key's window.
+  const auto key = stage_.keys.find({.limit = limit->first, .key = step.text("key")});
+  const double of_key =
+      step.has("key") && key != stage_.keys.end() ? key->second.window_ends() : model::kEndless;
+  const double ends = of_key != model::kEndless ? of_key : model::window_end(limit->second, wall);
+  const double jump = std::max(0.0, ends - step.seconds("in", 200) - wall);
   stage_.wall_at_start += jump;
   stage_.midnight_at = stage_.conditions.now + step.seconds("in", 200);
   for (auto& [bucket, saved] : stage_.saved_keys) {

@@ -73,6 +73,8 @@ void Balance::widen(const Balance& other) {
   debt_.widen(other.debt_);
   used_.widen(other.used_);
   purse_.widen(other.purse_);
+  quotas_.widen(other.quotas_);
+  previous_quotas_.widen(other.previous_quotas_);
   previous_.widen(other.previous_);
   losses_ = std::max(losses_, other.losses_);
   lost_at_ = std::max(lost_at_, other.lost_at_);
@@ -146,6 +148,8 @@ void Balance::begin_window() {
   hidden_ = 0;
   may_lose(missed);
   previous_ = std::exchange(used_, {});
+  previous_quotas_ = std::exchange(quotas_, Range::none());
+  note_quota();
   purse_.begin_window();
   ++era_.window;
   losses_ = 0;
@@ -159,7 +163,7 @@ void Balance::begin_window() {
   const bool hourly = settings_.limit && settings_.limit->text("window") == "hour";
   const double ended = std::max(window_ends_, hourly ? conditions_->wall.least - kHoursTold : 0);
   window_ends_ = settings_.limit && settings_.limit->has("window")
-                     ? window_end(*settings_.limit, ended)
+                     ? window_end(calendar_of(settings_, key_), ended)
                      : kEndless;
 }
 
@@ -185,8 +189,9 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
     debt_.most += shelved_;
   }
   counted_ = next == nullptr ? counted_ : next->has("window") && !conditions_->old_version;
-  if (next != nullptr && !(had && same_calendar(*before.limit, *next))) {
-    window_ends_ = next->has("window") ? window_end(*next, wall) : kEndless;
+  if (next != nullptr &&
+      !(had && same_calendar(calendar_of(before, key_), calendar_of(settings_, key_)))) {
+    window_ends_ = next->has("window") ? window_end(calendar_of(settings_, key_), wall) : kEndless;
     // Before version 9, a calendar's first window cancels what a lowering hides.
     forgets_hidden_ = conditions_->old_version;
   }
@@ -248,6 +253,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   // A key without a record takes along what was withheld of any table of its limit.
   may_lose(withheld_ * (terms_.quota ? terms_.depth() : std::max(terms_.depth(), tables_.largest)));
   follow_quota(from);
+  note_quota();
   if (losses_ > 0 && conditions_->old_version) {
     may_lose(kEndless);  // what G7 and the kept records prevent from version 10 on
   }
@@ -270,6 +276,12 @@ void Balance::follow_quota(const Terms& from) {
   } else if (quota < before) {
     may_omit(omitted_, omitted_before_);
   }
+}
+
+// The charge of a blocked key is billed under the terms by which it last spent.
+void Balance::note_quota() {
+  quotas_.widen(terms_.state == Terms::State::kBlocked ? Range{0, kEndless}
+                                                       : Range::of(terms_.burst));
 }
 
 void Balance::may_omit(double present, double before) {

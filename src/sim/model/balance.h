@@ -60,6 +60,9 @@ class Balance {
   [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
   // The next expiry may wait until the key's in-memory bucket has refilled after a crash.
   [[nodiscard]] bool may_put_off_expiry() const;
+  // Those that the key has had in this window, and in the one before.
+  [[nodiscard]] const Range& quotas() const { return quotas_; }
+  [[nodiscard]] const Range& previous_quotas() const { return previous_quotas_; }
   [[nodiscard]] const Range& used() const { return used_; }
   [[nodiscard]] const Range& previous() const { return previous_; }
 
@@ -108,6 +111,7 @@ class Balance {
   [[nodiscard]] bool misses_windows() const;
   void follow_calendar(const Settings& before, double wall, double in_flight);
   void follow_quota(const Terms& from);
+  void note_quota();
   // So much use of this window, and of the one before, may not have been logged.
   void may_omit(double present, double before);
   void convert(const Terms& from, double in_flight);
@@ -139,6 +143,8 @@ class Balance {
   double carried_ = 0;  // the most that counts against this one, before counters
   Range used_;
   Range previous_;
+  Range quotas_ = Range::none();
+  Range previous_quotas_ = Range::none();
   Purse purse_;
 
   bool missed_window_ = false;  // so a table of its limit may yet refill for it

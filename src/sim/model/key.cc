@@ -242,6 +242,7 @@ std::string Key::answer(RequestId id, const Told& told) {
   const Open open = open_.at(id);
   std::string wrong = judge(open.ask, open.outlook, told);
   wrong = wrong.empty() ? judge_ban(open, told) : wrong;
+  wrong = wrong.empty() ? judge_window(open, told) : wrong;
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
   if (told.outcome == "unavailable" || told.outcome == "returned" || called_off) {
@@ -438,29 +439,6 @@ std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
   return due.contains(reply->refunded)
              ? ""
              : to_text(reply->refunded) + " were refunded, expected " + to_text(due);
-}
-
-std::string Key::listed(RequestId id, const UsageRow& row) {
-  update();
-  const Open open = open_.extract(id).mapped();
-  const Outlook& outlook = open.outlook;
-  if (!outlook.used.contains(row.used, row.error)) {
-    return "its use is " + to_text(row.used) + ", expected " + to_text(outlook.used);
-  }
-  Range previous = outlook.previous;  // the key may have been read before its window ended
-  previous.widen(outlook.first.window != outlook.last.window ? outlook.used : Range::none());
-  if (row.previous && !previous.contains(*row.previous, row.previous_error)) {
-    return "its previous use is " + to_text(*row.previous) + ", expected " + to_text(previous);
-  }
-  if (!outlook.may_be(Outlook::kAbsent) &&
-      (!outlook.credit.contains(row.credit) || !outlook.overage.contains(row.overage))) {
-    return "its credit and overage are " + to_text(row.credit) + " and " + to_text(row.overage) +
-           ", expected " + to_text(outlook.credit) + " and " + to_text(outlook.overage);
-  }
-  // A listing puts together pages that were read at different moments.
-  return outlook.may_be(Outlook::kChange)
-             ? ""
-             : judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
 }
 
 // ---- operators ----

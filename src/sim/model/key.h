@@ -31,6 +31,9 @@ struct UsageRow {
   std::optional<double> remaining = {};
   double credit = 0;
   double overage = 0;
+  double billed_quota = 0;  // 0: not told
+  double previous_quota = 0;
+  std::optional<double> window_ends = {};  // of a key with its own
 };
 
 // Each function that returns a text says what is wrong, or nothing.
@@ -63,6 +66,8 @@ class Key {
   }
   // Whether its quota was ever lowered below what it may have used.
   [[nodiscard]] bool was_above_quota() const { return was_above_quota_; }
+  // The earliest that is possible, by the wall clock.
+  [[nodiscard]] double window_ends();
   [[nodiscard]] const Outlook& outlook(RequestId id) const { return open_.at(id).outlook; }
 
   // ---- operators ----
@@ -126,6 +131,7 @@ class Key {
   static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
+  [[nodiscard]] std::string judge_window(const Open& open, const Told& told) const;
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
   [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
   // Its use counts in full if that is `billed`, and in the window of `counted`.

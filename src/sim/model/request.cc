@@ -80,6 +80,9 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   last = std::max(last, balance.era());
   used.widen({balance.used().least, balance.used().most + in_flight});
   previous.widen({balance.previous().least, balance.previous().most + in_flight});
+  quotas.widen(balance.quotas());
+  previous_quotas.widen(balance.previous_quotas());
+  window_ends.widen(Range::of(balance.window_ends()));
   const Range listed = total(balance.purse().pots(0));
   credit.widen({listed.least - in_flight, listed.most});
   overage.widen({balance.purse().overage().least, balance.purse().overage().most + in_flight});

@@ -29,6 +29,7 @@ struct Told {
   std::optional<double> remaining = {};
   std::optional<double> burst = {};
   double ban_left = 0;
+  double window_left = 0;
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
 };
 
@@ -63,6 +64,9 @@ struct Outlook {
   Range overage = Range::none();
   Range used = Range::none();
   Range previous = Range::none();
+  Range quotas = Range::none();  // of this window and the one before
+  Range previous_quotas = Range::none();
+  Range window_ends = Range::none();
   double fastest_rate = 0;
   double refill = 0;  // the most since the request was made; a slot's answer may wait for the log
   double most_in_flight = 0;  // without the request's own slot

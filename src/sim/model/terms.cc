@@ -157,6 +157,7 @@ void Settings::replace(const Override& wanted) {
 
 void Settings::clear(std::optional<Layer> only) {
   std::fill_n(layers.begin() + only.value_or(kPlan), only ? 1 : int{kLayers}, std::nullopt);
+  start = only ? start : Fields();
   old_override = false;
 }
 
@@ -222,6 +223,36 @@ std::vector<Terms> tables_of(const Fields& limit) {
     terms.kind = kind_for(terms, limit, false);
   }
   return tables;
+}
+
+Fields start_in(const std::string& text, const std::string& window) {
+  const std::size_t slash = text.find('/');
+  Fields start;
+  if (slash != 0 && !text.empty()) {
+    start.set("day_of", window);
+    start.set("day", text.substr(0, slash));
+  }
+  if (slash != std::string::npos && slash + 1 < text.size()) {
+    start.set("time_zone", text.substr(slash + 1));
+  }
+  return start;
+}
+
+Fields calendar_of(const Settings& settings, const std::string& key) {
+  const Fields& limit = *settings.limit;
+  const std::string window = limit.text("window");
+  Fields start = settings.start;
+  start.all.merge(start_in(limit.text("keys_start." + key),
+                           limit.text(limit.has("keys_window") ? "keys_window" : "window"))
+                      .all);
+  Fields calendar;
+  calendar.set("window", window);
+  calendar.set("time_zone",
+               (start.has("time_zone") && window != "hour" ? start : limit).text("time_zone"));
+  calendar.set("starts_on", start.has("day") && start.text("day_of") == window
+                                ? start.number("day")
+                                : limit.number("starts_on", 1));
+  return calendar;
 }
 
 double window_end(const Fields& limit, double wall) {

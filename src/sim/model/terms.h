@@ -51,6 +51,7 @@ struct Settings {
   bool old_override = false;    // from before cluster version 10: it hides all other terms
   bool shares_by_hand = false;  // a node override or a transfer was asked for
   std::map<std::string, TopUp> top_ups = {};  // by id
+  Fields start = {};                          // the layer `calendar`, as start_in() gives it
   friend bool operator==(const Settings&, const Settings&) = default;
 
   void declare(std::shared_ptr<const Fields> next);
@@ -88,6 +89,12 @@ struct Terms {
 Terms terms_of(const Settings& settings, const std::string& key);
 // The limit's own terms, and those of its plans and patterns, if they have a bucket.
 std::vector<Terms> tables_of(const Fields& limit);
+
+// Reads a key's calendar as a story writes it: "17/Etc/GMT-9", "17/" or "/Etc/GMT-9". The day is
+// named after the window that it is meant for.
+Fields start_in(const std::string& text, const std::string& window);
+// The key's `window`, `time_zone` and `starts_on`. Requires: its limit is declared.
+Fields calendar_of(const Settings& settings, const std::string& key);
 
 // The end of the limit's calendar window that contains this Unix time. Its zone must be one of
 // Etc/GMT+N or Etc/GMT-N.

@@ -175,7 +175,7 @@ void lower_default_levels(Pages& pages, std::int64_t spent) {
       saved.buckets.fresh.spent = Tokens::whole(spent);
     }
     for (SavedCounters& saved : page.counters) {
-      saved.table.age.lost = static_cast<std::uint16_t>(spent / 5);  // of a quota of 1000
+      saved.table.own.age.lost = static_cast<std::uint16_t>(spent / 5);  // of a quota of 1000
     }
     encoded = wire::StoreCodec().encode_page(page);
   }

@@ -126,7 +126,7 @@ TEST_CASE("a local day is logged when it begins, also if nobody asks") {
   quotas.set(Window::kDay, "Asia/Tokyo");
   const auto logged = [&] {
     const TokenStore& store = quotas.node().replicas().at(ShardId(0))->store();
-    return store.counters().find("one")->head.present.number;
+    return store.counters().find("one")->head.own.present.number;
   };
   CHECK(logged() == utc(2026, 7, 1, 0));
   quotas.clock_shows(utc(2026, 7, 1, 15));

@@ -102,7 +102,7 @@ class Disk {
     const bucket::LimitSpec& policy = store_.policy_of(kLimit, id_of(number).key)->spec;
     return {.used = counter.used.floor(),
             .previous = counter.previous.floor(),
-            .left = counter.left(policy, table.head.age).floor()};
+            .left = counter.left(policy, table.head.own.age).floor()};
   }
   [[nodiscard]] const TokenStore& store() const { return store_; }
   [[nodiscard]] const bucket::LimitSpec& spec() const { return spec_; }
@@ -161,7 +161,7 @@ TEST_CASE("no key's figures change while its quota is converted, whenever its re
   CHECK(disk.store().buckets().limits() == 0);
   CHECK(disk.store().buckets().usage().keys() == 0);
   const CounterTables::Table& table = *disk.store().counters().counting(kLimit);
-  CHECK_FALSE(table.head.present.estimated);
+  CHECK_FALSE(table.head.own.present.estimated);
   CHECK(table.keys.find(id_of(4).key)->text == text_of(4));
   disk.give(2, quota(1000));
   CHECK(disk.figures(2).left == 998);
@@ -172,7 +172,8 @@ TEST_CASE("a window that begins during a conversion ends the use of all keys, an
   const std::vector<Figures> before = fill(disk);
   disk.apply(RaiseVersion{.version = kCountersVersion});
   disk.apply(Configure{.counted = {kLimit}});
-  disk.apply(LogCounters{.updates = {{.limit = kLimit, .window = kFirstDay + 2 * kDayMs}}});
+  disk.apply(
+      LogCounters{.updates = {{.limit = kLimit, .windows = {{.number = kFirstDay + 2 * kDayMs}}}}});
   REQUIRE_FALSE(disk.store().counters().converting().empty());
   for (int i = 3; i < kKeys; ++i) {
     CAPTURE(i);

@@ -119,7 +119,7 @@ bool survives_restarts(std::uint64_t seed, Bug bug) {
     } else if (step == 2) {
       stored.tables().end(limit, {});
     } else if (step < 5) {
-      stored.tables().apply({.limit = limit, .window = ++day * kDayMs}, {});
+      stored.tables().apply({.limit = limit, .windows = {{.number = ++day * kDayMs}}}, {});
     } else if (step < 8) {
       stored.tables().apply({.limit = limit, .act = CounterUpdate::Act::kDrop}, {});
     } else if (step < 16 && stored.tables().passing().contains(limit)) {

@@ -119,7 +119,9 @@ void Checkers::note_applied(node::ShardId shard, const node::Command& command) {
     }
   } else if (const auto* counted = std::get_if<node::LogCounters>(&command)) {
     for (const node::CounterUpdate& update : counted->updates) {
-      note_window(shard, update.limit, update.window);
+      for (const node::BegunWindow& window : update.windows) {
+        note_window(shard, update.limit, window.number);
+      }
       scene_.totals().allowances += update.act == node::CounterUpdate::Act::kOpen ? 1 : 0;
     }
   } else if (const auto* batch = std::get_if<node::StrictBatch>(&command)) {

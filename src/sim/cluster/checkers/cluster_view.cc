@@ -20,6 +20,16 @@ void for_each_applied(const node::Replica& replica, raft::Index since, const nod
   }
 }
 
+Tokens level_at(const node::Replica& leader, const node::LedgerId& id, Instant now) {
+  const auto* const table = leader.store().counters().counting(id.limit);
+  if (table == nullptr) {
+    return leader.owned()->level(id, now);
+  }
+  const bucket::Counter counter = leader.owned()->counters().counter(*table, id.key);
+  return counter.left(leader.store().policy_of(id.limit, id.key, {})->spec,
+                      table->head.age_of(counter));
+}
+
 bool follows_handover(const node::Replica& replica, raft::Term of, const node::Codec& codec) {
   const raft::Log& log = replica.core().log();
   const raft::Index before(replica.core().first_of_term().value() - 1);
@@ -232,7 +242,8 @@ void ClusterView::note_strict(const Watched& one, const node::TokenStore& store,
   const node::ConfigRecord* config = store.limit(id.limit);
   if (const auto* counted = store.counters().counting(one.at_home.limit);
       counted != nullptr && bucket::kind_of(config->spec) == bucket::LimitKind::kStrict) {
-    const Tokens left = store.counter(*counted, id.key).left(config->spec, counted->head.age);
+    const bucket::Counter counter = store.counter(*counted, id.key);
+    const Tokens left = counter.left(config->spec, counted->head.age_of(counter));
     applied_ledgers.strict[one.at_home] = {.balance = {},
                                            .level = std::max(Tokens{}, left + config->spec.debt()),
                                            .burst = config->spec.burst};

@@ -59,6 +59,9 @@ constexpr Duration kAppliedWithin = base::seconds(20);
 void for_each_applied(const node::Replica& replica, raft::Index since, const node::Codec& codec,
                       const std::function<void(const node::Command&)>& see);
 
+// What this leader can admit of the key before it logs another window. Requires: it owns buckets.
+Tokens level_at(const node::Replica& leader, const node::LedgerId& id, Instant now);
+
 // Whether the entry before this leader's first is a Handover of that term.
 bool follows_handover(const node::Replica& replica, raft::Term of, const node::Codec& codec);
 

@@ -125,7 +125,7 @@ std::optional<Tokens> LossChecker::check(const Watched& one) {
                             .since = is_new ? scene_.now() : last.since,
                             .at = scene_.now(),
                             .stamp = replica.stamp(decider.now).value_or(node::ShardTime{}),
-                            .left = replica.owned()->level(one.at_home, decider.now),
+                            .left = level_at(replica, one.at_home, decider.now),
                             .taken = admissions_.taken(one.bucket)};
   if (is_new && last.term != raft::Term{} && last.version == next.version) {
     compare(one, decider, *spec, last, next);

@@ -96,7 +96,7 @@ Tokens SpendableTokens::at_owner(const Watched& one) const {
       continue;  // nothing is decided until its record has come from its former plan's table
     }
     // The owner cuts what is refundable before it touches the key.
-    const Tokens level = owned.level(id, decider.now);
+    const Tokens level = level_at(*decider.replica, id, decider.now);
     const Tokens room = limits_.spec(one.spec).burst - owned.lent(id.key) - level;
     // What may be in debt has a burst more that can be charged.
     const bool strict = bucket::kind_of(limits_.spec(one.spec)) == bucket::LimitKind::kStrict;

@@ -16,7 +16,7 @@ std::optional<std::int64_t> WindowChecker::logged_in(const node::TokenStore& sto
                                                      const std::string& limit,
                                                      const node::KeyHash& key) {
   if (const auto* counted = store.counters().counting(limit)) {
-    return counted->head.present.number;
+    return counted->head.own.present.number;
   }
   const auto* buckets = store.buckets().find(limit, key);
   return buckets != nullptr ? std::optional(buckets->window) : std::nullopt;

@@ -49,7 +49,15 @@ export function joined(parts, separator = ', ') {
  * @param {Terms} terms
  * @param {string | null} [window] The limit's calendar window, in which `burst` is the quota.
  */
-export function termsText({plan, rate, burst, in_flight: slots, exempt, blocked}, window) {
+export function termsText(terms, window) {
+  return joined([amountsText(terms, window), terms.starts_on && `starts on ${terms.starts_on}`, terms.time_zone]);
+}
+
+/**
+ * @param {Terms} terms
+ * @param {string | null} [window]
+ */
+function amountsText({plan, rate, burst, in_flight: slots, exempt, blocked}, window) {
   if (blocked || rate === '0') return 'blocked';
   if (exempt) return 'exempt';
   const tokens = window ? [burst && `${exact(burst)} per ${window}`] : [rate, burst && `burst ${burst}`];

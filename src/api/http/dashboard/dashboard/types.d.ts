@@ -128,6 +128,8 @@ export interface Terms {
   in_flight?: number | null;
   exempt?: boolean;
   blocked?: boolean;
+  starts_on?: number | string;
+  time_zone?: string;
 }
 
 export interface Declaration {

@@ -1,0 +1,71 @@
+#include "node/store/key_calendars.h"
+
+#include <numeric>
+#include <vector>
+
+#include "base/coverage.h"
+#include "node/store/counter_conversion.h"
+#include "node/types/key_layers.h"
+
+namespace brigade::node {
+
+bool KeyCalendars::has_room(const KeyRecord& record) const {
+  const CounterTables::Table* const table = shard_.counters.counting(record.id.limit);
+  if (table == nullptr) {
+    return true;
+  }
+  const std::uint16_t id = table->place_for(start_of(record));
+  return id <= bucket::kKeyStartsMax || table->is_in_use(id);
+}
+
+void KeyCalendars::follow(const LedgerId& key) const {
+  CounterTables& counters = shard_.counters;
+  const CounterTables::Table* const table = counters.counting(key.limit);
+  const KeyRecord* const record = shard_.catalog.key_limits().record(key.key);
+  const bucket::KeyStart start = record != nullptr ? start_of(*record) : bucket::KeyStart();
+  if (table == nullptr || table->head.logged(table->calendar_of(key.key)).of_keys == start) {
+    return;
+  }
+  COVERED("a key changes its calendar");
+  CounterConversion(counters, shard_.buckets, strict_, shard_.catalog, shard_.now)
+      .move(key.limit, key.key);
+  const std::uint16_t id = counters.open_calendar(key.limit, start, shard_.now);
+  const bucket::Counter before = table->stored(key.key);
+  const LoggedCalendar& from = table->head.logged(before.calendar);
+  counters.edit(key.limit, [&](CounterTableRecord& head) {
+    head.moved_at = shard_.now;
+    head.logged(id).present.add_doubts(from.present);
+    head.logged(id).previous.add_doubts(from.previous);
+    head.logged(id).previous_open = head.logged(id).previous_open || from.previous_open;
+  });
+  bucket::Counter next = moved(before, from, table->head.logged(id), id);
+  next.spent = counters.bug() == Bug::kCalendarChangeRefills ? Tokens{} : next.spent;
+  counters.put(key.limit, key.key, next, record != nullptr ? record->key : std::string());
+  strict_.follow_calendar(*table, key.key);
+}
+
+void KeyCalendars::follow_all(const std::string& limit) const {
+  const CounterTables::Table* const table = shard_.counters.counting(limit);
+  if (table == nullptr) {
+    return;
+  }
+  std::size_t known = 0;
+  for (const KeyHash& key : shard_.catalog.key_limits().all_of(limit)) {
+    follow({.limit = limit, .key = key});
+    known += table->calendar_of(key) != 0 ? 1U : 0U;
+  }
+  std::vector<KeyHash> keys;
+  if (std::reduce(table->members.begin(), table->members.end()) > known) {
+    table->keys.walk({}, [&](const KeyHash& key, const CounterTables::Entry& entry) {
+      if (entry.counter.calendar != 0) {
+        keys.push_back(key);
+      }
+      return true;
+    });
+  }
+  for (const KeyHash& key : keys) {
+    follow({.limit = limit, .key = key});
+  }
+}
+
+}  // namespace brigade::node

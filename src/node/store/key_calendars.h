@@ -1,0 +1,29 @@
+// Keeps the counter of each key in the calendar that the key's record gives it (protocol 6.21).
+//
+// It lives for one entry. Each function does nothing for a limit that has no counters.
+#pragma once
+
+#include <string>
+
+#include "node/store/strict_limits.h"
+
+namespace brigade::node {
+
+class KeyCalendars {
+ public:
+  KeyCalendars(StrictLimits& strict, const StrictLimits::Context& shard)
+      : strict_(strict), shard_(shard) {}
+
+  // Whether the limit has a place for the calendar of a key with this record.
+  [[nodiscard]] bool has_room(const KeyRecord& record) const;
+  // The key's record has changed, or is gone.
+  void follow(const LedgerId& key) const;
+  // The limit has got its counters, or has lost its keys.
+  void follow_all(const std::string& limit) const;
+
+ private:
+  StrictLimits& strict_;
+  StrictLimits::Context shard_;
+};
+
+}  // namespace brigade::node
