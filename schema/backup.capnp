@@ -25,6 +25,7 @@ struct BackupPage {
   bans @11 :List(Bans.BanRecord);
   usage @12 :List(Usage.SavedUsage);
   counters @13 :List(Counters.SavedCounters);
+  notices @14 :List(Counters.Notice);
 }
 
 # ---- between nodes ----
@@ -44,6 +45,7 @@ struct BackupPosition {
     bans @5;
     usage @6;
     counters @7;
+    notices @8;
   }
 }
 

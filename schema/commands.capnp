@@ -157,6 +157,7 @@ struct StrictBatch {
   settles @2 :List(Settle);
   idsKept @3 :UInt32;
   reservationsKept @4 :UInt32;
+  wallMs @5 :Int64;
 
   struct Take {
     ledger @0 :Common.LedgerId;
@@ -335,6 +336,7 @@ struct CheckState {
     usage @4;
     planKeys @5;
     counters @6;
+    notices @7;
   }
 }
 
@@ -362,6 +364,7 @@ struct Restore {
   bans @7 :List(Bans.BanRecord);
   usage @8 :List(Usage.SavedUsage);
   counters @9 :List(Counters.SavedCounters);
+  notices @10 :List(Counters.Notice);
 
   enum Step {
     clear @0;

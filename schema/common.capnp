@@ -107,6 +107,7 @@ struct LimitSpec {
   windowStart @25 :WindowStart;  # null: UTC, and the first day
   keepKeys @26 :Bool = true;
   overage @27 :Int64;
+  notifyAt @28 :List(UInt16);
 
   struct Adapt {
     minSlots @0 :UInt32;

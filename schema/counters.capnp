@@ -49,6 +49,7 @@ struct CounterTableRecord {
   calendars @20 :List(LoggedCalendar);
   movedAt @21 :Int64;
   formerPlans @22 :List(Text);
+  notifyAt @23 :List(UInt16);
 
   enum Pass {
     none @0;
@@ -97,6 +98,7 @@ struct KeyCounter {
   plan @16 :UInt32;
   calendar @17 :UInt16;
   past @18 :CounterPast;  # null: none
+  noticed @19 :UInt16;
 }
 
 struct CounterPage {
@@ -118,14 +120,14 @@ struct TopUp {
 struct LogCounters {
   stamp @0 :Int64;
   updates @1 :List(Update);
+  wallMs @2 :Int64;
 
   struct Update {
     limit @0 :Text;
     keys @1 :List(KeyCounter);
     endsPrevious @2 :Bool;
     act @3 :Act;
-    window @4 :Int64;  # only read: as a first item of `windows`, for calendar 0
-    windows @5 :List(Window);
+    windows @4 :List(Window);
   }
   struct Window {
     calendar @0 :UInt16;
@@ -144,4 +146,30 @@ struct LogCounters {
 struct SavedCounters {
   table @0 :CounterTableRecord;
   keys @1 :List(KeyCounter);
+}
+
+# ---- notices ----
+
+struct Notice {
+  number @0 :UInt64;
+  after @1 :UInt64;
+  atMs @2 :Int64;
+  id @3 :Common.LedgerId;
+  key @4 :Data;
+  percent @5 :UInt16;
+  used @6 :Int64;
+  quota @7 :Int64;
+  window @8 :Common.Window;
+  windowStart @9 :Common.WindowStart;
+  windowNumber @10 :Int64;
+}
+
+struct NoticesQuery {
+  most @0 :UInt32;
+  after @1 :List(UInt64);
+}
+
+struct ShardNotices {
+  shard @0 :UInt32;
+  notices @1 :List(Notice);
 }

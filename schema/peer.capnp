@@ -13,6 +13,7 @@ using Raft = import "raft.capnp";
 using Reports = import "reports.capnp";
 using Slots = import "slots.capnp";
 using Usage = import "usage.capnp";
+using Counters = import "counters.capnp";
 $Cxx.namespace("brigade::schema");
 
 struct Frame {
@@ -450,6 +451,7 @@ struct SurveyRequest {
   keysFrom @12 :Common.LedgerId;  # null: the first
   onlyOverrides @13 :Bool;
   bans @14 :Bans.BansQuery;  # null: none are asked for
+  notices @15 :Counters.NoticesQuery;  # null: none
 }
 
 struct SurveyReply {
@@ -472,6 +474,7 @@ struct SurveyReply {
   users @16 :History.UsersReport;
   keysEnd @17 :Common.LedgerId;  # null: no key is left out
   bans @18 :List(Bans.BanRecord);
+  notices @19 :List(Counters.ShardNotices);
 
   struct Refused {
     key @0 :Text;

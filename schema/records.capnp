@@ -33,6 +33,7 @@ struct StateRecord {
     countedBucket @18 :Usage.CountedBucketRecord;
     counterTable @19 :Counters.CounterTableRecord;
     counterPage @20 :Counters.CounterPage;
+    notice @21 :Counters.Notice;
   }
 }
 

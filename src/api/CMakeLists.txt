@@ -27,6 +27,7 @@ brigade_room(api
     config/json_events.cc
     config/limits_file.cc
     config/mistakes.cc
+    config/quota_fields.cc
     config/terms_file.cc
     config/users_file.cc
     config/window_fields.cc
@@ -47,6 +48,7 @@ brigade_room(api
     http/http_done.cc
     http/http_key_review.cc
     http/http_message.cc
+    http/http_notices.cc
     http/http_overrides.cc
     http/http_report.cc
     http/http_request_reader.cc

@@ -35,8 +35,9 @@ constexpr const char* kBanLifted = "reset: its ban is lifted";
 template <class Request>
 concept NoIntendedEvents =
     base::OneOf<Request, node::GetStatus, node::ListOverrides, node::ListRefused, node::ListBans,
-                node::ListUsage, node::Explain, node::PutLimits, node::DeleteLimit, node::Transfer,
-                node::Drain, node::Leave, node::Remove, node::ReadBackup>;
+                node::ListNotices, node::ListUsage, node::Explain, node::PutLimits,
+                node::DeleteLimit, node::Transfer, node::Drain, node::Leave, node::Remove,
+                node::ReadBackup>;
 
 void add_fields(const ordered_json& object, const std::string& prefix, Fields& fields);
 

@@ -1,11 +1,16 @@
 #include "bucket/counter.h"
 
 #include <algorithm>
+#include <iterator>
+
+#include "base/int128.h"
 
 namespace brigade::bucket {
 namespace {
 
 using base::Tokens;
+
+constexpr std::uint16_t kWholeQuota = 100;  // percent
 
 Tokens countable(Tokens amount) {
   return std::clamp(amount, Tokens{}, Tokens::micro(Tokens::kMaxMicro));
@@ -133,7 +138,30 @@ void Counter::note_terms(const LimitSpec& policy) {
 Tokens Counter::count(const LimitSpec& policy, const CounterAge& age, Tokens cost,
                       Counting counting) {
   note_terms(policy);
-  return counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
+  const Tokens untaken =
+      counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
+  notice_use(policy);
+  return untaken;
+}
+
+void Counter::notice_use(const LimitSpec& limit) {
+  for (const std::uint16_t percent : limit.notify_at) {
+    if (quota > Tokens{} && static_cast<base::Wide>(used.micro()) * kWholeQuota >=
+                                static_cast<base::Wide>(quota.micro()) * percent) {
+      noticed = std::max(noticed, percent);
+    }
+  }
+}
+
+bool Counter::notice_refusal(const LimitSpec& policy, const CounterAge& age, Tokens cost) {
+  const auto beyond = std::ranges::upper_bound(policy.notify_at, kWholeQuota);
+  if (beyond == policy.notify_at.begin() || *std::prev(beyond) <= noticed || is_blank() ||
+      cost > quota_of(policy) || fits(policy, age, cost, {})) {
+    return false;
+  }
+  note_terms(policy);
+  noticed = *std::prev(beyond);
+  return true;
 }
 
 void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {

@@ -77,7 +77,8 @@ struct Counter {
   // The lost parts that are not withheld of this key, such as those from before its last reset.
   // Below zero if it has brought more from another calendar.
   std::int16_t cleared = 0;
-  std::uint8_t resets = 0;  // in this window
+  std::uint16_t noticed = 0;  // the highest of `notify_at` that it has reached in this window
+  std::uint8_t resets = 0;    // in this window
   base::Boxed<Purse> purse = {};
   base::Boxed<CounterPast> past = {};
   friend bool operator==(const Counter&, const Counter&) = default;
@@ -87,7 +88,7 @@ struct Counter {
   // Whether it says no more than the counter of a key that was never seen.
   [[nodiscard]] bool is_blank() const {
     return used == base::Tokens{} && previous == base::Tokens{} && spent == base::Tokens{} &&
-           cleared == 0 && resets == 0 && calendar == 0 && !purse;
+           cleared == 0 && resets == 0 && calendar == 0 && noticed == 0 && !purse;
   }
   // A key with a calendar of its own has a record, and needs no place.
   [[nodiscard]] std::uint32_t place() const { return calendar == 0 ? group : 0; }
@@ -108,9 +109,14 @@ struct Counter {
   // The same for a cost that is known only afterwards. Without `overdraft: charge` it is only
   // billed.
   base::Tokens charge(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
-  // One of these two, which also notes the key's terms.
+  // One of these two, which also notes the key's terms and the thresholds that it reaches.
   base::Tokens count(const LimitSpec& policy, const CounterAge& age, base::Tokens cost,
                      Counting counting);
+  // Raises `noticed` by the use so far.
+  void notice_use(const LimitSpec& limit);
+  // A key that is refused for lack of tokens has reached 100 %, whatever is left. Returns whether
+  // that raises `noticed`.
+  bool notice_refusal(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
   // Whether what was counted at this mark still counts against the quota.
   [[nodiscard]] bool refunds(const CounterMark& made) const {
     return made.period == period && made.resets == resets;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 
 #include "base/int128.h"
 #include "bucket/key_policy.h"
@@ -56,6 +57,15 @@ Status validate_amounts(const LimitSpec& spec) {
   }
   if (spec.overage != Tokens{} && !spec.has_windows()) {
     return Error{"overage: expected only with `window`: only a quota has an end to go beyond"};
+  }
+  if (const auto& at = spec.notify_at; !at.empty()) {
+    if (!spec.has_windows()) {
+      return Error{"notify_at: expected only with `window`: only a quota can be used up"};
+    }
+    if (at.size() > kThresholdsMax || at.front() == 0 || at.back() > kThresholdMax ||
+        std::ranges::adjacent_find(at, std::greater_equal()) != at.end()) {
+      return Error{"notify_at: expected up to 8 different percentages from 1% to 1000%"};
+    }
   }
   if (spec.max_keys < 1) {
     return Error{"max_keys: expected at least 1"};

@@ -70,6 +70,9 @@ struct AdaptSpec {
   friend bool operator==(const AdaptSpec&, const AdaptSpec&) = default;
 };
 
+constexpr std::size_t kThresholdsMax = 8;  // in `notify_at`
+constexpr std::uint16_t kThresholdMax = 1000;
+
 constexpr std::uint32_t kInFlightMax = 100'000;
 constexpr base::Duration kHoldMin = base::milliseconds(10);
 constexpr base::Duration kHoldMax = base::seconds(600);  // as long as a reservation lasts
@@ -111,8 +114,10 @@ struct LimitSpec {
   Patterns match = {};
   bool keep_keys = true;      // the text of a key is stored beside its use and its ban
   base::Tokens overage = {};  // of a quota: served in each window beyond quota and credit
-  bool exempt = false;        // only in a key's policy (key_policy.h): never declared or sent
-  std::uint32_t plan = 0;     // likewise: the plan_id() of the key's plan
+  // Of a quota: the percentages whose use gives a notice, in ascending order.
+  std::vector<std::uint16_t> notify_at = {};
+  bool exempt = false;     // only in a key's policy (key_policy.h): never declared or sent
+  std::uint32_t plan = 0;  // likewise: the plan_id() of the key's plan
   friend bool operator==(const LimitSpec&, const LimitSpec&) = default;
 
   [[nodiscard]] bool has_slots() const { return in_flight > 0; }

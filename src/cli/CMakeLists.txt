@@ -24,6 +24,8 @@ brigade_room(cli
     limit_commands.cc
     limits_input.cc
     man_page.cc
+    notice_delivery.cc
+    notices_command.cc
     own_token.cc
     credit_command.cc
     plan_commands.cc

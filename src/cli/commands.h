@@ -15,6 +15,7 @@ void add_usage_command(CLI::App& app, int& exit_code);
 void add_ban_commands(CLI::App& app, int& exit_code);
 void add_plan_commands(CLI::App& app, int& exit_code);
 void add_credit_command(CLI::App& app, int& exit_code);
+void add_notices_command(CLI::App& app, int& exit_code);
 void add_top_command(CLI::App& app, int& exit_code);       // top
 void add_limit_commands(CLI::App& app, int& exit_code);    // limit apply, get, delete
 void add_decide_commands(CLI::App& app, int& exit_code);   // acquire, settle

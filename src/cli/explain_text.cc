@@ -203,6 +203,11 @@ Outcome explain_outcome(const json& answer) {
   if (const double overage = number_at(left, "overage"); overage > 0) {
     line("overage", number_text(overage) + " served in this window");
   }
+  std::vector<std::string> thresholds;
+  for (const json& percent : list_at(at(answer, "terms"), "notify_at")) {
+    thresholds.push_back(percent.dump() + "%");
+  }
+  line("notices at", joined(thresholds));
   line("window ends", time_at(left, "window_ends_ms"));
   line("slots", explained_slots(left));
   line("ban ends", time_at(at(answer, "ban"), "ends_ms"));

@@ -5,6 +5,7 @@
 #include <csignal>
 #include <span>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include <asio/buffer.hpp>
@@ -32,7 +33,8 @@ std::string in_seconds(base::Duration duration) {
 // One connection and what runs on it, step by step.
 class Exchange {
  public:
-  explicit Exchange(const net::HostPort& address) : address_(address), socket_(io_) {}
+  Exchange(const net::HostPort& address, bool to_node)
+      : address_(address), to_node_(to_node), socket_(io_) {}
 
   base::Status connect(base::Duration patience) {
     deadline_ = SteadyClock::now() + patience;
@@ -49,8 +51,8 @@ class Exchange {
         endpoints.push_back(entry.endpoint());
       }
       if (error) {
-        return Error{"cannot find the node's host " + address_.host + ": " + error.message() +
-                     "; " + kOtherNode};
+        return failure(error.message(), "cannot find the node's host " + address_.host + ": " +
+                                            error.message() + "; " + kOtherNode);
       }
     }
     error = run([&](auto done) { asio::async_connect(socket_, endpoints, done); });
@@ -58,8 +60,8 @@ class Exchange {
       const std::string why = error == asio::error::timed_out
                                   ? "no connection within " + in_seconds(patience)
                                   : error.message();
-      return Error{"cannot reach a node at " + address_.text() + ": " + why +
-                   ". Is `brigade node` running there? If not, " + kOtherNode};
+      return failure(why, "cannot reach a node at " + address_.text() + ": " + why +
+                              ". Is `brigade node` running there? If not, " + kOtherNode);
     }
     return base::ok();
   }
@@ -77,12 +79,14 @@ class Exchange {
     }
     if (!tls_->distrust().empty()) {
       return Error{"the certificate of " + address_.text() + " " + tls_->distrust() +
-                   tls_->advice()};
+                   (to_node_ ? tls_->advice() : "")};
     }
     if (error || result != Result::kDone) {
-      return Error{"what listens at " + address_.text() +
-                   " does not speak TLS: leave --tls out, or start the node with --tls-cert or "
-                   "--tls auto"};
+      return failure(
+          "it does not speak TLS",
+          "what listens at " + address_.text() +
+              " does not speak TLS: leave --tls out, or start the node with --tls-cert or "
+              "--tls auto");
     }
     return base::ok();
   }
@@ -110,6 +114,9 @@ class Exchange {
     }
     if (state == HttpReplyReader::State::kDone) {
       return reader.reply();
+    }
+    if (!to_node_) {
+      return failure("it sent no whole HTTP answer", {});
     }
     if (reader.spoke_http()) {
       return Error{"the node at " + address_.text() + " ended the connection before its answer"};
@@ -179,8 +186,11 @@ class Exchange {
   }
 
   [[nodiscard]] Error late(base::Duration patience) const {
-    return Error{"the node at " + address_.text() + " did not answer within " +
-                 in_seconds(patience)};
+    const std::string why = "did not answer within " + in_seconds(patience);
+    return failure("it " + why, "the node at " + address_.text() + " " + why);
+  }
+  [[nodiscard]] Error failure(const std::string& plain, std::string of_node) const {
+    return {to_node_ ? std::move(of_node) : address_.text() + ": " + plain};
   }
 
   // Runs one asynchronous step to its end, or to the deadline: asio::error::timed_out.
@@ -200,6 +210,7 @@ class Exchange {
   }
 
   const net::HostPort& address_;
+  bool to_node_;
   asio::io_context io_;
   tcp::socket socket_;
   std::optional<secure::TlsSession> tls_;  // none: in the clear
@@ -210,7 +221,7 @@ class Exchange {
 
 base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
                                      const HttpPatience& patience) {
-  Exchange exchange(address);
+  Exchange exchange(address, ask.to_node);
   if (auto status = exchange.connect(patience.connecting); !status) {
     return status.error();
   }
@@ -219,7 +230,12 @@ base::Result<HttpReply> http_request(const net::HostPort& address, const ClientR
       return status.error();
     }
   }
-  std::string request = ask.method + " " + ask.target + " HTTP/1.1\r\nHost: " + address.text() +
+  // Some servers know their name only without the usual port.
+  std::string host = address.text();
+  if (!ask.to_node && address.port == (ask.trust ? 443 : 80)) {
+    host.erase(host.rfind(':'));
+  }
+  std::string request = ask.method + " " + ask.target + " HTTP/1.1\r\nHost: " + host +
                         "\r\nConnection: close\r\nAccept: application/json\r\n";
   if (!ask.token.empty()) {
     request += "Authorization: Bearer " + ask.token + "\r\n";

@@ -21,6 +21,7 @@ struct ClientRequest {
   // With it the connection is under TLS, and the server's certificate must be one of these.
   std::optional<secure::ServerTrust> trust = std::nullopt;
   std::string content_type = "application/json";
+  bool to_node = true;  // false: errors do not speak of a node and its flags
 };
 
 struct HttpPatience {

@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "api/config/ban_field.h"
+#include "api/config/quota_fields.h"
 #include "base/value_text.h"
 
 namespace brigade::envoy {
@@ -35,6 +36,7 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
                                       : name == "ban"        ? &nodes.ban
                                       : name == "keep_keys"  ? &nodes.keep_keys
                                       : name == "overage"    ? &nodes.overage
+                                      : name == "notify_at"  ? &nodes.notify_at
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -58,13 +60,17 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
   } else if (nodes.ban != nullptr) {
     reader.within("ban", [&] { api::ban_field(reader, spec.ban)(*nodes.ban); });
   }
-  if (nodes.overage != nullptr && !spec.has_windows()) {
-    reader.fail(*nodes.overage, "overage: expected only with a calendar quota");
-  } else if (nodes.overage != nullptr) {
-    reader.within("overage", [&] {
-      reader.parsed(spec.overage, "a number of tokens", base::parse_tokens)(*nodes.overage);
-    });
-  }
+  const auto of_quota = [&](const std::string& name, const api::YamlNode* node,
+                            const api::YamlFields::Field& read) {
+    if (node != nullptr && !spec.has_windows()) {
+      reader.fail(*node, name + ": expected only with a calendar quota");
+    } else if (node != nullptr) {
+      reader.within(name, [&] { read(*node); });
+    }
+  };
+  of_quota("overage", nodes.overage,
+           reader.parsed(spec.overage, "a number of tokens", base::parse_tokens));
+  of_quota("notify_at", nodes.notify_at, api::notify_at_field(reader, spec));
   if (nodes.keep_keys != nullptr) {
     reader.within("keep_keys", [&] { reader.flag(spec.keep_keys)(*nodes.keep_keys); });
     if (!spec.keep_keys && (open_levels.empty() || !(spec.has_windows() || spec.ban.enabled()))) {

@@ -19,6 +19,7 @@ struct RuleNodes {
   const api::YamlNode* ban = nullptr;
   const api::YamlNode* keep_keys = nullptr;
   const api::YamlNode* overage = nullptr;
+  const api::YamlNode* notify_at = nullptr;
 
   [[nodiscard]] bool any() const {
     return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr ||

@@ -235,8 +235,9 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
 // `metadata` may hold anything; what is under `brigade` is ours.
 Metadata read_metadata(FieldReader& in, const YamlNode& node) {
   static const std::vector<std::string> kKnown{
-      "burst", "charge", "window",     "in_flight", "hold",      "adapt", "fairness",  "plans",
-      "keys",  "match",  "match_part", "time_zone", "starts_on", "ban",   "keep_keys", "overage"};
+      "burst",     "charge", "window",    "in_flight", "hold",       "adapt",
+      "fairness",  "plans",  "keys",      "match",     "match_part", "time_zone",
+      "starts_on", "ban",    "keep_keys", "overage",   "notify_at"};
   Metadata ours;
   if (!node.is_map()) {
     if (!node.is_nothing()) {

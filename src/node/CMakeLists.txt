@@ -18,6 +18,7 @@ brigade_room(node
     admin/limit_plan.cc
     admin/limit_views.cc
     admin/member_commands.cc
+    admin/notices_command.cc
     admin/override_checks.cc
     admin/propose_step.cc
     admin/query_commands.cc
@@ -111,6 +112,7 @@ brigade_room(node
     store/logged_buckets_windows.cc
     store/logged_buckets_owed.cc
     store/node_table.cc
+    store/notice_feed.cc
     store/override_table.cc
     store/session_table.cc
     store/shard_restore.cc

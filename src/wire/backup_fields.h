@@ -24,6 +24,7 @@ void put(EncodeOptions options, Builder to, const node::BackupPage& page) {
   }
   put_if_any(options, page.usage, [&](unsigned n) { return to.initUsage(n); });
   put_if_any(options, page.counters, [&](unsigned n) { return to.initCounters(n); });
+  put_if_any(options, page.notices, [&](unsigned n) { return to.initNotices(n); });
 }
 // Whether it makes sense is for node::validate to say.
 template <class Reader>
@@ -42,6 +43,7 @@ void get(Reader from, node::BackupPage& page, Checks& checks) {
   get_each(from.getBans(), page.bans, checks);
   get_each(from.getUsage(), page.usage, checks);
   get_each(from.getCounters(), page.counters, checks);
+  get_each(from.getNotices(), page.notices, checks);
 }
 
 template <class Builder>
@@ -53,7 +55,7 @@ void put(EncodeOptions /*options*/, Builder to, const node::BackupPosition& posi
 template <class Reader>
 void get(Reader from, node::BackupPosition& position, Checks& checks) {
   position.part =
-      checks.choice(from.getPart(), node::BackupPosition::Part::kCounters, "part of a backup");
+      checks.choice(from.getPart(), node::BackupPosition::Part::kNotices, "part of a backup");
   position.limit = to_text(from.getLimit());
   position.key = get_hash(from);
 }

@@ -173,6 +173,24 @@ void get(Reader from, bucket::AdaptSpec& adapt, Checks& checks) {
   adapt.watch = to_text(from.getWatch());
 }
 
+// `init` makes the list, unless it would be empty.
+template <class Number, class Init>
+void put_numbers(const std::vector<Number>& numbers, const Init& init) {
+  if (!numbers.empty()) {
+    auto list = init(size_of(numbers));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list.set(i, numbers[i]);
+    }
+  }
+}
+template <class List, class Number>
+void get_numbers(List list, std::vector<Number>& numbers, Checks& checks) {
+  numbers.resize(checks.items(list.size()));
+  for (unsigned i = 0; i < numbers.size(); ++i) {
+    numbers[i] = list[i];
+  }
+}
+
 // Both take the struct that has the field `windowStart`.
 template <class Builder>
 void put_window_start(Builder to, const bucket::WindowStart& start) {
@@ -214,6 +232,7 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setMaxKeys(spec.max_keys);
   to.setKeepKeys(spec.keep_keys);
   to.setOverage(spec.overage.micro());
+  put_numbers(spec.notify_at, [&](unsigned size) { return to.initNotifyAt(size); });
   to.setCharges(spec.charges);
   to.setKeepWhenIsolated(spec.keep_when_isolated);
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
@@ -258,6 +277,7 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.max_keys = from.getMaxKeys();
   spec.keep_keys = from.getKeepKeys();
   spec.overage = checks.held(from.getOverage());
+  get_numbers(from.getNotifyAt(), spec.notify_at, checks);
   spec.charges = from.getCharges();
   spec.keep_when_isolated = from.getKeepWhenIsolated();
   spec.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");

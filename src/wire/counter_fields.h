@@ -69,6 +69,7 @@ void put_counter(Builder to, const base::KeyHash& key, const bucket::Counter& co
   to.setGroup(counter.group);
   to.setEpoch(counter.epoch);
   to.setCleared(counter.cleared);
+  to.setNoticed(counter.noticed);
   to.setResets(counter.resets);
 }
 template <class Reader>
@@ -88,6 +89,7 @@ bucket::Counter get_counter(Reader from, Checks& checks) {
       .epoch = from.getEpoch(),
       .calendar = from.getCalendar(),
       .cleared = from.getCleared(),
+      .noticed = from.getNoticed(),
       .resets = from.getResets()};
 }
 
@@ -134,6 +136,7 @@ void put(EncodeOptions options, Builder to, const node::CounterTableRecord& head
   put_calendar(options, to, head.own);
   put_if_any(options, head.of_keys, [&](unsigned size) { return to.initCalendars(size); });
   put_texts(to.initFormerPlans(size_of(head.former_plans)), head.former_plans);
+  put_numbers(head.notify_at, [&](unsigned size) { return to.initNotifyAt(size); });
   to.setAllowanceOpen(head.allowance_open);
   to.setEpochSince(head.epoch_since.count());
   to.setMovedAt(head.moved_at.count());
@@ -160,6 +163,7 @@ void get(Reader from, node::CounterTableRecord& head, Checks& checks) {
                   "counters have no calendar");
   }
   get_texts(from.getFormerPlans(), head.former_plans, checks);
+  get_numbers(from.getNotifyAt(), head.notify_at, checks);
   head.allowance_open = from.getAllowanceOpen();
   head.epoch_since = checks.span(from.getEpochSince());
   head.moved_at = checks.span(from.getMovedAt());
@@ -273,21 +277,19 @@ void get(Reader from, node::CounterUpdate& update, Checks& checks) {
   update.ends_previous = from.getEndsPrevious();
   update.act = checks.choice(from.getAct(), node::CounterUpdate::Act::kDrop, "act");
   get_each(from.getWindows(), update.windows, checks);
-  if (from.getWindow() != 0) {
-    update.windows.insert(update.windows.begin(),
-                          {.number = to_window_number(from.getWindow(), checks)});
-  }
 }
 
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::LogCounters& command) {
   to.setStamp(command.stamp.count());
   put_each(options, to.initUpdates(size_of(command.updates)), command.updates);
+  to.setWallMs(command.wall_ms);
 }
 template <class Reader>
 void get(Reader from, node::LogCounters& command, Checks& checks) {
   command.stamp = checks.span(from.getStamp());
   get_each(from.getUpdates(), command.updates, checks);
+  command.wall_ms = to_window_number(from.getWallMs(), checks);
 }
 
 // ---- backups ----

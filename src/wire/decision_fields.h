@@ -256,6 +256,9 @@ void put(EncodeOptions options, Builder to, const node::SurveyRequest& message) 
   if (message.bans.most > 0) {
     put(options, to.initBans(), message.bans);
   }
+  if (message.notices.most > 0 || !message.notices.after.empty()) {
+    put(options, to.initNotices(), message.notices);
+  }
   to.setExplain(text(message.explain));
   to.setExplainKey(message.explain_key);
   to.setUsers(text(message.users));
@@ -274,6 +277,7 @@ void get(Reader from, node::SurveyRequest& message, Checks& checks) {
   get(from.getKeysFrom(), message.keys_from, checks);
   message.only_overrides = from.getOnlyOverrides();
   get(from.getBans(), message.bans, checks);
+  get(from.getNotices(), message.notices, checks);
   message.explain = to_text(from.getExplain());
   message.explain_key = from.getExplainKey();
   message.users = to_text(from.getUsers());
@@ -416,6 +420,7 @@ void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   to.setThrottleOffered(message.throttle.offered.nano_per_second());
   put_each(options, to.initSlots(size_of(message.slots)), message.slots);
   put_each(options, to.initWatches(size_of(message.watches)), message.watches);
+  put_if_any(options, message.notices, [&](unsigned size) { return to.initNotices(size); });
   if (!message.bans.empty()) {
     put_each(options, to.initBans(size_of(message.bans)), message.bans);
   }
@@ -448,6 +453,7 @@ void get(Reader from, node::SurveyReply& message, Checks& checks) {
   get_each(from.getWatches(), message.watches, checks);
   get_each(from.getAdapting(), message.adapting, checks);
   get_each(from.getBans(), message.bans, checks);
+  get_each(from.getNotices(), message.notices, checks);
 }
 
 }  // namespace brigade::wire

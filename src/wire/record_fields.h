@@ -296,6 +296,7 @@ struct RecordPut {
   void operator()(const node::UsageRecord& r) { put(options, to.initUsage(), r); }
   void operator()(const node::CounterTableRecord& r) { put(options, to.initCounterTable(), r); }
   void operator()(const node::CounterPage& r) { put(options, to.initCounterPage(), r); }
+  void operator()(const node::Notice& r) { put(options, to.initNotice(), r); }
   void operator()(const node::KeyRecord& r) { put(options, to.initKey(), r); }
   void operator()(const node::SlotMark& r) { put(options, to.initSlotMark(), r); }
   void operator()(const node::LearnedSlots& r) { put(options, to.initLearnedSlots(), r); }
@@ -342,6 +343,8 @@ void get(Reader from, node::StateRecord& record, Checks& checks) {
       return get(from.getUsage(), record.emplace<node::UsageRecord>(), checks);
     case Schema::COUNTER_TABLE:
       return get(from.getCounterTable(), record.emplace<node::CounterTableRecord>(), checks);
+    case Schema::NOTICE:
+      return get(from.getNotice(), record.emplace<node::Notice>(), checks);
     case Schema::COUNTER_PAGE:
       return get(from.getCounterPage(), record.emplace<node::CounterPage>(), checks);
     case Schema::KEY:

@@ -4,7 +4,7 @@
 #include "node/types/restore.h"
 #include "wire/ban_fields.h"
 #include "wire/common_fields.h"
-#include "wire/counter_fields.h"
+#include "wire/notice_fields.h"
 #include "wire/usage_fields.h"
 
 namespace brigade::wire {
@@ -127,6 +127,7 @@ void put(EncodeOptions options, Builder to, const node::Restore& step) {
   }
   put_if_any(options, step.usage, [&](unsigned n) { return to.initUsage(n); });
   put_if_any(options, step.counters, [&](unsigned n) { return to.initCounters(n); });
+  put_if_any(options, step.notices, [&](unsigned n) { return to.initNotices(n); });
 }
 template <class Reader>
 void get(Reader from, node::Restore& step, Checks& checks) {
@@ -140,6 +141,7 @@ void get(Reader from, node::Restore& step, Checks& checks) {
   get_each(from.getBans(), step.bans, checks);
   get_each(from.getUsage(), step.usage, checks);
   get_each(from.getCounters(), step.counters, checks);
+  get_each(from.getNotices(), step.notices, checks);
 }
 
 }  // namespace brigade::wire

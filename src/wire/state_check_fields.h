@@ -23,7 +23,7 @@ void get(Reader from, node::CheckState& command, Checks& checks) {
   node::LedgerId bucket;
   get(from.getBucket(), bucket, checks);
   command.from = {
-      .part = checks.choice(from.getPart(), node::RecordPosition::Part::kCounters, "part"),
+      .part = checks.choice(from.getPart(), node::RecordPosition::Part::kNotices, "part"),
       .key = {.high = from.getKeyHigh(), .low = from.getKeyLow()},
       .bucket = {.limit = std::move(bucket.limit),
                  .per_key = from.getPerKey(),

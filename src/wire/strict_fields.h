@@ -3,6 +3,7 @@
 
 #include "node/types/commands.h"
 #include "wire/common_fields.h"
+#include "wire/counter_fields.h"
 #include "wire/usage_fields.h"
 
 namespace brigade::wire {
@@ -61,6 +62,7 @@ void put(EncodeOptions options, Builder to, const node::StrictBatch& command) {
   to.setStamp(command.stamp.count());
   put_each(options, to.initTakes(size_of(command.takes)), command.takes);
   put_each(options, to.initSettles(size_of(command.settles)), command.settles);
+  to.setWallMs(command.wall_ms);
   to.setIdsKept(command.ids_kept);
   to.setReservationsKept(command.reservations_kept);
 }
@@ -69,6 +71,7 @@ void get(Reader from, node::StrictBatch& command, Checks& checks) {
   command.stamp = checks.span(from.getStamp());
   get_each(from.getTakes(), command.takes, checks);
   get_each(from.getSettles(), command.settles, checks);
+  command.wall_ms = to_window_number(from.getWallMs(), checks);
   command.ids_kept = from.getIdsKept();
   command.reservations_kept = from.getReservationsKept();
 }

@@ -66,7 +66,7 @@ constexpr auto last(node::KeyLayer) {
   return node::KeyLayer::kBlock;
 }
 constexpr auto last(node::RecordPosition::Part) {
-  return node::RecordPosition::Part::kCounters;
+  return node::RecordPosition::Part::kNotices;
 }
 constexpr auto last(node::UsageTableRecord::Pass) {
   return node::UsageTableRecord::Pass::kTidy;
@@ -78,7 +78,7 @@ constexpr auto last(node::RestoreState::Phase) {
   return node::RestoreState::Phase::kLoading;
 }
 constexpr auto last(node::BackupPosition::Part) {
-  return node::BackupPosition::Part::kCounters;
+  return node::BackupPosition::Part::kNotices;
 }
 constexpr auto last(raft::ChangeKind) {
   return raft::ChangeKind::kTouch;
@@ -236,6 +236,17 @@ class Sampler {
   void fill(base::OneOf<node::BegunWindow, bucket::FormerWindow> auto& value) {
     fill_fields(value);
     value.number = up_to(std::int64_t{1} << 47);
+  }
+  void fill(base::OneOf<node::LogCounters, node::StrictBatch> auto& value) {
+    fill_fields(value);
+    value.wall_ms = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::Notice& value) {
+    fill_fields(value);
+    value.at_ms = up_to(std::int64_t{1} << 47);
+    value.window = bucket::Window::kMonth;
+    value.start.zone = "Europe/Oslo";
+    value.window_number = up_to(std::int64_t{1} << 47);
   }
   void fill(node::OwnWindows& value) {
     fill_fields(value);

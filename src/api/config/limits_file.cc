@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/config/ban_field.h"
+#include "api/config/quota_fields.h"
 #include "api/config/terms_file.h"
 #include "api/config/window_fields.h"
 #include "api/config/yaml_fields.h"
@@ -216,6 +217,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"shadow", reader.flag(spec.shadow)},
       {"overdraft", reader.choice(spec.charges, {{"free", false}, {"charge", true}})},
       {"overage", reader.parsed(spec.overage, "a number of tokens", base::parse_tokens)},
+      {"notify_at", notify_at_field(reader, spec)},
       {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
       {"keep_keys", reader.flag(spec.keep_keys)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},

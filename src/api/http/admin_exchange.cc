@@ -108,6 +108,7 @@ void list_own_bans(const Exchange& exchange, const node::BansQuery& query, node:
 
 void veil_hashes(AdminCall& call, const DecisionService& decisions) {
   if (!std::holds_alternative<node::ListBans>(call.request) &&
+      !std::holds_alternative<node::ListNotices>(call.request) &&
       !std::holds_alternative<node::ListUsage>(call.request)) {
     return;
   }

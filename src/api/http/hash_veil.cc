@@ -56,6 +56,10 @@ node::AdminReply HashVeil::cover(node::AdminReply reply) const {
       }
     }
     permute_cursor(usage->next, Direction::kCover);
+  } else if (auto* const page = std::get_if<node::NoticeList>(&reply)) {
+    for (node::Notice& notice : page->notices) {
+      notice.id.key = permuted(notice.id.key, Direction::kCover);
+    }
   } else if (auto* const list = std::get_if<node::BanList>(&reply)) {
     for (node::BanRecord& ban : list->bans) {
       ban.id.key = permuted(ban.id.key, Direction::kCover);

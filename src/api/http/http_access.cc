@@ -99,6 +99,9 @@ struct Authorizer {
     return query.limit.empty() ? access::key_refusal(user, query.key)
                                : key(name_for_access(query.limit), query.key);
   }
+  Answer operator()(const node::ListNotices& list) const {
+    return list.limit.empty() ? std::nullopt : limit(list.limit);  // seen_by() filters the reply
+  }
   Answer operator()(const node::Transfer& one) const { return change(one.limit, {}); }
   Answer operator()(const node::Drain&) const { return everything(); }
   Answer operator()(const node::Leave&) const { return everything(); }
@@ -235,6 +238,11 @@ struct ReplyFilter {
   void operator()(node::BanList& list) const {
     std::erase_if(list.bans, [&](const node::BanRecord& ban) {
       return !sees_limit(ban.id.limit) || !sees_key(ban.key);
+    });
+  }
+  void operator()(node::NoticeList& list) const {
+    std::erase_if(list.notices, [&](const node::Notice& one) {
+      return !sees_limit(one.id.limit) || !sees_key(one.key);
     });
   }
   void operator()(node::RefusedReport& report) const {

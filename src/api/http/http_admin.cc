@@ -11,6 +11,7 @@
 #include "api/http/http_backup.h"
 #include "api/http/http_bans.h"
 #include "api/http/http_explain.h"
+#include "api/http/http_notices.h"
 #include "api/http/http_overrides.h"
 #include "api/http/http_usage.h"
 #include "api/http/json_fields.h"
@@ -414,6 +415,8 @@ Call admin_call(const Routed& routed, const HttpRequest& request, std::int64_t w
       return explain_call(request, routed.rest, wall_ms);
     case Route::kUsage:
       return usage_call(routed.rest, request, wall_ms);
+    case Route::kNotices:
+      return notices_call(request);
     case Route::kBans:
       return bans_call(request, wall_ms);
     case Route::kBackup:

@@ -9,7 +9,7 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 47> kEntries{{
+constexpr std::array<RouteEntry, 48> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
@@ -26,6 +26,7 @@ constexpr std::array<RouteEntry, 47> kEntries{{
     {"GET", "/v1/explain/", Route::kExplain, Permission::kRead},
     {"GET", "/v1/usage/", Route::kUsage, Permission::kRead},
     {"GET", "/v1/bans", Route::kBans, Permission::kRead},
+    {"GET", "/v1/notices", Route::kNotices, Permission::kRead},
     {"GET", "/v1/overrides", Route::kOverrides, Permission::kRead},
     {"GET", "/v1/overrides/", Route::kOverride, Permission::kRead},
     {"PUT", "/v1/overrides/", Route::kPutOverride, Permission::kOperate},

@@ -25,6 +25,7 @@ enum class Route : std::uint8_t {
   kBuckets,
   kRefused,
   kBans,
+  kNotices,
   kUsage,
   kExplain,
   kExplainKey,

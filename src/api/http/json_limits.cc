@@ -246,7 +246,7 @@ void append_yaml(std::string& out, const ordered_json& object, const std::string
     if (value.is_object()) {
       out += "\n";
       append_yaml(out, value, indent + "  ");
-    } else if (value.is_array()) {
+    } else if (value.is_array() && (value.empty() || value.front().is_object())) {
       out += "\n";
       append_yaml_list(out, value, indent + "  ");
     } else {
@@ -268,6 +268,9 @@ void add_window(ordered_json& limit, const LimitSpec& spec) {
   limit["window"] = window_text(spec.window);
   if (spec.overage > Tokens{}) {
     limit["overage"] = number(spec.overage);
+  }
+  for (const std::uint16_t percent : spec.notify_at) {
+    limit["notify_at"].push_back(std::to_string(percent) + "%");
   }
   if (!start.zone.empty()) {
     limit["time_zone"] = start.zone;

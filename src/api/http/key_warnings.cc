@@ -365,9 +365,10 @@ NamedKeys keys_named_by(const node::AdminRequest& request) {
         return NamedKeys{.asked = std::pair(list.query.limit, list.query.key)};
       },
       [](const base::OneOf<node::GetStatus, node::DeleteLimit, node::DeleteOverride,
-                           node::ListOverrides, node::ListRefused, node::ListUsage, node::Transfer,
-                           node::Drain, node::Leave, node::Remove, node::RecoverShard,
-                           node::ReadBackup, node::RestoreBackup> auto&) { return NamedKeys{}; }};
+                           node::ListOverrides, node::ListRefused, node::ListUsage,
+                           node::ListNotices, node::Transfer, node::Drain, node::Leave,
+                           node::Remove, node::RecoverShard, node::ReadBackup,
+                           node::RestoreBackup> auto&) { return NamedKeys{}; }};
   return std::visit(named, request);
 }
 

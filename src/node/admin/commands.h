@@ -20,6 +20,7 @@ CommandPtr make_command(AdminContext& context, const AddCredit& request);
 CommandPtr make_command(AdminContext& context, const Transfer& request);
 // ban_commands.cc
 CommandPtr make_command(AdminContext& context, const ListBans& request);
+CommandPtr make_command(AdminContext& context, const ListNotices& request);
 CommandPtr make_unban(AdminContext& context, const ResetBucket& request);
 // member_commands.cc
 CommandPtr make_command(AdminContext& context, const Drain& request);

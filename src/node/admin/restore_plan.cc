@@ -86,7 +86,7 @@ void give_own_tables(const std::set<KeyHash>& keys, std::vector<SavedBuckets>& t
 class LoadSteps {
  public:
   LoadSteps(const BackupPage& page, std::uint64_t restore, std::uint32_t shards)
-      : restore_(restore), shards_(shards) {
+      : restore_(restore), shards_(shards), keeps_shards_(page.shards == shards) {
     // A key's shard is a number modulo the count of shards, so only these can get the page's keys.
     const std::uint32_t common = std::gcd(page.shards, shards);
     for (std::uint32_t shard = page.shard.value() % common; shard < shards; shard += common) {
@@ -141,6 +141,11 @@ class LoadSteps {
     step(ShardMap::home_of(ShardMap::placement(ban.id.limit), ban.id.key, shards_))
         .bans.push_back(ban);
   }
+  void add(Notice notice) {
+    notice.after = keeps_shards_ ? notice.after : 0;  // that one may go to another shard
+    step(ShardMap::home_of(ShardMap::placement(notice.id.limit), notice.id.key, shards_))
+        .notices.push_back(notice);
+  }
   void add(const SavedUsage& saved) {
     std::map<ShardId, std::vector<KeyUse>> by_shard;
     const std::uint64_t placement = ShardMap::placement(saved.limit);
@@ -194,6 +199,7 @@ class LoadSteps {
 
   std::uint64_t restore_;
   std::uint32_t shards_;
+  bool keeps_shards_;
   std::vector<ShardId> heirs_;
   std::map<ShardId, Configure> entries_;
   std::map<ShardId, Restore> steps_;
@@ -247,6 +253,7 @@ std::map<ShardId, Configure> load_steps(const BackupPage& page, std::uint64_t re
   add_all(page.bans);
   add_all(page.usage);
   add_all(page.counters);
+  add_all(page.notices);
   return steps.take();
 }
 

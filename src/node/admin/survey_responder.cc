@@ -110,6 +110,11 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
       for (const auto& [name, value] : replica->store().overrides()) {
         answer.overrides.push_back(value);
       }
+      if (const NoticesQuery& query = request.notices; shard.value() < query.after.size()) {
+        answer.notices.push_back({.shard = shard,
+                                  .notices = replica->store().counters().notices().read(
+                                      query.after[shard.value()], query.most)});
+      }
       if (request.keys) {
         add_wanted_keys(replica->store().key_limits(), request, answer);
       }

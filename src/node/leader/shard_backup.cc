@@ -72,6 +72,9 @@ class PageReader {
       case BackupPosition::Part::kCounters:
         read_counters(from);
         break;
+      case BackupPosition::Part::kNotices:
+        read_notices(from.key.low);
+        break;
       case BackupPosition::Part::kReservations:
         read_reservations(from.key);
         break;
@@ -400,6 +403,17 @@ class PageReader {
         stop_at(limit, *next);
       }
       room -= std::min(room, kTableCost);
+    }
+  }
+
+  void read_notices(std::uint64_t from) {
+    const NoticeFeed::ByNumber& all = store_.counters().notices().all();
+    for (auto one = all.lower_bound(from); one != all.end(); ++one) {
+      if (full()) {
+        return stop_at({}, {.low = one->first});
+      }
+      reply_.page.notices.push_back(one->second);
+      used_ += kIdCost + one->second.key.size() / kBytesPerCost;
     }
   }
 

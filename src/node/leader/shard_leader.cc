@@ -470,6 +470,8 @@ void ShardLeader::flush_strict(Instant now) {
     answer_not_here({.settles = strict_.take_settles(is_late)}, true);
   }
   if (auto batch = strict_.next(sessions_.stamp(now.slow))) {
+    const bool counts = !context_.store.counters().all().empty();
+    batch->command.wall_ms = counts ? owned_.counters().log().windows().wall_ms(now) : 0;
     propose(std::move(batch->command),
             {.takes = std::move(batch->takes), .settles = std::move(batch->settles)}, now);
   }

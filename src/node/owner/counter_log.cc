@@ -194,7 +194,7 @@ std::optional<LogCounters> CounterLog::flush(ShardTime stamp, bool works, Instan
   Updates updates;
   add_windows(updates, now);
   add_keys(updates);
-  LogCounters entry{.stamp = stamp};
+  LogCounters entry{.stamp = stamp, .wall_ms = windows_.wall_ms(now)};
   for (auto& [limit, update] : updates) {
     if (!update.keys.empty() || update.ends_previous || !update.windows.empty() ||
         update.act != CounterUpdate::Act::kNone) {

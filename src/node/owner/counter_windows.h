@@ -47,6 +47,10 @@ class CounterWindows {
   // Until so many windows have begun, which is 1 or 2.
   [[nodiscard]] base::Duration wait_for(const Head& head, const LoggedCalendar& calendar,
                                         int windows, Instant now) const;
+  // 0: it is not known yet.
+  [[nodiscard]] std::int64_t wall_ms(Instant now) const {
+    return clock_.known() ? std::max<std::int64_t>(0, clock_.ms_at(now)) : 0;
+  }
   // Until the end of a window that is logged.
   [[nodiscard]] base::Duration left_of(const bucket::WindowSpan& logged, Instant now) const {
     return base::milliseconds(std::max<std::int64_t>(1, logged.ends_ms - clock_.ms_at(now)));

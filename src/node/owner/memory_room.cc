@@ -13,7 +13,6 @@ constexpr std::size_t kReservationBytes = sizeof(Reservation) + 8 * MemoryUse::k
 constexpr std::size_t kRefundsBytes =
     sizeof(LedgerId) + sizeof(StrictRefundsRecord) + MemoryUse::kNodeBytes;
 constexpr std::size_t kMarkBytes = sizeof(SlotMarks::ByHolder::value_type) + MemoryUse::kNodeBytes;
-constexpr std::size_t kPurseBytes = sizeof(bucket::Purse) + 16;
 constexpr std::size_t kBanBytes = sizeof(BanRecord) + 3 * MemoryUse::kNodeBytes;
 
 // This part of `--memory-max`, the end of the keys' half, is kept for tables with few keys.
@@ -40,9 +39,11 @@ void MemoryUse::add(const TokenStore& store) {
            sampled_text_bytes(bans, [](const BanRecord& ban) { return std::string_view(ban.key); });
   quota_bytes += of_use + std::min(usage.keys(), buckets.keys()) * kBucketBytes +
                  std::min(usage.keys(), store.refundable_buckets()) * kRefundsBytes;
+  const NoticeFeed::ByNumber& notices = store.counters().notices().all();
+  bytes += notices.size() * (sizeof(Notice) + kNodeBytes) +
+           sampled_text_bytes(notices, [](const Notice& one) { return std::string_view(one.key); });
   const std::size_t of_counters = store.counters().keys() * kCounterBytes +
-                                  store.counters().text_bytes() +
-                                  store.counters().purses() * kPurseBytes;
+                                  store.counters().text_bytes() + store.counters().boxed_bytes();
   bytes += of_counters + store.request_ids().details_memory();
   quota_bytes += of_counters;
   ids += store.request_ids().count();

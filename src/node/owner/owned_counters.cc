@@ -77,7 +77,7 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
   reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
   if (!fits && (!take.charge || take.cost == Tokens{})) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);
-    return true;
+    return looks || !next.notice_refusal(policy, age, take.cost) || count(ask, logged, next, now);
   }
   if (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged)) {
     reply.verdict = Verdict::kTooManyKeys;
@@ -137,12 +137,13 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
       bucket::parts_of(bucket::quota_of(policy), bug_ == Bug::kCounterAllowanceExceeded ? 100 : 1);
   const UnloggedCounters::Key* const before = unlogged.find(take.key);
   const Tokens ahead = ahead_of_log(next, logged, before, table.head.age_of(next));
-  // A crash must not forgive a debt (A8), nor credit or overage (P1).
+  // A crash must not forgive a debt (A8), nor credit or overage (P1), nor lose a notice (T2).
   const bool draws =
       next.purse && bug_ != Bug::kCreditAnsweredEarly &&
       next.purse != (before != nullptr ? table.head.up_to_date(before->counter) : logged).purse;
   const bool is_covered = unlogged.may_spend() && !draws && ahead <= allowance &&
-                          next.debt <= logged.debt && unlogged.keys().size() < kUnloggedMax;
+                          next.debt <= logged.debt && next.noticed <= logged.noticed &&
+                          unlogged.keys().size() < kUnloggedMax;
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }

@@ -17,6 +17,12 @@ using CounterPass = CounterTableRecord::Pass;
 constexpr std::uint32_t kOwnTermsGroup = 1;
 constexpr std::uint32_t kLimitsGroup = 2;
 
+std::size_t boxed_bytes_of(const bucket::Counter& counter) {
+  constexpr std::size_t kBoxBytes = 16;
+  return (counter.purse ? sizeof(bucket::Purse) + kBoxBytes : 0) +
+         (counter.past ? sizeof(bucket::CounterPast) + kBoxBytes : 0);
+}
+
 }  // namespace
 
 // ---- views ----
@@ -29,13 +35,13 @@ bool CounterTables::Table::lacks_text(const KeyHash& key) const {
                              entry->counter.epoch != head.own.age.epoch);
 }
 
-std::uint16_t CounterTables::Table::place_for(const bucket::KeyStart& start) const {
+std::uint16_t CounterTables::Table::place_for(const bucket::KeyStart& start, bool reuses) const {
   std::uint16_t vacant = head.calendars();
   for (std::uint16_t id = vacant; id-- > 0;) {
     if (is_in_use(id) && head.logged(id).of_keys == start) {
       return id;
     }
-    vacant = is_in_use(id) ? vacant : id;
+    vacant = is_in_use(id) || !reuses ? vacant : id;
   }
   return vacant;
 }
@@ -143,8 +149,10 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
   }
   head.window = spec.window;
   head.counting = true;
+  head.notify_at = spec.notify_at;
   head.per_key = spec.per_key;
   if (std::exchange(head.keeps_keys, spec.per_key && spec.keep_keys) && !head.keeps_keys) {
+    notices_.forget_texts(spec.name);
     start_tidying(table);
   }
   changed(table);
@@ -153,6 +161,7 @@ void CounterTables::declare(const bucket::LimitSpec& spec, ShardTime now) {
 void CounterTables::end(std::string_view limit, ShardTime now) {
   if (Table* const table = table_of(limit); table != nullptr && table->head.counting) {
     table->head.counting = table->head.keeps_keys = false;
+    notices_.forget_texts(limit);
     void_use(*table, now);
   }
 }
@@ -179,10 +188,14 @@ void CounterTables::begin_window(std::string_view limit, const BegunWindow& wind
 }
 
 // A place that is used again keeps its age, which counters and marks of its last keys may need.
-std::uint16_t CounterTables::open_calendar(std::string_view limit, const bucket::KeyStart& start) {
+// One that this entry may have emptied waits, since the owner still moves its unlogged keys from
+// it.
+std::uint16_t CounterTables::open_calendar(std::string_view limit, const bucket::KeyStart& start,
+                                           ShardTime now) {
   Table& table = *table_of(limit);
   Head& head = table.head;
-  const std::uint16_t id = table.place_for(start);
+  const std::uint16_t id =
+      table.place_for(start, head.moved_at != now || head.calendars() > bucket::kKeyStartsMax);
   if (id == head.calendars()) {
     head.of_keys.push_back({.age = {.epoch = head.own.age.epoch}});
   }
@@ -242,7 +255,7 @@ CounterTables::Entry& CounterTables::set_counter(Table& table, const KeyHash& ke
     count_place(table, entry->counter, false);
     count_place(table, counter, true);
   }
-  purses_ = purses_ + (counter.purse ? 1 : 0) - (entry->counter.purse ? 1 : 0);
+  boxed_bytes_ = boxed_bytes_ + boxed_bytes_of(counter) - boxed_bytes_of(entry->counter);
   entry->counter = counter;
   return *entry;
 }
@@ -261,7 +274,7 @@ bool CounterTables::forget(Table& table, const KeyHash& key) {
     return false;
   }
   set_text(*entry, {});
-  purses_ -= entry->counter.purse ? 1U : 0U;
+  boxed_bytes_ -= boxed_bytes_of(entry->counter);
   count_place(table, entry->counter, false);
   table.keys.erase(key);
   table.top_ups.erase(key);
@@ -300,6 +313,35 @@ void CounterTables::put(std::string_view limit, const KeyHash& key, const bucket
 void CounterTables::put(std::string_view limit, const KeyCounter& whole) {
   set_top_ups(*table_of(limit), whole);
   put(limit, whole.key, whole.counter, whole.text);
+}
+
+void CounterTables::count(std::string_view limit, const KeyHash& key,
+                          const bucket::Counter& counter, std::string_view text,
+                          std::int64_t wall_ms) {
+  const Table* const table = counter.noticed != 0 ? counting(limit) : nullptr;
+  const bool repeats = bug_ == Bug::kNoticeRepeated;
+  const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
+  put(limit, key, counter, text);
+  const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
+  if (entry == nullptr) {
+    return;
+  }
+  const Head& head = table->head;
+  const LoggedCalendar& calendar = head.logged(counter.calendar);
+  for (const std::uint16_t percent : head.notify_at) {
+    if (percent > before && percent <= entry->counter.noticed) {
+      COVERED("a key reaches a threshold of its quota");
+      notices_.add({.at_ms = wall_ms,
+                    .id = {.limit = head.limit, .key = key},
+                    .key = head.keeps_keys ? entry->text : std::string(),
+                    .percent = percent,
+                    .used = entry->counter.used,
+                    .quota = entry->counter.quota,
+                    .window = head.window,
+                    .start = calendar.start,
+                    .window_number = calendar.present.number});
+    }
+  }
 }
 
 void CounterTables::reset(std::string_view limit, const KeyHash& key, ShardTime now) {
@@ -456,7 +498,7 @@ void CounterTables::load(const SavedCounters& saved, ShardTime now) {
   }
   // Gives the place and the period here of a calendar of the page.
   const auto merge = [&](LoggedCalendar theirs) {
-    const std::uint16_t id = open_calendar(head.limit, theirs.of_keys);
+    const std::uint16_t id = open_calendar(head.limit, theirs.of_keys, now);
     if (page.window != head.window || theirs.start != head.logged(id).start) {
       theirs.present.number = 0;
     }

@@ -18,6 +18,7 @@
 #include "base/cached_map.h"
 #include "base/key_map.h"
 #include "node/store/counter_pages.h"
+#include "node/store/notice_feed.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/records.h"
 
@@ -55,7 +56,7 @@ class CounterTables {
       return calendar == 0 || (calendar < members.size() && members[calendar] > 0);
     }
     // The place of the calendar for keys with this start: its present one, or else a free one.
-    [[nodiscard]] std::uint16_t place_for(const bucket::KeyStart& start) const;
+    [[nodiscard]] std::uint16_t place_for(const bucket::KeyStart& start, bool reuses = true) const;
     // With its text and its top-ups. The counter is as it is stored.
     [[nodiscard]] KeyCounter record_of(const KeyHash& key, const Entry& entry) const;
     // Whether the key's text must go to the log with its next spend.
@@ -92,9 +93,11 @@ class CounterTables {
   [[nodiscard]] bool has_room(const Table& table, const Newcomer& key) const;
   [[nodiscard]] const std::set<std::string, std::less<>>& passing() const { return passing_; }
   [[nodiscard]] const std::set<std::string, std::less<>>& converting() const { return converting_; }
+  [[nodiscard]] const NoticeFeed& notices() const { return notices_; }
+  [[nodiscard]] NoticeFeed& notices() { return notices_; }
   [[nodiscard]] Bug bug() const { return bug_; }
   [[nodiscard]] std::size_t keys() const { return keys_; }
-  [[nodiscard]] std::size_t purses() const { return purses_; }
+  [[nodiscard]] std::size_t boxed_bytes() const { return boxed_bytes_; }
   [[nodiscard]] std::size_t text_bytes() const { return text_bytes_; }
 
   // ---- limits ----
@@ -106,7 +109,7 @@ class CounterTables {
   // Does nothing unless the window is a later one.
   void begin_window(std::string_view limit, const BegunWindow& window, ShardTime now);
   // Returns its place. Requires: the table exists, and a key is put into the calendar next.
-  std::uint16_t open_calendar(std::string_view limit, const bucket::KeyStart& start);
+  std::uint16_t open_calendar(std::string_view limit, const bucket::KeyStart& start, ShardTime now);
   // Changes the table's head. Requires: the table exists, and the period stays.
   void edit(std::string_view limit, const std::function<void(Head&)>& change);
 
@@ -115,6 +118,9 @@ class CounterTables {
   // Replaces the key's counter. An empty text leaves the stored one.
   void put(std::string_view limit, const KeyHash& key, const bucket::Counter& counter,
            std::string_view text = {});
+  // The same after a request. It adds a notice for each threshold that the key has reached since.
+  void count(std::string_view limit, const KeyHash& key, const bucket::Counter& counter,
+             std::string_view text, std::int64_t wall_ms);
   void reset(std::string_view limit, const KeyHash& key, ShardTime now);
   // Replaces what is remembered of the key's top-ups, and its counter. Requires: the table exists.
   void put(std::string_view limit, const KeyCounter& whole);
@@ -168,12 +174,13 @@ class CounterTables {
   Bug bug_;
   base::CachedMap<Tables> tables_;
   std::size_t keys_ = 0;
-  std::size_t purses_ = 0;
+  std::size_t boxed_bytes_ = 0;  // of the counters' purses and pasts
   std::size_t text_bytes_ = 0;
   std::set<std::string, std::less<>> passing_;     // tables with a pass under way
   std::set<std::string, std::less<>> converting_;  // those whose pass is a conversion
   std::set<std::string, std::less<>> changed_;     // tables whose head is to be written
   CounterPages pages_;
+  NoticeFeed notices_;
 };
 
 }  // namespace brigade::node

@@ -36,9 +36,11 @@ Applied clear_some(const RestoredParts& shard) {
   shard.buckets.erase_some(kClearedAtOnce);
   shard.buckets.usage().erase_some(kClearedAtOnce);
   shard.counters.erase_some(kClearedAtOnce);
+  shard.counters.notices().erase_some(kClearedAtOnce);
   shard.strict.forget_ids(kClearedAtOnce, shard.meta.stamp);
   if (shard.buckets.limits() > 0 || !shard.buckets.usage().empty() ||
-      !shard.counters.all().empty() || shard.strict.ids().count() > 0) {
+      !shard.counters.all().empty() || !shard.counters.notices().all().empty() ||
+      shard.strict.ids().count() > 0) {
     return Applied::kNotYet;
   }
   shard.meta.restore.phase = RestorePhase::kLoading;
@@ -181,6 +183,9 @@ void load_step(const Restore& step, const RestoredParts& shard) {
         conversion.forget(saved.table.limit, one.key);
       }
     }
+  }
+  for (const Notice& notice : step.notices) {
+    shard.counters.notices().load(notice);
   }
   for (const SavedId& saved : step.ids) {
     shard.strict.remember(

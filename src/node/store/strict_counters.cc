@@ -33,6 +33,9 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
   answer.admitted = counter.fits(policy, age, take.cost, take.floor_in(policy));
   answer.retry_after = answer.admitted ? base::Duration::zero() : base::Duration::max();
   if (!answer.admitted && (looks || !take.charge)) {
+    if (!looks && counter.notice_refusal(policy, age, take.cost)) {
+      shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
+    }
     return;
   }
   const bool known = !counter.is_blank() || shard.catalog.key_limits().record(key) != nullptr;
@@ -46,7 +49,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
   if (!looks) {
     answer.overdraft = counter.count(policy, age, take.cost, counting_of(take));
     counter.group = CounterTables::group_of(policy.name);
-    shard.counters.put(table.head.limit, key, counter, take.key_text);
+    shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
     // Credit may have hidden a debt, and an admission tells of none.
     answer.remaining = answer.admitted ? std::max(Tokens{}, left()) : left();
     // A wait of zero tells the node that a blocked key's charge is counted.
@@ -63,7 +66,7 @@ Settled StrictLimits::settle_counted(const StrictSettle& settle, const LedgerId&
   bucket::Counter counter = counter_to_change(table, id.key, shard);
   const Settled told = reservations_.settle(settle.id, settle.actual,
                                             shard.catalog.declared(id.limit)->spec, counter);
-  shard.counters.put(id.limit, id.key, counter);
+  shard.counters.count(id.limit, id.key, counter, {}, shard.wall_ms);
   return told;
 }
 

@@ -35,6 +35,7 @@ class StrictLimits {
     LoggedBuckets& buckets;
     CounterTables& counters;
     ShardTime now;
+    std::int64_t wall_ms = 0;  // of a StrictBatch
   };
 
   explicit StrictLimits(Bug bug) : bug_(bug), reservations_(kMaxReservations, true, bug) {}

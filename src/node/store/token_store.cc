@@ -52,6 +52,9 @@ std::vector<RecordWrite> TokenStore::take_writes(const Codec& codec) {
                               &slot_marks_.writes(), &learned_.writes(), &bans_.writes()}) {
     writes_.take_from(*part);
   }
+  if (bug_ != Bug::kNoticeNotStored) {
+    writes_.take_from(counters_.notices().writes());
+  }
   std::vector<RecordWrite> taken = writes_.take(codec);
   buckets_.take_writes(codec, taken);
   counters_.take_writes(codec, taken);
@@ -310,7 +313,7 @@ Outcome TokenStore::apply_one(std::uint64_t, const LogCounters& command) {
       table->keys.prefetch(update.keys[std::min(i + kAhead, update.keys.size() - 1)].key);
       const KeyCounter& one = update.keys[i];
       conversion.move(update.limit, one.key);
-      counters_.put(update.limit, one.key, one.counter, one.text);
+      counters_.count(update.limit, one.key, one.counter, one.text, command.wall_ms);
     }
     counters_.apply(update, meta_.stamp);
   }
@@ -326,7 +329,8 @@ Outcome TokenStore::apply_one(std::uint64_t, const StrictBatch& command) {
                                  .ledgers = ledgers_,
                                  .buckets = buckets_,
                                  .counters = counters_,
-                                 .now = meta_.stamp});
+                                 .now = meta_.stamp,
+                                 .wall_ms = command.wall_ms});
 }
 
 // A handover binds only the replica that leads next, by where it is in the log; what was spent

@@ -82,7 +82,7 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kUsage};
   }
-  // Without such keys no walk stops in the next two parts either.
+  // Without such keys no walk stops in the next parts either.
   if (from.part == Part::kUsage) {
     if (buckets_.usage().keys() > 0 &&
         buckets_.usage().visit_keys(buckets_, from.bucket, most, visit)) {
@@ -90,7 +90,13 @@ bool TokenStore::visit_records(RecordPosition& from, std::size_t most,
     }
     from = {.part = Part::kCounters};
   }
-  return counters_.visit_keys(from.bucket, most, visit);
+  if (from.part == Part::kCounters) {
+    if (counters_.visit_keys(from.bucket, most, visit)) {
+      return true;
+    }
+    from = {.part = Part::kNotices};
+  }
+  return counters_.notices().visit(from.key.low, most, visit);
 }
 
 std::vector<StateRecord> TokenStore::records() const {
@@ -125,6 +131,7 @@ bool TokenStore::restore(const StateRecord& record) {
           [&](const OneOf<CounterTableRecord, CounterPage> auto& one) {
             return counters_.restore(one);
           },
+          [&](const Notice& one) { return counters_.notices().restore(one); },
           [&](const SlotMark& one) { return slot_marks_.restore(one); },
           [&](const LearnedSlots& one) { return learned_.restore(one); },
           [&](const BanRecord& one) { return bans_.restore(one); }},

@@ -231,7 +231,7 @@ struct GetStatus {
 using AdminRequest =
     std::variant<GetStatus, PutLimits, DeleteLimit, PutOverride, DeleteOverride, ListOverrides,
                  Transfer, Drain, Leave, Remove, ResetBucket, ListRefused, RecoverShard, ReadBackup,
-                 RestoreBackup, ListUsage, Explain, ListBans, AddCredit>;
+                 RestoreBackup, ListUsage, Explain, ListBans, AddCredit, ListNotices>;
 
 // A limit as it was and as it is, with the keys that it declares. Nullopt: there is none.
 struct ChangedLimit {
@@ -287,6 +287,6 @@ struct Restored {
 
 using AdminReply =
     std::variant<Refusal, Done, StatusView, Transferred, std::vector<Override>, RefusedReport,
-                 EncodedPage, Restored, UsageView, Explanation, BanList>;
+                 EncodedPage, Restored, UsageView, Explanation, BanList, NoticeList>;
 
 }  // namespace brigade::node

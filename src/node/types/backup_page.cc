@@ -82,6 +82,11 @@ base::Status validate(const BackupPage& page) {
       return base::Error{"the counters of a limit are invalid"};
     }
   }
+  for (const Notice& notice : page.notices) {
+    if (!is_storable_name(notice.id.limit) || !is_date(notice.at_ms)) {
+      return base::Error{"a notice is invalid"};
+    }
+  }
   for (const SavedBuckets& saved : page.buckets) {
     if (auto status = validate(saved); !status) {
       return status;

@@ -21,7 +21,8 @@ struct BackupPosition {
     kIds,
     kBans,  // this and the next from kCustomersVersion on
     kUsage,
-    kCounters  // from kCountersVersion on
+    kCounters,  // this and the next from kCountersVersion on
+    kNotices
   };
   Part part = Part::kSummary;
   std::string limit = {};
@@ -45,10 +46,11 @@ struct BackupPage {
   std::vector<BanRecord> bans = {};
   std::vector<SavedUsage> usage = {};
   std::vector<SavedCounters> counters = {};
+  std::vector<Notice> notices = {};
 
   [[nodiscard]] bool has_contents() const {
     return !limits.empty() || !keys.empty() || !buckets.empty() || !ids.empty() || !bans.empty() ||
-           !usage.empty() || !counters.empty();
+           !usage.empty() || !counters.empty() || !notices.empty();
   }
 };
 

@@ -180,6 +180,7 @@ struct StrictBatch {
   // Not 0: the leader is short of memory, and the oldest beyond so many are forgotten.
   std::uint32_t ids_kept = 0;
   std::uint32_t reservations_kept = 0;
+  std::int64_t wall_ms = 0;  // the leader's, for notices; 0 in a shard without counters
 
   [[nodiscard]] bool saves_memory() const {
     return ids_kept > 0 || reservations_kept > 0 ||
@@ -325,7 +326,8 @@ struct RecordPosition {
     kBuckets,
     kUsage,
     kPlanKeys,
-    kCounters
+    kCounters,
+    kNotices  // from the number `key.low` on
   };
   Part part = Part::kOthers;
   KeyHash key;

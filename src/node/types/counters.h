@@ -51,6 +51,7 @@ struct CounterTableRecord {
   ShardTime reset_at{0};
   ShardTime moved_at{0};
   std::vector<std::string> former_plans = {};  // that counters may still name, the oldest first
+  std::vector<std::uint16_t> notify_at = {};   // as its limit has it
   Pass pass = Pass::kNone;
   KeyHash next = {};  // where kTidy goes on
   Source source = {};
@@ -137,6 +138,7 @@ struct CounterUpdate {
 struct LogCounters {
   ShardTime stamp{0};
   std::vector<CounterUpdate> updates = {};
+  std::int64_t wall_ms = 0;  // the leader's, for notices
 };
 
 // ---- backups ----

@@ -78,7 +78,8 @@ bool needs_billing_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) { return one.rule.terms && one.rule.terms->start; };
   const auto of_limit = [](const bucket::LimitSpec& spec) {
     return std::ranges::any_of(spec.keys, [](const auto& one) { return bool(one.terms.start); }) ||
-           spec.overage != Tokens{} || spec.window > bucket::Window::kYear || spec.ban.grows() ||
+           spec.overage != Tokens{} || !spec.notify_at.empty() ||
+           spec.window > bucket::Window::kYear || spec.ban.grows() ||
            std::ranges::any_of(spec.plans.list(), [](const bucket::Plan& plan) {
              return plan.terms.overage.has_value();
            });
@@ -86,7 +87,8 @@ bool needs_billing_version(const Command& command) {
   const auto is_kept = [](const BanRecord& ban) { return ban.kept_ms != 0; };
   const auto* change = std::get_if<Configure>(&command);
   return change != nullptr &&
-         (change->top_up || std::ranges::any_of(change->keys, of_key) ||
+         (change->top_up || (change->restore && !change->restore->notices.empty()) ||
+          std::ranges::any_of(change->keys, of_key) ||
           std::ranges::any_of(change->limits, of_limit) ||
           (change->restore && std::ranges::any_of(change->restore->bans, is_kept)));
 }

@@ -149,6 +149,8 @@ enum class Bug : std::uint8_t {
   kCalendarChangeRefills,     // K1: a key that changes its calendar has its whole quota again
   kCalendarChangeLost,        // K2: an unlogged counter takes its key back to its old calendar
   kKeyCalendarNotWithheld,    // K3: a new leader withholds nothing of keys with a calendar
+  kNoticeRepeated,            // T1: every spend above a threshold gives a notice
+  kNoticeNotStored,           // T2: a replica keeps its notices only in memory
   // Bans:
   kBanForgotten,     // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,    // N3: the keys of a limit with `ban` are leased

@@ -384,6 +384,7 @@ struct SurveyRequest {
   std::uint32_t keys_per_shard = 0;
   LedgerId keys_from = {};
   bool only_overrides = false;  // keys without an override may be left out
+  NoticesQuery notices = {};
 };
 struct BucketReport {
   LedgerId ledger;
@@ -456,6 +457,7 @@ struct SurveyReply {
   UsersReport users = {};
   std::vector<BanRecord> bans = {};  // of the shards led here, if they were asked for
   LedgerId keys_end = {};  // `keys` may lack this one and later ones; no limit: it lacks none
+  std::vector<ShardNotices> notices = {};  // of the shards led here, if they were asked for
 
   [[nodiscard]] bool has_more_keys() const { return !keys_end.limit.empty(); }
 };

@@ -128,7 +128,7 @@ using StateRecord =
     std::variant<MetaRecord, ConfigRecord, std::monostate, SessionRecord, LedgerRecord,
                  StrictRefundsRecord, StrictIdRecord, SetOverride, NodeRecord, Reservation,
                  BucketsRecord, BucketRecord, KeyRecord, SlotMark, LearnedSlots, BanRecord,
-                 UsageTableRecord, UsageRecord, CounterTableRecord, CounterPage>;
+                 UsageTableRecord, UsageRecord, CounterTableRecord, CounterPage, Notice>;
 
 // The order-preserving name of a record inside its shard: kind byte, then its identity.
 std::string record_key(const StateRecord& record);

@@ -159,6 +159,9 @@ Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::Lim
   auto [told, back] = settle(id, actual, counter.refundable(made, refunds));
   const bool billed = one.counted.period != 0;
   counter.settle(made, again || !billed ? Tokens{} : actual - one.reserved, back);
+  if (actual > one.reserved && billed && made.period == counter.period) {
+    counter.notice_use(limit);
+  }
   told.excess = one.reserved == Tokens{} ? Excess::kUnreserved
                 : billed                 ? Excess::kBilled
                                          : Excess::kUnbilled;

@@ -9,6 +9,7 @@
 #include "bucket/key_buckets.h"
 #include "node/types/bans.h"
 #include "node/types/counters.h"
+#include "node/types/notices.h"
 #include "node/types/rights.h"
 #include "node/types/usage.h"
 
@@ -91,6 +92,7 @@ struct Restore {
   std::vector<BanRecord> bans = {};
   std::vector<SavedUsage> usage = {};
   std::vector<SavedCounters> counters = {};
+  std::vector<Notice> notices = {};
 };
 
 }  // namespace brigade::node

@@ -132,6 +132,8 @@ constexpr std::array kBugs{
     std::pair{"calendar-change-refills", node::Bug::kCalendarChangeRefills},
     std::pair{"calendar-change-lost", node::Bug::kCalendarChangeLost},
     std::pair{"key-calendar-not-withheld", node::Bug::kKeyCalendarNotWithheld},
+    std::pair{"notice-repeated", node::Bug::kNoticeRepeated},
+    std::pair{"notice-not-stored", node::Bug::kNoticeNotStored},
     std::pair{"top-up-repeated", node::Bug::kTopUpRepeated},
     std::pair{"top-up-overwritten", node::Bug::kTopUpOverwritten},
     std::pair{"counter-refunded-late", node::Bug::kCounterRefundedLate},

@@ -133,6 +133,7 @@ std::optional<Changes::Change> Changes::apply(const Fields& step) {
                       std::ranges::any_of(model::tables_of(*limit), [](const model::Terms& table) {
                         return table.kind == model::Terms::Kind::kInMemory;
                       });
+  stage_.repeats_windows = stage_.repeats_windows || !limit->below("keys_start.").all.empty();
   const bool other_keys = before.has("per") != limit->has("per");
   stage_.estimates = stage_.estimates || (known != stage_.limits.end() && limit->has("window") &&
                                           !model::same_calendar(before, *limit));
@@ -228,26 +229,31 @@ std::optional<Changes::Change> Changes::change_key(const Step& step) {
 }
 
 // Without `start`, it clears the layer.
-Changes::Change Changes::change_calendar(const Fields& step, const Fields& limit) {
+std::optional<Changes::Change> Changes::change_calendar(const Fields& step, const Fields& limit) {
   const std::string key = step.text("key");
+  stage_.repeats_windows = true;
   if (!step.has("start")) {
-    return {.request =
-                node::DeleteOverride{
-                    .limit = step.text("limit"), .key = key, .layer = node::KeyLayer::kCalendar},
-            .command = {.edit = [](Settings& settings) { settings.start = {}; }},
-            .key = key};
+    return Change{.request = node::DeleteOverride{.limit = step.text("limit"),
+                                                  .key = key,
+                                                  .layer = node::KeyLayer::kCalendar},
+                  .command = {.edit = [](Settings& settings) { settings.start = {}; }},
+                  .key = key};
   }
   node::OverrideRule rule{.terms = bucket::KeyTerms()};
   rule.terms->start.set(key_start_of(step.text("start"), spec_of(limit)->window));
+  if (!bucket::validate(*rule.terms->start)) {
+    return std::nullopt;  // its day was drawn for another window
+  }
   const auto edit =
       [start = model::start_in(step.text("start"), limit.text("window"))](Settings& settings) {
         for (const auto& [name, value] : start.all) {
           settings.start.set(name, value);
         }
       };
-  return {.request = node::PutOverride{{.limit = step.text("limit"), .rule = rule, .key = key}},
-          .command = {.edit = edit},
-          .key = key};
+  return Change{
+      .request = node::PutOverride{{.limit = step.text("limit"), .rule = rule, .key = key}},
+      .command = {.edit = edit},
+      .key = key};
 }
 
 Changes::Change Changes::credit(const Fields& step, const std::string& key) {

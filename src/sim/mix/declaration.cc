@@ -130,6 +130,9 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.shadow = limit.has("shadow");
   spec.charges = limit.has("charge");
   spec.overage = Tokens::whole(limit.number("overage"));
+  if (limit.has("notify")) {
+    spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
+  }
   set_calendar(spec, limit);
   if (limit.has("terms")) {
     const bucket::KeyTerms terms = key_terms_of(limit.text("terms"), spec.window);

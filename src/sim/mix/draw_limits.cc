@@ -63,6 +63,7 @@ void draw_plans(Dice& dice, Fields& limit) {
 
 void draw_overage(Dice& dice, Fields& limit) {
   const bool is_quota = limit.has("window");
+  set_or_erase(limit, "notify", {is_quota && dice.uses("notices", 90)});
   set_or_erase(limit, "overage", {is_quota && dice.uses("overage", 70), number(dice, {10, 200})});
   set_or_erase(
       limit, "overage.gold",
@@ -111,7 +112,8 @@ void draw_calendar(Dice& dice, Fields& limit) {
     erase_below(limit, "keys_start.");
   }
   if (had != limit.has("window")) {  // the terms of a quota name no rate
-    for (const char* part : {"plans.", "keys.", "prefix.", "range.", "match_part", "overage"}) {
+    for (const char* part :
+         {"plans.", "keys.", "prefix.", "range.", "match_part", "overage", "notify"}) {
       erase_below(limit, part);
     }
     draw_terms(dice, limit);

@@ -1,5 +1,6 @@
 #include "sim/mix/inquiries.h"
 
+#include <algorithm>
 #include <chrono>
 #include <variant>
 
@@ -148,8 +149,60 @@ void Inquiries::judge(const Listing& listing) {
   });
 }
 
+void Inquiries::notices(std::int64_t machine, bool is_last) {
+  console_.call(machine, node::ListNotices{.cursor = notices_cursor_},
+                [=, this](const node::AdminReply& reply) {
+                  const auto* page = std::get_if<node::NoticeList>(&reply);
+                  if (page != nullptr) {
+                    stage_.fail("notices were read",
+                                page->missed || page->restarted ? "the cursor was lost" : "");
+                    std::ranges::for_each(page->notices,
+                                          [&](const node::Notice& one) { hear(one); });
+                    notices_cursor_ = page->next;
+                  }
+                  if (page != nullptr && page->more) {
+                    notices(machine, is_last);
+                  } else if (is_last && page != nullptr && page->silent.empty()) {
+                    judge_notices();
+                  }
+                });
+}
+
+void Inquiries::hear(const node::Notice& notice) {
+  auto& known = noticed_[{notice.id.key, notice.percent}];
+  const std::int64_t ends_ms = notice.span().ends_ms;
+  const std::string subject = notice.id.limit + "/" + notice.key + " had a notice of " +
+                              std::to_string(notice.percent) + " %";
+  stage_.tell(subject);
+  for (const auto& [number, other_ends_ms] : known) {
+    if (number != notice.number && other_ends_ms == ends_ms && !stage_.repeats_windows &&
+        !stage_.estimates) {
+      stage_.fail(subject, "it has had one in this window");
+    }
+  }
+  known[notice.number] = ends_ms;
+  // A refund may come before the counter is logged. Only a refusal gives lower ones early.
+  if (notice.percent > 100 && !stage_.has_refunded &&
+      notice.used.scaled(100, notice.percent) < notice.quota) {
+    stage_.fail(subject, "it has used less");
+  }
+}
+
+void Inquiries::judge_notices() {
+  stage_.each_key("", [&](const Bucket& bucket, model::Key& key) {
+    for (const int percent : model::kThresholds) {
+      const std::size_t count =
+          noticed_[{node::KeySpace(bucket.limit).hash(bucket.key), percent}].size();
+      stage_.fail(bucket.limit + "/" + bucket.key + " had " + std::to_string(count) +
+                      " notices of " + std::to_string(percent) + " %",
+                  key.noticed(percent, count));
+    }
+  });
+}
+
 void Inquiries::lists(const Fields& step) {
   const std::string limit = step.text("limit");
+  notices(step.number("node"), false);
   const node::BansQuery bans{.most = node::BansQuery::kMost, .wall_ms = console_.wall_ms()};
   for (const node::AdminRequest& request : {node::AdminRequest(node::GetStatus{.keys = true}),
                                             node::AdminRequest(node::ListOverrides{}),

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "sim/mix/console.h"
 
@@ -20,6 +21,8 @@ class Inquiries {
   void usage(const Fields& step);
   // Status, overrides, refused keys and bans. Only their refusals are judged.
   void lists(const Fields& step);
+  // Reads the feed to its end, from where it has last stopped. `is_last`: nothing else will happen.
+  void notices(std::int64_t machine, bool is_last);
 
  private:
   struct Listing {
@@ -34,9 +37,14 @@ class Inquiries {
 
   void read_page(const std::shared_ptr<Listing>& listing, const std::string& cursor);
   void judge(const Listing& listing);
+  void hear(const node::Notice& notice);
+  void judge_notices();
 
   Stage& stage_;
   Console& console_;
+  std::string notices_cursor_;
+  std::map<std::pair<base::KeyHash, int>, std::map<std::uint64_t, std::int64_t>>
+      noticed_;  // by key and threshold: the end of the window of each number
   model::RequestId next_request_ = model::RequestId{1} << 40U;  // beyond those of the clients
 };
 

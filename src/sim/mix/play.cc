@@ -146,6 +146,7 @@ class Play {
 
   void audit() {
     stage_.tell("> the audit");
+    inquiries_.notices(0, true);
     for (const auto& [name, limit] : stage_.limits) {
       Fields step;
       step.set("limit", name);

@@ -85,7 +85,9 @@ class Stage {
   bool shares_by_hand = false;  // some limit has had a node override or a transfer
   // Some limit has slots or in-memory keys, of which one entry may list 32,768.
   bool lists_keys = false;
-  bool estimates = false;  // some use may be estimated or missing, beyond its stated error
+  bool estimates = false;        // some use may be estimated or missing, beyond its stated error
+  bool repeats_windows = false;  // a key may be in one window twice, by a restore or a calendar
+  bool has_refunded = false;     // some request may have got tokens back
   double midnight_at = -model::kEndless;  // the latest that the wall clocks jumped to
   double crowd_at = -model::kEndless;
   double wall_at_start;  // Unix time

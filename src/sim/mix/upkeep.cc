@@ -130,7 +130,7 @@ void Upkeep::read_page(const std::string& cursor, const Done& done) {
 }
 
 void Upkeep::restore(const Done& done) {
-  stage_.restoring = stage_.copying = true;
+  stage_.restoring = stage_.copying = stage_.repeats_windows = true;
   stage_.trouble(0);
   restore_step(0, RestoreStep::kBegin, 0, [=, this] {
     stage_.trouble(0);

@@ -64,6 +64,8 @@ class Balance {
   [[nodiscard]] const Range& quotas() const { return quotas_; }
   [[nodiscard]] const Range& previous_quotas() const { return previous_quotas_; }
   [[nodiscard]] const Range& used() const { return used_; }
+  // The least that its counter has, whatever crashes have lost.
+  [[nodiscard]] double surely_counted() const { return used_.least - omitted_; }
   [[nodiscard]] const Range& previous() const { return previous_; }
 
   // Whether both stand for the same possibility, so that widen() may join them.

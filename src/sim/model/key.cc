@@ -305,6 +305,9 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
+  if (cost > 0) {
+    expect_notices(outlook);
+  }
   moved_.push_back({.at = conditions_->now, .spent = cost});
   closed_at_ = open.ask.returnable && !open.ask.reserves ? conditions_->now : closed_at_;
   has_place_ = cost > 0 && !outlook.may_be(Outlook::kChange);
@@ -486,6 +489,7 @@ void Key::age(double seconds) {
 void Key::restore(const Key& saved) {
   branches_ = saved.branches_;
   bans_ = saved.bans_;
+  reached_ = saved.reached_;
   slots_.may_all_end();
   slots_.block(open_.empty() ? 0 : conditions_->now + hold_.most);
   // The saved key has heard of a crash, but not of the requests that it met.
@@ -559,6 +563,7 @@ void Key::may_be_recovered(double lag_from) {
   });
   slots_.may_all_end();
   bans_.may_end();
+  reached_.clear();
   for (auto& [id, one] : reservations_) {
     one.due = false;
     one.billed = nullptr;

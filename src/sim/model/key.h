@@ -2,11 +2,13 @@
 // commands and faults, and says which answers are wrong.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -56,6 +58,8 @@ class Key {
   [[nodiscard]] std::string settled(RequestId id, const std::optional<Settlement>& reply);
   // The answer to a listing of use, which was asked for as a peek.
   [[nodiscard]] std::string listed(RequestId id, const UsageRow& row);
+  // The feed has so many notices of this threshold. Requires: the cluster is calm.
+  [[nodiscard]] std::string noticed(int percent, std::size_t count) const;
   // Rises with everything that may take tokens from the key, and with every fault.
   [[nodiscard]] std::uint64_t disturbances() const { return disturbances_; }
   // Nothing is under way, and nothing is in doubt.
@@ -131,6 +135,8 @@ class Key {
   static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
+  // An admission has been answered.
+  void expect_notices(const Outlook& outlook);
   [[nodiscard]] std::string judge_window(const Open& open, const Told& told) const;
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
   [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
@@ -146,8 +152,9 @@ class Key {
   Range hold_ = Range::none();  // every `hold` that it has had
   std::map<RequestId, Open> open_;
   std::map<RequestId, Reservation> reservations_;
-  std::deque<Moved> moved_;   // since shortly before the latest fault
-  std::deque<double> asked_;  // in the last seconds
+  std::map<int, std::set<int>> reached_;  // by threshold, the windows that must have its notice
+  std::deque<Moved> moved_;               // since shortly before the latest fault
+  std::deque<double> asked_;              // in the last seconds
   std::uint64_t disturbances_ = 0;
   double hot_until_ = 0;
   double changed_at_ = -kEndless;

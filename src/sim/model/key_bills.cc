@@ -29,6 +29,29 @@ std::string Key::judge_window(const Open& open, const Told& told) const {
              : "its window ends in " + to_text(told.window_left) + " s, expected " + to_text(left);
 }
 
+void Key::expect_notices(const Outlook& outlook) {
+  if (!branches_.is_certain() || outlook.may_be(Outlook::kChange) ||
+      outlook.first != outlook.last) {
+    return;
+  }
+  branches_.each([&](const Balance& balance) {
+    const Terms& terms = balance.terms();
+    for (const int percent : kThresholds) {
+      if (terms.has_bucket() && balance.settings().limit->has("notify") &&
+          balance.surely_counted() * 100 >= terms.burst * percent) {
+        reached_[percent].insert(balance.era().window);
+      }
+    }
+  });
+}
+
+std::string Key::noticed(int percent, std::size_t count) const {
+  const auto windows = reached_.find(percent);
+  return windows == reached_.end() || count >= windows->second.size()
+             ? ""
+             : "it has reached that in " + std::to_string(windows->second.size()) + " windows";
+}
+
 std::string Key::listed(RequestId id, const UsageRow& row) {
   update();
   const Open open = open_.extract(id).mapped();

@@ -30,6 +30,9 @@ struct Amounts {
   std::int64_t slots = 0;
 };
 
+// The `notify_at` of a limit with `notify`, in percent.
+constexpr std::array<std::uint16_t, 3> kThresholds{50, 100, 150};
+
 struct Override {
   std::string terms;
   double until = kEndless;  // wall clock
