@@ -173,6 +173,7 @@ struct StrictBatch {
     keyText @10 :Data;
     noRoom @11 :Bool;
     priority @12 :Text;
+    onlyCounts @13 :Bool;
   }
   struct Settle {
     ledger @0 :Common.LedgerId;
@@ -317,6 +318,7 @@ struct Reservation {
   resets @14 :UInt8;
   drawn @15 :Common.Drawn;
   calendar @16 :UInt16;
+  onlyUse @17 :Bool;
 }
 
 # Where to look, as a walk through the records has it.

@@ -108,6 +108,7 @@ struct LimitSpec {
   keepKeys @26 :Bool = true;
   overage @27 :Int64;
   notifyAt @28 :List(UInt16);
+  countAll @29 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -337,6 +337,7 @@ struct DecisionRequests {
     round @19 :UInt64;
     term @20 :UInt64;
     attemptAge @21 :Int64;
+    onlyCounts @22 :Bool;
   }
 }
 

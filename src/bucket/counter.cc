@@ -11,6 +11,7 @@ namespace {
 using base::Tokens;
 
 constexpr std::uint16_t kWholeQuota = 100;  // percent
+constexpr int kNearlyGone = 10;             // a quota of which one such part is left
 
 Tokens countable(Tokens amount) {
   return std::clamp(amount, Tokens{}, Tokens::micro(Tokens::kMaxMicro));
@@ -65,8 +66,9 @@ Counter Counter::at(const CounterAge& age) const {
   return next;
 }
 
-CounterMark Counter::mark_since(const Purse& before) const {
+CounterMark Counter::mark_since(const Purse& before, Counting counting) const {
   CounterMark made = mark();
+  made.only_use = counting == Counting::kOnlyUse;
   made.drawn = {.window_credit = before.window_credit - purse->window_credit,
                 .credit = before.credit - purse->credit,
                 .overage = purse->drawn.overage - before.drawn.overage};
@@ -123,7 +125,7 @@ Tokens Counter::charge(const LimitSpec& policy, const CounterAge& age, Tokens co
 
 void Counter::note_terms(const LimitSpec& policy) {
   const BilledTerms present{.quota = policy.exempt ? Tokens{} : policy.burst, .plan = policy.plan};
-  if (policy.blocked() || present == terms()) {
+  if ((policy.blocked() && !policy.exempt) || present == terms()) {
     return;
   }
   if (previous > Tokens{} && !past->terms) {
@@ -138,8 +140,12 @@ void Counter::note_terms(const LimitSpec& policy) {
 Tokens Counter::count(const LimitSpec& policy, const CounterAge& age, Tokens cost,
                       Counting counting) {
   note_terms(policy);
-  const Tokens untaken =
-      counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
+  Tokens untaken;
+  if (counting == Counting::kOnlyUse) {
+    used = countable(used + cost);
+  } else {
+    untaken = counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
+  }
   notice_use(policy);
   return untaken;
 }
@@ -156,7 +162,8 @@ void Counter::notice_use(const LimitSpec& limit) {
 bool Counter::notice_refusal(const LimitSpec& policy, const CounterAge& age, Tokens cost) {
   const auto beyond = std::ranges::upper_bound(policy.notify_at, kWholeQuota);
   if (beyond == policy.notify_at.begin() || *std::prev(beyond) <= noticed || is_blank() ||
-      cost > quota_of(policy) || fits(policy, age, cost, {})) {
+      left(policy, age) > quota_of(policy).scaled(1, kNearlyGone) || policy.blocked() ||
+      fits(policy, age, cost, {})) {
     return false;
   }
   note_terms(policy);

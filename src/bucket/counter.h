@@ -33,7 +33,8 @@ struct CounterMark {
   std::uint16_t epoch = 0;
   std::uint16_t calendar = 0;  // that `period` is of
   std::uint8_t resets = 0;
-  Drawn drawn = {};  // by the request
+  bool only_use = false;  // it took nothing, so nothing goes back
+  Drawn drawn = {};       // by the request
   friend bool operator==(const CounterMark&, const CounterMark&) = default;
 };
 
@@ -59,8 +60,9 @@ struct CounterPast {
 
 // How a request is counted.
 enum class Counting : std::uint8_t {
-  kTake,   // it was admitted
-  kCharge  // its cost is known only afterwards
+  kTake,    // it was admitted
+  kCharge,  // its cost is known only afterwards
+  kOnlyUse  // it was served without tokens (protocol 6.23)
 };
 
 struct Counter {
@@ -96,7 +98,7 @@ struct Counter {
   [[nodiscard]] BilledTerms previous_terms() const { return past->terms.value_or(terms()); }
   [[nodiscard]] CounterMark mark() const { return {period, epoch, calendar, resets}; }
   // Of the request that has changed the purse from this.
-  [[nodiscard]] CounterMark mark_since(const Purse& before) const;
+  [[nodiscard]] CounterMark mark_since(const Purse& before, Counting counting) const;
 
   // `policy` has the key's terms. What may be admitted, with credit and overage; below zero in
   // debt.
@@ -109,17 +111,17 @@ struct Counter {
   // The same for a cost that is known only afterwards. Without `overdraft: charge` it is only
   // billed.
   base::Tokens charge(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
-  // One of these two, which also notes the key's terms and the thresholds that it reaches.
+  // Counts a request in that way, and notes the key's terms and the thresholds that it reaches.
   base::Tokens count(const LimitSpec& policy, const CounterAge& age, base::Tokens cost,
                      Counting counting);
   // Raises `noticed` by the use so far.
   void notice_use(const LimitSpec& limit);
-  // A key that is refused for lack of tokens has reached 100 %, whatever is left. Returns whether
-  // that raises `noticed`.
+  // A key that is refused for lack of tokens has reached 100 %, if at most a tenth is left. Returns
+  // whether that raises `noticed`.
   bool notice_refusal(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
   // Whether what was counted at this mark still counts against the quota.
   [[nodiscard]] bool refunds(const CounterMark& made) const {
-    return made.period == period && made.resets == resets;
+    return !made.only_use && made.period == period && made.resets == resets;
   }
   // The most that can go back of what a request has taken.
   [[nodiscard]] base::Tokens refundable(const CounterMark& made, bool to_quota) const {

@@ -58,6 +58,9 @@ Status validate_amounts(const LimitSpec& spec) {
   if (spec.overage != Tokens{} && !spec.has_windows()) {
     return Error{"overage: expected only with `window`: only a quota has an end to go beyond"};
   }
+  if (spec.count_all && !spec.has_windows()) {
+    return Error{"count_all: expected only with `window`: only a quota counts each key's use"};
+  }
   if (const auto& at = spec.notify_at; !at.empty()) {
     if (!spec.has_windows()) {
       return Error{"notify_at: expected only with `window`: only a quota can be used up"};
@@ -185,9 +188,7 @@ Status validate(const KeyTerms& terms) {
   if (terms.overage && (!terms.sets_rate() || terms.blocked())) {
     return Error{"overage: expected only beside a quota, which is `burst`"};
   }
-  const KeyStart& start = *terms.start;
-  if (auto status = validate(start, start.day != 0 ? start.day_of : Window::kDay);
-      !status || !terms.sets_rate()) {
+  if (auto status = validate(*terms.start); !status || !terms.sets_rate()) {
     return status;
   }
   if (terms.rate.period <= base::Duration::zero() || terms.rate.amount < Tokens{}) {

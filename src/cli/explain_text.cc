@@ -43,6 +43,9 @@ std::string explained_terms(const json& terms) {
   if (const double overage = number_at(terms, "overage"); overage > 0) {
     parts.push_back("overage " + number_text(overage));
   }
+  if (flag_at(terms, "count_all")) {
+    parts.emplace_back("all use is counted");
+  }
   if (std::string start = start_text(terms); !start.empty()) {
     parts.push_back(std::move(start));
   }

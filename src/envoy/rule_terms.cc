@@ -37,6 +37,7 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
                                       : name == "keep_keys"  ? &nodes.keep_keys
                                       : name == "overage"    ? &nodes.overage
                                       : name == "notify_at"  ? &nodes.notify_at
+                                      : name == "count_all"  ? &nodes.count_all
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -70,6 +71,7 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
   };
   of_quota("overage", nodes.overage,
            reader.parsed(spec.overage, "a number of tokens", base::parse_tokens));
+  of_quota("count_all", nodes.count_all, reader.flag(spec.count_all));
   of_quota("notify_at", nodes.notify_at, api::notify_at_field(reader, spec));
   if (nodes.keep_keys != nullptr) {
     reader.within("keep_keys", [&] { reader.flag(spec.keep_keys)(*nodes.keep_keys); });

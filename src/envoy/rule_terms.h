@@ -20,10 +20,11 @@ struct RuleNodes {
   const api::YamlNode* keep_keys = nullptr;
   const api::YamlNode* overage = nullptr;
   const api::YamlNode* notify_at = nullptr;
+  const api::YamlNode* count_all = nullptr;
 
   [[nodiscard]] bool any() const {
     return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr ||
-           overage != nullptr;
+           overage != nullptr || notify_at != nullptr || count_all != nullptr;
   }
 };
 

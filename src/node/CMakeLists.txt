@@ -63,6 +63,7 @@ brigade_room(node
     leader/shard_counters.cc
     leader/shard_held.cc
     leader/shard_returns.cc
+    leader/shard_slots.cc
     leader/shard_status.cc
     leader/slot_recovery.cc
     leader/slot_server.cc

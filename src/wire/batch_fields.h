@@ -45,6 +45,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     put_former_id(one, ask.former_id);
     one.setLimit(static_cast<std::uint32_t>(limit));
     one.setShard(ask.shard.value());
+    one.setOnlyCounts(ask.only_counts);
     one.setPeek(ask.peek);
     one.setReserve(ask.reserve);
     one.setCharge(ask.charge);
@@ -109,6 +110,7 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.ledger = {.limit = limit.name, .key = {.high = one.getKeyHigh(), .low = one.getKeyLow()}};
     ask.cost = checks.held(one.getCost());
     ask.priority = to_text(one.getPriority());
+    ask.only_counts = one.getOnlyCounts();
     ask.peek = one.getPeek();
     ask.id = get_hash(one);
     ask.implicit = limit.implicit;

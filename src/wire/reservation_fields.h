@@ -22,6 +22,7 @@ void put(EncodeOptions options, Builder to, const node::Reservation& one) {
   to.setPeriod(one.counted.period);
   to.setEpoch(one.counted.epoch);
   to.setCalendar(one.counted.calendar);
+  to.setOnlyUse(one.counted.only_use);
   to.setResets(one.counted.resets);
   put_drawn(one.counted.drawn, [&] { return to.initDrawn(); });
 }
@@ -43,6 +44,7 @@ void get(Reader from, node::Reservation& one, Checks& checks) {
                  .epoch = from.getEpoch(),
                  .calendar = from.getCalendar(),
                  .resets = from.getResets(),
+                 .only_use = from.getOnlyUse(),
                  .drawn = get_drawn(from.getDrawn(), checks)};
 }
 

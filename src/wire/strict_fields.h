@@ -19,6 +19,7 @@ void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
   to.setHolder(take.holder);
   to.setCharge(take.charge);
   put_key_text(to, take.key_text);
+  to.setOnlyCounts(take.only_counts);
   to.setNoRoom(take.no_room);
   if (!take.priority.empty()) {
     to.setPriority(text(take.priority));
@@ -35,6 +36,7 @@ void get(Reader from, node::StrictTake& take, Checks& checks) {
   take.holder = from.getHolder();
   take.charge = from.getCharge();
   take.key_text = to_key_text(from.getKeyText(), checks);
+  take.only_counts = from.getOnlyCounts();
   take.no_room = from.getNoRoom();
   take.priority = to_text(from.getPriority());
   checks.expect(take.cost >= base::Tokens{}, "a cost is negative");

@@ -166,7 +166,7 @@ TEST_CASE("what a crash withholds comes off the end, and a refund returns overag
   CHECK_FALSE(key.fits(106));
   key.take(105);
   CHECK(key.counter.purse->drawn.overage == Tokens::whole(95));
-  key.settle(key.counter.mark_since(before), 100);
+  key.settle(key.counter.mark_since(before, Counting::kTake), 100);
   CHECK(key.counter.purse->drawn.overage == Tokens{});
   CHECK(key.counter.spent == Tokens::whole(995));
 }

@@ -23,7 +23,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   const auto& [name, rate, declared, burst, per_key, mode, spread, sizing, lend, fairness,
                priorities, queue, shadow, window, window_start, charges, keep_when_isolated,
                max_keys, keys, in_flight, hold, adapt, ban, plans, match, keep_keys, overage,
-               notify_at, exempt, plan] = spec;
+               notify_at, count_all, exempt, plan] = spec;
   CHECK_FALSE((exempt || plan != 0));  // only a key's policy has these
   const bucket::LimitSpec plain;
   std::set<std::string> names;
@@ -36,7 +36,7 @@ std::set<std::string> fields_of(const bucket::LimitSpec& spec, bool all) {
   FIELD(sizing) FIELD(lend) FIELD(fairness) FIELD(priorities) FIELD(queue) FIELD(shadow)
   FIELD(window) FIELD(window_start) FIELD(charges) FIELD(keep_when_isolated) FIELD(max_keys)
   FIELD(keys) FIELD(in_flight) FIELD(hold) FIELD(adapt) FIELD(ban) FIELD(plans) FIELD(match)
-  FIELD(keep_keys) FIELD(overage) FIELD(notify_at)
+  FIELD(keep_keys) FIELD(overage) FIELD(notify_at) FIELD(count_all)
   // clang-format on
 #undef FIELD
                       return names;
@@ -114,6 +114,7 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
            {"key-calendar-not-withheld", billing_days, 1},
            {"notice-repeated", {"windows", "notices", "one_key"}, 1},
            {"notice-not-stored", {"windows", "notices", "stop_all", "one_key"}, 1},
+           {"free-use-refunded", {"windows", "count_all", "shadow", "reserve", "one_key"}, 1},
            {"top-up-repeated", {"windows", "credit", "one_key"}, 5},
            {"top-up-overwritten", {"windows", "credit", "hot", "one_key"}, 4},
            {"converted-from-full", {"windows", "changes"}, 12}}) {

@@ -124,6 +124,9 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
                         .day = start.day != 1 ? start.day : std::uint8_t{0},
                         .day_of = policy.window});
   }
+  if (policy.count_all) {
+    out["count_all"] = true;
+  }
   if (!policy.notify_at.empty()) {
     out["notify_at"] = policy.notify_at;
   }

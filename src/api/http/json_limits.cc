@@ -269,6 +269,9 @@ void add_window(ordered_json& limit, const LimitSpec& spec) {
   if (spec.overage > Tokens{}) {
     limit["overage"] = number(spec.overage);
   }
+  if (spec.count_all) {
+    limit["count_all"] = true;
+  }
   for (const std::uint16_t percent : spec.notify_at) {
     limit["notify_at"].push_back(std::to_string(percent) + "%");
   }

@@ -287,7 +287,7 @@ class WindowUsageCommand final : public AdminCommand {
             row.renewed > Tokens{} ? row.renewed : std::min(row.quota, row.remaining + row.quota);
         row.purse = {.credit = row.purse.credit, .previous = row.purse.drawn};
       }
-      if (!has_last && !row.own) {
+      if (row.own ? row.own->previous_begins_ms == 0 : !has_last) {
         row.use.before = {};
         row.purse.previous = {};
       }
@@ -320,7 +320,7 @@ class WindowUsageCommand final : public AdminCommand {
   [[nodiscard]] KeyUsage usage_of(UsageRow row, const CountedWindow& present,
                                   const CountedWindow& last) const {
     // A key that is blocked now had some other quota when it was used.
-    const Tokens quota = std::max({row.quota, row.use.used, row.use.before});
+    const Tokens quota = std::max({row.exempt ? quota_ : row.quota, row.use.used, row.use.before});
     const auto error = [&](const CountedWindow& window) {
       const base::Wide sum =
           static_cast<base::Wide>(largest_loss(quota).micro()) * window.losses +
@@ -343,7 +343,11 @@ class WindowUsageCommand final : public AdminCommand {
     one.previous_terms = one.previous > Tokens{} ? std::move(row.previous_terms) : PeriodTerms();
     if (const auto& own = row.own) {
       one.window = {.begins_ms = own->begins_ms, .ends_ms = own->ends_ms};
-      one.previous_window = {.begins_ms = own->previous_begins_ms, .ends_ms = own->begins_ms};
+      if (own->previous_begins_ms != 0) {
+        one.previous_window = {.begins_ms = own->previous_begins_ms, .ends_ms = own->begins_ms};
+      } else {
+        one.previous.reset();
+      }
     }
     if (row.has_quota) {
       one.quota = row.quota;
@@ -358,8 +362,9 @@ class WindowUsageCommand final : public AdminCommand {
   [[nodiscard]] std::optional<std::int64_t> runs_out(const KeyUsage& use, Tokens remaining) const {
     const bucket::WindowSpan window = use.window.value_or(view_.window);
     const std::int64_t previous_ms =
-        use.window ? std::max<std::int64_t>(1, window.begins_ms - use.previous_window->begins_ms)
-                   : previous_ms_;
+        use.previous_window
+            ? std::max<std::int64_t>(1, window.begins_ms - use.previous_window->begins_ms)
+            : previous_ms_;
     const std::int64_t now_ms = std::max(request_.wall_ms, window.begins_ms + 1);
     if (remaining <= Tokens{}) {
       return now_ms;

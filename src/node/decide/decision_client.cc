@@ -17,13 +17,6 @@ constexpr Duration kAskAgain = base::milliseconds(200);
 constexpr Duration kLookAgain = base::milliseconds(20);
 constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
-// No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
-bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
-  return !spec.per_key && (spec.blocked() ||
-                           (!request.charge && request.cost > spec.largest_cost(request.priority) &&
-                            !spec.has_only_slots() && !spec.has_windows()));
-}
-
 }  // namespace
 
 DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
@@ -39,17 +32,6 @@ DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, Key
 }
 
 // ---- requests ----
-
-std::optional<Decision> DecisionClient::never(const bucket::LimitSpec& spec,
-                                              const AcquireRequest& request) {
-  if (!never_fits(spec, request)) {
-    return std::nullopt;
-  }
-  return Decision{.verdict = Verdict::kNever,
-                  .source = source_of(spec),
-                  .burst = spec.burst,
-                  .rate = spec.rate};
-}
 
 bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant now, Decision& out) {
   return decide_as_owner(question, now, out) || decide_elsewhere(question, ticket, now, out);
@@ -80,7 +62,7 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
       return false;
     }
   } else if (spec.shadow || spec.blocked()) {
-    out = *never(spec, request);
+    out = *refusal_for_good(spec, request);
   } else {
     // The refusal is certain: what is left is a courtesy.
     const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
@@ -88,7 +70,7 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
         {.spec = spec, .keys = served.keys, .request = look, .never = true, .patience = kAskAgain},
         ticket, now, out);
     if (decided && out.verdict != Verdict::kNever) {
-      out = *never(spec, request);
+      out = *refusal_for_good(spec, request);
     }
     return decided;
   }
@@ -107,7 +89,7 @@ std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
                                                      const AcquireRequest& request,
                                                      const PartId& part, Instant now) {
   const bucket::LimitSpec& spec = served.config.spec;
-  if (auto refusal = never(spec, request)) {
+  if (auto refusal = refusal_for_good(spec, request)) {
     return refusal;
   }
   return begin_part({.spec = spec, .keys = served.keys, .request = request}, part, now);
@@ -117,7 +99,7 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                                                      const AcquireRequest& request,
                                                      const PartId& part, Instant now) {
   const bucket::LimitSpec& spec = served.config.spec;
-  if (auto refusal = never(spec, request)) {
+  if (auto refusal = refusal_for_good(spec, request)) {
     return refusal;
   }
   const AcquireRequest look{.limit = request.limit,
@@ -154,6 +136,7 @@ void DecisionClient::abandon(Ticket ticket, Instant now) {
 }
 
 void DecisionClient::cancel(Ticket request, Instant now) {
+  request = pending_.contains(request) ? request : pending_of_.at(request);
   const PendingDecision& pending = pending_.at(request);
   if (pending.request.charge) {
     return;  // it was used, whoever waits for the answer
@@ -166,20 +149,6 @@ void DecisionClient::cancel(Ticket request, Instant now) {
   due_.erase(request);
   pending_of_.erase(pending.client);
   pending_.erase(request);
-}
-
-DecisionTerms DecisionClient::terms_of(const Question& question) {
-  const bucket::LimitSpec& spec = question.spec;
-  const AcquireRequest& request = question.request;
-  return {.source = source_of(spec),
-          .shadow = spec.shadow,
-          .never = question.never,
-          .burst = spec.burst,
-          .rate = spec.rate,
-          .cost = request.cost,
-          .reserved = request.priority.empty() ? 0 : spec.reserved(request.priority),
-          .charge = request.charge,
-          .calendar = spec.calendar()};
 }
 
 // ---- decided here ----
@@ -214,7 +183,12 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
   if (!reply || wait) {
     return false;  // worth waiting for
   }
-  fill_decision(out, terms_of(question), *reply, wall_clock_, node_.config.rules.drift, now);
+  const DecisionTerms terms = DecisionTerms::of(spec, request, never);
+  fill_decision(out, terms, *reply, wall_clock_, node_.config.rules.drift, now);
+  if (is_free_use(terms, out)) {
+    out = Decision();
+    return false;  // it took nothing, and counting it may have to wait
+  }
   out.valid_until = owner->until();
   if (reserve && out.admitted()) {
     const SettlementRequest settlement{.shard = shard,
@@ -295,7 +269,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
                           .look_again = now.slow,
                           .wait_until = now.slow,
                           .key = std::string(request.key),
-                          .terms = terms_of(question)};
+                          .terms = DecisionTerms::of(spec, request, never)};
   pending.request.shard = keys.home(key, node_.config.shards);
   pending.request.seed_generation = node_.config.seed_generation;
   pending.request.ban = ban != nullptr ? *ban : BanAsk();
@@ -512,11 +486,33 @@ void DecisionClient::note_refused(const ServedLimit& served, const Decision& dec
   }
 }
 
+void DecisionClient::count_free_use(PendingDecision&& pending, Decision told, Instant now) {
+  COVERED("a request that takes no tokens is counted as use");
+  pending.client = pending.multi != 0 ? pending.request.ticket : pending.client;
+  pending.count_only(std::move(told), node_.outbox.new_ticket(), now.slow + kPendingPatience);
+  // An earlier copy may have been called off under its id.
+  if (pending.slot.is_slot()) {
+    SlotClient::prepare_counted(pending);
+  } else if (!pending.clients_id && !pending.settles) {
+    pending.request.id = nodes_id({node_.rng.next(), node_.rng.next()});
+  }
+  const Ticket ticket = pending_of_[pending.client] = pending.request.ticket;
+  ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
+}
+
 void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant now) {
   auto node = pending_.extract(ticket);
   due_.erase(ticket);
-  const PendingDecision& pending = node.mapped();
+  PendingDecision& pending = node.mapped();
   end_wait(pending);
+  if (pending.told) {
+    pending.counted = decision.admitted();
+    decision = std::move(*pending.told);
+  } else if (is_free_use(pending.terms, decision) &&
+             !(pending.presumed_full && pending.unanswered > 0)) {
+    return count_free_use(std::move(pending), std::move(decision), now);
+  }
+  pending_of_.erase(pending.client);
   if (pending.terms.shadow) {
     cast_shadow(decision);
   }
@@ -534,7 +530,6 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
     part_done_(pending, std::move(decision), ours, now);
     return;
   }
-  pending_of_.erase(pending.client);
   if (pending.settles) {
     SettleReply reply = pending.settles->reply;
     reply.overdraft = decision.overdraft.value_or(reply.overdraft);

@@ -58,9 +58,6 @@ class DecisionClient {
   using PartDone = std::function<void(const PendingDecision&, Decision, bool ours, Instant)>;
   void on_part(PartDone done) { part_done_ = std::move(done); }
   void abandon(Ticket ticket, Instant now);
-  // The refusal of a cost that this limit can never admit; nullopt: it can.
-  [[nodiscard]] static std::optional<Decision> never(const bucket::LimitSpec& spec,
-                                                     const AcquireRequest& request);
 
   // ---- messages and turns ----
 
@@ -93,7 +90,6 @@ class DecisionClient {
     const BanAsk* ban = nullptr;  // of a peek that must reach the leader as a message
   };
 
-  [[nodiscard]] static DecisionTerms terms_of(const Question& question);
   // CL.THROTTLE with BAN or BLOCK.
   bool throttle_with_ban(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
   // What was used above a reservation.
@@ -115,6 +111,8 @@ class DecisionClient {
   void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,
                     bool closed = false);
   void finish(Ticket ticket, Decision decision, bool ours, Instant now);
+  // Has the use of a request counted that is served without tokens. `told` is its decision.
+  void count_free_use(PendingDecision&& pending, Decision told, Instant now);
   // Who waits is refused: this node drains.
   void end_waits(Instant now);
   // Counts it; false: as many of its limit wait as may.
@@ -135,7 +133,7 @@ class DecisionClient {
   ThrottleLimits implicit_;
   std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
   base::Schedule<Ticket> due_;
-  std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's; without parts
+  std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's, or by a part's former one
   // Pending decisions that wait for tokens still to be minted, by limit.
   std::map<std::string, std::uint32_t> waiting_;
   std::uint64_t copies_ = 0;  // sent to leaders

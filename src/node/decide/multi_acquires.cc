@@ -91,7 +91,7 @@ std::optional<std::size_t> MultiAcquires::find_hopeless(Acquire& multi) {
   for (const std::size_t i : multi.remote) {
     const AcquireRequest& request = multi.requests[i];
     const bucket::LimitSpec& spec = limits_.find(request.limit)->config.spec;
-    if (auto refusal = spec.shadow ? std::nullopt : DecisionClient::never(spec, request)) {
+    if (auto refusal = spec.shadow ? std::nullopt : refusal_for_good(spec, request)) {
       multi.decisions[i] = *std::move(refusal);
       return i;
     }
@@ -166,7 +166,7 @@ Decision MultiAcquires::admit(Acquire& multi, Instant now) {
   }
   for (const std::size_t i : multi.remote) {
     if (multi.requests[i].reserve && multi.decisions[i].source == Source::kShadow &&
-        !multi.decisions[i].reservation.is_slot()) {
+        multi.decisions[i].reservation.sequence == 0) {
       multi.decisions[i].reservation = reservations_.give_out(
           {.bucket = {}, .request = {}, .reserved = multi.requests[i].cost}, now);
     }
@@ -384,7 +384,8 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
   if (is_refusal(decision)) {
     refusals_.add(pending.request.ledger.key, now.slow);
   }
-  if (decision.admitted() && decision.source != Source::kShadow && pending.request.reserve) {
+  if (decision.admitted() && (decision.source != Source::kShadow || pending.counted) &&
+      pending.request.reserve) {
     multi.parts.push_back({.index = at,
                            .settle = pending.settlement(),
                            .ours = ours,

@@ -58,6 +58,31 @@ Source source_of(const bucket::LimitSpec& spec) {
   return Source::kHome;
 }
 
+DecisionTerms DecisionTerms::of(const bucket::LimitSpec& spec, const AcquireRequest& request,
+                                bool never) {
+  return {.source = source_of(spec),
+          .shadow = spec.shadow,
+          .never = never,
+          .burst = spec.burst,
+          .rate = spec.rate,
+          .cost = request.cost,
+          .reserved = request.priority.empty() ? 0 : spec.reserved(request.priority),
+          .charge = request.charge,
+          .count_all = spec.count_all && !request.peek,
+          .calendar = spec.calendar()};
+}
+
+std::optional<Decision> refusal_for_good(const bucket::LimitSpec& spec,
+                                         const AcquireRequest& request) {
+  if (!never_fits(spec, request)) {
+    return std::nullopt;
+  }
+  return Decision{.verdict = Verdict::kNever,
+                  .source = source_of(spec),
+                  .burst = spec.burst,
+                  .rate = spec.rate};
+}
+
 void fill_decision(Decision& out, const DecisionTerms& terms, const DecisionReply& reply,
                    const WallClock& clock, base::Drift drift, base::Instant now) {
   out.verdict = reply.verdict;

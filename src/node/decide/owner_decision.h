@@ -1,6 +1,8 @@
 // Turns the reply of a bucket's owner into the decision that the client is told.
 #pragma once
 
+#include <optional>
+
 #include "bucket/limit_spec.h"
 #include "node/types/decision.h"
 #include "node/types/messages.h"
@@ -18,8 +20,34 @@ struct DecisionTerms {
   Tokens cost;
   bucket::Permille reserved = 0;  // of the bucket, kept from this class
   bool charge = false;
+  bool count_all = false;
   bucket::Calendar calendar;
+
+  [[nodiscard]] static DecisionTerms of(const bucket::LimitSpec& spec,
+                                        const AcquireRequest& request, bool never);
 };
+
+// No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
+[[nodiscard]] inline bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
+  return !spec.per_key && !(spec.count_all && spec.shadow) &&
+         (spec.blocked() ||
+          (!request.charge && request.cost > spec.largest_cost(request.priority) &&
+           !spec.has_only_slots() && !spec.has_windows()));
+}
+// The refusal of a cost that this limit can never admit; nullopt: it can.
+[[nodiscard]] std::optional<Decision> refusal_for_good(const bucket::LimitSpec& spec,
+                                                       const AcquireRequest& request);
+
+// Whether the request is served without tokens, and the limit counts such use (protocol 6.23).
+// `decision` is the owner's, before shadow mode changes it.
+[[nodiscard]] inline bool is_free_use(const DecisionTerms& terms, const Decision& decision) {
+  if (!terms.count_all || terms.cost == Tokens{}) [[likely]] {
+    return false;
+  }
+  const bool refused = decision.refused() || decision.verdict == Verdict::kNever ||
+                       decision.verdict == Verdict::kTooManyWaiting;
+  return decision.exempt || (terms.shadow && refused && !decision.overdraft);
+}
 
 // Who decides the limit, if it is not spread.
 [[nodiscard]] Source source_of(const bucket::LimitSpec& spec);

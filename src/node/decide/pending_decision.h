@@ -3,8 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "node/decide/owner_decision.h"
 #include "node/decide/reservation_client.h"
@@ -33,7 +35,22 @@ struct PendingDecision {
   bool presumed_full = false;                           // it is refused if no leader answers
   TimePoint attempt_began = {};
   std::uint64_t attempt_term = 0;
+  std::unique_ptr<Decision> told = {};  // with `only_counts`: what the client will be told
+  bool counted = false;                 // that request is in its key's use
 
+  // Turns it into a new request that only counts the use of this one (protocol 6.23).
+  void count_only(Decision decision, Ticket ticket, TimePoint until) {
+    told = std::make_unique<Decision>(std::move(decision));
+    request.ticket = ticket;
+    request.only_counts = true;
+    request.slot = {};
+    request.ban = {};
+    end_round();
+    deadline = until;
+    wait_until = begun;
+    unanswered = 0;
+    waits = presumed_full = false;
+  }
   // A copy is about to be sent to the leader of `term`. It begins the attempt `next` if no earlier
   // one can be charged, and a round with the same number if the last one is over.
   void note_copy(const Attempt& next, std::uint64_t term, TimePoint now) {
@@ -75,7 +92,7 @@ struct PendingDecision {
       const Decision& admitted) const {
     ReservationClient::IssuedReservation given{
         .bucket = {}, .request = {}, .reserved = request.cost};
-    if (admitted.source != Source::kShadow) {
+    if (admitted.source != Source::kShadow || counted) {
       given.request = settlement();
       given.request->holder = 0;
     }
@@ -90,7 +107,7 @@ struct PendingDecision {
   // be told that it is admitted. Nor is a charge: it was used.
   [[nodiscard]] bool refundable() const {
     const bool strict = terms.source == Source::kStrict;
-    return !request.charge && (request.reserve || (strict && !clients_id));
+    return !request.charge && (request.reserve || (strict && !clients_id && !request.only_counts));
   }
   // The decision when no leader has answered by the deadline.
   [[nodiscard]] Decision unanswered_decision() const {

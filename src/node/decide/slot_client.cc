@@ -13,6 +13,8 @@ namespace {
 
 // In the sequence of an id: the admission took no slot, because of `shadow` or `exempt`.
 constexpr std::uint64_t kShadowSlot = ReservationId::kSlot >> 1U;
+// The same, but its cost is counted as use, and so it is settled at the owner.
+constexpr std::uint64_t kCountedSlot = kShadowSlot >> 1U;
 constexpr std::uint64_t kShardBits = 0xffff'ffff;
 
 // A client waits longer than an election takes. The settlement goes on without it.
@@ -86,6 +88,11 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
   }
 }
 
+void SlotClient::prepare_counted(PendingDecision& pending) {
+  pending.slot.sequence |= kCountedSlot;
+  pending.request.id = slot_of(pending.slot);
+}
+
 bool SlotClient::heard(PendingDecision& pending, const DecisionReply& reply, Instant now) {
   const DecisionRequest& request = pending.request;
   if (request.peek) {
@@ -109,7 +116,8 @@ bool SlotClient::heard(PendingDecision& pending, const DecisionReply& reply, Ins
 
 ReservationId SlotClient::id_for(const PendingDecision& pending, const Decision& decision) {
   ReservationId id = pending.slot;
-  id.sequence |= decision.source == Source::kShadow || decision.exempt ? kShadowSlot : 0;
+  const bool is_free = decision.source == Source::kShadow || decision.exempt;
+  id.sequence |= is_free && !pending.counted ? kShadowSlot : 0;
   return id;
 }
 

@@ -27,6 +27,8 @@ class SlotClient {
   // Makes a request for a limit with slots ask for one.
   void prepare(PendingDecision& pending, const bucket::LimitSpec& spec,
                const AcquireRequest& request, Instant now);
+  // Gives it another id, under which a request that has no slot is counted and settled.
+  static void prepare_counted(PendingDecision& pending);
   // Takes the owner's answer to such a request. Returns false if it must be asked again.
   bool heard(PendingDecision& pending, const DecisionReply& reply, Instant now);
   // What a client settles an admission with that has a slot, or would have one but for `shadow`.

@@ -15,9 +15,9 @@ namespace {
 
 // A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
 // They also answer exempt keys, which need no log entry.
-bucket::LimitKind kind_of(const ConfigRecord* config) {
-  return config != nullptr && !config->spec.exempt ? bucket::kind_of(config->spec)
-                                                   : bucket::LimitKind::kInMemory;
+bucket::LimitKind kind_of(const ConfigRecord* config, bool only_counts = false) {
+  return config != nullptr && (only_counts || !config->spec.exempt) ? bucket::kind_of(config->spec)
+                                                                    : bucket::LimitKind::kInMemory;
 }
 
 bool changes_pin(const Command& command) {
@@ -119,7 +119,8 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   held_.erase(who);  // the same request waits once
   held_for_change_.erase(who);
   held_for_counters_.erase(who);
-  if (!decides_keys_of(request.seed_generation)) {
+  if (!decides_keys_of(request.seed_generation) ||
+      (request.only_counts && !context_.store.has_counters(request.ledger.limit))) {
     DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
     closed_.note(request, reply);
     return send(from, reply);
@@ -131,8 +132,10 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
     if (sends_back(from, request, config, now)) {
       return;
     }
-    bans_.screen(held.request, config, now);
-    switch (kind_of(config)) {
+    if (!request.only_counts) {
+      bans_.screen(held.request, config, now);
+    }
+    switch (kind_of(config, request.only_counts)) {
       case bucket::LimitKind::kStrict:
         taken = owned_.has_charged(request.ticket)  // the log may have forgotten it
                     ? decide_owned(from, held, config, now)
@@ -232,14 +235,6 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
   send(from,
        SettlementReply{
            .ticket = request.ticket, .unknown = true, .leader = node_of(context_.core.self())});
-}
-
-void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now) {
-  owned_.want(now);
-  if (!rotating() && owned_.in_authority(now) && slots_.settle(from, request, now)) {
-    return wake_waiters(now);
-  }
-  send(from, not_here<SlotSettleReply>(request.ticket, true));
 }
 
 // ---- the log ----
@@ -420,14 +415,6 @@ void ShardLeader::run(Instant now) {
   convert_quotas();
   flush_changes(now);
   flush_ahead(now);
-}
-
-void ShardLeader::run_slots(Instant now) {
-  slots_.run(now);
-  wake_waiters(now);
-  if (auto marks = slots_.next_marks(stamp(now), now)) {
-    propose(*std::move(marks), {.marks = true}, now);
-  }
 }
 
 void ShardLeader::begin_read(Instant now) {

@@ -60,7 +60,7 @@ bool ShardLeader::sends_back(NodeId from, const DecisionRequest& request,
     return true;
   }
   // Unknown limits and exempt keys are charged by neither the log nor an owner.
-  const bool strict = policy == nullptr || policy->spec.exempt
+  const bool strict = policy == nullptr || (policy->spec.exempt && !request.only_counts)
                           ? request.strict
                           : bucket::kind_of(policy->spec) == bucket::LimitKind::kStrict;
   if (!owned_.is_in_doubt(request, strict) && !(strict && outlasts_its_id(request, now))) {

@@ -210,7 +210,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
                             ? base::Duration::zero()
                             : counters_.window_left({table.head.limit, take.key}, now);
   };
-  if (policy.name.size() != take.limit.text.size() && is_answered_by_terms(policy, take, reply)) {
+  if (policy.name.size() != take.limit.text.size() && !take.only_counts &&
+      is_answered_by_terms(policy, take, reply)) {
     tell_window();
     return true;
   }
@@ -233,7 +234,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
   if (!counters_.decide(ask, now, reply)) {
     return false;
   }
-  note_reservation(take, reply, now, counters_.counter(table, take.key).mark_since(before));
+  note_reservation(take, reply, now,
+                   counters_.counter(table, take.key).mark_since(before, counting_of(take)));
   return true;
 }
 
@@ -359,7 +361,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .reserve = request.reserve && !request.peek,
                                  .id = request.id,
                                  .charge = request.charge,
-                                 .text = request.key_text},
+                                 .text = request.key_text,
+                                 .only_counts = request.only_counts},
                       now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;

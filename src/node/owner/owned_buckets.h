@@ -36,7 +36,8 @@ namespace brigade::node {
 // For functions that are not inlined. A plain copy reads 16 bytes at a time, which stalls the
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
-  const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text] = take;
+  const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts] =
+      take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -46,7 +47,8 @@ namespace brigade::node {
           .reserve = reserve,
           .id = {.high = id.high, .low = id.low},
           .charge = charge,
-          .text = {text.data(), text.size()}};
+          .text = {text.data(), text.size()},
+          .only_counts = only_counts};
 }
 
 class OwnedBuckets {

@@ -57,7 +57,7 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
   reply.verdict = Verdict::kRefused;
   reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
   const bool looks = take.peek || take.cost == Tokens{};
-  if (policy.blocked() && (looks || !take.charge)) {
+  if (policy.blocked() && (looks || !take.charge) && !take.only_counts) {
     return true;
   }
   UnloggedCounters& unlogged = unlogged_of(table);
@@ -73,7 +73,7 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
   const UnloggedCounters::Key* const known = unlogged.find(take.key);
   bucket::Counter next = known != nullptr ? known->counter.at(age) : logged;
   const Tokens floor = policy.kept_from(take.priority, policy.burst);
-  const bool fits = next.fits(policy, age, take.cost, floor);
+  const bool fits = take.only_counts || next.fits(policy, age, take.cost, floor);
   reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
   if (!fits && (!take.charge || take.cost == Tokens{})) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);

@@ -47,7 +47,8 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
                  .reserve = request.reserve,
                  .holder = request.ticket,
                  .charge = request.charge,
-                 .no_room = no_room});
+                 .no_room = no_room,
+                 .only_counts = request.only_counts});
   // The limit may change before the take is applied.
   if (store.meta().version >= kStrictClassVersion) {
     takes_.back().second.priority = request.priority;

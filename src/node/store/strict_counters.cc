@@ -30,7 +30,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
   const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
   const bool looks = take.peek || take.cost == Tokens{};
   answer.remaining = left();
-  answer.admitted = counter.fits(policy, age, take.cost, take.floor_in(policy));
+  answer.admitted = take.only_counts || counter.fits(policy, age, take.cost, take.floor_in(policy));
   answer.retry_after = answer.admitted ? base::Duration::zero() : base::Duration::max();
   if (!answer.admitted && (looks || !take.charge)) {
     if (!looks && counter.notice_refusal(policy, age, take.cost)) {
@@ -56,7 +56,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
     answer.retry_after = policy.blocked() ? base::Duration::zero() : answer.retry_after;
   }
   if (!take.peek) {
-    remember_take(take, take.ledger, counter.mark_since(*purse), answer, shard);
+    remember_take(take, take.ledger, counter.mark_since(*purse, counting_of(take)), answer, shard);
   }
 }
 

@@ -110,9 +110,11 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take) {
 StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) {
   const ConfigRecord* config =
       shard.catalog.policy_of(take.ledger.limit, take.ledger.key, take.key_text);
+  const bool has_counters = shard.counters.counting(take.ledger.limit) != nullptr;
   const bool sound = config != nullptr && take.cost >= Tokens{} && take.floor >= Tokens{};
   // The limit has changed since the leader queued the take. The leader answers exempt keys itself.
-  if (!sound || !decided_in_log(config->spec) || config->spec.exempt ||
+  if (!sound || !decided_in_log(config->spec) ||
+      (take.only_counts ? !has_counters : config->spec.exempt) ||
       (lacks_text(config, take.key_text) && bug_ != Bug::kMatchedWithoutText)) {
     return {.applied = sound ? Applied::kNotStrict : Applied::kRefused};
   }
@@ -123,7 +125,6 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (spec.name != take.ledger.limit) {
     answer.own = {.rate = spec.rate, .size = spec.burst};
   }
-  const bool has_counters = shard.counters.counting(take.ledger.limit) != nullptr;
   if (auto before = take.peek ? std::nullopt : taken_before(take)) {
     before->own = answer.own;
     const bool awaits_window = has_counters && !before->admitted && !spec.blocked();

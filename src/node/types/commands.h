@@ -160,6 +160,7 @@ struct StrictTake {
   std::string key_text = {};  // if the store needs it, and from kCustomersVersion on
   bool no_room = false;       // the leader has no memory for the key, if it is new
   std::string priority = {};  // from kStrictClassVersion on; the log then ignores `floor`
+  bool only_counts = false;   // as in DecisionRequest; only of a limit with counters
 
   [[nodiscard]] Tokens floor_in(const bucket::LimitSpec& policy) const {
     return priority.empty() ? floor : policy.kept_from(priority, policy.burst);

@@ -16,6 +16,9 @@ namespace brigade::node {
 // Of a KeyRequest or a StrictTake.
 template <class Take>
 [[nodiscard]] bucket::Counting counting_of(const Take& take) {
+  if (take.only_counts) {
+    return bucket::Counting::kOnlyUse;
+  }
   return take.charge ? bucket::Counting::kCharge : bucket::Counting::kTake;
 }
 

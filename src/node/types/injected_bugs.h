@@ -151,6 +151,7 @@ enum class Bug : std::uint8_t {
   kKeyCalendarNotWithheld,    // K3: a new leader withholds nothing of keys with a calendar
   kNoticeRepeated,            // T1: every spend above a threshold gives a notice
   kNoticeNotStored,           // T2: a replica keeps its notices only in memory
+  kFreeUseRefunded,           // F1: the settlement of a request that took no tokens refunds some
   // Bans:
   kBanForgotten,     // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,    // N3: the keys of a limit with `ban` are leased

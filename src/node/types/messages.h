@@ -199,6 +199,7 @@ struct DecisionRequest {
   bool strict = false;  // only the log may decide this attempt; otherwise only an owner
   Round round = {};
   base::Duration attempt_age{0};  // if the attempt began in an earlier term; otherwise zero
+  bool only_counts = false;  // it is served anyway, and only adds to the key's use (protocol 6.23)
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -212,6 +213,7 @@ struct KeyRequest {
   KeyHash id;
   bool charge = false;
   std::string_view text = {};  // as DecisionRequest::key_text, but may be set for any limit
+  bool only_counts = false;
 };
 struct DecisionReply {
   Ticket ticket = 0;

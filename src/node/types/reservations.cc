@@ -152,8 +152,10 @@ Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::Lim
   Reservation& one = by_id_.at(id);
   const bool again = one.settled;
   const bucket::CounterMark made = one.counted;
-  const bool refunds = counter.refunds(made) || bug_ == Bug::kCounterRefundedLate;
-  if (!again && actual > one.reserved && (limit.charges || one.reserved == Tokens{})) {
+  const bool refunds = counter.refunds(made) || bug_ == Bug::kCounterRefundedLate ||
+                       (made.only_use && bug_ == Bug::kFreeUseRefunded);
+  if (!again && !made.only_use && actual > one.reserved &&
+      (limit.charges || one.reserved == Tokens{})) {
     one.counted = {};
   }
   auto [told, back] = settle(id, actual, counter.refundable(made, refunds));

@@ -134,6 +134,7 @@ constexpr std::array kBugs{
     std::pair{"key-calendar-not-withheld", node::Bug::kKeyCalendarNotWithheld},
     std::pair{"notice-repeated", node::Bug::kNoticeRepeated},
     std::pair{"notice-not-stored", node::Bug::kNoticeNotStored},
+    std::pair{"free-use-refunded", node::Bug::kFreeUseRefunded},
     std::pair{"top-up-repeated", node::Bug::kTopUpRepeated},
     std::pair{"top-up-overwritten", node::Bug::kTopUpOverwritten},
     std::pair{"counter-refunded-late", node::Bug::kCounterRefundedLate},

@@ -130,6 +130,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.shadow = limit.has("shadow");
   spec.charges = limit.has("charge");
   spec.overage = Tokens::whole(limit.number("overage"));
+  spec.count_all = limit.has("count_all");
   if (limit.has("notify")) {
     spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
   }

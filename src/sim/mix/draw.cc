@@ -18,7 +18,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 54> kFeatures{{
+constexpr std::array<Feature, 55> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -26,6 +26,7 @@ constexpr std::array<Feature, 54> kFeatures{{
     {"hours", 20},
     {"billing_days", 30},
     {"overage", 25},
+    {"count_all", 40},
     {"notices", 45},
     {"strict", 30},
     {"charges", 30},

@@ -63,6 +63,7 @@ void draw_plans(Dice& dice, Fields& limit) {
 
 void draw_overage(Dice& dice, Fields& limit) {
   const bool is_quota = limit.has("window");
+  set_or_erase(limit, "count_all", {is_quota && dice.uses("count_all", 90)});
   set_or_erase(limit, "notify", {is_quota && dice.uses("notices", 90)});
   set_or_erase(limit, "overage", {is_quota && dice.uses("overage", 70), number(dice, {10, 200})});
   set_or_erase(
@@ -113,7 +114,7 @@ void draw_calendar(Dice& dice, Fields& limit) {
   }
   if (had != limit.has("window")) {  // the terms of a quota name no rate
     for (const char* part :
-         {"plans.", "keys.", "prefix.", "range.", "match_part", "overage", "notify"}) {
+         {"plans.", "keys.", "prefix.", "range.", "match_part", "overage", "notify", "count_all"}) {
       erase_below(limit, part);
     }
     draw_terms(dice, limit);

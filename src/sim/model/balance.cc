@@ -498,6 +498,12 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   may_lose(bucket_.burst > 0 ? kUnloggedRefill * rate_.most : 0);
 }
 
+void Balance::lose_free_use(double unsure) {
+  const double part = kAllowancePart * tables_.largest;
+  used_.add(-part, unsure);
+  previous_.add(-part, unsure);
+}
+
 void Balance::hand_over() {
   may_lose(bucket_.burst > 0 ? kHandoverStall * rate_.most : 0);
 }

@@ -99,6 +99,8 @@ class Balance {
   // ---- faults ----
   // The key's owner was lost. `unsure`: requests and refunds that it may not have logged.
   void lose_owner(double unsure, double withheld, bool in_use);
+  // The same for the use that only `count_all` counts.
+  void lose_free_use(double unsure);
   void hand_over();
   // The cluster has reached the version in which quotas are counters.
   void upgrade();

@@ -138,6 +138,7 @@ void Key::update() {
       balance.may_lose(kEndless);
     }
     if (const auto& limit = balance.settings().limit) {
+      has_counted_all_ = has_counted_all_ || limit->has("count_all");
       const BanRule rule = ban_rule_of(*limit);
       ban_rule_ = {std::min(ban_rule_.after, rule.after), std::max(ban_rule_.within, rule.within),
                    std::max(ban_rule_.lasts, rule.lasts), std::max(ban_rule_.grow, rule.grow),
@@ -283,9 +284,15 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   if (open.ask.repeats) {
     return admitted || outlook.may_be(Outlook::kChange) ? "" : "its id was admitted before";
   }
-  if (!admitted && (told.shadow || told.outcome == "exempt") && open.ask.reserves) {
+  const bool is_free = !admitted && (told.shadow || told.outcome == "exempt");
+  const bool is_counted = is_free && count_free_use(open);
+  if (is_free && open.ask.reserves) {
     // It took nothing, but the excess of its settlement may be charged.
-    reservations_[id] = {.cost = cost, .first = outlook.first, .last = outlook.last, .free = true};
+    Reservation& one = reservations_[id] = {
+        .cost = cost, .first = outlook.first, .last = outlook.last, .free = true};
+    branches_.each([&](const Balance& balance) {
+      one.billed = is_counted ? balance.settings().limit : nullptr;
+    });
   }
   if (!admitted) {
     return {};
@@ -438,7 +445,7 @@ std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
   moved_.push_back({.at = conditions_->now, .refunded = reply->refunded});
   update();
   const Range due{one.due && !conditions_->troubled() ? std::clamp(one.room - 1, 0.0, unused) : 0,
-                  unused};
+                  one.free && one.billed ? 0 : unused};
   return due.contains(reply->refunded)
              ? ""
              : to_text(reply->refunded) + " were refunded, expected " + to_text(due);
@@ -535,6 +542,9 @@ void Key::lose_owner(bool with_slots, double withheld) {
   update();
   const double unsure = in_flight() + moved_since(conditions_->troubled_since - kUnlogged).refunded;
   branches_.each([&](Balance& balance) {
+    if (has_counted_all_) {
+      balance.lose_free_use(unsure);
+    }
     balance.lose_owner(unsure, withheld, conditions_->troubled_since < asked_at_ + kInUse);
     for (auto& [id, one] : reservations_) {
       one.due = one.due && balance.terms().kind == Kind::kStrict;

@@ -135,6 +135,8 @@ class Key {
   static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
+  // A request is served without tokens. Returns whether its use is surely counted.
+  bool count_free_use(const Open& open);
   // An admission has been answered.
   void expect_notices(const Outlook& outlook);
   [[nodiscard]] std::string judge_window(const Open& open, const Told& told) const;
@@ -166,7 +168,8 @@ class Key {
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
   bool expires_ = false;          // of a saved key: it has a rate for a limited time
   bool was_above_quota_ = false;
-  bool has_place_ = false;  // among `max_keys`, for as long as it has spent something
+  bool has_counted_all_ = false;  // its limit has had `count_all`
+  bool has_place_ = false;        // among `max_keys`, for as long as it has spent something
 };
 
 }  // namespace brigade::sim::model

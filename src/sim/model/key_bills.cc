@@ -29,6 +29,19 @@ std::string Key::judge_window(const Open& open, const Told& told) const {
              : "its window ends in " + to_text(told.window_left) + " s, expected " + to_text(left);
 }
 
+bool Key::count_free_use(const Open& open) {
+  const Outlook& outlook = open.outlook;
+  const bool is_unsettled = outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble);
+  const bool is_sure = outlook.counts_all && open.ask.cost > 0 && !is_unsettled &&
+                       !outlook.may_be(Outlook::kLackRoom);
+  if (outlook.counts_all || (has_counted_all_ && is_unsettled)) {
+    const double cost = open.ask.cost;
+    branches_.each(
+        [&](Balance& balance) { balance.count({is_sure ? cost : 0, cost}, outlook.first); });
+  }
+  return is_sure;
+}
+
 void Key::expect_notices(const Outlook& outlook) {
   if (!branches_.is_certain() || outlook.may_be(Outlook::kChange) ||
       outlook.first != outlook.last) {

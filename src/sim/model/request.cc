@@ -86,6 +86,7 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   const Range listed = total(balance.purse().pots(0));
   credit.widen({listed.least - in_flight, listed.most});
   overage.widen({balance.purse().overage().least, balance.purse().overage().most + in_flight});
+  counts_all = counts_all && balance.settings().limit && balance.settings().limit->has("count_all");
   if (!balance.settings().limit) {
     return;
   }

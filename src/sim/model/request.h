@@ -71,6 +71,7 @@ struct Outlook {
   double refill = 0;  // the most since the request was made; a slot's answer may wait for the log
   double most_in_flight = 0;  // without the request's own slot
   double charged = 0;         // by other requests, which may have gone below zero
+  bool counts_all = true;     // its limit has had `count_all` throughout
   bool priced = false;        // it may have taken more than its cost
   bool new_leader = false;    // that may repeat a slot's grant, with the level as it is then
   Era first{.window = INT32_MAX};
