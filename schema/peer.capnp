@@ -61,6 +61,8 @@ struct Frame {
     backupReply @38 :Backup.BackupReply;
     usageRequest @39 :Usage.UsageRequest;
     usageReply @40 :Usage.UsageReply;
+    slotRenewRequest @41 :Slots.SlotRenewRequest;
+    slotRenewed @42 :Slots.SlotRenewed;
   }
 }
 
@@ -403,6 +405,7 @@ struct SlotSettleReply {
   ledger @7 :Common.LedgerId;
   keyText @8 :Data;
   excess @9 :Commands.Excess;
+  hold @10 :Int64;
 }
 
 # ---- control plane ----

@@ -100,6 +100,24 @@ struct SlotSettleRequest {
   outcome @7 :RequestOutcome;
 }
 
+struct SlotRenewRequest {
+  shard @0 :UInt32;
+  ticket @1 :UInt64;
+  idHigh @2 :UInt64;
+  idLow @3 :UInt64;
+}
+
+struct SlotRenewed {
+  shard @0 :UInt32;
+  term @1 :UInt64;
+  boot @2 :UInt64;
+  idHigh @3 :UInt64;
+  idLow @4 :UInt64;
+  hold @5 :Int64;
+  askedBy @6 :UInt64;
+  ticket @7 :UInt64;
+}
+
 struct SlotsQuery {
   shard @0 :UInt32;
   term @1 :UInt64;

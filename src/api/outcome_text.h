@@ -29,4 +29,13 @@ constexpr const char* kRateDoesNotAdapt =
   return std::nullopt;
 }
 
+// Why a renewal failed.
+constexpr const char* kNotRenewable =
+    "only a slot can be renewed, and only when all members run a program that knows renewals: see "
+    "`brigade members`";
+constexpr const char* kSlotGone =
+    "the slot has ended: it was settled, or not renewed within `hold`, or a crash has lost it";
+constexpr const char* kRenewalUnconfirmed =
+    "the shard's leader or the node that took the slot did not answer in time: renew it again";
+
 }  // namespace brigade::api

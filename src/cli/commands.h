@@ -18,7 +18,7 @@ void add_credit_command(CLI::App& app, int& exit_code);
 void add_notices_command(CLI::App& app, int& exit_code);
 void add_top_command(CLI::App& app, int& exit_code);       // top
 void add_limit_commands(CLI::App& app, int& exit_code);    // limit apply, get, delete
-void add_decide_commands(CLI::App& app, int& exit_code);   // acquire, settle
+void add_decide_commands(CLI::App& app, int& exit_code);   // acquire, settle, renew
 void add_control_commands(CLI::App& app, int& exit_code);  // override, transfer, drain, ...
 void add_recover_command(CLI::App& app, int& exit_code);
 void add_backup_commands(CLI::App& app, int& exit_code);    // backup, restore

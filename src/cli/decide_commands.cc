@@ -1,8 +1,9 @@
-// acquire, settle.
+// acquire, settle, renew.
 #include "api/outcome_text.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
+#include "cli/table.h"
 
 namespace brigade::cli {
 namespace {
@@ -113,11 +114,31 @@ void add_settle(CLI::App& app, int& exit_code) {
   });
 }
 
+void add_renew(CLI::App& app, int& exit_code) {
+  CLI::App* command = app.add_subcommand("renew", "keep a slot for another `hold`, at any node");
+  const auto slot = std::make_shared<std::string>();
+  command->add_option("ID", *slot, "the reservation that acquire printed")->required();
+  const auto flags = add_node_flags(*command);
+  command->callback([flags, slot, &exit_code] {
+    const json body = {{"reservation", *slot}};
+    const auto show = [](const json& answer) {
+      return Outcome{.out =
+                         "renewed for " + milliseconds_text(number_at(answer, "hold_ms")) + '\n'};
+    };
+    exit_code =
+        run(*flags, {.ask = {.method = "POST",
+                             .target = "/v1/renew",
+                             .body = body.dump(-1, ' ', false, json::error_handler_t::replace)},
+                     .show = show});
+  });
+}
+
 }  // namespace
 
 void add_decide_commands(CLI::App& app, int& exit_code) {
   add_acquire(app, exit_code);
   add_settle(app, exit_code);
+  add_renew(app, exit_code);
 }
 
 }  // namespace brigade::cli

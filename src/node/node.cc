@@ -107,6 +107,10 @@ bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticke
 
 std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request, Ticket ticket,
                                                     Instant now) {
+  // A member with an older program would not understand it.
+  if (request.renews && (!request.id.is_slot() || !admin_.has_version(kRenewalVersion))) {
+    return SettleReply{.verdict = SettleVerdict::kBadRequest};
+  }
   if (request.id.sequence == 0 || request.id.is_slot()) {
     return slots_.settle(request, ticket, now);
   }
@@ -212,7 +216,8 @@ void Node::to_leader(NodeId from, ShardId shard, const Message& message, Instant
     elsewhere(DecisionReply{.ticket = message.ticket});
   } else if constexpr (std::is_same_v<Message, SettlementRequest>) {
     elsewhere(SettlementReply{.ticket = message.ticket});
-  } else if constexpr (std::is_same_v<Message, SlotSettleRequest>) {
+  } else if constexpr (std::is_same_v<Message, SlotSettleRequest> ||
+                       std::is_same_v<Message, SlotRenewRequest>) {
     elsewhere(SlotSettleReply{.ticket = message.ticket});
   } else if constexpr (std::is_same_v<Message, ProposeRequest>) {
     elsewhere(ProposeReply{.ticket = message.ticket});
@@ -259,6 +264,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       [&](const ForwardedSettleReply& m) { reservations_.on(from, m); },
       [&](const SlotSettleReply& m) { slots_.on(from, m, now); },
       [&](const SlotsQuery& m) { slots_.on(from, m, now); },
+      [&](const SlotRenewed& m) { slots_.on(m, now); },
       [&](const SlotsEnded& m) { slots_.on(m); },
       [&](const AdaptNotices& m) { reporter_.on(m, now); },
       [&](const OpenSessionReply& m) {

@@ -58,6 +58,8 @@ struct PeerPut {
   void operator()(const node::SlotSettleReply& m) { put(options, to.initSlotSettleReply(), m); }
   void operator()(const node::SlotsQuery& m) { put(options, to.initSlotsQuery(), m); }
   void operator()(const node::SlotsReport& m) { put(options, to.initSlotsReport(), m); }
+  void operator()(const node::SlotRenewRequest& m) { put(options, to.initSlotRenewRequest(), m); }
+  void operator()(const node::SlotRenewed& m) { put(options, to.initSlotRenewed(), m); }
   void operator()(const node::SlotsEnded& m) { put(options, to.initSlotsEnded(), m); }
   void operator()(const node::AdaptReports& m) { put(options, to.initAdaptReports(), m); }
   void operator()(const node::AdaptNotices& m) { put(options, to.initAdaptNotices(), m); }
@@ -91,6 +93,10 @@ void get_others(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
       return read<node::SlotsQuery>(from.getSlotsQuery(), frame, checks);
     case Schema::SLOTS_REPORT:
       return read<node::SlotsReport>(from.getSlotsReport(), frame, checks);
+    case Schema::SLOT_RENEW_REQUEST:
+      return read<node::SlotRenewRequest>(from.getSlotRenewRequest(), frame, checks);
+    case Schema::SLOT_RENEWED:
+      return read<node::SlotRenewed>(from.getSlotRenewed(), frame, checks);
     case Schema::SLOTS_ENDED:
       return read<node::SlotsEnded>(from.getSlotsEnded(), frame, checks);
     case Schema::ADAPT_REPORTS:

@@ -32,6 +32,7 @@ void put(EncodeOptions options, Builder to, const node::SlotSettleReply& message
   to.setVerdict(static_cast<decltype(to.getVerdict())>(message.reply.verdict));
   to.setRefunded(message.reply.refunded.micro());
   to.setOverdraft(message.reply.overdraft.micro());
+  to.setHold(message.reply.hold.count());
   to.setExcess(static_cast<decltype(to.getExcess())>(message.excess));
   put(options, to.initLedger(), message.ledger);
   put_key_text(to, message.key_text);
@@ -43,9 +44,43 @@ void get(Reader from, node::SlotSettleReply& message, Checks& checks) {
       .verdict = checks.choice(from.getVerdict(), node::SettleVerdict::kNoWay, "settle verdict"),
       .refunded = checks.held(from.getRefunded()),
       .overdraft = checks.held(from.getOverdraft())};
+  message.reply.hold = checks.span(from.getHold());
   message.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
   get(from.getLedger(), message.ledger, checks);
   message.key_text = to_blob(from.getKeyText());
+}
+
+template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const node::SlotRenewRequest& message) {
+  to.setShard(message.shard.value());
+  to.setTicket(message.ticket);
+  put_hash(to, message.id);
+}
+template <class Reader>
+void get(Reader from, node::SlotRenewRequest& message, Checks& /*checks*/) {
+  message = {
+      .shard = base::ShardId(from.getShard()), .ticket = from.getTicket(), .id = get_hash(from)};
+}
+
+template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const node::SlotRenewed& message) {
+  to.setShard(message.shard.value());
+  to.setTerm(message.term);
+  to.setBoot(message.boot);
+  put_hash(to, message.id);
+  to.setHold(message.hold.count());
+  to.setAskedBy(message.asked_by.value());
+  to.setTicket(message.ticket);
+}
+template <class Reader>
+void get(Reader from, node::SlotRenewed& message, Checks& checks) {
+  message = {.shard = base::ShardId(from.getShard()),
+             .term = from.getTerm(),
+             .boot = from.getBoot(),
+             .id = get_hash(from),
+             .hold = checks.span(from.getHold()),
+             .asked_by = base::NodeId(from.getAskedBy()),
+             .ticket = from.getTicket()};
 }
 
 template <class Builder>

@@ -45,6 +45,14 @@ TEST_CASE("a chunk beside the change of its key is caught where it counts as use
   CHECK(mix::play(story, {.bug = node::Bug::kChunkBesideKeyChange}).wrong != "");
 }
 
+TEST_CASE("saved stories catch the injected bugs that random seeds seldom meet") {
+  CHECK(mix::play(story_in(kStories / "repeated-ban.story"), {.bug = node::Bug::kEndedBanDropped})
+            .wrong != "");
+  CHECK(mix::play(story_in(kStories / "renewal-after-late-report.story"),
+                  {.bug = node::Bug::kRenewalOutlastsMark})
+            .wrong != "");
+}
+
 TEST_CASE("without faults and refill, the model knows every level exactly") {
   const mix::Outcome outcome = mix::play(story_of(R"(
     0 cluster shards=2 rotate=2500

@@ -8,7 +8,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/one_of.h"
 #include "base/printable.h"
 #include "base/prng.h"
 #include "tests/wire/reflection.h"
@@ -233,11 +232,19 @@ class Sampler {
     fill_fields(value);
     value.at_ms = up_to(std::int64_t{1} << 47);
   }
-  void fill(base::OneOf<node::BegunWindow, bucket::FormerWindow> auto& value) {
+  void fill(node::BegunWindow& value) {
     fill_fields(value);
     value.number = up_to(std::int64_t{1} << 47);
   }
-  void fill(base::OneOf<node::LogCounters, node::StrictBatch> auto& value) {
+  void fill(bucket::FormerWindow& value) {
+    fill_fields(value);
+    value.number = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::LogCounters& value) {
+    fill_fields(value);
+    value.wall_ms = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::StrictBatch& value) {
     fill_fields(value);
     value.wall_ms = up_to(std::int64_t{1} << 47);
   }
@@ -248,6 +255,10 @@ class Sampler {
     value.start.zone = "Europe/Oslo";
     value.window_number = up_to(std::int64_t{1} << 47);
   }
+  void fill(node::ForwardedSettleReply& value) {
+    fill_fields(value);
+    value.reply.hold = {};  // only a slot has one
+  }
   void fill(node::OwnWindows& value) {
     fill_fields(value);
     for (std::int64_t* ms : {&value.previous_begins_ms, &value.begins_ms, &value.ends_ms}) {
@@ -255,8 +266,8 @@ class Sampler {
     }
   }
   void fill(bucket::KeyStart& value) {
-    fill(value.zone);
-    fill(value.day_of);
+    value.zone = rng_.chance(1, 2) ? "Europe/Oslo" : "";
+    value.day_of = bucket::Window::kMonth;
     value.day = static_cast<std::uint8_t>(rng_.below(32));
   }
   // A tally without a period is none.

@@ -349,6 +349,37 @@ base::Result<node::SettleRequest> read_settle(std::string_view body) {
   return settle;
 }
 
+base::Result<node::SettleRequest> read_renew(std::string_view body) {
+  auto object = parse_json_object(body);
+  if (!object) {
+    return object.error();
+  }
+  node::SettleRequest renew{.renews = true};
+  std::string reservation;
+  JsonFields fields(*object, "renew");
+  fields.name("reservation", reservation, kNameMax);
+  if (!node::parse(reservation, renew.id)) {
+    fields.fail("reservation: expected the text that the acquire returned");
+  }
+  const auto status = fields.done();
+  return status ? base::Result<node::SettleRequest>(renew) : status.error();
+}
+
+HttpResponse renew_response(const node::SettleReply& reply) {
+  switch (reply.verdict) {
+    case node::SettleVerdict::kSettled:
+      break;
+    case node::SettleVerdict::kConflict:
+    case node::SettleVerdict::kUnknown:
+      return error_response(404, "unknown_reservation", kSlotGone);
+    case node::SettleVerdict::kNoWay:
+      return error_response(503, "no_leader", kRenewalUnconfirmed);
+    case node::SettleVerdict::kBadRequest:
+      return bad_request(std::string("renew: ") + kNotRenewable);
+  }
+  return {.body = R"({"hold_ms":)" + std::to_string(reply.hold / base::milliseconds(1)) + "}"};
+}
+
 HttpResponse settle_response(const node::SettleReply& reply) {
   switch (reply.verdict) {
     case node::SettleVerdict::kSettled:

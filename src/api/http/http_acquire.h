@@ -1,4 +1,4 @@
-// POST /v1/acquire and POST /v1/settle: bodies to requests, decisions to answers.
+// POST /v1/acquire, /v1/settle and /v1/renew: bodies to requests, decisions to answers.
 #pragma once
 
 #include <optional>
@@ -65,5 +65,7 @@ HttpResponse acquire_response(std::span<const std::string> limits, bool all,
 
 base::Result<node::SettleRequest> read_settle(std::string_view body);
 HttpResponse settle_response(const node::SettleReply& reply);
+base::Result<node::SettleRequest> read_renew(std::string_view body);
+HttpResponse renew_response(const node::SettleReply& reply);
 
 }  // namespace brigade::api

@@ -369,6 +369,7 @@ bool is_admin(Route route) {
     case Route::kCheck:
     case Route::kDone:
     case Route::kSettle:
+    case Route::kRenew:
     case Route::kReport:
     case Route::kHistory:
     case Route::kLimitHistory:

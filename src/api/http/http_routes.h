@@ -16,6 +16,7 @@ enum class Route : std::uint8_t {
   kCheck,
   kDone,
   kSettle,
+  kRenew,
   kReport,
   kLimits,
   kPutLimits,

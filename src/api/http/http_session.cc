@@ -76,7 +76,8 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
       acquire(request, std::move(answer));
       return;
     case Route::kSettle:
-      settle(request, std::move(answer));
+    case Route::kRenew:
+      settle(request, routed.route == Route::kRenew, std::move(answer));
       return;
     case Route::kReport:
       answer(report(request));
@@ -354,8 +355,8 @@ void HttpSession::done(const Routed& routed, const HttpRequest& request, Answer 
   all->asked_all();
 }
 
-void HttpSession::settle(const HttpRequest& request, Answer answer) {
-  auto body = read_settle(request.body);
+void HttpSession::settle(const HttpRequest& request, bool renews, Answer answer) {
+  auto body = renews ? read_renew(request.body) : read_settle(request.body);
   if (!body) {
     answer(bad_request(body.error().message));
     return;
@@ -367,16 +368,17 @@ void HttpSession::settle(const HttpRequest& request, Answer answer) {
 void HttpSession::run_settle(const node::SettleRequest& request, Answer answer) {
   const std::uint64_t token = next_token_++;
   if (const auto reply = service_.settle(request, *this, token)) {
-    answer(settle_response(*reply));
+    answer(request.renews ? renew_response(*reply) : settle_response(*reply));
     return;
   }
-  parked_.emplace(token, Parked{.limits = {}, .answer = std::move(answer)});
+  parked_.emplace(token,
+                  Parked{.limits = {}, .renews = request.renews, .answer = std::move(answer)});
 }
 
 void HttpSession::settled(std::uint64_t token, const node::SettleReply& reply) {
   auto found = parked_.extract(token);
   if (!found.empty()) {
-    found.mapped().answer(settle_response(reply));
+    found.mapped().answer(found.mapped().renews ? renew_response(reply) : settle_response(reply));
   }
 }
 

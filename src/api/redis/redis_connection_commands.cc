@@ -138,7 +138,7 @@ void RedisSession::execute_common(std::string_view name) {
     add_error("ERR unknown command or wrong number of arguments for '" +
               std::string(name.substr(0, 64)) +
               "'; Brigade is a rate limiter and stores no data: limits are asked with CL.THROTTLE, "
-              "BRIGADE.ACQUIRE, BRIGADE.PEEK, BRIGADE.SETTLE and BRIGADE.REPORT");
+              "BRIGADE.ACQUIRE, BRIGADE.PEEK, BRIGADE.SETTLE, BRIGADE.RENEW and BRIGADE.REPORT");
   }
 }
 

@@ -1,8 +1,10 @@
-// CL.THROTTLE, BRIGADE.ACQUIRE, BRIGADE.PEEK and BRIGADE.SETTLE (docs/reference/redis.md).
+// CL.THROTTLE, BRIGADE.ACQUIRE, BRIGADE.PEEK, BRIGADE.SETTLE and BRIGADE.RENEW
+// (docs/reference/redis.md).
 #include <algorithm>
 #include <span>
 #include <string>
 
+#include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
 #include "api/retry_times.h"
@@ -191,6 +193,35 @@ void RedisSession::reply_settle(const node::SettleReply& settled) {
       add_error(
           "ERR no such reservation: the id is wrong, the node that issued it has restarted, or "
           "it is a slot that has ended");
+  }
+}
+
+void RedisSession::renew_slot() {
+  node::SettleRequest request{.renews = true};
+  if (args_.size() != 2 || !node::parse(args_[1], request.id)) {
+    add_error("ERR expected BRIGADE.RENEW slot, with the whole id that the acquire returned");
+    return;
+  }
+  request.id.user = caller_.number();
+  const std::uint64_t token = next_token_++;
+  if (const auto renewed = service_.settle(request, *this, token)) {
+    reply_renew(*renewed);
+  } else {
+    await({.token = token, .shape = Shape::kRenew});
+  }
+}
+
+void RedisSession::reply_renew(const node::SettleReply& renewed) {
+  switch (renewed.verdict) {
+    case node::SettleVerdict::kSettled:
+      return add_number(renewed.hold / base::milliseconds(1));
+    case node::SettleVerdict::kNoWay:
+      return add_error(std::string("TRYAGAIN ") + kRenewalUnconfirmed);
+    case node::SettleVerdict::kBadRequest:
+      return add_error(std::string("ERR ") + kNotRenewable);
+    case node::SettleVerdict::kConflict:
+    case node::SettleVerdict::kUnknown:
+      return add_error(std::string("GONE ") + kSlotGone);
   }
 }
 

@@ -250,6 +250,8 @@ void RedisSession::execute() {
     acquire(true);
   } else if (same(name, "BRIGADE.SETTLE")) {
     settle();
+  } else if (same(name, "BRIGADE.RENEW")) {
+    renew_slot();
   } else if (same(name, "BRIGADE.REPORT")) {
     report();
   } else {
@@ -311,7 +313,9 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
 }
 
 void RedisSession::settled(std::uint64_t token, const node::SettleReply& reply) {
-  answer(token, [&](const Awaited&) { reply_settle(reply); });
+  answer(token, [&](const Awaited& command) {
+    command.shape == Shape::kRenew ? reply_renew(reply) : reply_settle(reply);
+  });
 }
 
 }  // namespace brigade::api

@@ -70,7 +70,7 @@ class RedisSession final : public DecisionReceiver {
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
 
  private:
-  enum class Shape : std::uint8_t { kThrottle, kAcquire, kSettle };
+  enum class Shape : std::uint8_t { kThrottle, kAcquire, kSettle, kRenew };
   // How many tokens come in so many seconds.
   struct Refill {
     std::int64_t count = 1;
@@ -118,11 +118,13 @@ class RedisSession final : public DecisionReceiver {
   void throttle();
   void acquire(bool peek);
   void settle();
+  void renew_slot();
   void report();
   void execute_in_transaction(std::string_view name);
   void reply_throttle(const node::Decision& decision, const Refill& refill);
   void reply_acquire(const node::Decision& decision, std::uint64_t user, bool with_reason);
   void reply_settle(const node::SettleReply& settled);
+  void reply_renew(const node::SettleReply& renewed);
 
   void add(std::string_view text) { *out_ += text; }
   void add_number(std::int64_t value);

@@ -7,6 +7,7 @@
 
 #include "node/admin/commands.h"
 #include "node/admin/limit_views.h"
+#include "node/admin/version_check.h"
 
 namespace brigade::node {
 
@@ -136,6 +137,10 @@ void AdminOperations::changed(const std::vector<ChangeEvent>& changes) {
       context_.node.outbox.send(id, SurveyReply{.changes = changes});
     }
   }
+}
+
+bool AdminOperations::has_version(ClusterVersion version) const {
+  return !refusal_below(version, context_.node, {});
 }
 
 }  // namespace brigade::node

@@ -52,6 +52,23 @@ bool HeldSlots::add(const DecisionRequest& request, const SlotAnswer& grant, Tim
   return true;
 }
 
+HeldSlots::Renewal HeldSlots::renew(const SlotRenewed& renewed, TimePoint now) {
+  // Its holder has crashed and will never report, so each new leader counts its mark for `hold`.
+  if (renewed.boot != boot_ || bug_ == Bug::kRenewalUnlisted) {
+    return Renewal::kListed;
+  }
+  if (renewed.term < reported_to_[renewed.shard]) {
+    return Renewal::kOutdated;
+  }
+  const auto found = slots_.find(renewed.id);
+  if (found == slots_.end()) {
+    return Renewal::kUnknown;
+  }
+  found->second.ends = std::max(found->second.ends, now + drift_.outlast(renewed.hold));
+  ends_.set(renewed.id, found->second.ends);
+  return Renewal::kListed;
+}
+
 std::optional<SlotsReport::One> HeldSlots::erase(const KeyHash& id) {
   ends_.erase(id);
   auto held = slots_.extract(id);

@@ -25,6 +25,9 @@ class HeldSlots {
   // Lists the slot that was granted. Returns false if a later leader was told that there is no such
   // slot: then it must not be used.
   bool add(const DecisionRequest& request, const SlotAnswer& grant, TimePoint now);
+  enum class Renewal : std::uint8_t { kListed, kUnknown, kOutdated };
+  // Lists the slot for longer. kOutdated: a later leader was told of its old end.
+  Renewal renew(const SlotRenewed& renewed, TimePoint now);
   // Returns the slot if it was listed.
   std::optional<SlotsReport::One> erase(const KeyHash& id);
   void expire(TimePoint now);

@@ -127,12 +127,16 @@ std::optional<SettleVerdict> SlotClient::address(const SettleRequest& request,
                                                  SlotSettleRequest& out) {
   const ReservationId& id = request.id;
   if (id.is_slot()) {
-    if ((id.sequence & kShadowSlot) != 0) {
+    if ((id.sequence & (request.renews ? kShadowSlot | kCountedSlot : kShadowSlot)) != 0) {
       return SettleVerdict::kSettled;
     }
-    // Where no limit ever had slots, the leader may run a program that knows none.
-    if ((id.sequence & kShardBits) >= node_.config.shards || !limits_.has_seen_slots()) {
+    if ((id.sequence & kShardBits) >= node_.config.shards) {
       return SettleVerdict::kUnknown;
+    }
+    // Where no limit ever had slots, the leader may run a program that knows none. But this node
+    // may also have just started.
+    if (!limits_.has_seen_slots()) {
+      return request.renews ? SettleVerdict::kNoWay : SettleVerdict::kUnknown;
     }
     out.shard = ShardId(static_cast<std::uint32_t>(id.sequence & kShardBits));
     out.id = slot_of(id);
@@ -164,24 +168,39 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
                                     .outcome = request.outcome},
                         .client = ticket,
                         .begun = now.slow,
-                        .pause = kSlotFirstPause};
+                        .pause = kSlotFirstPause,
+                        .renews = request.renews};
   if (const auto verdict = address(request, settlement.request)) {
-    return SettleReply{.verdict = *verdict};
+    // An admission that took no slot has none to lose.
+    return SettleReply{.verdict = *verdict,
+                       .hold = request.renews ? bucket::kHoldMax : Duration::zero()};
   }
   if (settlements_.size() >= kSettlementsMax) {
     return SettleReply{.verdict = SettleVerdict::kNoWay};
   }
-  settlement.held = held_.erase(settlement.request.id);
+  settlement.held = request.renews ? std::nullopt : held_.erase(settlement.request.id);
   settlement.request.ticket = node_.outbox.new_ticket();
+  // Nobody would confirm it, and waiting would hold up the client's other requests.
+  const auto holder = node_.members.peers().find(NodeId(request.id.node));
+  const bool is_orphan =
+      request.renews && holder != node_.members.peers().end() && !holder->second.live;
+  settlement.client = is_orphan ? 0 : ticket;
   ask(settlements_.emplace(settlement.request.ticket, settlement).first->second, now);
-  return std::nullopt;
+  return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
 }
 
 void SlotClient::ask(Settlement& settlement, Instant now) {
   const Duration longest = settlement.client != 0 ? kSlotClientPause : kSlotLongestPause;
   due_.set(settlement.request.ticket, now.slow + std::max(kSlotSettleAgain, settlement.pause));
   settlement.pause = std::min(2 * settlement.pause, longest);
-  node_.outbox.send_to_leader(settlement.request.shard, settlement.request);
+  const SlotSettleRequest& request = settlement.request;
+  if (settlement.renews) {
+    node_.outbox.send_to_leader(
+        request.shard,
+        SlotRenewRequest{.shard = request.shard, .ticket = request.ticket, .id = request.id});
+  } else {
+    node_.outbox.send_to_leader(request.shard, request);
+  }
 }
 
 void SlotClient::on(NodeId from, const SlotSettleReply& reply, Instant now) {
@@ -243,6 +262,17 @@ void SlotClient::on(const SlotsEnded& ended) {
   }
 }
 
+void SlotClient::on(const SlotRenewed& renewed, Instant now) {
+  const HeldSlots::Renewal result = held_.renew(renewed, now.slow);
+  if (result != HeldSlots::Renewal::kOutdated) {
+    const SettleReply listed{.verdict = SettleVerdict::kSettled, .hold = renewed.hold};
+    node_.outbox.send(
+        renewed.asked_by,
+        SlotSettleReply{.ticket = renewed.ticket,
+                        .reply = result == HeldSlots::Renewal::kListed ? listed : SettleReply()});
+  }
+}
+
 void SlotClient::run(Instant now) {
   held_.expire(now.slow);
   while (const auto ticket = due_.pop(now.slow)) {
@@ -253,7 +283,7 @@ void SlotClient::run(Instant now) {
       node_.outbox.answer(SettleAnswer{.ticket = std::exchange(settlement.client, 0),
                                        .reply = {.verdict = SettleVerdict::kNoWay}});
     }
-    if (lasted < kSlotSettlementLasts) {
+    if (lasted < (settlement.renews ? kSlotClientPatience : kSlotSettlementLasts)) {
       ask(settlement, now);
     } else {
       settlements_.erase(*ticket);

@@ -1,5 +1,5 @@
 // A node's side of the slot protocol: it names the slots that its clients ask for, keeps the list
-// of those that it holds, and settles any slot at its owner (protocol 9.4).
+// of those that it holds, and settles or renews any slot at its owner (protocol 9.4).
 //
 // Threads: single-threaded (owner: node). Limits: kSettlementsMax under way, refused beyond.
 #pragma once
@@ -48,6 +48,7 @@ class SlotClient {
   void on(NodeId from, const SlotSettleReply& reply, Instant now);
   void on(NodeId from, const SlotsQuery& query, Instant now);
   void on(const SlotsEnded& ended);
+  void on(const SlotRenewed& renewed, Instant now);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
   [[nodiscard]] const HeldSlots& held() const { return held_; }
@@ -59,7 +60,8 @@ class SlotClient {
     Ticket client = 0;                          // 0: it waits no longer
     std::optional<SlotsReport::One> held = {};  // by this process, until now
     TimePoint begun;
-    Duration pause{0};  // until it is asked again
+    Duration pause{0};    // until it is asked again
+    bool renews = false;  // only the shard, ticket and id of `request` count
   };
 
   // Fills in the shard and the id. Returns the answer if there is nobody to ask.

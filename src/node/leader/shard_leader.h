@@ -62,6 +62,7 @@ class ShardLeader {
   void on(NodeId from, const DecisionRequest& request, Instant now);
   void on(NodeId from, const SettlementRequest& request, Instant now);
   void on(NodeId from, const SlotSettleRequest& request, Instant now);
+  void on(NodeId from, const SlotRenewRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now) { slots_.on(from, report, now); }
   void on(NodeId from, const BackupRequest& request, Instant now);
   void on(NodeId from, const UsageRequest& request, Instant now);

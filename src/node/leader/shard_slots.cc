@@ -1,4 +1,4 @@
-// Where a shard's leader settles slots, and logs their marks (protocol 9.3 and 9.4).
+// Where a shard's leader settles and renews slots, and logs their marks (protocol 9.3 and 9.4).
 #include <utility>
 
 #include "node/leader/shard_leader.h"
@@ -11,6 +11,13 @@ void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now)
     return wake_waiters(now);
   }
   send(from, not_here<SlotSettleReply>(request.ticket, true));
+}
+
+void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) {
+  owned_.want(now);
+  if (rotating() || !owned_.in_authority(now) || !slots_.renew(from, request, now)) {
+    send(from, not_here<SlotSettleReply>(request.ticket, true));
+  }
 }
 
 void ShardLeader::run_slots(Instant now) {

@@ -70,7 +70,10 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
   } else {
     bans_.review(request, *tokens, now);
     closed_.note(request, *tokens);
-    send(from, *tokens, pool);
+    describe(*pool, *tokens);
+    if (!buckets_.counters().log().replies().withhold(from, *tokens, now.slow)) {
+      send(from, *tokens, nullptr);
+    }
   }
   return true;
 }
@@ -224,6 +227,35 @@ bool SlotServer::settle(NodeId from, const SlotSettleRequest& request, Instant n
   return true;
 }
 
+bool SlotServer::renew(NodeId from, const SlotRenewRequest& request, Instant now) {
+  SlotPool* const pool = owner_.pool_with(request.id);
+  if (pool == nullptr && (!recovery_.under_way() || ended_.contains(request.id))) {
+    context_.work.sends.push_back(
+        {.to = from, .message = SlotSettleReply{.ticket = request.ticket}});
+    return true;
+  }
+  if (pool == nullptr || !pool->slots().at(request.id).granted()) {
+    return false;  // its holder may yet report it
+  }
+  const SlotHolder holder = pool->slots().at(request.id).holder;
+  if (pool->holders().at(holder).has_ending_mark() &&
+      context_.rules.bug != Bug::kRenewalOutlastsMark) {
+    COVERED("a renewal waits for a mark without an end");
+    owner_.want_marks(*pool);
+    return false;
+  }
+  COVERED("a slot is renewed");
+  context_.work.sends.push_back({.to = holder.node,
+                                 .message = SlotRenewed{.shard = context_.shard,
+                                                        .term = term_,
+                                                        .boot = holder.boot,
+                                                        .id = request.id,
+                                                        .hold = pool->renew(request.id, now.slow),
+                                                        .asked_by = from,
+                                                        .ticket = request.ticket}});
+  return true;
+}
+
 void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
                            const std::vector<KeyHash>& ids, SlotSettleReply& reply, Instant now) {
   reply.reply.verdict = SettleVerdict::kSettled;
@@ -241,9 +273,12 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
     reply.reply.refunded += settled.refunded;
     if (actual && spec != nullptr && !spec->has_only_slots()) {
       reply.reply.overdraft = std::max(Tokens{}, *actual - slot.cost);
-      const bool was_free =
-          slot.cost == Tokens{} && context_.store.has_counters(reply.ledger.limit);
-      reply.excess = was_free ? Excess::kUnbilled : settled.excess;
+      // A slot without a cost has no reservation, and a renewed one may outlast it.
+      const bool is_unreserved =
+          slot.cost == Tokens{} || now.slow - slot.since >= Reservations::kWindow;
+      const bool is_unbilled = is_unreserved && settled.excess != Excess::kBilled &&
+                               context_.store.has_counters(reply.ledger.limit);
+      reply.excess = is_unbilled ? Excess::kUnbilled : settled.excess;
     }
     ended_.add(id, now.slow);
     if (request.named || from != slot.holder.node) {

@@ -49,6 +49,8 @@ class SlotServer {
   }
   // Returns false if the settlement must be repeated later.
   bool settle(NodeId from, const SlotSettleRequest& request, Instant now);
+  // Likewise.
+  bool renew(NodeId from, const SlotRenewRequest& request, Instant now);
   // Ends the slot or the wait of a request that came to nothing.
   void call_off(const SettlementRequest& request, Instant now);
   void on(NodeId from, const SlotsReport& report, Instant now);

@@ -32,6 +32,8 @@ struct HolderSlots {
     return usable - std::min(usable, granted + unknown);
   }
   [[nodiscard]] bool only_unknown() const { return unknown > 0 && unknown == count(); }
+  // Its slots were reported after their end was proposed, so none may be renewed (S12).
+  [[nodiscard]] bool has_ending_mark() const { return granted > 0 && usable == 0; }
 
   [[nodiscard]] static std::uint32_t mark_for(std::uint32_t need, std::uint32_t ceiling) {
     return std::max(need, std::min(ceiling, need + need / 4));
@@ -53,7 +55,7 @@ struct HolderSlots {
     if (review && only_unknown()) {
       return end_logged ? std::nullopt : std::optional(unknown);
     }
-    const bool too_low = unmarked.size() > covers();
+    const bool too_low = unmarked.size() > covers() || has_ending_mark();
     const bool too_high = review && is_far_above(roomy);
     return too_low || too_high ? std::optional(roomy) : std::nullopt;
   }

@@ -84,6 +84,7 @@ class SlotOwner {
 
   // ---- marks ----
 
+  void want_marks(const SlotPool& pool) { to_mark_.insert(pool.ledger().key); }
   [[nodiscard]] bool has_marks_to_log() const { return !to_mark_.empty(); }
   // Requires: no earlier command is on its way to the log.
   MarkSlots next_marks(ShardTime stamp, TimePoint now);

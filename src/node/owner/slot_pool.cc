@@ -157,6 +157,14 @@ std::vector<const Slot*> SlotPool::grant(TimePoint now) {
   return granted;
 }
 
+Duration SlotPool::renew(const KeyHash& id, TimePoint now) {
+  Slot& slot = slots_.at(id);
+  by_end_.erase({slot.ends, id});
+  slot.ends = std::max(slot.ends, end_after(hold_, now));
+  by_end_.emplace(slot.ends, id);
+  return hold_;
+}
+
 Slot SlotPool::remove(KeyHash id) {
   const Slot slot = slots_.extract(id).mapped();
   --room_.slots;
@@ -309,7 +317,7 @@ void SlotPool::inherit(const SlotHolder& holder, const OpenSlot& open, TimePoint
                     .cost = open.cost});
   start(slot, now - open.age, end_after(open.left, now));
   // The last leader's count of leaks is gone. A steady leak has half of its slots this old.
-  if (controller_ != nullptr && open.age > hold_ / 2) {
+  if (controller_ != nullptr && open.age > hold_ / 2 && open.left < hold_ / 2) {
     controller_->expired(slot.since, hold_, now);
   }
 }

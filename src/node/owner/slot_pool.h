@@ -84,6 +84,8 @@ class SlotPool {
   const Slot& take(Slot slot, TimePoint now);
   // Grants the slots that marks cover by now.
   std::vector<const Slot*> grant(TimePoint now);
+  // Starts the `hold` of a granted slot again, and returns that.
+  Duration renew(const KeyHash& id, TimePoint now);
   // These three end an open slot and return it.
   Slot settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now);
   Slot call_off(const KeyHash& id) { return remove(id); }

@@ -173,19 +173,21 @@ struct SettleRequest {
   std::string_view slot_name = {};
   std::optional<Tokens> actual = {};  // may be left out for a slot: the cost was as reserved
   bucket::Outcome outcome = bucket::Outcome::kOk;
+  bool renews = false;  // it does not end the slot `id`, but starts its `hold` again
 };
 
 enum class SettleVerdict : std::uint8_t {
   kSettled,
   kConflict,    // settled before, or being settled
   kUnknown,     // no such reservation, or its node has restarted
-  kBadRequest,  // a cost below zero
+  kBadRequest,  // a cost below zero, or a renewal of what is no slot
   kNoWay        // no leader, or not the node that keeps it, answered: it may be tried again
 };
 struct SettleReply {
   SettleVerdict verdict = SettleVerdict::kUnknown;
   Tokens refunded;
   Tokens overdraft;  // used above the reservation, and not charged
+  Duration hold{0};  // of a renewal: the slot lasts so long from when it was asked for
 };
 
 const char* to_text(Source source);

@@ -152,6 +152,8 @@ enum class Bug : std::uint8_t {
   kNoticeRepeated,            // T1: every spend above a threshold gives a notice
   kNoticeNotStored,           // T2: a replica keeps its notices only in memory
   kFreeUseRefunded,           // F1: the settlement of a request that took no tokens refunds some
+  kRenewalUnlisted,           // S11: a holder does not list a slot for longer when it is renewed
+  kRenewalOutlastsMark,       // S12: a slot is renewed beyond the logged end of its mark
   // Bans:
   kBanForgotten,     // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,    // N3: the keys of a limit with `ban` are leased

@@ -305,6 +305,22 @@ struct SlotSettleReply {
   std::string key_text = {};  // with an overdraft, if the leader knows it
   Excess excess = Excess::kUncounted;
 };
+// Starts the `hold` of a slot again. Any node sends it, until a SlotSettleReply answers.
+struct SlotRenewRequest {
+  ShardId shard;
+  Ticket ticket = 0;
+  KeyHash id;
+};
+// The owner tells the slot's holder, which answers the request.
+struct SlotRenewed {
+  ShardId shard;
+  std::uint64_t term = 0;
+  std::uint64_t boot = 0;  // of the holder
+  KeyHash id;
+  base::Duration hold{0};
+  NodeId asked_by;
+  Ticket ticket = 0;
+};
 // A new leader asks a holder for its open slots, in the order of their ids.
 struct SlotsQuery {
   ShardId shard;
@@ -526,7 +542,7 @@ using PeerMessage =
                  SettlementRequest, SettlementReply, LeaseReturn, LoadNotice, TokensFound,
                  ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest, SlotSettleReply,
                  SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
-                 BackupReply, UsageRequest, UsageReply>;
+                 BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed>;
 
 // ---- what a node publishes of itself through gossip ----
 

@@ -55,9 +55,11 @@ constexpr ClusterVersion kMemoryVersion = 10;
 constexpr ClusterVersion kHandedChargesVersion = 10;
 // From this one on a strict request names its priority class.
 constexpr ClusterVersion kStrictClassVersion = 10;
-// From this one on quotas may have credit, `overage`, and windows of an hour or a quarter,
-// and bans may grow.
+// From this one on quotas may have credit, `overage`, notices, `count_all`, calendars of keys, and
+// windows of an hour or a quarter, and bans may grow.
 constexpr ClusterVersion kBillingVersion = 10;
+// From this one on slots can be renewed.
+constexpr ClusterVersion kRenewalVersion = 10;
 // From this one on a key's overrides are layers.
 constexpr ClusterVersion kLayersVersion = 10;
 // From this one on a leader sends back late copies of commands and of refused requests.

@@ -135,6 +135,8 @@ constexpr std::array kBugs{
     std::pair{"notice-repeated", node::Bug::kNoticeRepeated},
     std::pair{"notice-not-stored", node::Bug::kNoticeNotStored},
     std::pair{"free-use-refunded", node::Bug::kFreeUseRefunded},
+    std::pair{"renewal-unlisted", node::Bug::kRenewalUnlisted},
+    std::pair{"renewal-outlasts-mark", node::Bug::kRenewalOutlastsMark},
     std::pair{"top-up-repeated", node::Bug::kTopUpRepeated},
     std::pair{"top-up-overwritten", node::Bug::kTopUpOverwritten},
     std::pair{"counter-refunded-late", node::Bug::kCounterRefundedLate},

@@ -95,6 +95,7 @@ void Clients::begin(Call call) {
   call.ask.charge = step.has("charge") && limit.has("charge") && alone && !call.ask.peek;
   call.ask.reserves = step.has("used");
   call.ask.returnable = !alone || step.has("used") || limit.has("in_flight") || limit.has("strict");
+  stage_.has_refunded = stage_.has_refunded || call.ask.returnable;
   call.ask.low_priority = step.has("low") && limit.has("priorities.low") && alone;
   if (step.has("id") && limit.has("strict") && alone && !call.ask.peek && call.id.empty()) {
     call.id = "id" + std::to_string(call.parts.front().request);
@@ -263,6 +264,10 @@ void Clients::decided(const Call& call, const node::Decision& decision) {
                       .outcome = call.step.has("overload") ? bucket::Outcome::kOverload
                                                            : bucket::Outcome::kOk},
           .machine = call.step.number("settle_at", static_cast<std::int64_t>(call.machine))};
+      const std::int64_t every = own.reservation.is_slot() ? call.step.number("renew") : 0;
+      for (std::int64_t at = every; every > 0 && at < call.step.number("after"); at += every) {
+        later(static_cast<double>(at) / 1000, [this, settlement] { renew(settlement); });
+      }
       later(call.step.seconds("after"), [this, settlement] { settle(settlement); });
     }
   }
@@ -315,15 +320,25 @@ void Clients::follow_up(const Call& call, const node::Decision& decision) {
   }
 }
 
+void Clients::renew(Settlement renewal) {
+  renewal.request = {.id = renewal.request.id, .renews = true};
+  stage_.keys.at(renewal.part.bucket).renew(renewal.part.request);
+  send(std::move(renewal));
+}
+
 void Clients::settle(Settlement settlement) {
   stage_.keys.at(settlement.part.bucket)
       .settle(settlement.part.request, settlement.request.actual->as_double());
+  send(std::move(settlement));
+}
+
+void Clients::send(Settlement settlement) {
+  settlement.sent = stage_.conditions.now;
   const auto machine = stage_.running(settlement.machine);
   if (!machine) {
     settled(settlement, std::nullopt);
     return;
   }
-  settlement.sent = stage_.conditions.now;
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const node::Ticket ticket = stage_.world.new_ticket();
     if (const auto reply = node.settle_reservation(settlement.request, ticket, now)) {
@@ -336,6 +351,20 @@ void Clients::settle(Settlement settlement) {
 
 void Clients::settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply) {
   const Part& part = settlement.part;
+  if (settlement.request.renews) {
+    const bool is_told = reply && !stage_.restoring &&
+                         (reply->verdict == node::SettleVerdict::kSettled ||
+                          reply->verdict == node::SettleVerdict::kUnknown);
+    const auto confirmed =
+        is_told ? std::optional(reply->verdict == node::SettleVerdict::kSettled) : std::nullopt;
+    const std::string subject = "a slot of " + name_of(part.bucket) +
+                                (!confirmed   ? " may be renewed"
+                                 : *confirmed ? " was renewed"
+                                              : " was gone");
+    stage_.tell(subject);
+    return stage_.fail(
+        subject, stage_.keys.at(part.bucket).renewed(part.request, settlement.sent, confirmed));
+  }
   const std::string subject = "a request of " + name_of(part.bucket) + " was settled with " +
                               model::to_text(settlement.request.actual->as_double());
   std::optional<model::Settlement> confirmed;

@@ -64,7 +64,9 @@ class Clients {
   void undecided(const Call& call);
   void judge(const Call& call, const Part& part, const model::Told& told);
   void follow_up(const Call& call, const node::Decision& decision);
+  void renew(Settlement renewal);
   void settle(Settlement settlement);
+  void send(Settlement settlement);
   void settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply);
   void later(double seconds, std::function<void()> act);
 

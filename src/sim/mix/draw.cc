@@ -18,7 +18,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 55> kFeatures{{
+constexpr std::array<Feature, 56> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -49,6 +49,7 @@ constexpr std::array<Feature, 55> kFeatures{{
     {"waits", 25},
     {"reserve", 45},
     {"ids", 40},
+    {"renewals", 50},
     {"several", 25},
     {"impatience", 20},
     {"hot", 25},
@@ -269,6 +270,10 @@ class Author {
     }
     maybe(ask, "after", (ask.has("used") || limit.has("in_flight")) && dice_.chance(90),
           {0, 40, 600, 3000});
+    if (ask.has("after") && limit.has("in_flight") && dice_.uses("renewals", 30)) {
+      maybe(ask, "after", true, {3000, 9000});
+      maybe(ask, "renew", true, {200, 700, 2500});
+    }
     maybe(ask, "settle_at", ask.has("after") && dice_.chance(30), {0, 1, 2});
     maybe(ask, "overload", limit.has("adapt") && dice_.chance(20));
   }

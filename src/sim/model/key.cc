@@ -22,7 +22,6 @@ constexpr double kUnlogged = 11;
 // A key that was not asked for in so long has nothing logged ahead.
 constexpr double kInUse = 6;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
-constexpr double kSlotsEndLate = 0.5;
 // The excess of a settlement is a request of its own.
 constexpr RequestId kExcess = RequestId{1} << 62U;
 
@@ -338,21 +337,6 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     return "with it, " + to_text(lacks) + " are spent of a burst of " + to_text(outlook.burst);
   }
   return outlook.slots.most > 0 ? take_slot(id, open) : "";
-}
-
-std::string Key::take_slot(RequestId id, const Open& open) {
-  const double now = conditions_->now;
-  const Command* const command = branches_.command();
-  const bool sure = open.outlook.slots.least > 0 &&
-                    !(command != nullptr && command->may_end_slots) &&
-                    (command != nullptr || changed_at_ < open.asked);
-  slots_.take(id, {sure ? open.asked + hold_.least : 0,
-                   std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate});
-  const double taken = slots_.in_flight(now).least;
-  return sure && now < open.asked + hold_.least && taken > open.outlook.slots.most
-             ? "with it, " + to_text(taken) + " of " + to_text(open.outlook.slots) +
-                   " slots are open"
-             : "";
 }
 
 void Key::charge(const Open& open, double taken, bool billed, Era counted) {

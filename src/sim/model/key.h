@@ -56,6 +56,10 @@ class Key {
   void settle(RequestId id, double cost);
   // Nullopt: the settlement was not confirmed.
   [[nodiscard]] std::string settled(RequestId id, const std::optional<Settlement>& reply);
+  // The slot of an admitted request is to be renewed.
+  void renew(RequestId id);
+  // `confirmed`: nullopt if nobody answered, and false if the slot is said to be gone.
+  [[nodiscard]] std::string renewed(RequestId id, double asked, std::optional<bool> confirmed);
   // The answer to a listing of use, which was asked for as a peek.
   [[nodiscard]] std::string listed(RequestId id, const UsageRow& row);
   // The feed has so many notices of this threshold. Requires: the cluster is calm.

@@ -8,6 +8,8 @@
 
 namespace brigade::sim::model {
 
+constexpr double kSlotsEndLate = 0.5;  // seconds
+
 class Slots {
  public:
   // The slot is surely open until `until.least`, and surely ended after `until.most`.
@@ -16,6 +18,16 @@ class Slots {
     if (const auto found = open_.find(id); found != open_.end()) {
       found->second.least = 0;
     }
+  }
+  // It stays open for at least or at most so long, if it is open or may be.
+  void extend(RequestId id, Range until) {
+    if (const auto found = open_.find(id); found != open_.end()) {
+      found->second = {std::max(found->second.least, until.least),
+                       std::max(found->second.most, until.most)};
+    }
+  }
+  [[nodiscard]] bool is_surely_open(RequestId id, double now) const {
+    return open_.contains(id) && now < open_.at(id).least;
   }
   void end(RequestId id) { open_.erase(id); }
   void may_all_end() {

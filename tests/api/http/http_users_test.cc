@@ -65,6 +65,7 @@ struct Row {
 const std::map<std::string, Row> kRoutes{
     {"POST /v1/acquire", {"/v1/acquire", R"({"limit":"api"})", kDeciders}},
     {"POST /v1/settle", {"/v1/settle", R"({"reservation":"1-2-3-4","cost":1})", kDeciders}},
+    {"POST /v1/renew", {"/v1/renew", R"({"reservation":"1-2-3-4"})", kDeciders}},
     {"POST /v1/report", {"/v1/report", R"({"limit":"api","outcomes":[]})", kDeciders}},
     {"GET /v1/limits", {"/v1/limits", "", kReaders}},
     {"PUT /v1/limits", {"/v1/limits", "limits: [{name: api, rate: 1/s, burst: 1}]", {"operate"}}},
@@ -77,6 +78,7 @@ const std::map<std::string, Row> kRoutes{
     {"GET /v1/explain", {"/v1/explain?key=eu:1", "", kReaders}},
     {"GET /v1/usage/", {"/v1/usage/api", "", kReaders}},
     {"GET /v1/bans", {"/v1/bans", "", kReaders}},
+    {"GET /v1/notices", {"/v1/notices", "", kReaders}},
     {"GET /v1/overrides", {"/v1/overrides", "", kReaders}},
     {"GET /v1/overrides/", {"/v1/overrides/api/n1", "", kReaders}},
     {"PUT /v1/overrides/", {"/v1/overrides/api/n1", R"({"pin":1,"reason":"r"})", {"operate"}}},
