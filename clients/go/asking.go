@@ -40,8 +40,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		case []any:
 			node.setFailed(time.Time{})
 			return node, answer, nil
-		case int: // of BRIGADE.REPORT
-			return node, nil, nil
+		case int: // of BRIGADE.REPORT or BRIGADE.RENEW
+			node.setFailed(time.Time{})
+			return node, []any{answer}, nil
 		case failure:
 			switch code := answer.code(); {
 			case code == "UNAVAILABLE":

@@ -61,7 +61,8 @@ func (e *RefusedError) Error() string {
 	return "limit " + e.Limit + ": refused"
 }
 
-// Call is a scope around an outgoing call: it acquires, runs work, and tells the limit how that ended, also after a panic.
+// Call is a scope around an outgoing call: it acquires, runs work while it renews the slot, and tells the limit how that
+// ended, also after a panic.
 // work returns the HTTP status of its answer, or 0 if it has none. The error is that of work or of Acquire, or a *RefusedError.
 func (c *Client) Call(ctx context.Context, limit string, request Request, work func() (status int, err error)) error {
 	request.Reserve = false
@@ -73,7 +74,16 @@ func (c *Client) Call(ctx context.Context, limit string, request Request, work f
 		return &RefusedError{limit, decision}
 	}
 	running, outcome := c.Begin(limit, decision), Ignore
-	defer func() { <-running.End(outcome) }()
+	var endRenewals func() func()
+	if decision.Reservation != "" {
+		endRenewals = c.keep(limit, request, decision)
+	}
+	defer func() {
+		if endRenewals != nil {
+			defer endRenewals()()
+		}
+		<-running.End(outcome)
+	}()
 	status, err := work()
 	outcome = outcomeOfCall(status, err)
 	return err

@@ -171,8 +171,12 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 // Peek says what Acquire would say, and takes nothing. Of a spread limit it says whether the asked
 // node has enough without loans.
 func (c *Client) Peek(ctx context.Context, limit string, request Request) (Decision, error) {
-	words := append([]string{"BRIGADE.PEEK", limit}, request.options()...)
-	return c.decide(ctx, &command{words: c.withReason(words), timeout: c.timeout(), limit: limit, key: request.Key}, acquired, false)
+	return c.peek(ctx, limit, request.Key, request.options())
+}
+
+func (c *Client) peek(ctx context.Context, limit, key string, options []string) (Decision, error) {
+	words := append([]string{"BRIGADE.PEEK", limit}, options...)
+	return c.decide(ctx, &command{words: c.withReason(words), timeout: c.timeout(), limit: limit, key: key}, acquired, false)
 }
 
 func (c *Client) withReason(words []string) []string {

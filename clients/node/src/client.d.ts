@@ -64,6 +64,7 @@ export class Client {
   throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;
   settle(decision: Decision, cost?: number, options?: {outcome?: Outcome}): Promise<Settlement>;
+  renew(decision: Decision): Promise<number>;
   call<T>(limit: string, work: (call: Call) => T | Promise<T>): Promise<T>;
   call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;

@@ -6,6 +6,7 @@ const {LEFT, Node, SETTLING_MS, Silence} = require('./connection');
 const {costWord} = require('./costs');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
+const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, encode} = require('./resp');
 const {Routes} = require('./routes');
@@ -107,7 +108,16 @@ class Client {
     return not;
   }
 
-  // A scope around an outgoing call: acquires, runs `work`, and tells the limit how it ended. Returns what `work` returns.
+  // Keeps the decision's slot for another `hold`, and returns that in milliseconds. 0: the decision has no slot, or no node
+  // confirmed it. A RequestError with the code GONE says that the slot has ended.
+  async renew(decision) {
+    if (decision.reservation === null) return 0;
+    const nodes = this.#inOrder(performance.now(), this.nodes.find((node) => node.address === decision.node));
+    return (await this.#ask(nodes, {words: ['BRIGADE.RENEW', decision.reservation], timeoutMs: SETTLING_MS}))?.answer ?? 0;
+  }
+
+  // A scope around an outgoing call: acquires, runs `work` while it renews the slot, and tells the limit how it ended.
+  // Returns what `work` returns.
   // Throws a RefusedError unless admitted. `reserve`: the call's `cost` can refund tokens of a limit without slots, too.
   async call(limit, options, work) {
     if (work === undefined) [options, work] = [{}, options];
@@ -115,7 +125,9 @@ class Client {
     const decision = await this.acquire(limit, {key, cost, waitMs, priority, reserve});
     if (!decision.admitted) throw new RefusedError(limit, decision);
     const call = new Call(decision);
-    return call.run(work, this.begin(limit, decision)).finally(() => {
+    const end = this.begin(limit, decision);
+    const renewal = decision.reservation && new Renewal(this, limit, {key, priority}, decision);
+    return call.run(work, renewal ? (...told) => Promise.all([renewal.end(), end(...told)]) : end).finally(() => {
       if (call.cost === undefined || decision.reservation || !decision.decided || this.#toldOfCost) return;
       this.#toldOfCost = true;
       console.error(`brigade: limit ${limit}: call.cost has no effect: pass {reserve: true} to call()`);

@@ -121,21 +121,11 @@ class BaseClient:
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
         used already, and are taken below zero, too."""
-        key = _optional_key(key)
-        words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
-        words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
-        timeout = max(CHARGING, self._timeout) if charge else self._timeout
-        once = not _optional_key(id)  # a strict limit charges an id once, however often it comes
-        named = once and not charge  # any limit may have got slots since the last call
-        holds = reserve or (named and self._limits.may_have_slots(limit))
-        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, holds, named)
-        return self._run(self._decide(request, _acquired, shows_slot=not (reserve or charge)))
+        return self._run(self._acquire(limit, key, cost, wait_ms, priority, reserve, id, charge))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
-        key = _optional_key(key)
-        words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
-        return self._run(self._decide(Request(words, self._timeout, limit, key), _acquired))
+        return self._run(self._peek(limit, key, cost, priority))
 
     def throttle(self, key, max_burst, count, period, quantity=1):
         """A bucket of max_burst + 1 tokens for the key, `count` more in `period` seconds; nothing has to be declared."""
@@ -150,12 +140,17 @@ class BaseClient:
         "overload" or "ignore". Does nothing when the decision reserved nothing."""
         return self._run(self._settle(decision, cost, outcome))
 
+    def renew(self, decision):
+        """Keeps the decision's slot for another `hold`, and returns that in milliseconds. 0: the decision has no slot, or no node
+        confirmed it. A RequestError with the code GONE says that the slot has ended."""
+        return self._run(self._renew(decision))
+
     def call(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False):
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
-        Refused unless admitted. Leaving it tells the limit how the call ended. `reserve`: the call's `cost` can refund tokens
-        of a limit without slots, too."""
+        Refused unless admitted. It renews the call's slot, and leaving it tells the limit how the call ended. `reserve`: the
+        call's `cost` can refund tokens of a limit without slots, too."""
         options = {"cost": cost, "wait_ms": wait_ms, "priority": priority, "reserve": reserve}
-        return self._scope(self, limit, lambda: self.acquire(limit, key, **options))
+        return self._scope(self, limit, (key, priority), lambda: self.acquire(limit, key, **options))
 
     def undecided(self):
         """The answer when no node decides."""
@@ -178,6 +173,30 @@ class BaseClient:
         return None
 
     # Generators: they yield an Ask and are sent the node's answer, or a Silence. _run() does what they ask.
+
+    def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
+        key = _optional_key(key)
+        words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
+        words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
+        timeout = max(CHARGING, self._timeout) if charge else self._timeout
+        once = not _optional_key(id)  # a strict limit charges an id once, however often it comes
+        named = once and not charge  # any limit may have got slots since the last call
+        holds = reserve or (named and self._limits.may_have_slots(limit))
+        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, holds, named)
+        return self._decide(request, _acquired, shows_slot=not (reserve or charge))
+
+    def _peek(self, limit, key, cost, priority):
+        key = _optional_key(key)
+        words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
+        return self._decide(Request(words, self._timeout, limit, key), _acquired)
+
+    def _renew(self, decision):
+        if decision.reservation is None:
+            return 0
+        giver = next((node for node in self._nodes if node.address == decision.node), None)
+        request = Request(["BRIGADE.RENEW", decision.reservation], SETTLING)
+        _, hold_ms = yield from self._ask(self._in_order(time.monotonic(), giver), request)
+        return hold_ms or 0
 
     def _decide(self, request, read, shows_slot=False):
         now = time.monotonic()

@@ -7,6 +7,7 @@ from typing import Any
 
 from ._base import Decision
 from ._outcomes import OUTCOMES, outcome_of_error, outcome_of_status
+from ._renewals import Renewal, RenewingTask
 
 
 class Refused(Exception):
@@ -55,13 +56,15 @@ class Call:
 
 
 class _Scope:
-    def __init__(self, client: Any, limit: str, acquire: Callable[[], Any]) -> None:
-        self._client, self._limit, self._acquire = client, limit, acquire
+    def __init__(self, client: Any, limit: str, bucket: tuple[object, object], acquire: Callable[[], Any]) -> None:
+        """`bucket`: the call's key and priority."""
+        self._client, self._limit, self._bucket, self._acquire = client, limit, bucket, acquire
 
     def _begin(self, decision: Decision) -> Call:
         if not decision.admitted:
             raise Refused(self._limit, decision)
         self._call = Call(self._client, self._limit, decision, outgoing=True)
+        self._renewal = None if decision.reservation is None else Renewal(self._client, self._limit, self._bucket, decision)
         return self._call
 
     def _check_outcome(self) -> None:
@@ -71,17 +74,32 @@ class _Scope:
 
 class Scope(_Scope):
     def __enter__(self) -> Call:
-        return self._begin(self._acquire())
+        call = self._begin(self._acquire())
+        if self._renewal:
+            self._client._watcher().add(self._renewal)
+        return call
 
     def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
-        self._call.end(error)
+        if self._renewal:
+            self._renewal.ended = True
+        try:
+            self._call.end(error)
+        finally:
+            if self._renewal:
+                self._client._watcher().end(self._renewal)
         self._check_outcome()
 
 
 class AsyncScope(_Scope):
     async def __aenter__(self) -> Call:
-        return self._begin(await self._acquire())
+        call = self._begin(await self._acquire())
+        self._renewing = RenewingTask(self._renewal) if self._renewal else None
+        return call
 
     async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if self._renewing:
+            self._renewing.stop()
         await self._call.ended(error)
+        if self._renewing:
+            await self._renewing.stopped()
         self._check_outcome()

@@ -8,6 +8,7 @@ import time
 from ._base import SETTLING, BaseClient
 from ._calls import Scope
 from ._connection import Connection
+from ._renewals import Watcher
 from ._reports import COLLECTING
 from ._requests import LISTENING, Silence
 from ._resp import Failure, encode
@@ -23,6 +24,7 @@ class Client(BaseClient):
         super().__init__(nodes, **options)
         self._process = os.getpid()
         self._threads = set()  # they give back what late answers hold, so close() waits for them
+        self._calls = Watcher()
 
     def close(self):
         for limit in self._reports.limits():
@@ -38,6 +40,11 @@ class Client(BaseClient):
 
     def __exit__(self, *_):
         self.close()
+
+    def _watcher(self):
+        if self._calls.process != os.getpid():  # the parent goes on to renew its calls
+            self._calls = Watcher()
+        return self._calls
 
     def _start(self, steps):
         self._run(steps)

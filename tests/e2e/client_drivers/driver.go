@@ -123,6 +123,14 @@ func do(c call) (any, error) {
 			return struct{}{}, nil
 		}
 		return client.Settle(background, reserved, c.Cost)
+	case "renew":
+		hold, err := client.Renew(background, reserved)
+		return map[string]any{"hold_ms": hold.Milliseconds()}, err
+	case "call":
+		return struct{}{}, client.Call(background, c.Limit, request, func() (int, error) {
+			time.Sleep(time.Duration(c.Seconds * float64(time.Second)))
+			return 0, nil
+		})
 	case "counts":
 		return client.Counts(), nil
 	case "burst":

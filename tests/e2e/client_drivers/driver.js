@@ -2,6 +2,7 @@
 // Does with the Node client what tests/e2e/client_packages says: one JSON object a line, and one as the answer.
 const fs = require('node:fs');
 const readline = require('node:readline');
+const {setTimeout: sleep} = require('node:timers/promises');
 const {Client, RequestError, addressKey} = require('../../../clients/node');
 
 let client;
@@ -25,7 +26,9 @@ const calls = {
     client.throttle(key, maxBurst, count, period, quantity),
   settle: ({cost, outcome}) => client.settle(reserved, cost, {outcome}),
   counts: () => client.counts,
-  call: ({limit, used, ...options}) => client.call(limit, options, (call) => ({cost: call.cost = used})),
+  renew: async () => ({holdMs: await client.renew(reserved)}),
+  call: ({limit, used, seconds = 0, ...options}) =>
+    client.call(limit, options, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),
   close: () => client.close() ?? {},
 

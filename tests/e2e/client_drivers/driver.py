@@ -47,14 +47,19 @@ class Calls:
         waited = asyncio.wait_for(self.client.acquire(**options), after_ms / 1000)
         return {"cancelled": asyncio.run_coroutine_threadsafe(waited, self.loop).exception() is not None}
 
-    def call(self, used, **options):
+    def renew(self):
+        return {"hold_ms": self.ask("renew", self.reserved)}
+
+    def call(self, used=None, seconds=0, **options):
         def blocking():
             with self.client.call(**options) as call:
                 call.cost = used
+                time.sleep(seconds)
 
         async def awaited():
             async with self.client.call(**options) as call:
                 call.cost = used
+                await asyncio.sleep(seconds)
 
         asyncio.run_coroutine_threadsafe(awaited(), self.loop).result() if self.loop else blocking()
         return {}

@@ -1,0 +1,111 @@
+package brigade
+
+import (
+	"context"
+	"errors"
+	"log"
+	"time"
+)
+
+// firstRenewal is the time until a call's first renewal, whose answer tells the limit's `hold`.
+const firstRenewal = 250 * time.Millisecond
+
+// Renew keeps the decision's slot for another `hold`, and returns that. It returns 0 if the decision has no slot, or no node
+// confirmed it. A *RequestError with the code GONE says that the slot has ended.
+func (c *Client) Renew(ctx context.Context, decision Decision) (time.Duration, error) {
+	if decision.Reservation == "" {
+		return 0, nil
+	}
+	var giver *node
+	for _, n := range c.nodes {
+		if n.address == decision.Node {
+			giver = n
+		}
+	}
+	_, answer, err := c.ask(ctx, c.inOrder(giver), &command{words: []string{"BRIGADE.RENEW", decision.Reservation}, timeout: settling})
+	if answer == nil {
+		return 0, err
+	}
+	return time.Duration(answer[0].(int)) * time.Millisecond, nil
+}
+
+// renewal keeps the slot of one call.
+type renewal struct {
+	client      *Client
+	limit       string
+	free        Request  // for a slot in place of a lost one
+	slot        Decision // without a reservation while it is lost
+	hold        time.Duration
+	ended, done chan struct{}
+}
+
+// keep renews the decision's slot until `end` is called, which returns a function that waits for the last step. The call
+// settles that slot itself.
+func (c *Client) keep(limit string, request Request, decision Decision) (end func() (wait func())) {
+	r := &renewal{c, limit, Request{Key: request.Key, Priority: request.Priority}, decision, 10 * firstRenewal,
+		make(chan struct{}), make(chan struct{})}
+	timer := time.AfterFunc(firstRenewal, r.run)
+	return func() func() {
+		if timer.Stop() {
+			close(r.done)
+		}
+		close(r.ended)
+		return func() { <-r.done }
+	}
+}
+
+func (r *renewal) run() {
+	defer close(r.done)
+	first := r.slot.Reservation
+	for pause := r.step(); pause > 0 && r.wait(pause); {
+		pause = r.step()
+	}
+	if r.slot.Reservation != first {
+		<-r.client.Begin(r.limit, Decision{Reservation: r.slot.Reservation, Node: r.slot.Node}).End(Ignore)
+	}
+}
+
+// wait returns false if the call has ended.
+func (r *renewal) wait(pause time.Duration) bool {
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-r.ended:
+		return false
+	}
+}
+
+// step returns the time until the next one, or 0 if there is nothing to renew.
+func (r *renewal) step() time.Duration {
+	hold, err := r.client.Renew(context.Background(), r.slot)
+	if r.slot.Reservation == "" {
+		err = r.replace()
+	}
+	var wrong *RequestError
+	switch {
+	case hold > 0:
+		r.hold = hold
+		return hold / 3
+	case errors.As(err, &wrong) && wrong.Code == "GONE":
+		r.slot = Decision{}
+		if r.wait(r.hold / 10) { // otherwise the call has just settled it
+			log.Printf("brigade: limit %s: a call has lost its slot, and takes the next free one", r.limit)
+			return time.Nanosecond
+		}
+		return 0
+	case err != nil: // it is no slot, the limit is deleted, or the nodes are of an earlier release
+		return 0
+	}
+	return r.hold / 10
+}
+
+// replace peeks first, because refusals count towards a ban.
+func (r *renewal) replace() error {
+	peeked, err := r.client.peek(context.Background(), r.limit, r.free.Key, append(r.free.options(), "COST", "0"))
+	if peeked.Decided && peeked.Admitted {
+		r.slot, err = r.client.AcquireFloat(context.Background(), r.limit, 0, r.free)
+	}
+	return err
+}
