@@ -81,6 +81,29 @@ paths:
         "409": {$ref: "#/components/responses/Conflict"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/renew:
+    post:
+      operationId: renew
+      tags: [decisions]
+      summary: Keep a slot for another `hold`
+      x-permission: decide
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RenewRequest"}
+      responses:
+        "200":
+          description: The slot is renewed.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Renewal"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/report:
     post:
       operationId: report
@@ -693,6 +716,27 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Bans"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
+  /v1/notices:
+    get:
+      operationId: listNotices
+      tags: [state]
+      summary: List the keys that have reached a part of their quota
+      x-permission: read
+      parameters:
+        - {name: limit, in: query, description: Only this limit., schema: {type: string}}
+        - {name: after, in: query, description: "`next` of the previous page.", schema: {type: string}}
+      responses:
+        "200":
+          description: One page, oldest first.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Notices"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1381,6 +1425,17 @@ components:
         reservation: {type: string}
         cost: {$ref: "#/components/schemas/Tokens"}
         outcome: {$ref: "#/components/schemas/Outcome"}
+    RenewRequest:
+      type: object
+      additionalProperties: false
+      required: [reservation]
+      properties:
+        reservation: {type: string}
+    Renewal:
+      type: object
+      required: [hold_ms]
+      properties:
+        hold_ms: {type: integer, description: The slot lasts so long from when the request was sent.}
     Outcome:
       type: string
       enum: [ok, overload, ignore, left]
@@ -1401,6 +1456,11 @@ components:
       description: Tokens per period, such as `1000/s` or `90/30s`. Requests may use any form in reference/input.md. `"0"` refuses everything.
       type: string
       example: 600/m
+    StartsOn:
+      description: The first day of a weekly or monthly window. A limit's replies leave it out for Monday and for 1.
+      oneOf:
+        - {type: string, enum: [monday, tuesday, wednesday, thursday, friday, saturday, sunday]}
+        - {type: integer, minimum: 1, maximum: 31}
     Limit:
       description: >-
         A limit needs `name` (except in the body of `PUT /v1/limits/{limit}`), and `burst` with either `rate` or `window`,
@@ -1413,11 +1473,9 @@ components:
         window: {type: string, enum: [hour, day, week, month, quarter, year]}
         overage: {$ref: "#/components/schemas/Tokens"}
         time_zone: {type: string, description: 'An IANA name such as `Europe/Berlin`. Needs `window`. Replies leave it out for UTC.'}
-        starts_on:
-          description: The first day of a weekly or monthly window. Replies leave it out for Monday and for 1.
-          oneOf:
-            - {type: string, enum: [monday, tuesday, wednesday, thursday, friday, saturday, sunday]}
-            - {type: integer, minimum: 1, maximum: 31}
+        starts_on: {$ref: "#/components/schemas/StartsOn"}
+        notify_at: {type: array, maxItems: 8, items: {type: string, example: 80%}}
+        count_all: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:
@@ -1511,7 +1569,7 @@ components:
           items: {type: string}
         warnings: {$ref: "#/components/schemas/Warnings"}
     Terms:
-      description: It needs `rate`, `in_flight` or both, or else `plan` or `exempt` alone. With `window`, `burst` alone is enough.
+      description: It needs `rate`, `in_flight` or both, or else `plan` or `exempt` alone. With `window`, `burst` alone is enough, and an entry of `keys` may have `starts_on` and `time_zone`, alone or beside these.
       type: object
       properties:
         in_flight: {type: integer, minimum: 1, maximum: 100000}
@@ -1519,11 +1577,13 @@ components:
         burst: {$ref: "#/components/schemas/Tokens"}
         plan: {type: string, maxLength: 64}
         exempt: {type: boolean}
+        starts_on: {$ref: "#/components/schemas/StartsOn"}
+        time_zone: {type: string}
         overage: {type: number, minimum: 0, description: Only in a plan of a limit with `window`.}
 
     # ---- overrides ----
     KeyOverrideRequest:
-      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed.
+      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`; `starts_on` and `time_zone` may stand alone or beside any terms. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed.
       type: object
       additionalProperties: false
       required: [reason]
@@ -1534,6 +1594,8 @@ components:
         plan: {type: string, maxLength: 64, description: One of the limit's plans.}
         exempt: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
+        starts_on: {$ref: "#/components/schemas/StartsOn"}
+        time_zone: {type: string}
         layer: {$ref: "#/components/schemas/LayerName"}
         reason: {type: string, minLength: 1, maxLength: 1024}
         author: {type: string, maxLength: 128, description: Replaced by the token's user if there is one.}
@@ -1568,7 +1630,7 @@ components:
         expires_ms: {$ref: "#/components/schemas/UnixMs"}
     KeyOverride:
       type: object
-      description: The layer that was set, or else the key's highest. It has `rate` and `burst` unless it sets only `in_flight`, `plan` or `exempt`.
+      description: The layer that was set, or else the key's highest. It has `rate` and `burst` unless it sets only `in_flight`, `plan`, `exempt` or a calendar.
       required: [limit, key, author, reason, expires_ms]
       properties:
         limit: {type: string}
@@ -1580,6 +1642,8 @@ components:
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
         window: {type: string, description: Present if `burst` is a quota. `rate` is then its average.}
+        starts_on: {$ref: "#/components/schemas/StartsOn"}
+        time_zone: {type: string}
         author: {type: string}
         reason: {type: string}
         expires_ms: {type: integer, format: int64, description: Unix time in milliseconds. 0 means never.}
@@ -1587,7 +1651,7 @@ components:
         layers: {$ref: "#/components/schemas/Layers"}
         removed: {$ref: "#/components/schemas/Layers"}
         warnings: {$ref: "#/components/schemas/Warnings"}
-    LayerName: {type: string, enum: [plan, override, timed, block]}
+    LayerName: {type: string, enum: [calendar, plan, override, timed, block]}
     Layers:
       description: Highest first. `removed` has those that the request replaced or removed.
       type: array
@@ -1597,7 +1661,7 @@ components:
       description: The fields are those of KeyOverride. Only an explanation has the layers of the limits file, and these have no author, reason or expiry.
       required: [layer]
       properties:
-        layer: {type: string, enum: [limit, pattern, keys, plan, override, timed, block]}
+        layer: {type: string, enum: [limit, pattern, keys, calendar, plan, override, timed, block]}
         pattern: {type: string, example: prefix trial-}
         plan: {type: string}
         plan_missing: {type: boolean}
@@ -1606,6 +1670,8 @@ components:
         rate: {$ref: "#/components/schemas/Rate"}
         burst: {$ref: "#/components/schemas/Tokens"}
         window: {type: string}
+        starts_on: {$ref: "#/components/schemas/StartsOn"}
+        time_zone: {type: string}
         author: {type: string}
         reason: {type: string}
         expires_ms: {type: integer, format: int64}
@@ -1667,6 +1733,8 @@ components:
       required: [plan]
       properties:
         plan: {type: string, maxLength: 64}
+        starts_on: {$ref: "#/components/schemas/StartsOn"}
+        time_zone: {type: string}
         reason: {type: string, maxLength: 1024}
         author: {type: string, maxLength: 128}
     PlanChanged:
@@ -2001,6 +2069,37 @@ components:
       properties:
         begins_ms: {type: integer, format: int64}
         ends_ms: {type: integer, format: int64}
+    PeriodTerms:
+      type: object
+      description: Those of the key's last request in one window.
+      required: [plan, quota]
+      properties:
+        plan: {type: string, nullable: true}
+        quota: {type: number, nullable: true}
+    Notices:
+      type: object
+      required: [notices, next, more, missed, restarted, silent_shards]
+      properties:
+        notices:
+          type: array
+          items:
+            type: object
+            required: [id, at_ms, limit, key, hash, percent, used, quota, window]
+            properties:
+              id: {type: string, description: The same for each delivery of one notice.}
+              at_ms: {type: integer, format: int64}
+              limit: {type: string}
+              key: {type: string, nullable: true, description: Null if its text is not stored.}
+              hash: {type: string}
+              percent: {type: integer}
+              used: {type: number}
+              quota: {type: number}
+              window: {$ref: "#/components/schemas/UsageWindow"}
+        next: {type: string, description: The cursor for later notices.}
+        more: {type: boolean, description: Further notices are there already.}
+        missed: {type: boolean, description: Some were dropped before they were read.}
+        restarted: {type: boolean, description: "The cursor is of other shards, so this page begins with the oldest."}
+        silent_shards: {type: array, items: {type: integer}, description: Their notices come later.}
     Usage:
       type: object
       required: [limit, source, per_key, window, previous_window, exact, notes, keys, next]
@@ -2036,6 +2135,10 @@ components:
               overage: {type: number}
               previous_credit_used: {type: number}
               previous_overage: {type: number}
+              terms: {$ref: "#/components/schemas/PeriodTerms"}
+              previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
+              window: {$ref: "#/components/schemas/UsageWindow"}
+              previous_window: {$ref: "#/components/schemas/UsageWindow"}
               cut: {type: boolean, description: "`key` is only the beginning of the key."}
     RefusedKeys:
       type: object
@@ -2082,6 +2185,10 @@ components:
             window: {type: string, nullable: true}
             in_flight: {type: integer, nullable: true}
             overage: {type: number}
+            starts_on: {$ref: "#/components/schemas/StartsOn"}
+            time_zone: {type: string}
+            notify_at: {type: array, items: {type: integer}, description: Percentages.}
+            count_all: {type: boolean}
             blocked: {type: boolean}
             exempt: {type: boolean}
             override: {$ref: "#/components/schemas/ExplainedOverride"}
