@@ -1,0 +1,45 @@
+"""Reads the commands that a page of the manual shows, and compares what they print with the page."""
+
+import re
+
+RESERVATION = r"[0-9a-f]{12}-[-0-9a-f.]+"  # as the documents have it
+
+
+def parts(text):
+    """Fenced blocks as ("```", lines), commands as ("$", command, the lines that it prints)."""
+    found = []
+    for block in re.findall(r"^```\w*\n(.*?)^```$|((?:^    [^\n]*\n|^\n(?=    ))+)", text, re.MULTILINE | re.DOTALL):
+        if block[0]:
+            found.append(("```", block[0]))
+            continue
+        for line in (line[4:] for line in block[1].splitlines()):
+            if line.startswith("$ "):
+                found.append(("$", line[2:], []))
+            elif found and found[-1][0] == "$" and line.strip():
+                found[-1][2].append(re.sub(r"\s+# .*", "", line))
+    return found
+
+
+def same(wanted, line):
+    numbers = r"(?<![\w.])\d+(?![\w.])"
+    texts = re.split(f"({RESERVATION}|{re.escape('...')}|{numbers})", wanted)
+    pattern = "".join(re.escape(text) if i % 2 == 0 else
+                      r"(-?\d+)" if text.isdigit() else ".*" for i, text in enumerate(texts))
+    match = re.fullmatch(pattern, line)
+    expected = [int(text) for text in texts[1::2] if text.isdigit()]
+    return match and all(abs(int(got) - want) <= want // 10 for got, want in zip(match.groups(), expected, strict=True))
+
+
+def missing_line(wanted, output):
+    """The first of the wanted lines that is not there, in their order."""
+    lines = iter([line.strip() for line in output.splitlines() if line.strip()])
+    more = False
+    for want in wanted:
+        if want.strip() == "...":
+            more = True
+            continue
+        found = next((line for line in lines if not more or same(want.strip(), line)), "")
+        if not same(want.strip(), found):
+            return want
+        more = False
+    return None
