@@ -1,15 +1,18 @@
-"""Row 30: how long answers take while a daily quota with many keys begins its next window."""
+"""Rows 30 and 32: what it costs when a quota with many keys begins its next window, and when they have billing days."""
 import argparse
+import functools
+import json
 import os
 import subprocess
 import time
+import urllib.request
 from unittest import mock
 
-from keyed_load import Cluster, declaration
-from keyed_rows import RATE
-from measure import CannotRun, Line, NotHere
+from keyed_load import Cluster, Target, declaration
+from keyed_rows import RATE, SETTLE_S, decided, median_of
+from measure import CannotRun, Line, NotHere, alternate
 from redis_rows import Client
-from servers import Bench, program, tool
+from servers import HOST, Bench, program, tool
 
 DAY_S = 86_400
 RUN_S = 6
@@ -62,3 +65,31 @@ def row_30(options: argparse.Namespace) -> list[Line]:
             raise CannotRun("the next window has not begun with the debts of the last")
     return [Line(30, f"slowest answer when a window of {options.keys:,} keys begins, beside that before", across, before, "ms",
                  across / before, f"{MOST_DELAY_MS} ms more", across - before <= MOST_DELAY_MS)]
+
+
+def give_billing_days(cluster: Cluster, limit: str, keys: int) -> None:
+    for day in range(1, 32):
+        first, end = keys * (day - 1) // 31, keys * day // 31
+        body = json.dumps({"starts_on": day, "reason": "signup"})
+        request = f"PUT /v1/overrides/{limit}?key={{key}} HTTP/1.1\r\nHost: {HOST}\r\nContent-Length: {len(body)}\r\n\r\n{body}"
+        Target(cluster.nodes, [node.http for node in cluster.nodes], request).measure(
+            skip=first, keys=end - first, requests=end - first, spread="in-order", seconds=3600)
+    with urllib.request.urlopen(f"http://{HOST}:{cluster.nodes[0].http}/v1/explain/{limit}?key=user:{keys - 1:010}", timeout=60) as reply:
+        if json.load(reply)["terms"].get("starts_on") != 31:
+            raise CannotRun("the last key has no billing day")
+
+
+def row_32(options: argparse.Namespace) -> list[Line]:
+    """CPU time of three nodes for each decision, with keys over 31 billing days and with one calendar."""
+    keys, names = options.scaled(options.keys), ("billed", "plain")
+    with Bench(options.disk) as bench:
+        cluster = Cluster(bench, "--bms-term", "0s")
+        cluster.nodes[0].apply([{**declaration("day"), "name": name, "window": "month"} for name in names])
+        give_billing_days(cluster, "billed", keys)
+        for name in names:
+            cluster.fill(name, keys)
+        results = alternate(options.runs, *(functools.partial(cluster.measure, name, SETTLE_S / options.scale, keys=keys,
+                                                              seconds=(options.seconds or 3) / options.scale) for name in names))
+    billed, plain = (median_of([decided(options, cost) for cost in costs], "cpu_us") for costs in results)
+    return [Line(32, f"CPU for each decision of {keys:,} keys over 31 billing days, beside one calendar", billed, plain, "us",
+                 billed / plain, "<= 1.1", billed <= 1.1 * plain)]

@@ -60,7 +60,7 @@ std::vector<Clock::duration> Generator::run() {
 
 // Returns the server that will be asked for the key.
 Generator::Server& Generator::draw_key() {
-  std::string key = key_name(keys_.next());
+  std::string key = key_name(settings_.skip + keys_.next());
   const std::size_t next = drawn_++ % servers_.size();
   Server& server = servers_[owners_ ? owners_->of(key).value_or(next) : next];
   server.keys.push_back(std::move(key));

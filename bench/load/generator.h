@@ -18,8 +18,9 @@ namespace brigade::load {
 
 struct Settings {
   std::vector<std::uint16_t> ports;
-  std::string request;    // each {key} in it is replaced by a key
-  std::string owners_of;  // a limit: each key goes to its owner. Empty: to the servers in turn
+  std::string request;     // each {key} in it is replaced by a key
+  std::uint64_t skip = 0;  // the number of the first key
+  std::string owners_of;   // a limit: each key goes to its owner. Empty: to the servers in turn
   std::size_t connections = 48;  // to all servers together
   std::size_t pipeline = 1;
   std::uint64_t keys = 1'000'000;

@@ -15,7 +15,7 @@ namespace {
 constexpr const char* kUsage =
     "usage: brigade-load --port PORT [--port PORT...] --request BYTES [--connections N]\n"
     "         [--pipeline N | --rate PER_SECOND] [--keys N] [--spread uniform|zipf|in-order]\n"
-    "         [--seconds S] [--requests N] [--seed N] [--owners-of LIMIT]\n"
+    "         [--seconds S] [--requests N] [--seed N] [--owners-of LIMIT] [--skip KEYS]\n"
     "Each {key} in BYTES is replaced by a key of 15 bytes. The servers are on 127.0.0.1.\n";
 
 std::uint64_t count(const std::string& text, std::uint64_t most) {
@@ -44,6 +44,8 @@ void set(Settings& settings, const std::string& flag, const std::string& value) 
     settings.rate = std::stod(value);
   } else if (flag == "--keys") {
     settings.keys = count(value, kMostKeys);
+  } else if (flag == "--skip") {
+    settings.skip = std::stoull(value);
   } else if (flag == "--spread") {
     settings.spread = kSpreads.at(value);
   } else if (flag == "--seconds") {
