@@ -65,6 +65,8 @@ void RandomLog::step() {
       change_bans(limit);
     } else if (roll >= 34 && roll < 44 && limit.has_windows()) {
       begin_window(limit);
+    } else if (roll >= 44 && roll < 64 && store_.has_counters(limit.name)) {
+      roll < 52 ? sell(limit) : count(limit);
     } else if (roll >= (limit.per_key ? 78 : 96)) {
       change_keys(limit);
     } else {
@@ -152,6 +154,10 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     } else if (usual.per_key && knows(node::kCustomersVersion) && rng_.chance(3, 4)) {
       spec = with_groups(usual, rng_);
     }
+    if (spec.has_windows() && knows(node::kBillingVersion) && rng_.chance(1, 2)) {
+      spec.overage = Tokens::whole(one_of(rng_, {0, 30}));
+      spec.notify_at = {20, 100};
+    }
     Configure command{.prune = rng_.chance(1, 100)};
     if (known != nullptr) {
       add_leaders_memory(known->spec, command);
@@ -192,9 +198,15 @@ void RandomLog::change_keys(const LimitSpec& limit) {
     } else if (rng_.chance(3, 4)) {
       change.rule.terms = some_terms(rng_);
     }
+    if (change.rule.terms && knows(node::kBillingVersion) && rng_.chance(1, 3)) {
+      change.rule.terms = rng_.chance(1, 2) ? change.rule.terms : bucket::KeyTerms();
+      change.rule.terms->start.set({.zone = one_of<std::string>(rng_, {"", "Asia/Tokyo"}),
+                                    .day = one_of<std::uint8_t>(rng_, {2, 7}),
+                                    .day_of = bucket::Window::kMonth});
+    }
     change.rule.expires_ms = change.act == kOverride ? one_of(rng_, {0, 0, 1000, 2000}) : 0;
     if (change.act == kOverride && knows(node::kLayersVersion) && rng_.chance(1, 3)) {
-      change.rule.layer = static_cast<node::KeyLayer>(1 + rng_.below(4));
+      change.rule.layer = static_cast<node::KeyLayer>(1 + rng_.below(5));
     }
     command.keys.push_back(change);
   }
@@ -370,6 +382,35 @@ void RandomLog::begin_window(const LimitSpec& limit) {
                                    .incomplete = rng_.chance(1, 8)});
   }
   add(command);
+}
+
+void RandomLog::sell(const LimitSpec& limit) {
+  const Key key = key_of(limit);
+  Configure command{.stamp = later()};
+  command.top_up = {.key = key.id,
+                    .text = key.text,
+                    .order = {.id = some_request().low,
+                              .at_ms = window_,
+                              .amount = Tokens::whole(one_of(rng_, {-5, 40})),
+                              .this_window = rng_.chance(1, 3)}};
+  add(command);
+}
+
+// What the owner of a quota logs: a key's counter, and perhaps a window of that key's calendar.
+void RandomLog::count(const LimitSpec& limit) {
+  const Key key = key_of(limit);
+  const node::CounterTables::Table& table = *store_.counters().counting(limit.name);
+  bucket::Counter counter = store_.counter(table, key.id.key);
+  counter.count(key.policy, table.head.age_of(counter), part_of(key.policy.burst),
+                bucket::Counting::kCharge);
+  node::CounterUpdate update{.limit = limit.name,
+                             .keys = {{.key = key.id.key, .counter = counter, .text = key.text}},
+                             .act = static_cast<node::CounterUpdate::Act>(rng_.below(3))};
+  if (rng_.chance(1, 4)) {
+    window_ += rng_.between(0, 40) * bucket::kMsPerDay;
+    update.windows = {{.calendar = counter.calendar, .number = window_}};
+  }
+  add(node::LogCounters{.stamp = later(), .updates = {update}, .wall_ms = window_});
 }
 
 // ---- bans, leaders and nodes ----

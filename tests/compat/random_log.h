@@ -53,6 +53,8 @@ class RandomLog {
   void spend_ahead(const bucket::LimitSpec& limit);
   void mark_slots(const bucket::LimitSpec& limit);
   void begin_window(const bucket::LimitSpec& limit);
+  void sell(const bucket::LimitSpec& limit);
+  void count(const bucket::LimitSpec& limit);
   void change_bans(const bucket::LimitSpec& limit);
   void change_leader(const bucket::LimitSpec& limit);
   void change_override(const bucket::LimitSpec& limit);
