@@ -160,6 +160,7 @@ brigade_room(node
     owner/unlogged_counters.cc
     shard/replica.cc
     store/counter_pages.cc
+    store/counter_table.cc
     store/counter_tables.cc
     store/limit_catalog.cc
     store/logged_buckets.cc
