@@ -5,6 +5,7 @@
 #include <iterator>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -46,11 +47,14 @@ TEST_CASE("a chunk beside the change of its key is caught where it counts as use
 }
 
 TEST_CASE("saved stories catch the injected bugs that random seeds seldom meet") {
-  CHECK(mix::play(story_in(kStories / "repeated-ban.story"), {.bug = node::Bug::kEndedBanDropped})
-            .wrong != "");
-  CHECK(mix::play(story_in(kStories / "renewal-after-late-report.story"),
-                  {.bug = node::Bug::kRenewalOutlastsMark})
-            .wrong != "");
+  for (const auto& [name, bug] :
+       {std::pair("repeated-ban.story", node::Bug::kEndedBanDropped),
+        std::pair("renewal-after-late-report.story", node::Bug::kRenewalOutlastsMark),
+        std::pair("overage-before-a-crash.story", node::Bug::kCreditAnsweredEarly)}) {
+    const std::string file = name;
+    const std::string wrong = mix::play(story_in(kStories / file), {.bug = bug}).wrong;
+    CHECK_MESSAGE(!wrong.empty(), file);
+  }
 }
 
 TEST_CASE("without faults and refill, the model knows every level exactly") {
