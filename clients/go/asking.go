@@ -12,7 +12,7 @@ import (
 
 // Which node is asked next, and what its answer means.
 
-const oldNode = time.Minute // a node that rejected the option SLOT is asked without it for so long
+const oldNode = time.Minute // a node that rejected the option SLOT, or BRIGADE.ACQUIREALL, is asked without it for so long
 
 // command is a request, for however many nodes are asked.
 type command struct {
@@ -23,6 +23,7 @@ type command struct {
 	cost          string        // of an acquire
 	holds         bool          // its answer is likely to call for a settlement
 	named         bool          // it may take a slot, which gets a name in case the answer is lost
+	parts         []Part        // of BRIGADE.ACQUIREALL
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -69,7 +70,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		}
 		c.failovers.Add(1)
 		if asked.once && mayBeCharged {
-			mayGoOn := told == silence{sent: true, closed: true} && i+1 < len(nodes)
+			mayGoOn := told == silence{sent: true, closed: true} && i+1 < len(nodes) && len(asked.parts) <= 1
 			if !mayGoOn || !c.shareHasCrashed(ctx, asked.limit, node, nodes[i+1], time.Until(ends)/3) {
 				break
 			}
@@ -150,13 +151,22 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 
 // giveBack gets an answer to an acquire that nobody waits for, so nobody else would settle what it holds. It does not block.
 func (c *Client) giveBack(from *node, asked *command, name string, answer any) {
-	items, _ := answer.([]any)
-	_, lost := answer.(silence)
-	switch {
-	case len(items) > 4 && items[4] != nil:
-		c.settleLater([]string{items[4].(string), "0", "OUTCOME", string(Ignore)}, func(n *node) bool { return n == from })
-	case lost && name != "":
-		c.settleLater([]string{"SLOT", name, asked.limit, keyWord(asked.key)}, func(n *node) bool { return n != from && !n.isOld() })
+	each, parts := []any{answer}, []Part{{Limit: asked.limit, Key: asked.key}}
+	if asked.parts != nil {
+		each, parts = nil, asked.parts
+		if items, _ := answer.([]any); len(items) > 4 {
+			each, _ = items[4].([]any)
+		}
+	}
+	for _, one := range each {
+		if items, _ := one.([]any); len(items) > 4 && items[4] != nil {
+			c.settleLater([]string{items[4].(string), "0", "OUTCOME", string(Ignore)}, func(n *node) bool { return n == from })
+		}
+	}
+	if _, lost := answer.(silence); lost && name != "" {
+		for _, part := range parts {
+			c.settleLater([]string{"SLOT", name, part.Limit, keyWord(part.Key)}, func(n *node) bool { return n != from && !n.isOld() })
+		}
 	}
 }
 

@@ -99,6 +99,7 @@ type Client struct {
 	reports                         reports
 	ending                          ending
 	undecided, failovers, unsettled atomic.Int64
+	lacksAllUntil                   atomic.Int64 // in Unix nanoseconds: a node does not know BRIGADE.ACQUIREALL
 }
 
 // NewClient takes the addresses that the nodes have for --redis, with commas. Their order is each client's own, so that
@@ -163,8 +164,7 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 		limit: limit, key: request.Key, cost: cost}
 	asked.once = request.ID == ""               // a strict limit charges an id once, however often it comes
 	asked.named = asked.once && !request.Charge // any limit may have got slots since the last call
-	facts := c.limits.of(limit)
-	asked.holds = request.Reserve || asked.named && facts.source != "local" && !facts.withoutSlots
+	asked.holds = request.Reserve || asked.named && c.limits.of(limit).mayHaveSlots()
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
 
@@ -262,27 +262,36 @@ func (c *Client) timeout() time.Duration {
 }
 
 func (c *Client) decide(ctx context.Context, asked *command, read func([]any) Decision, showsSlot bool) (Decision, error) {
-	var first *node
-	if c.routes != nil {
-		first = c.routes.owner(asked.limit, asked.key, time.Now())
-	}
-	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
+	node, answer, err := c.askOwner(ctx, asked)
 	if err != nil {
 		return Decision{}, err
 	}
 	if answer == nil {
 		return c.NoDecision(), nil
 	}
-	if c.routes != nil {
-		c.routes.decided(asked.limit)
-	}
-	decision := read(answer)
-	decision.Decided, decision.Node = true, node.address
-	if decision.Reservation != "" {
-		decision.reserved = asked.cost
-	}
+	decision := read(answer).from(node, asked.cost)
 	c.limits.note(asked.limit, decision, showsSlot)
 	return decision, nil
+}
+
+func (d Decision) from(n *node, cost string) Decision {
+	d.Decided, d.Node = true, n.address
+	if d.Reservation != "" {
+		d.reserved = cost
+	}
+	return d
+}
+
+func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, error) {
+	var first *node
+	if c.routes != nil {
+		first = c.routes.owner(asked.limit, asked.key, time.Now())
+	}
+	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
+	if answer != nil && c.routes != nil {
+		c.routes.decided(asked.limit)
+	}
+	return node, answer, err
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {

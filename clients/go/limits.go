@@ -13,6 +13,10 @@ type limitFacts struct {
 	withoutSlots bool
 }
 
+func (f limitFacts) mayHaveSlots() bool {
+	return f.source != "local" && !f.withoutSlots
+}
+
 func (l *limits) of(name string) limitFacts {
 	l.mutex.RLock()
 	defer l.mutex.RUnlock()

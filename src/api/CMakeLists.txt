@@ -73,6 +73,7 @@ brigade_room(api
     metrics/limit_levels.cc
     metrics/metrics_text.cc
     redis/redis_connection_commands.cc
+    decision_summary.cc
     request_end.cc
     socket/listener.cc
   HOT

@@ -32,7 +32,7 @@ class Relays:
     def __init__(self, targets: list[tuple[str, int]]) -> None:
         self.faults: list[Fault] = []
         self.decisions: list[bytes] = []  # of the nodes, about the acquires and throttles since arm()
-        self.rejects_slot = False  # as a node of an earlier release does
+        self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
         self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
@@ -72,6 +72,9 @@ class Relays:
                     fault.released.wait(PATIENCE)
                 if self.rejects_slot and b"\r\nSLOT\r\n" in command:
                     client.sendall(b"-ERR unknown option 'SLOT'; expected BRIGADE.ACQUIRE limit\r\n")
+                    continue
+                if self.rejects_several and b"ACQUIREALL" in command:
+                    client.sendall(b"-ERR unknown command 'BRIGADE.ACQUIREALL'; Brigade is a rate limiter\r\n")
                     continue
                 node.sendall(command)
                 answer = next(_values(answers), b"")

@@ -274,3 +274,42 @@ ADDRESS_KEYS = {
 def test_an_address_becomes_the_key_of_its_visitor(client):
     for key, addresses in ADDRESS_KEYS.items():
         assert client.do("addresses", keys=addresses)["keys"] == [key] * len(addresses)
+
+
+def several(client, key, **options):
+    return client.do("acquire_all", parts=[{"limit": "once-strict", "key": key, "cost": COST},
+                                           {"limit": "once-quota", "key": key, "cost": COST, "reserve": True},
+                                           {"limit": "once-slots", "key": key, "cost": COST}], **options)
+
+
+def test_several_limits_are_charged_together_or_not_at_all(client, nodes):
+    key = next(KEYS)
+    client.do("open", nodes=[f"{HOST}:{node.ports['redis']}" for node in nodes], timeout_ms=PATIENT_MS)
+    first, second = several(client, key), several(client, key, wait_ms=1)
+    assert first["admitted"] and [bool(one["reservation"]) for one in first["results"]] == [False, True, True]
+    assert first["headers"]["RateLimit"].startswith('"once-strict";r=900;t=')
+    assert [second[name] for name in ("decided", "admitted", "refused_by", "reason")] == [True, False, "once-slots", "no_slot"]
+    until(lambda: [left(nodes[0], limit, key) for limit in ("once-strict", "once-quota")] == [BURST - COST] * 2, "it is charged once")
+    wrong = client.do("acquire_all", parts=[{"limit": "once-quota", "key": key}, {"limit": "nosuch"}])
+    assert wrong["request_error"] == "ERR" and "(limit nosuch)" in wrong["message"]
+
+
+@pytest.mark.parametrize("kind", ["late", "lost"])
+def test_several_limits_give_back_what_nobody_heard_of(client, relays, nodes, kind):
+    def struck():
+        client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind == "late" else PATIENT_MS)
+        fault, key = relays.arm(kind), next(KEYS)
+        assert not several(client, key)["decided"]
+        return fault.release() and key
+
+    key = until(struck, "the request is decided")
+    until(lambda: left(nodes[0], "once-slots", key) == BURST, "the slot and its tokens are back")
+    assert left(nodes[0], "once-strict", key) == BURST - COST
+
+
+def test_one_limit_is_asked_of_a_node_without_acquireall(client, relays):
+    relays.rejects_several = True
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    answer = client.do("acquire_all", parts=[{"limit": "once-quota", "key": next(KEYS), "cost": COST}])
+    assert answer["admitted"] and answer["results"][0]["remaining"] == BURST - COST and not answer["headers"]
+    assert "unknown command" in several(client, next(KEYS))["message"]

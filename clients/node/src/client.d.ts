@@ -23,6 +23,16 @@ export interface Decision {
   reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable';
 }
 
+export interface Decisions {
+  decided: boolean;
+  admitted: boolean;
+  retryAfterMs: number;
+  refusedBy: string | null;
+  reason: NonNullable<Decision['reason']> | null;
+  results: Decision[];
+  headers: Record<string, string>;
+}
+
 export interface Settlement {
   settled: boolean;
   refunded: number;
@@ -60,6 +70,7 @@ export class Client {
   constructor(nodes: string | string[], options?: Options);
   readonly counts: {undecided: number; failovers: number; unsettled: number};
   acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
+  acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: {waitMs?: number}): Promise<Decisions>;
   peek(limit: string, options?: Asked): Promise<Decision>;
   throttle(key: Key, maxBurst: number, count: number, period: number, quantity?: number,
     options?: {ban?: {after: number; withinMs: number; forMs: number}; blockMs?: number}): Promise<Decision>;

@@ -13,7 +13,7 @@ const {Routes} = require('./routes');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const CHARGING_MS = 2000; // for a cost that was used already
-const OLD_NODE_MS = 60_000; // for which a node that rejected the option SLOT is asked without it
+const OLD_NODE_MS = 60_000; // for which a node that rejected the option SLOT, or BRIGADE.ACQUIREALL, is asked without it
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -32,6 +32,7 @@ class Client {
   #closed = false; // until the next decision
   #givingBack = 0; // settlements of what came too late
   #toldOfCost = false;
+  #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((words) => this.#report(words));
 
   // `nodes`: the addresses that the nodes have for --redis, as an array or with commas; the order is each client's own,
@@ -67,6 +68,25 @@ class Client {
     const holds = reserve || (named && this.#limits.mayHaveSlots(limit));
     const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, holds, named};
     return this.#decide(request, acquired, !reserve && !charge);
+  }
+
+  // Either all limits admit their request, or none is charged. Each request has `limit`, and perhaps `key`, `cost`,
+  // `priority`, `reserve` and `id`.
+  async acquireAll(requests, {waitMs = 0} = {}) {
+    if (requests.length === 0) throw new TypeError('requests: expected at least one');
+    if (requests.length > 1 || this.#lacksAllUntil <= performance.now()) {
+      try {
+        return await this.#decideAll(requests, waitMs);
+      } catch (error) {
+        if (requests.length > 1 || !error.message.startsWith('unknown command')) throw error;
+        this.#lacksAllUntil = performance.now() + OLD_NODE_MS;
+      }
+    }
+    const [{limit, key, cost, priority, reserve, id}] = requests;
+    const one = await this.acquire(limit, {key, cost, priority, reserve, id, waitMs});
+    const {decided, admitted, retryAfterMs, reason = null} = one;
+    return {decided, admitted, retryAfterMs, refusedBy: decided && !admitted ? limit : null, reason,
+      results: decided ? [one] : [], headers: {}};
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
@@ -169,17 +189,42 @@ class Client {
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
   // `once`: each copy that arrives has its effect. An acquire has `cost`, and `named`: it may take a slot, which gets
-  // a name in case the answer is lost. `holds`: its answer is likely to call for a settlement.
+  // a name in case the answer is lost. `holds`: its answer is likely to call for a settlement. `parts`: of several limits.
   async #decide(request, read, showsSlot = false) {
+    const found = await this.#askOwner(request);
+    if (!found) return this.undecided();
+    const decision = read(found.answer, found.node.address, request.cost);
+    this.#limits.note(request.limit, decision, showsSlot);
+    return decision;
+  }
+
+  async #decideAll(requests, waitMs) {
+    const parts = requests.map((one) => ({...one, key: keyWord(one.key ?? ''), cost: one.cost ?? 1}));
+    const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
+      [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
+    words[words.length - 1] = 'EACH'; // for WAIT and SLOT
+    const once = parts.some(({id}) => keyWord(id ?? '').length === 0);
+    const holds = parts.some(({limit, reserve}) => reserve || (once && this.#limits.mayHaveSlots(limit)));
+    const {limit, key, cost} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
+    const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, cost, holds, named: once, parts});
+    if (!found) {
+      return {decided: false, admitted: this.undecided().admitted, retryAfterMs: -1, refusedBy: null, reason: null, results: [],
+        headers: {}};
+    }
+    const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
+    const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost));
+    if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
+    return {decided: true, admitted: admitted === 1, retryAfterMs, refusedBy, reason, results,
+      headers: policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {}};
+  }
+
+  async #askOwner(request) {
     const now = performance.now();
     const owner = this.#routes?.owner(request.limit, request.key, now);
     this.#closed = false;
     const found = await this.#ask(this.#inOrder(now, owner), request, owner);
-    if (!found) return this.undecided();
-    this.#routes?.decided(request.limit);
-    const decision = read(found.answer, found.node.address, request.cost);
-    this.#limits.note(request.limit, decision, showsSlot);
-    return decision;
+    if (found) this.#routes?.decided(request.limit);
+    return found;
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
@@ -208,7 +253,7 @@ class Client {
       }
       this.counts.failovers++;
       if (request.once && (answer.sent || answer.code === 'UNCERTAIN')) {
-        const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length;
+        const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(request.parts?.length > 1);
         if (!mayGoOn || !(await this.#shareHasCrashed(limit, node, nodes[i + 1], budget))) break;
       }
     }
@@ -259,11 +304,15 @@ class Client {
 
   // Nobody waits for this answer to an acquire, so nobody else would settle what it holds.
   #giveBack(node, request, name, answer) {
-    if (Array.isArray(answer) && answer[4]) {
-      this.#settleLater([answer[4], 0, 'OUTCOME', 'ignore'], (one) => Number(one !== node));
+    if (Array.isArray(answer)) {
+      for (const [, , , , reservation] of request.parts ? answer[4] : [answer]) {
+        if (reservation) this.#settleLater([reservation, 0, 'OUTCOME', 'ignore'], (one) => Number(one !== node));
+      }
     } else if (answer instanceof Silence && name) {
       const now = performance.now();
-      this.#settleLater(['SLOT', name, request.limit, request.key], (one) => 2 * (one.oldUntil > now) + (one === node));
+      for (const {limit, key} of request.parts ?? [request]) {
+        this.#settleLater(['SLOT', name, limit, key], (one) => 2 * (one.oldUntil > now) + (one === node));
+      }
     }
   }
 

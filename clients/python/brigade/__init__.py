@@ -1,9 +1,9 @@
 """Asks Brigade's nodes for decisions, and goes on when one of them dies."""
 
 from ._addresses import address_key
-from ._base import Counts, Decision, RequestError, Settlement
+from ._base import Counts, Decision, Decisions, RequestError, Settlement
 from ._calls import Call, Refused
 from .aio import AsyncClient
 from .client import Client
 
-__all__ = ["AsyncClient", "Call", "Client", "Counts", "Decision", "Refused", "RequestError", "Settlement", "address_key"]
+__all__ = ["AsyncClient", "Call", "Client", "Counts", "Decision", "Decisions", "Refused", "RequestError", "Settlement", "address_key"]

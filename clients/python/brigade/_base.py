@@ -21,7 +21,7 @@ from ._routes import Routes
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
-OLD_NODE = 60.0  # seconds for which a node that rejected the option SLOT is asked without it
+OLD_NODE = 60.0  # seconds for which a node that rejected the option SLOT, or BRIGADE.ACQUIREALL, is asked without it
 
 
 class RequestError(Exception):
@@ -48,6 +48,18 @@ class Decision:
     # With the option `reasons`: why it was refused, such as "empty", "blocked", "banned" or "too_costly"
     reason: typing.Optional[str] = dataclasses.field(default=None, repr=False)
     reserved: object = dataclasses.field(default=None, repr=False, compare=False)  # the cost of the reservation
+
+
+@dataclasses.dataclass(frozen=True)
+class Decisions:
+    """The answer of several limits together."""
+    decided: bool
+    admitted: bool
+    retry_after_ms: int = -1  # the longest wait
+    refused_by: typing.Optional[str] = None  # the limit with that wait
+    reason: typing.Optional[str] = None
+    results: tuple = ()  # a Decision for each request; none if no node decided
+    headers: dict = dataclasses.field(default_factory=dict)  # RateLimit-Policy and RateLimit, as the node writes them
 
 
 @dataclasses.dataclass(frozen=True)
@@ -91,6 +103,21 @@ class Request(typing.NamedTuple):
     cost: object = None  # of an acquire
     holds: bool = False  # its answer is likely to call for a settlement
     named: bool = False  # it may take a slot, which gets a name in case the answer is lost
+    buckets: tuple = ()  # of several limits: the limit and the key of each
+
+
+class Part(typing.NamedTuple):
+    """One request of acquire_all()."""
+    limit: object
+    key: bytes
+    cost: object
+    priority: object
+    reserve: bool
+    id: bytes
+
+    @classmethod
+    def of(cls, limit, key=None, cost=1, priority=None, reserve=False, id=None):
+        return cls(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id))
 
 
 class BaseClient:
@@ -117,11 +144,17 @@ class BaseClient:
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
         self._told_of_cost = False
+        self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
 
     def acquire(self, limit, key=None, *, cost=1, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
         """Takes `cost` tokens of the limit. `reserve`: the unused part can be given back with settle(). `charge`: they were
         used already, and are taken below zero, too."""
         return self._run(self._acquire(limit, key, cost, wait_ms, priority, reserve, id, charge))
+
+    def acquire_all(self, requests, *, wait_ms=0):
+        """Either all limits admit their request, or none is charged. Each request is a dict with `limit`, and perhaps `key`,
+        `cost`, `priority`, `reserve` and `id`. Returns Decisions."""
+        return self._run(self._acquire_all([Part.of(**request) for request in requests], wait_ms))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
@@ -185,6 +218,41 @@ class BaseClient:
         request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, holds, named)
         return self._decide(request, _acquired, shows_slot=not (reserve or charge))
 
+    def _acquire_all(self, parts, wait_ms):
+        if not parts:
+            raise ValueError("requests: expected at least one")
+        if len(parts) > 1 or self._lacks_all_until <= time.monotonic():
+            try:
+                return (yield from self._decide_all(parts, wait_ms))
+            except RequestError as error:
+                if len(parts) > 1 or not str(error).startswith("unknown command"):
+                    raise
+                self._lacks_all_until = time.monotonic() + OLD_NODE
+        limit, key, cost, priority, reserve, id = parts[0]
+        one = yield from self._acquire(limit, key, cost, wait_ms, priority, reserve, id)
+        refused_by = limit if one.decided and not one.admitted else None
+        return Decisions(one.decided, one.admitted, one.retry_after_ms, refused_by, one.reason, (one,) * one.decided)
+
+    def _decide_all(self, parts, wait_ms):
+        words = ["BRIGADE.ACQUIREALL"]
+        for part in parts:
+            words += [part.limit, *_options(part.key, part.cost, part.priority, part.id), *["RESERVE"] * part.reserve, "AND"]
+        words[-1] = "EACH"  # for WAIT and SLOT
+        once = not all(part.id for part in parts)
+        holds = any(part.reserve or (once and self._limits.may_have_slots(part.limit)) for part in parts)
+        first = next((part for part in parts if part.key), parts[0])  # its owner is asked
+        request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, first.cost, holds, once,
+                          tuple(part[:2] for part in parts))
+        node, answer = yield from self._ask_owner(request)
+        if node is None:
+            return Decisions(False, self.undecided().admitted)
+        admitted, retry_after_ms, refused_by, reason, each, policy, state = answer[:7]
+        results = tuple(_acquired(one, node.address, part.cost) for one, part in zip(each, parts))
+        for part, one in zip(parts, results if admitted else ()):
+            self._learn(part.limit, one, not part.reserve)
+        headers = {"RateLimit-Policy": policy, "RateLimit": state} if policy else {}
+        return Decisions(True, admitted == 1, retry_after_ms, refused_by, reason, results, headers)
+
     def _peek(self, limit, key, cost, priority):
         key = _optional_key(key)
         words = ["BRIGADE.PEEK", limit, *_options(key, cost, priority), *self._reason]
@@ -199,18 +267,20 @@ class BaseClient:
         return hold_ms or 0
 
     def _decide(self, request, read, shows_slot=False):
+        node, answer = yield from self._ask_owner(request)
+        if node is None:
+            return self.undecided()
+        decision = read(answer, node.address, request.cost)
+        self._learn(request.limit, decision, shows_slot)
+        return decision
+
+    def _ask_owner(self, request):
         now = time.monotonic()
         owner = self._routes and self._routes.owner(request.limit, request.key, now)
         node, answer = yield from self._ask(self._in_order(now, owner), request, owner)
-        if node is None:
-            return self.undecided()
-        if self._routes:
+        if node is not None and self._routes:
             self._routes.decided(request.limit)
-        decision = read(answer, node.address, request.cost)
-        self._limits.note_source(request.limit, decision.source)
-        if shows_slot and decision.admitted:
-            self._limits.note_admission(request.limit, decision.reservation is not None)
-        return decision
+        return node, answer
 
     def _release(self, decision, cost, outcome):
         """Raises nothing: the request is over, and its own result or exception must not be lost."""
@@ -282,7 +352,7 @@ class BaseClient:
             self._count("failovers")
             if request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()
-                may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes)
+                may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes) and len(request.buckets) <= 1
                 if not (may_go_on and (yield from self._share_has_crashed(request.limit, node, nodes[i + 1], left / 3))):
                     break
                 left -= min(time.monotonic() - begun, 2 * left / 3)
@@ -312,16 +382,17 @@ class BaseClient:
 
     def _give_back(self, node, request, name, answer):
         """Nobody waits for this answer to an acquire, so nobody else would settle what it holds."""
-        if isinstance(answer, list) and len(answer) > 4 and answer[4]:
+        if isinstance(answer, list) and len(answer) > 4:
             nodes = sorted(self._nodes, key=lambda one: one is not node)
-            words = [answer[4], 0, "OUTCOME", "ignore"]
+            held = [[one[4], 0, "OUTCOME", "ignore"] for one in (answer[4] if request.buckets else [answer]) if one[4]]
         elif isinstance(answer, Silence) and name:
             nodes = sorted(self._nodes, key=lambda one: (one.old_until > time.monotonic(), one is node))
-            words = ["SLOT", name, request.limit, request.key]
+            held = [["SLOT", name, *bucket] for bucket in request.buckets or [(request.limit, request.key)]]
         else:
             return
-        with contextlib.suppress(RequestError):  # it holds nothing
-            yield from self._ask(nodes, Request(["BRIGADE.SETTLE", *words], SETTLING))
+        for words in held:
+            with contextlib.suppress(RequestError):  # it holds nothing
+                yield from self._ask(nodes, Request(["BRIGADE.SETTLE", *words], SETTLING))
 
     def _in_order(self, now, owner):
         """The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they
@@ -334,6 +405,11 @@ class BaseClient:
         if nodes[0].failed_until:
             nodes[0].failed_until = now + LEFT_ALONE
         return nodes
+
+    def _learn(self, limit, decision, shows_slot):
+        self._limits.note_source(limit, decision.source)
+        if shows_slot and decision.admitted:
+            self._limits.note_admission(limit, decision.reservation is not None)
 
     def _count(self, what):
         with self._counting:

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <limits>
 #include <utility>
 
 #include "api/http/json_fields.h"
@@ -19,7 +18,6 @@ using base::Error;
 using node::Decision;
 using node::Verdict;
 
-constexpr std::size_t kItemsMax = 32;
 constexpr std::size_t kKeyMax = std::size_t{64} << 10U;
 
 base::Result<AcquireItem> read_item(const nlohmann::json& object) {
@@ -42,42 +40,6 @@ base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   }
   item.wait = base::milliseconds(wait_ms);
   return item;
-}
-
-// What an answer says about coming back.
-struct Retry {
-  std::size_t limit = 0;  // whose verdict it is, by its place in the request
-  bool never = false;
-  Duration after{0};
-};
-
-// Of several limits that refuse, the longest wait counts, and "never" is the longest.
-Retry retry_of(const Decision& decision) {
-  Retry retry{.limit = decision.refused_by,
-              .never = decision.verdict == Verdict::kNever,
-              .after = decision.retry_after};
-  for (std::size_t i = 0; is_refusal(decision) && !retry.never && i < decision.each.size(); ++i) {
-    const Decision& one = decision.each[i];
-    if (one.verdict == Verdict::kNever || (one.refused() && one.retry_after > retry.after)) {
-      retry = {.limit = i, .never = one.verdict == Verdict::kNever, .after = one.retry_after};
-    }
-  }
-  return retry;
-}
-
-// RateLimit's `t`: seconds until `r` grows; 0 when the bucket is full.
-std::int64_t seconds_to_more(const Decision& decision) {
-  if (decision.remaining >= decision.burst) {
-    return 0;
-  }
-  if (decision.window_left > Duration::zero()) {
-    return wait_seconds(decision.window_left);
-  }
-  const std::int64_t left = std::max<std::int64_t>(0, decision.remaining.floor());
-  const base::Tokens next = std::min(decision.burst, base::Tokens::whole(left + 1));
-  const Duration time = decision.rate.time_for(next - decision.remaining);
-  // With nothing left a client waits this long, so it allows for the slowest clock.
-  return left > 0 ? seconds_up(time) : wait_seconds(node::wait_to_tell(time, base::Drift{}));
 }
 
 void append_decision(std::string& out, const Decision& decision, std::uint64_t user) {
@@ -108,40 +70,10 @@ void append_decision(std::string& out, const Decision& decision, std::uint64_t u
   }
 }
 
-// The reason of the limit whose verdict it is.
-node::Reason reason_of(const Decision& decision) {
-  const std::size_t limit = retry_of(decision).limit;
-  return (is_refusal(decision) && limit < decision.each.size() ? decision.each[limit] : decision)
-      .why();
-}
-
 void append_reason(std::string& out, node::Reason reason) {
   if (reason != node::Reason::kNone) {
     out.append(R"(,"reason":")").append(to_text(reason)).append("\"");
   }
-}
-
-// "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
-// `t` is at most `latest_s`.
-void append_headers(std::string& policy, std::string& state, const std::string& limit,
-                    const Decision& decision, std::int64_t latest_s) {
-  const std::string separator = policy.empty() ? "" : ", ";
-  if (decision.slots > 0 && decision.rate <= base::Rate{}) {
-    policy += separator + '"' + limit + "\";q=" + std::to_string(decision.slots) +
-              ";qu=\"concurrent-requests\"";
-    state += separator + '"' + limit + "\";r=" + std::to_string(decision.free_slots);
-  }
-  if (decision.burst <= base::Tokens{} || decision.rate <= base::Rate{}) {
-    return;
-  }
-  const auto window = seconds_up(decision.rate.time_for(decision.burst));
-  policy += separator;
-  policy += '"' + limit + "\";q=" + std::to_string(decision.burst.floor());
-  policy += ";w=" + std::to_string(window);
-  const std::int64_t remaining = std::max<std::int64_t>(0, decision.remaining.floor());
-  state += separator;
-  state += '"' + limit + "\";r=" + std::to_string(remaining);
-  state += ";t=" + std::to_string(std::min(latest_s, seconds_to_more(decision)));
 }
 
 DecisionError wrong_request(std::string message) {
@@ -191,11 +123,6 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
   }
 }
 
-// Whose verdict it is, by its place in the request.
-std::size_t decisive(std::span<const std::string> limits, const Decision& decision) {
-  return std::min<std::size_t>(retry_of(decision).limit, limits.size() - 1);
-}
-
 }  // namespace
 
 node::AcquireRequest AcquireItem::request() const {
@@ -225,7 +152,7 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
     return acquire;
   }
   acquire.all = true;
-  if (object->size() != 1 || !all->is_array() || all->empty() || all->size() > kItemsMax) {
+  if (object->size() != 1 || !all->is_array() || all->empty() || all->size() > kLimitsAtOnce) {
     return Error{"all: expected a list of 1 to 32 acquires and nothing beside it"};
   }
   for (const nlohmann::json& one : *all) {
@@ -245,24 +172,12 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
 
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
                        const Decision& decision) {
-  std::string policy;
-  std::string state;
-  const Retry retry = retry_of(decision);
-  const bool waits = decision.refused() && !retry.never;
-  const std::int64_t wait_s =
-      waits ? wait_seconds(retry.after) : std::numeric_limits<std::int64_t>::max();
-  if (limits.size() == 1 && decision.each.empty()) {
-    append_headers(policy, state, limits.front(), decision, wait_s);
+  if (LimitHeaders told = limit_headers(limits, decision); !told.policy.empty()) {
+    response.headers.emplace_back("RateLimit-Policy", std::move(told.policy));
+    response.headers.emplace_back("RateLimit", std::move(told.state));
   }
-  for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
-    append_headers(policy, state, limits[i], decision.each[i], wait_s);
-  }
-  if (!policy.empty()) {
-    response.headers.emplace_back("RateLimit-Policy", policy);
-    response.headers.emplace_back("RateLimit", state);
-  }
-  if (waits) {
-    response.headers.emplace_back("Retry-After", std::to_string(wait_s));
+  if (const Retry retry = retry_of(decision); decision.refused() && !retry.never) {
+    response.headers.emplace_back("Retry-After", std::to_string(wait_seconds(retry.after)));
   }
 }
 

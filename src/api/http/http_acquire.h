@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/decision_summary.h"
 #include "api/http/http_message.h"
 #include "base/result.h"
 #include "node/types/decision.h"
@@ -35,11 +36,6 @@ struct AcquireBody {
 
 // Errors say which field is wrong. At most 32 items with `all`, keys of at most 64 KiB.
 base::Result<AcquireBody> read_acquire(std::string_view body);
-
-// Whether it is refused, for now or for good.
-[[nodiscard]] inline bool is_refusal(const node::Decision& decision) {
-  return decision.refused() || decision.verdict == node::Verdict::kNever;
-}
 
 // Why there is no decision; nullopt when there is one, admitted or refused. Requires: `limits` are
 // those of the request.

@@ -4,7 +4,9 @@
 #include <array>
 #include <charconv>
 #include <cstddef>
+#include <utility>
 
+#include "api/decision_summary.h"
 #include "api/outcome_text.h"
 #include "api/retry_times.h"
 
@@ -74,6 +76,21 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
   }
   request.wait = base::milliseconds(ms);
   return nullptr;
+}
+
+bool has_value(Option option) {
+  return option != Option::kReserve && option != Option::kCharge && option != Option::kReason;
+}
+
+// Takes the options of one limit from `words`. A value may be the word AND or EACH.
+std::span<const std::string_view> take_options(std::span<const std::string_view>& words) {
+  std::size_t end = 0;
+  while (end < words.size() && !same(words[end], "AND") && !same(words[end], "EACH")) {
+    const auto option = option_named(words[end]);
+    end += option && has_value(*option) ? 2U : 1U;
+  }
+  end = std::min(end, words.size());
+  return std::exchange(words, words.subspan(end)).first(end);
 }
 
 }  // namespace
@@ -146,7 +163,7 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
     }
     std::string_view value;
     with_reason = with_reason || *option == Option::kReason;
-    if (*option != Option::kReserve && *option != Option::kCharge && *option != Option::kReason) {
+    if (has_value(*option)) {
       if (++i == words.size()) {
         return name + ": expected a value after it";
       }
@@ -158,6 +175,36 @@ std::optional<std::string> read_options(std::span<const std::string_view> words,
   }
   if (request.charge && (request.reserve || request.wait > base::Duration::zero())) {
     return std::string("CHARGE: ") + kChargeAlone;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> read_several(std::span<const std::string_view> words,
+                                        std::vector<node::AcquireRequest>& requests) {
+  std::vector<std::span<const std::string_view>> options;
+  for (bool more = true; more;) {
+    if (words.empty() || requests.size() == kLimitsAtOnce) {
+      return "expected BRIGADE.ACQUIREALL limit [options] [AND limit [options] ...] [EACH "
+             "options], with 1 to 32 limits";
+    }
+    requests.push_back({.limit = words.front()});
+    words = words.subspan(1);
+    options.push_back(take_options(words));
+    more = !words.empty() && same(words.front(), "AND");
+    words = words.subspan(words.empty() ? 0 : 1);
+  }
+  std::vector<std::string_view> all;
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    all.assign(options[i].begin(), options[i].end());
+    all.insert(all.end(), words.begin(), words.end());
+    bool with_reason = false;
+    if (auto wrong = read_options(all, requests[i], with_reason)) {
+      return wrong;
+    }
+    if (requests[i].charge) {
+      return "CHARGE: expected only in BRIGADE.ACQUIRE: a charge is taken even if another limit "
+             "refuses";
+    }
   }
   return std::nullopt;
 }

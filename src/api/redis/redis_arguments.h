@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/types/decision.h"
 
@@ -32,6 +33,10 @@ inline constexpr const char* kChargeAlone =
 [[nodiscard]] std::optional<std::string> read_options(std::span<const std::string_view> words,
                                                       node::AcquireRequest& request,
                                                       bool& with_reason);
+
+// Reads what follows BRIGADE.ACQUIREALL; answers the first thing that is wrong.
+[[nodiscard]] std::optional<std::string> read_several(std::span<const std::string_view> words,
+                                                      std::vector<node::AcquireRequest>& requests);
 
 // Reads what follows BRIGADE.SETTLE; answers the first thing that is wrong.
 [[nodiscard]] std::optional<std::string> read_settlement(std::span<const std::string_view> words,

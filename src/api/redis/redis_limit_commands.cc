@@ -1,9 +1,11 @@
-// CL.THROTTLE, BRIGADE.ACQUIRE, BRIGADE.PEEK, BRIGADE.SETTLE and BRIGADE.RENEW
-// (docs/reference/redis.md).
+// The commands that take, settle and renew tokens and slots (docs/reference/redis.md).
 #include <algorithm>
 #include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "api/decision_summary.h"
 #include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
 #include "api/redis/redis_session.h"
@@ -14,6 +16,8 @@ namespace brigade::api {
 namespace {
 
 using node::Tokens;
+
+constexpr std::size_t kShownName = 128;  // no limit has a longer one
 
 constexpr const char* kThrottleForm =
     "CL.THROTTLE key max_burst>=0 count>0 period_seconds>0 [quantity>=0], whole numbers";
@@ -122,6 +126,18 @@ void RedisSession::throttle() {
   }
 }
 
+bool RedisSession::claim(node::AcquireRequest& request, std::string& id) {
+  if (!may_use(request.limit, request.key)) {
+    return false;
+  }
+  request.user = caller_.number();
+  if (!request.id.empty()) {
+    id = caller_.own_id(request.id);
+    request.id = id;
+  }
+  return true;
+}
+
 void RedisSession::acquire(bool peek) {
   node::AcquireRequest request{.peek = peek};
   if (args_.size() < 2) {
@@ -134,15 +150,8 @@ void RedisSession::acquire(bool peek) {
     add_error("ERR " + *wrong);
     return;
   }
-  if (caller_.restricted()) {
-    if (!may_use(request.limit, request.key)) {
-      return;
-    }
-    request.user = caller_.number();
-    if (!request.id.empty()) {
-      own_id_ = caller_.own_id(request.id);
-      request.id = own_id_;
-    }
+  if (caller_.restricted() && !claim(request, own_id_)) {
+    return;
   }
   const std::uint64_t token = next_token_++;
   if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
@@ -152,6 +161,32 @@ void RedisSession::acquire(bool peek) {
            .shape = Shape::kAcquire,
            .user = caller_.number(),
            .with_reason = with_reason});
+  }
+}
+
+void RedisSession::acquire_all() {
+  std::vector<node::AcquireRequest> requests;
+  if (const auto wrong = read_several(std::span(args_).subspan(1), requests)) {
+    add_error("ERR " + *wrong);
+    return;
+  }
+  Awaited command{.token = next_token_++, .shape = Shape::kAcquireAll, .user = caller_.number()};
+  std::vector<std::string> ids(caller_.restricted() ? requests.size() : 0);
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    if (caller_.restricted() && !claim(requests[i], ids[i])) {
+      return;
+    }
+    command.limits.emplace_back(requests[i].limit);
+  }
+  // One limit has nothing to give back, and takes the faster way.
+  const auto decision =
+      requests.size() == 1
+          ? service_.acquire(Protocol::kRedis, requests.front(), *this, command.token)
+          : service_.acquire_all(Protocol::kRedis, requests, *this, command.token);
+  if (decision) {
+    reply_acquire_all(*decision, command);
+  } else {
+    await(std::move(command));
   }
 }
 
@@ -252,6 +287,34 @@ void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t u
     add_error(refusal);
     return;
   }
+  add_decision(decision, user, with_reason ? std::optional(decision.why()) : std::nullopt);
+}
+
+void RedisSession::reply_acquire_all(const node::Decision& decision, const Awaited& command) {
+  const std::string& limit = command.limits[decisive(command.limits, decision)];
+  if (const char* refusal = refusal_text(decision.verdict)) {
+    add_error(refusal + (" (limit " + limit.substr(0, kShownName) + ")"));
+    return;
+  }
+  const Retry retry = retry_of(decision);
+  add("*7\r\n");
+  add_number(decision.admitted() ? 1 : 0);
+  add_number(decision.admitted() ? -1 : retry.never ? -2 : wait_milliseconds(retry.after));
+  add_bulk_or_null(decision.admitted() ? std::string_view() : limit);
+  add_bulk_or_null(decision.admitted() ? std::string_view() : to_text(reason_of(decision)));
+  const std::span each = decision.each.empty() ? std::span(&decision, 1) : decision.each;
+  add("*" + std::to_string(each.size()) + "\r\n");
+  for (const node::Decision& one : each) {
+    add_decision(one, command.user, one.had_enough() ? node::Reason::kNone : one.why());
+  }
+  const LimitHeaders headers = limit_headers(command.limits, decision);
+  add_bulk_or_null(headers.policy);
+  add_bulk_or_null(headers.state);
+}
+
+void RedisSession::add_decision(const node::Decision& decision, std::uint64_t user,
+                                std::optional<node::Reason> reason) {
+  const bool with_reason = reason.has_value();
   // Clients may depend on the number of elements, so only those that ask get the reason.
   add(with_reason             ? "*8\r\n"
       : decision.wants_report ? "*7\r\n"
@@ -282,9 +345,8 @@ void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t u
   } else if (with_reason) {
     add_null();
   }
-  if (with_reason) {
-    const std::string_view reason = to_text(decision.why());
-    reason.empty() ? add_null() : add_bulk(reason);
+  if (reason) {
+    add_bulk_or_null(to_text(*reason));
   }
 }
 

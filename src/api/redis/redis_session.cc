@@ -246,6 +246,8 @@ void RedisSession::execute() {
     throttle();
   } else if (same(name, "BRIGADE.ACQUIRE")) {
     acquire(false);
+  } else if (same(name, "BRIGADE.ACQUIREALL")) {
+    acquire_all();
   } else if (same(name, "BRIGADE.PEEK")) {
     acquire(true);
   } else if (same(name, "BRIGADE.SETTLE")) {
@@ -306,6 +308,8 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
   answer(token, [&](const Awaited& command) {
     if (command.shape == Shape::kThrottle) {
       reply_throttle(decision, command.refill);
+    } else if (command.shape == Shape::kAcquireAll) {
+      reply_acquire_all(decision, command);
     } else {
       reply_acquire(decision, command.user, command.with_reason);
     }

@@ -70,7 +70,7 @@ class RedisSession final : public DecisionReceiver {
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
 
  private:
-  enum class Shape : std::uint8_t { kThrottle, kAcquire, kSettle, kRenew };
+  enum class Shape : std::uint8_t { kThrottle, kAcquire, kAcquireAll, kSettle, kRenew };
   // How many tokens come in so many seconds.
   struct Refill {
     std::int64_t count = 1;
@@ -80,9 +80,10 @@ class RedisSession final : public DecisionReceiver {
   struct Awaited {
     std::uint64_t token = 0;
     Shape shape = Shape::kThrottle;
-    Refill refill = {};        // of kThrottle
-    std::uint64_t user = 0;    // whose kAcquire's reservation is
-    bool with_reason = false;  // of kAcquire
+    Refill refill = {};                    // of kThrottle
+    std::uint64_t user = 0;                // whose kAcquire's reservation is
+    bool with_reason = false;              // of kAcquire
+    std::vector<std::string> limits = {};  // of kAcquireAll
     bool resp3 = false;
     bool answered = false;
     std::string answer = {};
@@ -117,12 +118,18 @@ class RedisSession final : public DecisionReceiver {
   void hello();
   void throttle();
   void acquire(bool peek);
+  void acquire_all();
+  // Whether the caller may make the request, which becomes its own. `id` keeps the new id.
+  bool claim(node::AcquireRequest& request, std::string& id);
   void settle();
   void renew_slot();
   void report();
   void execute_in_transaction(std::string_view name);
   void reply_throttle(const node::Decision& decision, const Refill& refill);
   void reply_acquire(const node::Decision& decision, std::uint64_t user, bool with_reason);
+  void reply_acquire_all(const node::Decision& decision, const Awaited& command);
+  void add_decision(const node::Decision& decision, std::uint64_t user,
+                    std::optional<node::Reason> reason);
   void reply_settle(const node::SettleReply& settled);
   void reply_renew(const node::SettleReply& renewed);
 
@@ -134,6 +141,7 @@ class RedisSession final : public DecisionReceiver {
   void add_bulk(std::string_view text);
   void add_error(std::string_view text);
   void add_null();
+  void add_bulk_or_null(std::string_view text) { text.empty() ? add_null() : add_bulk(text); }
 
   bool ended_ = false;
   DecisionService& service_;

@@ -138,4 +138,26 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("several limits have their own options, and those after EACH") {
+  Asking asking;
+  asking.service.next =
+      Decision{.verdict = Verdict::kAdmitted, .each = {2, Decision{.verdict = Verdict::kAdmitted}}};
+  CHECK(asking.say("BRIGADE.ACQUIREALL and KEY each and b RESERVE each COST 2")
+            .starts_with("*7\r\n:1\r\n:-1\r\n$-1\r\n$-1\r\n*2\r\n*8\r\n:1\r\n"));
+  const auto& asked = asking.service.asked;
+  REQUIRE(asked.size() == 2);
+  CHECK((asked[0].limit == "and" && asked[0].key == "each" && asked[1].limit == "b"));
+  CHECK((asked[0].cost == Tokens::whole(2) && asked[1].cost == Tokens::whole(2)));
+  std::string many = "a";
+  for (int i = 0; i < 32; ++i) {
+    many += " AND a";
+  }
+  for (const std::string& wrong :
+       {std::string(), std::string("a AND"), std::string("a KEY"), std::string("a CHARGE"),
+        std::string("a KEY k EACH KEY l"), std::string("a EACH AND b"), many}) {
+    CHECK_MESSAGE(asking.say("BRIGADE.ACQUIREALL " + wrong).starts_with("-ERR "), wrong);
+  }
+  CHECK(asked.size() == 2);
+}
+
 }  // namespace brigade::api::redis_acquire_test

@@ -48,6 +48,8 @@ type call struct {
 	Reasons   bool     `json:"reasons"`
 	AfterMs   int      `json:"after_ms"`
 	Outcome   string   `json:"outcome"`
+
+	Parts []brigade.Part `json:"parts"`
 }
 
 var (
@@ -109,6 +111,8 @@ func do(c call) (any, error) {
 	case "close":
 		client.Close()
 		return struct{}{}, nil
+	case "acquire_all":
+		return client.AcquireAll(background, c.Parts, c.WaitMs)
 	case "peek":
 		return client.Peek(background, c.Limit, request)
 	case "throttle":

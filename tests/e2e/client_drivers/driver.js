@@ -21,6 +21,7 @@ const calls = {
     if (options.reserve) reserved = decision;
     return decision;
   },
+  acquire_all: ({parts, wait_ms: waitMs}) => client.acquireAll(parts, {waitMs}),
   peek: ({limit, ...options}) => client.peek(limit, options),
   throttle: ({key, max_burst: maxBurst, count, period, quantity}) =>
     client.throttle(key, maxBurst, count, period, quantity),

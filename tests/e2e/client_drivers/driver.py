@@ -4,6 +4,7 @@ driver.py sync|asyncio"""
 import asyncio
 import collections
 import concurrent.futures
+import dataclasses
 import json
 import ssl
 import sys
@@ -35,6 +36,9 @@ class Calls:
         decision = self.ask("acquire", **options)
         self.reserved = decision if options.get("reserve") else self.reserved
         return vars(decision)
+
+    def acquire_all(self, parts, **options):
+        return dataclasses.asdict(self.ask("acquire_all", parts, **options))
 
     def peek(self, **options):
         return vars(self.ask("peek", **options))

@@ -1,0 +1,113 @@
+package brigade
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+)
+
+// Part is one request of AcquireAll.
+type Part struct {
+	Limit    string
+	Key      string
+	Cost     float64 // 0: 1, unless Free is set
+	Free     bool    // the cost is 0
+	Priority string
+	Reserve  bool
+	ID       string
+}
+
+// Decisions is the answer of several limits together.
+type Decisions struct {
+	Decided      bool              `json:"decided"`
+	Admitted     bool              `json:"admitted"`
+	RetryAfterMs int               `json:"retry_after_ms"` // the longest wait
+	RefusedBy    string            `json:"refused_by"`     // the limit with that wait
+	Reason       string            `json:"reason"`
+	Results      []Decision        `json:"results"` // one for each part; none if no node decided
+	Headers      map[string]string `json:"headers"` // RateLimit-Policy and RateLimit, as the node writes them
+}
+
+// AcquireAll takes the tokens of all parts, or of none. It waits for tokens for up to waitMs.
+func (c *Client) AcquireAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
+	if len(parts) == 0 {
+		return Decisions{}, &RequestError{"ERR", "expected at least one part"}
+	}
+	if len(parts) > 1 || c.lacksAllUntil.Load() <= time.Now().UnixNano() {
+		decisions, err := c.decideAll(ctx, parts, waitMs)
+		var wrong *RequestError
+		if len(parts) > 1 || !errors.As(err, &wrong) || !strings.HasPrefix(wrong.Message, "unknown command") {
+			return decisions, err
+		}
+		c.lacksAllUntil.Store(time.Now().Add(oldNode).UnixNano())
+	}
+	part := parts[0]
+	one, err := c.AcquireFloat(ctx, part.Limit, part.cost(),
+		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID})
+	decisions := Decisions{Decided: one.Decided, Admitted: one.Admitted, RetryAfterMs: one.RetryAfterMs, Reason: one.Reason}
+	if one.Decided {
+		decisions.Results = []Decision{one}
+	}
+	if one.Decided && !one.Admitted {
+		decisions.RefusedBy = part.Limit
+	}
+	return decisions, err
+}
+
+func (p Part) cost() float64 {
+	if p.Cost == 0 && !p.Free {
+		return 1
+	}
+	return p.Cost
+}
+
+func (c *Client) commandFor(parts []Part, waitMs int) *command {
+	asked := &command{words: []string{"BRIGADE.ACQUIREALL"}, timeout: c.timeout(), wait: time.Duration(waitMs) * time.Millisecond,
+		limit: parts[0].Limit, cost: costWord(parts[0].cost()), parts: parts}
+	mayHaveSlots := false
+	for _, part := range parts {
+		asked.words = append(append(asked.words, part.Limit), Request{Key: part.Key, Priority: part.Priority}.options()...)
+		asked.words = append(asked.words, "COST", costWord(part.cost()))
+		if part.ID != "" {
+			asked.words = append(asked.words, "ID", keyWord(part.ID))
+		}
+		if part.Reserve {
+			asked.words = append(asked.words, "RESERVE")
+		}
+		asked.words = append(asked.words, "AND")
+		if asked.key == "" && part.Key != "" { // its owner is asked
+			asked.limit, asked.key = part.Limit, part.Key
+		}
+		asked.once = asked.once || part.ID == ""
+		asked.holds = asked.holds || part.Reserve
+		mayHaveSlots = mayHaveSlots || c.limits.of(part.Limit).mayHaveSlots()
+	}
+	asked.words[len(asked.words)-1] = "EACH" // for WAIT and SLOT
+	asked.named, asked.holds = asked.once, asked.holds || asked.once && mayHaveSlots
+	return asked
+}
+
+func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
+	node, answer, err := c.askOwner(ctx, c.commandFor(append([]Part(nil), parts...), waitMs))
+	if err != nil {
+		return Decisions{}, err
+	}
+	if answer == nil {
+		return Decisions{Admitted: c.NoDecision().Admitted, RetryAfterMs: -1}, nil
+	}
+	decisions := Decisions{Decided: true, Admitted: answer[0] == 1, RetryAfterMs: answer[1].(int)}
+	decisions.RefusedBy, _ = answer[2].(string)
+	decisions.Reason, _ = answer[3].(string)
+	for i, each := range answer[4].([]any) {
+		one := acquired(each.([]any)).from(node, costWord(parts[i].cost()))
+		if decisions.Admitted {
+			c.limits.note(parts[i].Limit, one, !parts[i].Reserve)
+		}
+		decisions.Results = append(decisions.Results, one)
+	}
+	if policy, has := answer[5].(string); has {
+		decisions.Headers = map[string]string{"RateLimit-Policy": policy, "RateLimit": answer[6].(string)}
+	}
+	return decisions, nil
+}

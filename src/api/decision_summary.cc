@@ -1,0 +1,92 @@
+#include "api/decision_summary.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "api/retry_times.h"
+
+namespace brigade::api {
+namespace {
+
+using base::Duration;
+using node::Decision;
+using node::Verdict;
+
+// RateLimit's `t`: seconds until `r` grows; 0 when the bucket is full.
+std::int64_t seconds_to_more(const Decision& decision) {
+  if (decision.remaining >= decision.burst) {
+    return 0;
+  }
+  if (decision.window_left > Duration::zero()) {
+    return wait_seconds(decision.window_left);
+  }
+  const std::int64_t left = std::max<std::int64_t>(0, decision.remaining.floor());
+  const base::Tokens next = std::min(decision.burst, base::Tokens::whole(left + 1));
+  const Duration time = decision.rate.time_for(next - decision.remaining);
+  // With nothing left a client waits this long, so it allows for the slowest clock.
+  return left > 0 ? seconds_up(time) : wait_seconds(node::wait_to_tell(time, base::Drift{}));
+}
+
+// "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
+// `t` is at most `latest_s`.
+void append_headers(std::string& policy, std::string& state, const std::string& limit,
+                    const Decision& decision, std::int64_t latest_s) {
+  const std::string separator = policy.empty() ? "" : ", ";
+  if (decision.slots > 0 && decision.rate <= base::Rate{}) {
+    policy += separator + '"' + limit + "\";q=" + std::to_string(decision.slots) +
+              ";qu=\"concurrent-requests\"";
+    state += separator + '"' + limit + "\";r=" + std::to_string(decision.free_slots);
+  }
+  if (decision.burst <= base::Tokens{} || decision.rate <= base::Rate{}) {
+    return;
+  }
+  const auto window = seconds_up(decision.rate.time_for(decision.burst));
+  policy += separator;
+  policy += '"' + limit + "\";q=" + std::to_string(decision.burst.floor());
+  policy += ";w=" + std::to_string(window);
+  const std::int64_t remaining = std::max<std::int64_t>(0, decision.remaining.floor());
+  state += separator;
+  state += '"' + limit + "\";r=" + std::to_string(remaining);
+  state += ";t=" + std::to_string(std::min(latest_s, seconds_to_more(decision)));
+}
+
+}  // namespace
+
+Retry retry_of(const Decision& decision) {
+  Retry retry{.limit = decision.refused_by,
+              .never = decision.verdict == Verdict::kNever,
+              .after = decision.retry_after};
+  for (std::size_t i = 0; is_refusal(decision) && !retry.never && i < decision.each.size(); ++i) {
+    const Decision& one = decision.each[i];
+    if (one.verdict == Verdict::kNever || (one.refused() && one.retry_after > retry.after)) {
+      retry = {.limit = i, .never = one.verdict == Verdict::kNever, .after = one.retry_after};
+    }
+  }
+  return retry;
+}
+
+std::size_t decisive(std::span<const std::string> limits, const Decision& decision) {
+  return std::min<std::size_t>(retry_of(decision).limit, limits.size() - 1);
+}
+
+node::Reason reason_of(const Decision& decision) {
+  const std::size_t limit = retry_of(decision).limit;
+  return (is_refusal(decision) && limit < decision.each.size() ? decision.each[limit] : decision)
+      .why();
+}
+
+LimitHeaders limit_headers(std::span<const std::string> limits, const Decision& decision) {
+  LimitHeaders told;
+  const Retry retry = retry_of(decision);
+  const std::int64_t wait_s =
+      decision.refused() && !retry.never ? wait_seconds(retry.after) : INT64_MAX;
+  if (limits.size() == 1 && decision.each.empty()) {
+    append_headers(told.policy, told.state, limits.front(), decision, wait_s);
+  }
+  for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
+    append_headers(told.policy, told.state, limits[i], decision.each[i], wait_s);
+  }
+  return told;
+}
+
+}  // namespace brigade::api

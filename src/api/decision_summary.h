@@ -1,0 +1,42 @@
+// What the protocols say alike about a decision of one limit or of several. `limits` are always
+// the names of the request, in its order.
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string>
+
+#include "node/types/decision.h"
+
+namespace brigade::api {
+
+constexpr std::size_t kLimitsAtOnce = 32;
+
+// Whether it is refused, for now or for good.
+[[nodiscard]] inline bool is_refusal(const node::Decision& decision) {
+  return decision.refused() || decision.verdict == node::Verdict::kNever;
+}
+
+// What an answer says about coming back.
+struct Retry {
+  std::size_t limit = 0;  // whose verdict it is, by its place in the request
+  bool never = false;
+  base::Duration after{0};
+};
+
+// Of several limits that refuse, the longest wait counts, and "never" is the longest.
+[[nodiscard]] Retry retry_of(const node::Decision& decision);
+// Whose verdict it is, by its place in the request, and that limit's reason.
+[[nodiscard]] std::size_t decisive(std::span<const std::string> limits,
+                                   const node::Decision& decision);
+[[nodiscard]] node::Reason reason_of(const node::Decision& decision);
+
+// The values of RateLimit-Policy and RateLimit. Both are empty if no limit has anything to tell.
+struct LimitHeaders {
+  std::string policy;
+  std::string state;
+};
+[[nodiscard]] LimitHeaders limit_headers(std::span<const std::string> limits,
+                                         const node::Decision& decision);
+
+}  // namespace brigade::api
