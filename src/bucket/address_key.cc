@@ -1,8 +1,11 @@
 #include "bucket/address_key.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+
+#include "base/value_text.h"
 
 namespace brigade::bucket {
 namespace {
@@ -31,20 +34,8 @@ std::optional<std::uint32_t> carried_ipv4(const AddressRange& address) {
   return std::nullopt;
 }
 
-}  // namespace
-
-AddressRange visitor_of(const AddressRange& address) {
-  // A local translator chooses where the IPv4 address stands, so only the whole tells it.
-  if (!address.v6 || address.high >> 16U == kLocalNat64) {
-    return address;
-  }
-  if (const auto ipv4 = carried_ipv4(address)) {
-    return {.high = std::uint64_t{*ipv4} << 32U, .length = 32};
-  }
-  return {.v6 = true, .high = address.high, .length = 64};
-}
-
-bool address_key(std::string_view text, std::string& key) {
+// Takes brackets, port and interface off `text`, and reads the address that is left.
+std::optional<AddressRange> bare_address(std::string_view& text) {
   constexpr std::size_t kNone = std::string_view::npos;
   const std::size_t bracket = text.find(']');
   const std::size_t colon = text.find(':');
@@ -53,17 +44,74 @@ bool address_key(std::string_view text, std::string& key) {
   } else if (colon != kNone && text.rfind(':') == colon) {
     text = text.substr(0, colon);
   }
-  const bool is_ipv6 = text.find(':') != kNone;
-  text = is_ipv6 ? text.substr(0, text.find('%')) : text;  // without its interface
-  const auto address = text.find('/') == kNone ? address_of(text) : std::nullopt;
-  if (!address || text.starts_with('[')) {
+  text = text.find(':') != kNone ? text.substr(0, text.find('%')) : text;
+  return text.find('/') == kNone && !text.starts_with('[') ? address_of(text) : std::nullopt;
+}
+
+}  // namespace
+
+base::Result<TrustedProxies> TrustedProxies::parse(std::string_view text) {
+  if (text.find_first_of(".:") == std::string_view::npos) {
+    const auto count = base::parse_whole(text, 0, kCountMax);
+    if (!count) {
+      return base::expected_error("a number of proxies up to 16, or their address ranges", text);
+    }
+    return TrustedProxies{.count = static_cast<unsigned>(*count)};
+  }
+  TrustedProxies proxies;
+  for (std::size_t at = 0; at <= text.size();) {
+    const std::size_t end = std::min(text.find(',', at), text.size());
+    const auto range = parse_range(base::trim_blanks(text.substr(at, end - at)));
+    if (!range) {
+      return range.error();
+    }
+    proxies.ranges.push_back(*range);
+    at = end + 1;
+  }
+  return proxies;
+}
+
+std::string_view TrustedProxies::visitor_in(std::string_view forwarded_for) const {
+  std::string_view entry;
+  for (unsigned seen = 0; seen < count || !ranges.empty(); ++seen) {
+    const std::size_t comma = forwarded_for.rfind(',');
+    entry = base::trim_blanks(forwarded_for.substr(comma + 1));
+    std::string_view bare = entry;
+    const auto address = ranges.empty() ? std::nullopt : bare_address(bare);
+    const auto has_it = [&](const AddressRange& range) { return range.contains(*address); };
+    if (comma == std::string_view::npos ||
+        (!ranges.empty() && (!address || std::ranges::none_of(ranges, has_it)))) {
+      break;
+    }
+    forwarded_for = forwarded_for.substr(0, comma);
+  }
+  return entry;
+}
+
+AddressRange visitor_of(const AddressRange& address, VisitorPrefixes prefixes) {
+  // A local translator chooses where the IPv4 address stands, so only the whole tells it.
+  if (address.v6 && address.high >> 16U == kLocalNat64) {
+    return address;
+  }
+  AddressRange visitor = address;
+  if (const auto ipv4 = address.v6 ? carried_ipv4(address) : std::nullopt) {
+    visitor = {.high = std::uint64_t{*ipv4} << 32U};
+  }
+  visitor.length = visitor.v6 ? prefixes.ipv6 : prefixes.ipv4;
+  return visitor.network();
+}
+
+bool address_key(std::string_view text, std::string& key, VisitorPrefixes prefixes) {
+  constexpr std::size_t kNone = std::string_view::npos;
+  const auto address = bare_address(text);
+  if (!address) {
     return false;
   }
-  if (!is_ipv6) {
+  if (text.find(':') == kNone && prefixes.ipv4 == address->width()) {
     key.assign(text);
     return true;
   }
-  const AddressRange visitor = visitor_of(*address);
+  const AddressRange visitor = visitor_of(*address, prefixes);
   const std::string network = range_text(visitor);
   key.assign(network, 0, visitor.length == visitor.width() ? network.find('/') : kNone);
   return true;

@@ -4,6 +4,29 @@
 
 namespace brigade::cli {
 
+namespace {
+
+void add_visitor_flags(CLI::App& command, recording::ReadOptions& options) {
+  const auto read_proxies = [&options](const std::string& text) {
+    const auto proxies = bucket::TrustedProxies::parse(text);
+    if (!proxies) {
+      throw CLI::ValidationError("--proxies", proxies.error().message);
+    }
+    options.proxies = *proxies;
+  };
+  command.add_option_function<std::string>(
+      "--proxies", read_proxies, "the number or the ranges of trusted proxies, as for /v1/check");
+  const auto add_prefix = [&](const char* flag, std::uint8_t& bits, int most) {
+    const auto read = [&bits](int given) { bits = static_cast<std::uint8_t>(given); };
+    command.add_option_function<int>(flag, read, "one visitor has a network of this length")
+        ->check(CLI::Range(1, most));
+  };
+  add_prefix("--ipv4-prefix", options.prefixes.ipv4, 32);
+  add_prefix("--ipv6-prefix", options.prefixes.ipv6, 128);
+}
+
+}  // namespace
+
 void add_read_flags(CLI::App& command, recording::Content content,
                     recording::ReadOptions& options) {
   using recording::DateOrder;
@@ -45,6 +68,7 @@ void add_read_flags(CLI::App& command, recording::Content content,
                                                : recording::AddressKeys::kLiteral;
         },
         "count IPv6 addresses as /v1/check does, or each as it is written");
+    add_visitor_flags(command, options);
   }
   command.add_flag("--skip-bad-rows", options.skips_bad_rows,
                    "skip and count a CSV row with a bad value, instead of stopping");

@@ -26,6 +26,8 @@ std::string_view before_port(std::string_view text) {
 
 ClientKeys::ClientKeys(const ReadOptions& options, const Layout::Traits& traits)
     : wanted_(options.addresses),
+      proxies_(options.proxies),
+      prefixes_(options.prefixes),
       is_address_field_(traits.has_address_keys),
       // A field `key` has what a program sent, and so has the second column of a plain trace.
       is_literal_(wanted_ == AddressKeys::kByField
@@ -53,6 +55,7 @@ std::string_view ClientKeys::address_in(std::string_view text) {
 }
 
 std::string_view ClientKeys::key_of(std::string_view text) {
+  text = proxies_ && proxies_->count > 0 ? proxies_->visitor_in(text) : text;
   text = is_address_field_ ? address_in(text) : text;
   if (expects_addresses_ && text != kNoClient && !text.empty()) {
     has_seen_address_ = has_seen_address_ || is_ip_address(text);
@@ -62,10 +65,12 @@ std::string_view ClientKeys::key_of(std::string_view text) {
     of_first_client_ += text == first_client_ ? 1U : 0U;
     has_second_client_ = has_second_client_ || text != first_client_;
   }
-  if (text.find(':') == text.rfind(':') || !bucket::address_key(text, key_) || key_ == text) {
+  const bool is_ipv6 = text.find(':') != text.rfind(':');
+  if ((!is_ipv6 && prefixes_.ipv4 == 32) || !bucket::address_key(text, key_, prefixes_) ||
+      key_ == text) {
     return text;
   }
-  if (first_ipv6_.empty()) {
+  if (is_ipv6 && first_ipv6_.empty()) {
     first_ipv6_ = text;
   }
   return is_literal_ ? text : std::string_view(key_);
@@ -73,7 +78,8 @@ std::string_view ClientKeys::key_of(std::string_view text) {
 
 std::vector<std::string> ClientKeys::doubts() const {
   std::vector<std::string> all;
-  if (std::string key; wanted_ == AddressKeys::kByField && bucket::address_key(first_ipv6_, key)) {
+  if (std::string key;
+      wanted_ == AddressKeys::kByField && bucket::address_key(first_ipv6_, key, prefixes_)) {
     const std::string example = excerpt(first_ipv6_) + " as " + key;
     all.push_back(is_literal_ ? "keys are used as written, but /v1/check counts " + example +
                                     "; --addresses visitor does the same"
@@ -82,7 +88,8 @@ std::vector<std::string> ClientKeys::doubts() const {
   }
   if (lists_ > 0) {
     all.push_back(std::to_string(lists_) + (lists_ == 1 ? " request names" : " requests name") +
-                  " several addresses: the first is the key, but /v1/check counts the last");
+                  " several addresses: the first is the key, but /v1/check counts the last; "
+                  "--proxies 1 does the same");
   }
   constexpr std::size_t kTooManyForChance = 5;
   if (!has_seen_address_ && !first_client_.empty()) {

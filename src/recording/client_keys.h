@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,8 @@ class ClientKeys {
   std::string_view address_in(std::string_view text);
 
   AddressKeys wanted_;
+  std::optional<bucket::TrustedProxies> proxies_;
+  bucket::VisitorPrefixes prefixes_;
   bool is_address_field_;
   bool is_literal_;
   bool expects_addresses_;

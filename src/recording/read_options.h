@@ -4,10 +4,12 @@
 
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/time.h"
+#include "bucket/address_key.h"
 #include "recording/date_text.h"
 
 namespace brigade::recording {
@@ -32,6 +34,8 @@ struct ReadOptions {
   DateOrder date_order = DateOrder::kUnknown;
   bool skips_bad_rows = false;  // of a table; a log's bad lines are always skipped
   AddressKeys addresses = AddressKeys::kByField;
+  std::optional<bucket::TrustedProxies> proxies;  // nullopt: the first address of a list counts
+  bucket::VisitorPrefixes prefixes;
 };
 
 struct ReadReport {

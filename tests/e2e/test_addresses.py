@@ -1,18 +1,34 @@
-"""/v1/check, `simulate` and the operator's commands agree about who a visitor is."""
+"""/v1/check, `simulate`, the client packages and the operator's commands agree about who a visitor is."""
 
+import http.client
 import json
 import subprocess
 import urllib.error
 import urllib.request
 from typing import Any
 
+import language_drivers
 import pytest
-from nodes import BRIGADE, PATIENCE, ask, until
+from nodes import BRIGADE, HOST, PATIENCE, ask, until
 
 SPELLINGS = [("2001:db8:5:6::/64", "2001:db8:5:6::1", "2001:DB8:5:6:7::2"),
              ("192.0.2.1", "::ffff:192.0.2.1", "64:ff9b::c000:201"),
              ("192.0.2.2", "64:ff9b::192.0.2.2", "2002:c000:202:9::1"),
              ("192.0.2.3", "::192.0.2.3", "2001:0:4136:e378:8000:63bf:3fff:fdfc")]
+OURS = "127.0.0.0/8,10.0.0.0/8,2001:db8:f::/48"
+# The lines of X-Forwarded-For of a request from HOST, the settings, and the visitor's key.
+FORWARDED = [(["6.6.6.6, 192.0.2.9"], {"proxies": 1}, "192.0.2.9"),
+             (["6.6.6.6, 192.0.2.9", "10.1.1.1"], {"proxies": 2}, "192.0.2.9"),
+             (["6.6.6.6," * 999 + "192.0.2.9:4711,10.1.1.1 , 10.2.2.2"], {"proxies": 3}, "192.0.2.9"),
+             (["192.0.2.9"], {"proxies": 5}, "192.0.2.9"),
+             (["10.0.0.7, 192.0.2.9, [2001:db8:f::1]:80", "::ffff:10.1.1.1"], {"proxies": OURS}, "192.0.2.9"),
+             (["10.0.0.7, 10.1.1.1"], {"proxies": OURS}, "10.0.0.7"),
+             (["192.0.2.9"], {"proxies": 1, "ipv4_prefix": 24}, "192.0.2.0/24"),
+             (["64:ff9b::c000:2c9"], {"proxies": 1, "ipv4_prefix": 25}, "192.0.2.128/25"),
+             (["2001:db8:5:6ff::1"], {"proxies": 1, "ipv6_prefix": 56}, "2001:db8:5:600::/56"),
+             (["2001:DB8:5:6::1"], {"proxies": 1, "ipv6_prefix": 128}, "2001:db8:5:6::1"),
+             (["192.0.2.9"], {"proxies": 0}, HOST),
+             (["192.0.2.9, unknown"], {"proxies": OURS}, HOST)]
 
 
 def declare(node: Any, name: str, more: str = "") -> None:
@@ -65,3 +81,29 @@ def test_address_must_be_one(shared_nodes: Any) -> None:
     for flags, words in ((["--address", "alice"], "expected an IP address"), (["--address", "::1", "--key", "a"], "--key")):
         code, _, said = shared_nodes[0].run("bans", *flags)
         assert code == 2 and words in said
+
+
+def test_all_count_the_same_visitor_behind_proxies(shared_nodes: Any) -> None:
+    node = shared_nodes[0]
+    language_drivers.build()
+    drivers = language_drivers.drivers()
+    for number, (lines, settings, key) in enumerate(FORWARDED):
+        assert [driver.do("visitor", peer=HOST, forwarded_for=lines, **settings)["key"] for driver in drivers] == [key] * len(drivers)
+        declare(node, f"forwarded-{number}")
+        connection = http.client.HTTPConnection(node.http, timeout=PATIENCE)
+        options = "".join(f"&{name}={value}".replace("/", "~") for name, value in settings.items())
+        connection.putrequest("GET", f"/v1/check/forwarded-{number}{options}&undecided=503")
+        for line in lines:
+            connection.putheader("X-Forwarded-For", line)
+        connection.endheaders()
+        assert connection.getresponse().status == 200
+        connection.close()
+        assert ask(node, {"limit": f"forwarded-{number}", "key": key})[0] == 429, lines
+        if key != HOST:  # a log does not have the proxy's address
+            log = "".join(json.dumps({"time": second, "x_forwarded_for": ", ".join(lines)}) + "\n" for second in (1, 2))
+            flags = [f"--{name.replace('_', '-')}={value}" for name, value in settings.items()]
+            done = subprocess.run([BRIGADE, "simulate", "-", "--per", "key", "--rate", "1/d", "--json", *flags], input=log,
+                                  capture_output=True, text=True, check=True)
+            assert json.loads(done.stdout)["limits"][0]["most_refused"][0]["key"] == key
+    for driver in drivers:
+        driver.end()

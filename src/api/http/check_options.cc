@@ -26,6 +26,24 @@ bool decode_into(std::string_view text, std::string& out) {
   return decoded.has_value();
 }
 
+bool read_address_option(std::string_view name, std::string_view value, CheckOptions& options) {
+  if (name == "proxies") {
+    std::string text;
+    auto proxies = bucket::TrustedProxies::parse(decode_limit_name(value, text) ? text : "");
+    if (proxies) {
+      options.proxies = *proxies;
+    }
+    return proxies.has_value();
+  }
+  const bool is_ipv4 = name == "ipv4_prefix";
+  const auto bits = base::parse_whole(value, 1, is_ipv4 ? 32 : 128);
+  if (!bits || (!is_ipv4 && name != "ipv6_prefix")) {
+    return false;
+  }
+  (is_ipv4 ? options.prefixes.ipv4 : options.prefixes.ipv6) = static_cast<std::uint8_t>(*bits);
+  return true;
+}
+
 bool read_check_option(std::string_view name, std::string_view value, CheckOptions& options) {
   if (name == "by") {
     const bool read = options.key.empty() && decode_into(value, options.by);
@@ -54,7 +72,7 @@ bool read_check_option(std::string_view name, std::string_view value, CheckOptio
     options.statuses.undecided = value == "503" ? 503 : 200;
     return true;
   }
-  return false;
+  return read_address_option(name, value, options);
 }
 
 bool read_done_option(std::string_view name, std::string_view value, CheckOptions& options) {
@@ -95,6 +113,8 @@ std::optional<std::string> CheckOptions::read(std::string_view text, bool done) 
   cost = base::Tokens::whole(1);
   statuses = {};
   id.clear();
+  proxies = {};
+  prefixes = {};
   by_status = outcome = std::nullopt;
   latency.reset();
   std::optional<std::string> wrong;
@@ -106,7 +126,8 @@ std::optional<std::string> CheckOptions::read(std::string_view text, bool done) 
       wrong = std::string("expected by=HEADER[,HEADER...] or key=KEY, ") +
               (done ? "id=ID, status=CODE, outcome=ok|overload|ignore, seconds=SECONDS"
                     : "cost=TOKENS, refuse=403, undecided=503, id=ID") +
-              "; got '" + std::string(option) + "'";
+              ", proxies=COUNT|RANGES, ipv4_prefix=BITS, ipv6_prefix=BITS; got '" +
+              std::string(option) + "'";
     }
   }
   return wrong;

@@ -8,6 +8,7 @@
 
 #include "base/time.h"
 #include "base/tokens.h"
+#include "bucket/address_key.h"
 #include "bucket/outcome.h"
 
 namespace brigade::api {
@@ -43,6 +44,8 @@ struct CheckOptions {
   base::Tokens cost = base::Tokens::whole(1);
   CheckStatuses statuses;
   std::string id;  // the proxy's name for the request, and so for its slots
+  bucket::TrustedProxies proxies;
+  bucket::VisitorPrefixes prefixes;
   // Only for /v1/done.
   std::optional<bucket::Outcome> by_status;
   std::optional<bucket::Outcome> outcome;  // wins over `by_status`

@@ -15,6 +15,7 @@ constexpr std::size_t kMethodMax = 32;
 constexpr std::size_t kStartMax = 512;  // the method, and a URL up to its path
 constexpr std::size_t kHeaderNameMax = 64;
 constexpr std::size_t kShortValueMax = 512;
+constexpr std::size_t kChainKept = 1024;  // bytes; enough for TrustedProxies::kCountMax addresses
 constexpr std::size_t kIdleCapacity = 1024;
 constexpr std::string_view kVersionForm = "HTTP/1.x";
 // Besides those that have a rule of their own (http_check.cc, http_browser_rules.cc).
@@ -58,6 +59,7 @@ CheckReader::Fed CheckReader::feed(std::string_view bytes) {
 
 void CheckReader::clear() {
   at_ = {};
+  options_.proxies = {};
   for (std::string* text :
        {&start_, &path_, &query_, &line_end_, &options_.by, &options_.key, &options_.id, &name_,
         &value_, &forwarded_query_, &headers_, &address_, &token_}) {
@@ -177,6 +179,9 @@ void CheckReader::read_name(char c) {
   if (c == ':') {
     at_.step = Step::kValue;
     at_.keep = what_to_keep();
+    if (at_.keep == Keep::kAddresses && !address_.empty()) {
+      value_.assign(address_, address_.find(':') + 1).append(",");  // the lines are one list
+    }
     at_.in_uri = name_ == "x-forwarded-uri" && forwarded_query_.empty();
     // With these, a body follows whose end this reader does not look for, or perhaps none.
     at_.ends_connection = at_.ends_connection || name_ == "transfer-encoding" || name_ == "expect";
@@ -205,7 +210,7 @@ bool CheckReader::names_key() const {
 
 CheckReader::Keep CheckReader::what_to_keep() {
   if (name_ == "x-forwarded-for") {
-    return Keep::kLastAddress;
+    return options_.proxies.needs_only_last() ? Keep::kLastAddress : Keep::kAddresses;
   }
   if (name_ == "content-length") {
     return Keep::kLength;
@@ -245,6 +250,8 @@ void CheckReader::read_value(char c) {
     } else if (!is_header_blank(c)) {
       at_.rest_hash = hash_byte(at_.rest_hash, c);
     }
+  } else if (at_.keep == Keep::kAddresses) {
+    value_.erase(0, value_.size() >= 2 * kChainKept ? value_.size() - kChainKept : 0) += c;
   } else if (at_.keep == Keep::kLastAddress && c == ',') {
     value_ = ",";
   } else if (value_.size() < kShortValueMax && !(is_header_blank(c) && value_ == ",")) {
@@ -267,7 +274,8 @@ void CheckReader::end_value() {
   } else if (at_.keep == Keep::kConnection) {
     at_.ends_connection = at_.ends_connection || value_.find("close") != std::string::npos;
     at_.wants_keep_alive = at_.wants_keep_alive || value_.find("keep-alive") != std::string::npos;
-  } else if (at_.keep == Keep::kLastAddress) {
+  } else if (at_.keep == Keep::kLastAddress || at_.keep == Keep::kAddresses) {
+    value_.erase(0, value_.size() > kChainKept ? value_.size() - kChainKept : 0);
     address_.clear();
     append_to(address_);
   } else if (at_.keep == Keep::kToken && std::exchange(at_.has_token, true)) {

@@ -70,6 +70,7 @@ class CheckReader {
     kNothing,
     kBeginning,    // of the first one of its name
     kLastAddress,  // of X-Forwarded-For
+    kAddresses,    // the end of all its lines
     kToken,        // the first and the last Brigade-Token
     kKey,
     kConnection,

@@ -11,20 +11,22 @@
 namespace brigade::api {
 namespace {
 
-// The last address is the one that the proxy itself has seen; those before it are hearsay.
-void read_visitor(const HttpRequest& request, std::string& key) {
-  std::string_view seen = last_header_value(request.headers, "x-forwarded-for");
-  seen.remove_prefix(seen.rfind(',') + 1);
-  seen.remove_prefix(std::min(seen.find_first_not_of(" \t"), seen.size()));
-  if (!address_key(seen, key) && !address_key(request.client, key)) {
+// The addresses before the one that a trusted proxy has seen are hearsay.
+void read_visitor(const HttpRequest& request, const CheckOptions& options, std::string& key) {
+  const std::string_view seen =
+      options.proxies.visitor_in(last_header_value(request.headers, "x-forwarded-for"));
+  if (!address_key(seen, key, options.prefixes) &&
+      !address_key(request.client, key, options.prefixes)) {
     key.assign(request.client);
   }
 }
 
-void read_header_key(std::string_view name, std::string_view value, std::string& key) {
+void read_header_key(std::string_view name, std::string_view value,
+                     bucket::VisitorPrefixes prefixes, std::string& key) {
+  const bool may_differ = value.find(':') != std::string_view::npos || prefixes.ipv4 != 32;
   if (is_secret_header(name)) {
     key = secret_key(value);
-  } else if (value.find(':') == std::string_view::npos || !address_key(value, key)) {
+  } else if (!may_differ || !address_key(value, key, prefixes)) {
     key.assign(value);
   }
 }
@@ -51,7 +53,7 @@ class PartsReader {
       if (!service_.is_per_key(part.limit)) {
         part.key.clear();
       } else if (options.key.empty()) {
-        read_keys(header);
+        read_keys(header, options);
       } else {
         part.key = options.key;
       }
@@ -65,7 +67,7 @@ class PartsReader {
 
   // Sets the key of the last part. Services differ in which value of a repeated header they take,
   // so each further value gets a part of its own.
-  void read_keys(std::string_view header) {
+  void read_keys(std::string_view header, const CheckOptions& options) {
     const std::size_t first = count_ - 1;
     const bool named = !header.empty() && header != "address" && header != "x-forwarded-for";
     std::string_view headers = named ? request_.headers : std::string_view();
@@ -79,7 +81,7 @@ class PartsReader {
         parts_[count_ - 1] = parts_[first];
       }
       std::string& key = parts_[count_ - 1].key;
-      read_header_key(header, *value, key);
+      read_header_key(header, *value, options.prefixes, key);
       for (std::size_t i = first; i + 1 < count_; ++i) {
         if (parts_[i].key == key) {
           --count_;
@@ -88,7 +90,7 @@ class PartsReader {
       }
     }
     if (!found) {
-      read_visitor(request_, parts_[first].key);
+      read_visitor(request_, options, parts_[first].key);
     }
   }
 
@@ -140,8 +142,8 @@ void add_reading(std::vector<CheckPart> others, bool probably_visitors, CheckReq
     if (known && same->cost >= part.cost) {
       continue;
     }
-    const bool of_others =
-        part.key.empty() || (!known && (!check.options.key.empty() || is_address_key(part.key)));
+    const bool of_others = part.key.empty() ||
+                           (!known && (!check.options.key.empty() || bucket::address_of(part.key)));
     if ((probably_visitors && of_others) || (!known && check.charged.size() == kCheckLimitsMax)) {
       check.peeked.push_back(std::move(part));
     } else if (known) {

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
@@ -50,6 +51,12 @@ type call struct {
 	Outcome   string   `json:"outcome"`
 
 	Parts []brigade.Part `json:"parts"`
+
+	Peer         string   `json:"peer"`
+	ForwardedFor []string `json:"forwarded_for"`
+	Proxies      any      `json:"proxies"`
+	IPv4Prefix   int      `json:"ipv4_prefix"`
+	IPv6Prefix   int      `json:"ipv6_prefix"`
 }
 
 var (
@@ -57,6 +64,19 @@ var (
 	client     *brigade.Client
 	reserved   brigade.Decision
 )
+
+func visitor(c call) any {
+	visitors := brigade.Visitors{IPv4Prefix: c.IPv4Prefix, IPv6Prefix: c.IPv6Prefix}
+	switch proxies := c.Proxies.(type) {
+	case float64:
+		visitors.Proxies = int(proxies)
+	case string:
+		for _, one := range strings.Split(proxies, ",") {
+			visitors.Trusted = append(visitors.Trusted, netip.MustParsePrefix(one))
+		}
+	}
+	return map[string]any{"key": visitors.Key(c.Peer, c.ForwardedFor...)}
+}
 
 func open(c call) (any, error) {
 	nodes, isText := c.Nodes.(string)
@@ -108,6 +128,8 @@ func do(c call) (any, error) {
 			c.Keys[i] = brigade.AddressKey(address)
 		}
 		return map[string]any{"keys": c.Keys}, nil
+	case "visitor":
+		return visitor(c), nil
 	case "close":
 		client.Close()
 		return struct{}{}, nil

@@ -31,6 +31,8 @@ const calls = {
   call: ({limit, used, seconds = 0, ...options}) =>
     client.call(limit, options, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),
+  visitor: ({peer, forwarded_for: forwardedFor, proxies, ipv4_prefix: ipv4Prefix, ipv6_prefix: ipv6Prefix}) =>
+    ({key: addressKey(peer, {forwardedFor, proxies, ipv4Prefix, ipv6Prefix})}),
   close: () => client.close() ?? {},
 
   async burst({limit, requests}) {

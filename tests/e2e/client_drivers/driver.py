@@ -71,6 +71,9 @@ class Calls:
     def addresses(self, keys):
         return {"keys": [brigade.address_key(key) for key in keys]}
 
+    def visitor(self, peer, **settings):
+        return {"key": brigade.address_key(peer, **settings)}
+
     def close(self):
         self.ask("close")
         return {}
