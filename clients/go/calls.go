@@ -21,9 +21,29 @@ const (
 // OutcomeOfStatus is the outcome of a request that this service has answered with an HTTP status. Its own 429 is about one
 // of its visitors, and no sign of overload.
 func OutcomeOfStatus(status int) Outcome {
+	return outcomeOfStatus(status, nil)
+}
+
+// OutcomeOfStatus is the same, by the statuses of SetOverloadStatuses.
+func (c *Client) OutcomeOfStatus(status int) Outcome {
+	return outcomeOfStatus(status, c.overloaded)
+}
+
+// SetOverloadStatuses replaces the HTTP statuses that tell an adaptive limit of overload. Call it before the first request.
+func (c *Client) SetOverloadStatuses(statuses ...int) {
+	c.overloaded = append([]int{}, statuses...)
+}
+
+func outcomeOfStatus(status int, overloaded []int) Outcome {
+	if overloaded == nil {
+		overloaded = []int{502, 503, 504, 529}
+	}
+	for _, one := range overloaded {
+		if status == one {
+			return Overload
+		}
+	}
 	switch {
-	case status >= 502 && status <= 504:
-		return Overload
 	case status >= 200 && status < 400:
 		return OK
 	default:
@@ -32,10 +52,10 @@ func OutcomeOfStatus(status int) Outcome {
 }
 
 // outcomeOfCall is the outcome of an outgoing call. A status of 0 means none.
-func outcomeOfCall(status int, err error) Outcome {
+func (c *Client) outcomeOfCall(status int, err error) Outcome {
 	var slow interface{ Timeout() bool }
 	switch {
-	case status == 429 || OutcomeOfStatus(status) == Overload || errors.As(err, &slow) && slow.Timeout():
+	case status == 429 || c.OutcomeOfStatus(status) == Overload || errors.As(err, &slow) && slow.Timeout():
 		return Overload
 	case errors.Is(err, context.Canceled):
 		return Left
@@ -44,7 +64,7 @@ func outcomeOfCall(status int, err error) Outcome {
 	case status == 0:
 		return OK
 	default:
-		return OutcomeOfStatus(status)
+		return c.OutcomeOfStatus(status)
 	}
 }
 
@@ -85,7 +105,7 @@ func (c *Client) Call(ctx context.Context, limit string, request Request, work f
 		<-running.End(outcome)
 	}()
 	status, err := work()
-	outcome = outcomeOfCall(status, err)
+	outcome = c.outcomeOfCall(status, err)
 	return err
 }
 
@@ -108,6 +128,13 @@ func (c *Client) Begin(limit string, decision Decision) *Running {
 		return nil
 	}
 	return &Running{c, limit, decision, time.Now()}
+}
+
+// Used tells the real cost of a request that holds a slot or a reservation. Call it before End.
+func (r *Running) Used(cost float64) {
+	if r != nil {
+		r.decision.reserved = costWord(cost)
+	}
 }
 
 // End frees the request's slot or reports its outcome. Call it once. It does not block: the channel is closed when the slot

@@ -95,6 +95,7 @@ type Client struct {
 	nodes                           []*node
 	routes                          *routes // nil: every request goes to the first node that works
 	options                         Options
+	overloaded                      []int // HTTP statuses; nil: the usual ones
 	limits                          limits
 	reports                         reports
 	ending                          ending

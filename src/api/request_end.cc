@@ -15,7 +15,7 @@ std::optional<bucket::Outcome> outcome_of_status(std::string_view status) {
   if (code < 100 || code == 499) {
     return Outcome::kLeft;
   }
-  if (code >= 502 && code <= 504) {
+  if ((code >= 502 && code <= 504) || code == 529) {
     return Outcome::kOverload;
   }
   return code >= 200 && code < 400 ? Outcome::kOk : Outcome::kIgnore;

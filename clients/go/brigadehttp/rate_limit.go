@@ -2,7 +2,9 @@
 package brigadehttp
 
 import (
+	"encoding/json"
 	"errors"
+	"io"
 	"log"
 	"net/http"
 	"strconv"
@@ -15,49 +17,166 @@ import (
 
 const saidAgainAfter = time.Minute
 
+// Limit is one limit of a middleware. Its functions are given the request.
+type Limit struct {
+	Name     string
+	Key      func(*http.Request) string  // who is limited, for a limit with `per: key`
+	Cost     func(*http.Request) float64 // nil: 1
+	Priority func(*http.Request) string
+	Reserve  bool // the handler may tell the real cost with SetUsed
+}
+
+// Options of a middleware. Only Limits is needed.
+type Options struct {
+	Limits    []Limit  // either all admit a request, or none is charged
+	Skip      []string // paths such as "/health" or "/static/*", and methods
+	SkipIf    func(*http.Request) bool
+	NoHeaders bool // responses get no RateLimit and RateLimit-Policy
+	// Refusal returns the body of a refusal: a string, or what JSON can hold. nil: the usual one.
+	Refusal func(*http.Request, brigade.Decisions) any
+}
+
 // RateLimit asks the limit before each request. key is given the request and says who is limited, for a limit with
 // `per: key`; nil for others.
 func RateLimit(client *brigade.Client, limit string, key func(*http.Request) string) func(http.Handler) http.Handler {
-	var said atomic.Int64
+	return New(client, Options{Limits: []Limit{{Name: limit, Key: key}}})
+}
+
+// New asks all limits together before each request. It panics if there are none.
+func New(client *brigade.Client, options Options) func(http.Handler) http.Handler {
+	if len(options.Limits) == 0 {
+		panic("brigadehttp: expected at least one limit")
+	}
+	gate := &gate{client: client, Options: options}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			request := brigade.Request{}
-			if key != nil {
-				if request.Key = key(r); request.Key == "" {
-					request.Key = "-" // shared by all without one: the limit could not count them otherwise
-				}
-			}
-			decision, err := client.Acquire(r.Context(), limit, request)
-			if r.Context().Err() != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
-				if decision.Reservation != "" {
-					client.Begin(limit, decision).End(brigade.Ignore)
-				}
-				http.Error(w, "no decision", http.StatusServiceUnavailable)
-				return
-			}
-			if err != nil { // a limit that somebody deleted must not take the whole site down
-				if forbidsKey(err) { // a visitor may have chosen it
-					decision = brigade.Decision{Decided: true}
-				} else {
-					decision = client.NoDecision()
-				}
-				now := time.Now().UnixNano()
-				if last := said.Load(); now-last > int64(saidAgainAfter) && said.CompareAndSwap(last, now) {
-					log.Printf("brigade: limit %s: %v", limit, err)
-				}
-			}
-			switch {
-			case decision.Admitted:
-				serve(client.Begin(limit, decision), next, w, r)
-			case !decision.Decided:
-				http.Error(w, "no decision", http.StatusServiceUnavailable)
-			default:
-				if wait := decision.RetryAfterMs; wait > 0 {
-					w.Header().Set("Retry-After", strconv.Itoa((wait+999)/1000))
-				}
-				http.Error(w, "too many requests", http.StatusTooManyRequests)
+			if gate.skips(r) {
+				next.ServeHTTP(w, r)
+			} else {
+				gate.guard(next, w, r)
 			}
 		})
+	}
+}
+
+type gate struct {
+	Options
+	client *brigade.Client
+	said   atomic.Int64
+}
+
+func (g *gate) skips(r *http.Request) bool {
+	path := r.URL.Path
+	for _, rule := range g.Skip {
+		// Something behind the middleware may resolve the dots.
+		isBelow := strings.HasSuffix(rule, "*") && strings.HasPrefix(path, rule[:len(rule)-1]) && !strings.Contains(path, "..")
+		if isBelow || rule == path || strings.EqualFold(rule, r.Method) {
+			return true
+		}
+	}
+	return g.SkipIf != nil && g.SkipIf(r)
+}
+
+func (l Limit) partOf(r *http.Request) brigade.Part {
+	part := brigade.Part{Limit: l.Name, Reserve: l.Reserve}
+	if l.Key != nil {
+		if part.Key = l.Key(r); part.Key == "" {
+			part.Key = "-" // shared by all without one: the limit could not count them otherwise
+		}
+	}
+	if l.Cost != nil {
+		part.Cost = l.Cost(r)
+		part.Free = part.Cost == 0
+	}
+	if l.Priority != nil {
+		part.Priority = l.Priority(r)
+	}
+	return part
+}
+
+func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) {
+	parts := make([]brigade.Part, len(g.Limits))
+	for i, limit := range g.Limits {
+		// A node would reject it, and the visitor, who may have chosen it, would pass.
+		if parts[i] = limit.partOf(r); !isCost(parts[i].Cost) {
+			g.complain(errors.New("expected a cost from 0 to 1e12"))
+			http.Error(w, "internal server error", http.StatusInternalServerError)
+			return
+		}
+	}
+	decisions, err := g.client.AcquireAll(r.Context(), parts, 0)
+	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
+	for i, one := range decisions.Results {
+		running[i] = g.client.Begin(g.Limits[i].Name, one)
+		mustEnd = mustEnd || running[i] != nil
+	}
+	if r.Context().Err() != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
+		for _, one := range running {
+			one.Used(0)
+			one.End(brigade.Ignore)
+		}
+		http.Error(w, "no decision", http.StatusServiceUnavailable)
+		return
+	}
+	if err != nil { // a limit that somebody deleted must not take the whole site down
+		g.complain(err)
+		if decisions = (brigade.Decisions{Decided: forbidsKey(err)}); !decisions.Decided { // a visitor may have chosen the key
+			decisions.Admitted = g.client.NoDecision().Admitted
+		}
+	}
+	for name, value := range decisions.Headers {
+		if !g.NoHeaders {
+			w.Header().Add(name, value)
+		}
+	}
+	switch {
+	case !decisions.Admitted:
+		g.refuse(w, r, decisions)
+	case mustEnd:
+		serve(g.client, running, &usedCosts{limits: g.Limits}, next, w, r)
+	default:
+		next.ServeHTTP(w, r)
+	}
+}
+
+func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.Decisions) {
+	status, body := http.StatusTooManyRequests, any("too many requests\n")
+	if !decisions.Decided {
+		status, body = http.StatusServiceUnavailable, "no decision\n"
+	}
+	if wait := decisions.RetryAfterMs; wait > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa((wait+999)/1000))
+	}
+	for name, value := range map[string]string{"Brigade-Limit": decisions.RefusedBy, "Brigade-Reason": decisions.Reason} {
+		if value != "" {
+			w.Header().Set(name, value)
+		}
+	}
+	if g.Refusal != nil {
+		if own := g.Refusal(r, decisions); own != nil {
+			body = own
+		}
+	}
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if text, isText := body.(string); isText {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, text)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body)
+}
+
+func (g *gate) complain(err error) {
+	now := time.Now().UnixNano()
+	if last := g.said.Load(); now-last > int64(saidAgainAfter) && g.said.CompareAndSwap(last, now) {
+		names := make([]string, len(g.Limits))
+		for i, limit := range g.Limits {
+			names[i] = limit.Name
+		}
+		log.Printf("brigade: limit %s: %v", strings.Join(names, ", "), err)
 	}
 }
 

@@ -11,18 +11,23 @@ import (
 )
 
 // serve runs the handler, and ends its request when the handler returns or panics.
-func serve(running *brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) {
-	if running == nil {
-		next.ServeHTTP(w, r)
-		return
-	}
+func serve(client *brigade.Client, running []*brigade.Running, costs *usedCosts, next http.Handler, w http.ResponseWriter,
+	r *http.Request) {
 	response, returned := &watchedResponse{ResponseWriter: w}, false
-	defer func() { running.End(outcomeOf(r.Context(), response.status, returned)) }()
-	next.ServeHTTP(response.withMethodsOfInner(), r)
+	defer func() {
+		outcome := outcomeOf(r.Context(), client, response.status, returned)
+		for i, one := range running {
+			if cost, told := costs.of(i); told {
+				one.Used(cost)
+			}
+			one.End(outcome)
+		}
+	}()
+	next.ServeHTTP(response.withMethodsOfInner(), costs.with(r))
 	returned = true
 }
 
-func outcomeOf(ctx context.Context, status int, returned bool) brigade.Outcome {
+func outcomeOf(ctx context.Context, client *brigade.Client, status int, returned bool) brigade.Outcome {
 	switch {
 	case ctx.Err() == context.DeadlineExceeded:
 		return brigade.Overload
@@ -33,7 +38,7 @@ func outcomeOf(ctx context.Context, status int, returned bool) brigade.Outcome {
 	case status == 0:
 		return brigade.OK
 	default:
-		return brigade.OutcomeOfStatus(status)
+		return client.OutcomeOfStatus(status)
 	}
 }
 

@@ -7,7 +7,7 @@
  */
 
 const OUTCOMES = ['ok', 'overload', 'ignore', 'left'];
-const OVERLOADED = [502, 503, 504];
+const OVERLOADED = [502, 503, 504, 529];
 const TIMEOUT = /timeout|ETIMEDOUT|ECONNABORTED/i; // in the name or code of an error; the last one is axios's
 
 class RefusedError extends Error {
@@ -26,10 +26,11 @@ class RefusedError extends Error {
  * A service's own 429 is about one of its visitors. An upstream's 429 is about all of our calls.
  * @param {number} status
  * @param {boolean} outgoing
+ * @param {number[]} overloaded
  * @returns {Outcome}
  */
-function outcomeOfStatus(status, outgoing) {
-  if (OVERLOADED.includes(status) || (outgoing && status === 429)) return 'overload';
+function outcomeOfStatus(status, outgoing, overloaded) {
+  if (overloaded.includes(status) || (outgoing && status === 429)) return 'overload';
   return status >= 200 && status < 400 ? 'ok' : 'ignore';
 }
 
@@ -45,12 +46,13 @@ function statusIn(holder) {
 
 /**
  * @param {any} error
+ * @param {number[]} overloaded
  * @returns {Outcome}
  */
-function outcomeOfError(error) {
+function outcomeOfError(error, overloaded) {
   if ([error, error?.cause].some((one) => TIMEOUT.test(`${one?.name} ${one?.code}`))) return 'overload';
   if (error?.name === 'AbortError') return 'left';
-  return outcomeOfStatus(statusIn(error) ?? 500, true) === 'overload' ? 'overload' : 'ignore';
+  return outcomeOfStatus(statusIn(error) ?? 500, true, overloaded) === 'overload' ? 'overload' : 'ignore';
 }
 
 // What the function of Client.call() is given. It may set `status` or `outcome` where its result does not tell them, and
@@ -72,9 +74,10 @@ class Call {
    * @template T
    * @param {(call: Call) => T | Promise<T>} work
    * @param {End | undefined} end
+   * @param {number[]} overloaded
    * @returns {Promise<T>}
    */
-  async run(work, end) {
+  async run(work, end, overloaded) {
     /** @type {Outcome} */
     let seen = 'ignore';
     try {
@@ -82,10 +85,10 @@ class Call {
       if (this.outcome !== undefined && !OUTCOMES.includes(this.outcome)) {
         throw new TypeError(`outcome: expected 'ok', 'overload' or 'ignore': ${this.outcome}`);
       }
-      seen = outcomeOfStatus(this.status ?? statusIn(result) ?? 200, true);
+      seen = outcomeOfStatus(this.status ?? statusIn(result) ?? 200, true, overloaded);
       return result;
     } catch (error) {
-      seen = outcomeOfStatus(this.status ?? 200, true) === 'overload' ? 'overload' : outcomeOfError(error);
+      seen = outcomeOfStatus(this.status ?? 200, true, overloaded) === 'overload' ? 'overload' : outcomeOfError(error, overloaded);
       throw error;
     } finally {
       await end?.(this.outcome !== undefined && OUTCOMES.includes(this.outcome) ? this.outcome : seen, this.cost);
@@ -93,4 +96,4 @@ class Call {
   }
 }
 
-module.exports = {Call, RefusedError, outcomeOfStatus};
+module.exports = {Call, OVERLOADED, RefusedError, outcomeOfStatus};

@@ -7,6 +7,7 @@ export interface Options {
   tls?: ConnectionOptions;
   routeKeys?: boolean;
   reasons?: boolean;
+  overloadStatuses?: number[];
 }
 
 export interface Decision {
@@ -56,7 +57,16 @@ export interface Call {
   cost?: number;
 }
 
-export function addressKey(address: string | null | undefined): string;
+export interface Visitors {
+  /** The request's X-Forwarded-For. */
+  forwardedFor?: string | string[];
+  /** How many proxies of yours stand before the application, or their address ranges. */
+  proxies?: number | string | string[];
+  ipv4Prefix?: number;
+  ipv6Prefix?: number;
+}
+
+export function addressKey(address: string | null | undefined, settings?: Visitors): string;
 
 export class RefusedError extends Error {
   decision: Decision;
@@ -68,6 +78,7 @@ export class RequestError extends Error {
 
 export class Client {
   constructor(nodes: string | string[], options?: Options);
+  readonly overloadStatuses: number[];
   readonly counts: {undecided: number; failovers: number; unsettled: number};
   acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;
   acquireAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[], options?: {waitMs?: number}): Promise<Decisions>;

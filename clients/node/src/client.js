@@ -1,7 +1,7 @@
 'use strict';
 const {randomUUID} = require('node:crypto');
 const {addressKey} = require('./addresses');
-const {Call, RefusedError} = require('./calls');
+const {Call, OVERLOADED, RefusedError} = require('./calls');
 const {LEFT, Node, SETTLING_MS, Silence} = require('./connection');
 const {costWord} = require('./costs');
 const {keyWord} = require('./keys');
@@ -39,8 +39,10 @@ class Client {
   // so that they spread. `timeoutMs`: for a decision, however many nodes are asked for it. `undecided`: 'admit' or
   // 'refuse' when no node decides. `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
-  // request was refused; nodes of earlier releases reject that.
-  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true, reasons = false} = {}) {
+  // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
+  // limit of overload.
+  constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true, reasons = false,
+    overloadStatuses = OVERLOADED} = {}) {
     if (!['admit', 'refuse'].includes(undecided)) {
       throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
     }
@@ -48,6 +50,7 @@ class Client {
     if (routeKeys && this.nodes.length > 1) this.#routes = new Routes(this.nodes);
     this.#reason = reasons ? ['REASON'] : [];
     this.timeoutMs = timeoutMs;
+    this.overloadStatuses = [...overloadStatuses];
     this.admitUndecided = undecided === 'admit';
     this.connecting = {token, tls};
     // Decisions that no node took; requests that one node did not answer, or could not decide; reservations that are
@@ -147,7 +150,8 @@ class Client {
     const call = new Call(decision);
     const end = this.begin(limit, decision);
     const renewal = decision.reservation && new Renewal(this, limit, {key, priority}, decision);
-    return call.run(work, renewal ? (...told) => Promise.all([renewal.end(), end(...told)]) : end).finally(() => {
+    const endAll = renewal ? (...told) => Promise.all([renewal.end(), end(...told)]) : end;
+    return call.run(work, endAll, this.overloadStatuses).finally(() => {
       if (call.cost === undefined || decision.reservation || !decision.decided || this.#toldOfCost) return;
       this.#toldOfCost = true;
       console.error(`brigade: limit ${limit}: call.cost has no effect: pass {reserve: true} to call()`);

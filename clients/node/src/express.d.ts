@@ -1,4 +1,3 @@
-import type {Client, Key} from './client.js';
+import type {Options} from './middleware.js';
 
-export function rateLimit(options: {client: Client; limit: string; key?: (request: any) => Key | undefined | Promise<Key | undefined>;
-  graceMs?: number}): (request: any, response: any, next: (error?: unknown) => void) => Promise<void>;
+export function rateLimit(options: Options): (request: any, response: any, next: (error?: unknown) => void) => Promise<void>;

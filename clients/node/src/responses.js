@@ -7,10 +7,10 @@ const {outcomeOfStatus} = require('./calls');
  * Calls `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
  * notice the visitor's leaving and never answer: their request ends after `graceMs`.
  * @param {import('node:http').ServerResponse} res
- * @param {number} graceMs
+ * @param {{graceMs: number, overloaded: number[]}} settings
  * @param {import('./calls').End} end
  */
-function watchResponse(res, graceMs, end) {
+function watchResponse(res, {graceMs, overloaded}, end) {
   let ended = false;
   /** @type {NodeJS.Timeout | undefined} */
   let grace;
@@ -25,7 +25,7 @@ function watchResponse(res, graceMs, end) {
   function closed() {
     res.off('close', closed);
     socket.off('close', closed);
-    if (res.writableFinished) return endOnce(outcomeOfStatus(res.statusCode, false));
+    if (res.writableFinished) return endOnce(outcomeOfStatus(res.statusCode, false, overloaded));
     if (res.headersSent) return endOnce('left');
     grace = setTimeout(() => endOnce('left'), graceMs).unref();
     // A closed response emits no event when its handler answers.

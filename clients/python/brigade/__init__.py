@@ -3,7 +3,9 @@
 from ._addresses import address_key
 from ._base import Counts, Decision, Decisions, RequestError, Settlement
 from ._calls import Call, Refused
+from ._http import Limit
 from .aio import AsyncClient
 from .client import Client
 
-__all__ = ["AsyncClient", "Call", "Client", "Counts", "Decision", "Decisions", "Refused", "RequestError", "Settlement", "address_key"]
+__all__ = ["AsyncClient", "Call", "Client", "Counts", "Decision", "Decisions", "Limit", "Refused", "RequestError",
+           "Settlement", "address_key"]

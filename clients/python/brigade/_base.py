@@ -13,6 +13,7 @@ import typing
 from ._costs import cost_word, whole_word
 from ._keys import key_bytes
 from ._limits import Limits
+from ._outcomes import OVERLOADED
 from ._reports import Reports
 from ._requests import Ask, Charge, Silence
 from ._resp import Failure
@@ -125,9 +126,11 @@ class BaseClient:
     so that they spread. `timeout_ms`: for a decision, however many nodes are asked for it. `undecided`: "admit" or
     "refuse" when no node decides. `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
-    ask why a request was refused; nodes of earlier releases reject that."""
+    ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
+    tell an adaptive limit of overload."""
 
-    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False):
+    def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
+                 overload_statuses=OVERLOADED):
         if undecided not in ("admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
         addresses = nodes.split(",") if isinstance(nodes, str) else nodes
@@ -138,6 +141,7 @@ class BaseClient:
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
         self._admit_undecided = undecided == "admit"
+        self.overload_statuses = frozenset(overload_statuses)
         self._token = token
         self._tls = tls
         self._reason = ["REASON"] if reasons else []

@@ -25,7 +25,9 @@ class Call:
     """Set `status` to the HTTP status of the answer, or `outcome` to "ok", "overload" or "ignore". Set `cost` if a call that
     holds a slot or a reservation used fewer tokens than it asked for."""
 
-    def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool) -> None:
+    def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool,
+                 used: Callable[[], object] | None = None) -> None:
+        self._used = used  # tells the cost when the call ends
         self.decision = decision
         self.status: int | None = None
         self.outcome: str | None = None
@@ -40,7 +42,8 @@ class Call:
         if not self._ended:
             self._ended = True
             seconds = time.monotonic() - self._begun
-            self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, self.cost)
+            cost = self.cost if self._used is None else self._used()
+            self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost)
 
     async def ended(self, error: BaseException | None = None) -> None:
         """Ends the call and waits until its slot is settled. Cancelling the wait does not stop the settlement."""
@@ -51,8 +54,11 @@ class Call:
     def _outcome(self, error: BaseException | None) -> str:
         if self.outcome is not None:
             return self.outcome if self.outcome in OUTCOMES else "ignore"
-        by_status = "ok" if self.status is None else outcome_of_status(self.status, outgoing=self._outgoing)
-        return by_status if error is None or by_status == "overload" else outcome_of_error(error, outgoing=self._outgoing)
+        outgoing, overloaded = self._outgoing, self._client.overload_statuses
+        by_status = "ok" if self.status is None else outcome_of_status(self.status, outgoing=outgoing, overloaded=overloaded)
+        if error is None or by_status == "overload":
+            return by_status
+        return outcome_of_error(error, outgoing=outgoing, overloaded=overloaded)
 
 
 class _Scope:

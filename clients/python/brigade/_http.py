@@ -1,48 +1,161 @@
-"""What the middlewares of all frameworks do with a decision."""
+"""What the middlewares of all frameworks do with a request and its decision. No socket."""
 
+import dataclasses
+import functools
+import json
 import logging
+import numbers
 import time
+import typing
 
-from ._base import Decision, RequestError, forbids_key
+from ._base import Decisions, RequestError, forbids_key
 from ._calls import Call
-from ._keys import key_bytes
+from ._keys import is_pending, key_bytes, wait_for
 
 SAID_AGAIN_AFTER = 60.0  # seconds
+COST_MAX = 1e12
+
+
+@dataclasses.dataclass(frozen=True)
+class Limit:
+    """One limit of a middleware. `key` is given the request and says who is limited, for a limit with `per: key`. `cost` and
+    `priority` are values, or such functions; these three may be async. `used` is given the request when its response has
+    ended, and tells the real cost, or None; `cost` is then reserved."""
+    name: str
+    key: typing.Any = None
+    cost: typing.Any = 1
+    priority: typing.Any = None
+    used: typing.Any = None
+
+
+class Verdict(typing.NamedTuple):
+    """What becomes of a request."""
+    headers: dict  # for its response
+    calls: typing.Sequence = ()  # to end with it
+    status: typing.Optional[int] = None  # None: it may pass
+    body: bytes = b""
+    content_type: str = "text/plain; charset=utf-8"
 
 
 class HttpLimit:
-    def __init__(self, client, limit, key):
+    """`limit` and `key` name one limit, and `limits` is a list of Limit. `skip`: paths such as "/health" or "/static/*", methods,
+    and functions of the request. `headers`: whether responses get RateLimit and RateLimit-Policy. `refusal` is given the
+    request and the Decisions, and returns the body of a refusal: text, bytes, or what JSON can hold."""
+
+    def __init__(self, client, limit=None, key=None, *, limits=None, skip=(), headers=True, refusal=None):
+        if (limit is None) == (not limits) or (limits and key):
+            raise TypeError("brigade: expected either limit and key, or limits")
         self.client, self.limit, self.key = client, limit, key
+        self.limits = list(limits or [Limit(limit, key)])
+        self._skip = [skip] if isinstance(skip, str) or callable(skip) else list(skip)
+        self._headers, self._refusal = headers, refusal
         self._said = float("-inf")
 
     def key_of(self, request):
         """Visitors without a key share one: without any the limit could not count them."""
         return self.key(request) or "-" if self.key else None
 
-    def _sent_key(self, key):
-        """`key` is the result of key_of(), awaited if it had to be."""
-        return None if key is None and not self.key else key_bytes(key or "-") or "-"
-
-    def _call_of(self, decision):
-        """None when the limit need not know how the request ends."""
-        wanted = decision.reservation is not None or decision.wants_report
-        return Call(self.client, self.limit, decision, outgoing=False) if wanted else None
-
     def undecided(self, error: RequestError):
         """A limit that somebody deleted must not take the whole site down. A forbidden key must not get a visitor in."""
+        self._complain(error)
+        if forbids_key(error):
+            return Decisions(decided=True, admitted=False, retry_after_ms=-2)
+        return Decisions(decided=False, admitted=self.client.undecided().admitted)
+
+    def _judge(self, request, path):
+        """For a Client."""
+        steps, value = self._steps(request, path), None
+        while True:
+            try:
+                value = steps.send(value)
+            except StopIteration as end:
+                return end.value
+            if isinstance(value, _Acquire):
+                try:
+                    value = self.client.acquire_all(value)
+                except RequestError as error:
+                    value = self.undecided(error)
+            elif is_pending(value):
+                value = wait_for(value)
+
+    async def _judge_async(self, request, path):
+        steps, value = self._steps(request, path), None
+        while True:
+            try:
+                value = steps.send(value)
+            except StopIteration as end:
+                return end.value
+            if isinstance(value, _Acquire):
+                try:
+                    value = await self.client.acquire_all(value)
+                except RequestError as error:
+                    value = self.undecided(error)
+            elif is_pending(value):
+                value = await value
+
+    def _steps(self, request, path):
+        """Yields what may have to be awaited, and is sent its result. Returns a Verdict."""
+        for rule in self._skip:
+            if (yield rule(request)) if callable(rule) else _skips(rule, request.method, path):
+                return Verdict({})
+        wanted = _Acquire()
+        for limit in self.limits:
+            key = (key_bytes((yield self._key_for(limit, request)) or "-") or "-") if limit.key else None
+            cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
+            priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
+            wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
+                           "reserve": limit.used is not None})
+        decisions = yield wanted
+        headers = dict(decisions.headers) if self._headers else {}
+        if decisions.admitted:
+            return Verdict(headers, [self._call_of(limit, one, request) for limit, one in zip(self.limits, decisions.results)
+                                     if one.reservation is not None or one.wants_report])
+        if decisions.retry_after_ms >= 0:
+            headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
+        named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}
+        headers.update((name, str(value)) for name, value in named.items() if value)
+        status, body = (429, "too many requests\n") if decisions.decided else (503, "no decision\n")
+        if self._refusal and (own := (yield self._refusal(request, decisions))) is not None:
+            body = own
+        if isinstance(body, (str, bytes)):
+            return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
+        return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
+
+    def _key_for(self, limit, request):
+        return self.key_of(request) if self.key else limit.key(request)
+
+    def _call_of(self, limit, decision, request):
+        used = limit.used and functools.partial(self._used, limit, request)
+        return Call(self.client, limit.name, decision, outgoing=False, used=used)
+
+    def _used(self, limit, request):
+        """Raises nothing: the slot must be freed, also if a handler that failed has left no cost."""
+        try:
+            used = limit.used(request)
+            return None if used is None else _checked(used)
+        except Exception as error:
+            self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
+            return None
+
+    def _complain(self, what):
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:
             self._said = time.monotonic()
-            logging.getLogger("brigade").error("limit %s: %s", self.limit, error)
-        if forbids_key(error):
-            return Decision(decided=True, admitted=False, retry_after_ms=-2)
-        return self.client.undecided()
+            logging.getLogger("brigade").error("limit %s: %s", ", ".join(str(limit.name) for limit in self.limits), what)
 
 
-def refusal(decision):
-    """Text, status and headers for the visitor; None when he may pass."""
-    if decision.admitted:
-        return None
-    if not decision.decided:
-        return "no decision\n", 503, {}
-    wait = decision.retry_after_ms
-    return "too many requests\n", 429, {"Retry-After": str(max(1, -(-wait // 1000)))} if wait >= 0 else {}
+class _Acquire(list):
+    """The requests for acquire_all()."""
+
+
+def _skips(rule, method, path):
+    if not rule.startswith("/"):
+        return rule.upper() == method
+    # Something behind the middleware may resolve the dots.
+    return path.startswith(rule[:-1]) and ".." not in path if rule.endswith("*") else path == rule
+
+
+def _checked(cost):
+    """A node would reject any other, and the visitor, who may have chosen it, would pass."""
+    if not (isinstance(cost, numbers.Number) and 0 <= float(cost) <= COST_MAX):
+        raise ValueError(f"brigade: expected a cost from 0 to 1e12: {cost!r}")
+    return cost

@@ -6,9 +6,7 @@ limited, for a limit with `per: key`. It may be async, and read the body.
 
 import collections
 
-from ._base import RequestError
-from ._http import HttpLimit, refusal
-from ._keys import is_pending
+from ._http import HttpLimit
 
 
 class _Replayed:
@@ -29,62 +27,76 @@ class _Replayed:
 
 
 class RateLimit(HttpLimit):
-    def __init__(self, app, client, limit, key=None):
-        super().__init__(client, limit, key)
+    __doc__ = HttpLimit.__doc__
+
+    def __init__(self, app, client, limit=None, key=None, **options):
+        super().__init__(client, limit, key, **options)
         self.app = app
 
     async def __call__(self, scope, receive, send):
-        app = self.app
-        if scope["type"] == "http":
-            from starlette.requests import ClientDisconnect, Request
-            from starlette.responses import PlainTextResponse
-            body = _Replayed(receive)
-            key = self.key_of(Request(scope, body.record))
-            try:
-                key = self._sent_key(await key if is_pending(key) else key)
-            except ClientDisconnect:  # there is nobody to answer
-                return
-            if body.messages:
-                receive = body.replay
-            try:
-                decision = await self.client.acquire(self.limit, key)
-            except RequestError as error:
-                decision = self.undecided(error)
-            refused = refusal(decision)
-            if refused:
-                app = PlainTextResponse(*refused)
-            elif call := self._call_of(decision):
-                return await self._serve(call, scope, receive, send)
-        await app(scope, receive, send)
+        if scope["type"] != "http":
+            return await self.app(scope, receive, send)
+        from starlette.requests import ClientDisconnect, Request
+        from starlette.responses import Response
+        body = _Replayed(receive)
+        scope.setdefault("state", {})  # `used` must see the handler's, also if another middleware copies the scope
+        try:
+            verdict = await self._judge_async(Request(scope, body.record), scope["path"])
+        except ClientDisconnect:  # there is nobody to answer
+            return None
+        if body.messages:
+            receive = body.replay
+        if verdict.status:
+            return await Response(verdict.body, verdict.status, verdict.headers, verdict.content_type)(scope, receive, send)
+        if verdict.headers:
+            send = _adding(verdict.headers, send)
+        return await (self._serve(verdict.calls, scope, receive, send) if verdict.calls else self.app(scope, receive, send))
 
-    async def _serve(self, call, scope, receive, send):
-        """The call ends with the response's last byte, before any background task. If the visitor leaves, it ends when the
+    async def _serve(self, calls, scope, receive, send):
+        """The calls end with the response's last byte, before any background task. If the visitor leaves, they end when the
         handler does."""
-        def left():
-            call.outcome = "left"
+        def tell(name, value):
+            for call in calls:
+                setattr(call, name, value)
+
+        def end(error=None):
+            for call in calls:
+                call.end(error)
 
         async def watched_receive():
             message = await receive()
             if message["type"] == "http.disconnect":
-                left()
+                tell("outcome", "left")
             return message
 
         async def watched_send(message):
             if message["type"] == "http.response.start":
-                call.status = message["status"]
+                tell("status", message["status"])
             try:
                 await send(message)
             except OSError:
-                left()
+                tell("outcome", "left")
                 raise
             if message["type"] in ("http.response.body", "http.response.pathsend") and not message.get("more_body"):
-                call.end()
+                end()
 
-        call.status = 500  # what the server sends for a handler that ends without a response
+        tell("status", 500)  # what the server sends for a handler that ends without a response
         try:
             await self.app(scope, watched_receive, watched_send)
         except BaseException as error:
-            call.end(error)
+            end(error)
             raise
         finally:
-            await call.ended()
+            end()
+            for call in calls:
+                await call.ended()
+
+
+def _adding(headers, send):
+    lines = [(name.lower().encode(), value.encode()) for name, value in headers.items()]
+
+    async def send_with_headers(message):
+        is_start = message["type"] == "http.response.start"
+        await send({**message, "headers": [*message.get("headers", ()), *lines]} if is_start else message)
+
+    return send_with_headers

@@ -4,16 +4,16 @@
     RateLimit(app, client=client, limit="web", key=lambda request: address_key(request.remote_addr))
 """
 
-from ._base import RequestError
-from ._http import HttpLimit, refusal
-from ._keys import is_pending, wait_for
+from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 from ._wsgi import CALLS, EndsCalls
 
 
 class RateLimit(HttpLimit):
-    def __init__(self, app, client, limit, key=None):
-        super().__init__(client, limit, key)
+    __doc__ = HttpLimit.__doc__
+
+    def __init__(self, app, client, limit=None, key=None, **options):
+        super().__init__(client, limit, key, **options)
         app.before_request(self._before_request)
         if hasattr(app, "record"):  # a blueprint
             app.record(lambda state: _end_calls_of(state.app))
@@ -21,20 +21,23 @@ class RateLimit(HttpLimit):
             _end_calls_of(app)
 
     def _before_request(self):
-        from flask import request
-        key = self.key_of(request)
-        key = self._sent_key(wait_for(key) if is_pending(key) else key)
-        try:
-            decision = self.client.acquire(self.limit, key)
-        except RequestError as error:
-            decision = self.undecided(error)
-        if call := self._call_of(decision):
+        from flask import after_this_request, request
+        verdict = self._judge(request._get_current_object(), request.path)  # `used` gets it after the request's context
+        if verdict.status:
+            return verdict.body, verdict.status, {**verdict.headers, "Content-Type": verdict.content_type}
+        for call in verdict.calls:
             if CALLS in request.environ:
                 request.environ[CALLS].append(call)
             else:  # dispatched without WSGI, as in a test_request_context()
                 call.outcome = "ignore"
                 call.end()
-        return refusal(decision)
+
+        @after_this_request
+        def add_headers(response):
+            response.headers.extend(verdict.headers)
+            return response
+
+        return None
 
 
 def _end_calls_of(app):

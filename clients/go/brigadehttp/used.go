@@ -1,0 +1,42 @@
+package brigadehttp
+
+import (
+	"context"
+	"net/http"
+	"sync"
+)
+
+const costMax = 1e12
+
+// SetUsed tells the real cost of a request to a limit with Reserve, or with slots. It is settled when the handler returns. A
+// cost below 0 or above 1e12 is ignored.
+func SetUsed(r *http.Request, limit string, cost float64) {
+	costs, _ := r.Context().Value(usedKey{}).(*usedCosts)
+	for ; costs != nil && isCost(cost); costs = costs.outer {
+		costs.byLimit.Store(limit, cost)
+	}
+}
+
+func isCost(cost float64) bool {
+	return cost >= 0 && cost <= costMax
+}
+
+type usedKey struct{}
+
+// usedCosts is what a handler has told one middleware.
+type usedCosts struct {
+	limits  []Limit
+	byLimit sync.Map
+	outer   *usedCosts // of a middleware before this one
+}
+
+func (u *usedCosts) with(r *http.Request) *http.Request {
+	u.outer, _ = r.Context().Value(usedKey{}).(*usedCosts)
+	return r.WithContext(context.WithValue(r.Context(), usedKey{}, u))
+}
+
+func (u *usedCosts) of(limit int) (float64, bool) {
+	told, _ := u.byLimit.Load(u.limits[limit].Name)
+	cost, isTold := told.(float64)
+	return cost, isTold
+}

@@ -1,0 +1,156 @@
+'use strict';
+// What the middlewares of all frameworks do with a request and its decision.
+const {RequestError} = require('./client');
+const {forbidsKey, keyWord} = require('./keys');
+const {watchResponse} = require('./responses');
+const {Warnings} = require('./warnings');
+
+/**
+ * @typedef {import('./middleware').Limit} Limit
+ * @typedef {import('./client').Decisions} Decisions
+ * @typedef {{headers: Record<string, string>, refusal?: {status: number, type: string, body: string | Buffer}}} Verdict
+ */
+
+const SAID_AGAIN_AFTER_MS = 60_000;
+const COST_MAX = 1e12;
+
+class Gate {
+  #client;
+  #limits;
+  #skip;
+  #headers;
+  #refusal;
+  #graceMs;
+  #names;
+  #said = -Infinity;
+
+  /** @param {import('./middleware').Options} options */
+  constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, ...others}) {
+    if ((limit === undefined) === !limits?.length || (limits && key)) {
+      throw new TypeError('brigade: expected either limit and key, or limits');
+    }
+    this.#client = client;
+    this.#limits = limits ?? [{name: String(limit), key}];
+    this.#skip = [skip].flat();
+    this.#headers = headers;
+    this.#refusal = refusal;
+    this.#graceMs = graceMs;
+    this.#names = this.#limits.map(({name}) => name).join(', ');
+    new Warnings(`rateLimit (${this.#names})`).ignored(others);
+  }
+
+  /**
+   * @param {any} request the framework's, as is `response`
+   * @param {any} response
+   * @param {import('node:http').ServerResponse} raw
+   * @returns {Promise<Verdict>}
+   */
+  async judge(request, response, raw) {
+    for (const rule of this.#skip) {
+      if (typeof rule === 'function' ? await rule(request) : skips(rule, request)) return {headers: {}};
+    }
+    const wanted = [];
+    for (const limit of this.#limits) wanted.push(await requestOf(limit, request));
+    const decisions = await this.#client.acquireAll(wanted).catch((error) => this.#undecided(error));
+    const headers = this.#headers ? {...decisions.headers} : {};
+    if (!decisions.admitted) return this.#refuse(request, decisions, headers);
+    const ends = decisions.results.map((one, i) => this.#client.begin(this.#limits[i].name, one));
+    if (ends.some(Boolean)) {
+      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, async (outcome) => {
+        ends.forEach((end, i) => end?.(outcome, this.#used(this.#limits[i], request, response)));
+      });
+    }
+    return {headers};
+  }
+
+  /**
+   * @param {any} request
+   * @param {Decisions} decisions
+   * @param {Record<string, string>} headers
+   * @returns {Promise<Verdict>}
+   */
+  async #refuse(request, decisions, headers) {
+    const {decided, retryAfterMs, refusedBy, reason} = decisions;
+    if (retryAfterMs >= 0) headers['Retry-After'] = String(Math.max(1, Math.ceil(retryAfterMs / 1000)));
+    if (refusedBy) headers['Brigade-Limit'] = refusedBy;
+    if (reason) headers['Brigade-Reason'] = reason;
+    const status = decided ? 429 : 503;
+    const body = (await this.#refusal?.(request, decisions)) ?? (decided ? 'too many requests\n' : 'no decision\n');
+    if (typeof body === 'string' || Buffer.isBuffer(body)) return {headers, refusal: {status, type: 'text/plain; charset=utf-8', body}};
+    return {headers, refusal: {status, type: 'application/json', body: JSON.stringify(body)}};
+  }
+
+  /**
+   * A limit that somebody deleted must not take the whole site down. A forbidden key must not get a visitor in.
+   * @param {unknown} error
+   * @returns {Decisions}
+   */
+  #undecided(error) {
+    if (!(error instanceof RequestError)) throw error;
+    this.#complain(error.message);
+    const none = {refusedBy: null, reason: null, results: [], headers: {}};
+    if (forbidsKey(error)) return {...none, decided: true, admitted: false, retryAfterMs: -2};
+    return {...none, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
+  }
+
+  /**
+   * Throws nothing: the slot must be freed, also if a handler that failed has left no cost.
+   * @param {Limit} limit
+   * @param {any} request
+   * @param {any} response
+   */
+  #used(limit, request, response) {
+    try {
+      const used = limit.used?.(request, response);
+      return used === undefined || used === null ? undefined : checked(used);
+    } catch (error) {
+      this.#complain(`\`used\` failed, so the reserved cost counts: ${error}`);
+      return undefined;
+    }
+  }
+
+  /** @param {string} what */
+  #complain(what) {
+    if (performance.now() - this.#said <= SAID_AGAIN_AFTER_MS) return;
+    this.#said = performance.now();
+    console.error(`brigade: limit ${this.#names}: ${what}`);
+  }
+}
+
+/**
+ * @param {string} rule
+ * @param {{method: string, url: string, originalUrl?: string}} request
+ */
+function skips(rule, {method, url, originalUrl}) {
+  if (!rule.startsWith('/')) return rule.toUpperCase() === method;
+  const [path] = (originalUrl ?? url).split('?', 1);
+  // Something behind the middleware may resolve the dots.
+  return rule.endsWith('*') ? path.startsWith(rule.slice(0, -1)) && !/(\.|%2e){2}/i.test(path) : path === rule;
+}
+
+/**
+ * Visitors without a key share one: without any the limit could not count them.
+ * @param {Limit} limit
+ * @param {any} request
+ */
+async function requestOf({name, key, cost = 1, priority, used}, request) {
+  const word = key && keyWord((await key(request)) || '-');
+  return {
+    limit: name,
+    key: word === undefined || word.length > 0 ? word : '-',
+    cost: checked(typeof cost === 'function' ? await cost(request) : cost),
+    priority: typeof priority === 'function' ? await priority(request) : priority,
+    reserve: used !== undefined,
+  };
+}
+
+/**
+ * A node would reject any other, and the visitor, who may have chosen it, would pass.
+ * @param {unknown} cost
+ */
+function checked(cost) {
+  if (typeof cost === 'number' && cost >= 0 && cost <= COST_MAX) return cost;
+  throw new RangeError('brigade: expected a cost from 0 to 1e12');
+}
+
+module.exports = {Gate};

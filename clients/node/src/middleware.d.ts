@@ -1,0 +1,30 @@
+import type {Client, Decisions, Key} from './client.js';
+
+type OfRequest<T> = (request: any) => T | Promise<T>;
+
+export interface Limit {
+  name: string;
+  /** Who is limited, for a limit with `per: key`. */
+  key?: OfRequest<Key | undefined>;
+  cost?: number | OfRequest<number>;
+  priority?: string | OfRequest<string | undefined>;
+  /** The real cost, when the response has ended. `cost` is then reserved. */
+  used?: (request: any, response: any) => number | undefined;
+}
+
+export type Skip = string | OfRequest<boolean>;
+
+export interface Options {
+  client: Client;
+  limit?: string;
+  key?: Limit['key'];
+  limits?: Limit[];
+  /** Paths such as '/health' or '/static/*', methods, and functions of the request. */
+  skip?: Skip | Skip[];
+  /** Whether responses get RateLimit and RateLimit-Policy. */
+  headers?: boolean;
+  /** The body of a refusal: text, or what JSON can hold. */
+  refusal?: (request: any, decisions: Decisions) => unknown;
+  /** How long a handler whose visitor has left keeps its slots without answering. */
+  graceMs?: number;
+}

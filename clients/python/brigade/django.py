@@ -1,0 +1,63 @@
+"""Middleware for Django. Add "brigade.django.RateLimit" to MIDDLEWARE, and give its arguments in the setting BRIGADE:
+
+    BRIGADE = {"client": Client(...), "limits": [Limit("web", key=lambda request: address_key(request.META["REMOTE_ADDR"]))]}
+
+`client` is a Client, also under ASGI, where Django runs this middleware in a thread.
+"""
+
+import importlib
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from ._calls import Call
+from ._http import HttpLimit
+from ._outcomes import outcome_of_error
+
+
+class RateLimit(HttpLimit):
+    def __init__(self, get_response: Callable[[Any], Any]) -> None:
+        super().__init__(**importlib.import_module("django.conf").settings.BRIGADE)
+        self._get_response = get_response
+        self._response = importlib.import_module("django.http").HttpResponse
+
+    def __call__(self, request: Any) -> Any:
+        verdict = self._judge(request, request.path_info)
+        if verdict.status:
+            return self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
+        request.brigade_calls = verdict.calls
+        try:
+            response = self._get_response(request)
+        except BaseException as error:
+            _end(verdict.calls, error)
+            raise
+        for name, value in verdict.headers.items():
+            response.headers[name] = value
+        for call in verdict.calls:
+            call.status = response.status_code
+        if verdict.calls and response.streaming:
+            _end_at_close(response, verdict.calls)
+        else:  # a middleware before this one may replace the response, and never close it
+            _end(verdict.calls)
+        return response
+
+    def process_exception(self, request: Any, error: BaseException) -> None:
+        """Django answers every exception with 500, also a timeout."""
+        for call in getattr(request, "brigade_calls", ()):
+            call.outcome = outcome_of_error(error, outgoing=False)
+
+
+def _end(calls: Sequence[Call], error: BaseException | None = None) -> None:
+    for call in calls:
+        call.end(error)
+
+
+def _end_at_close(response: Any, calls: Sequence[Call]) -> None:
+    close = response.close
+
+    def close_and_end() -> None:
+        try:
+            close()
+        finally:
+            _end(calls)
+
+    response.close = close_and_end
