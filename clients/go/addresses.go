@@ -13,7 +13,6 @@ var carriers = []struct {
 	at      int
 	mask    byte
 }{
-	{netip.MustParsePrefix("::ffff:0:0/96"), 12, 0},   // mapped
 	{netip.MustParsePrefix("::ffff:0:0:0/96"), 12, 0}, // translated
 	{netip.MustParsePrefix("::/96"), 12, 0},           // compatible
 	{netip.MustParsePrefix("64:ff9b::/96"), 12, 0},    // NAT64

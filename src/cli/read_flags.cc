@@ -9,8 +9,9 @@ namespace {
 void add_visitor_flags(CLI::App& command, recording::ReadOptions& options) {
   const auto read_proxies = [&options](const std::string& text) {
     const auto proxies = bucket::TrustedProxies::parse(text);
-    if (!proxies) {
-      throw CLI::ValidationError("--proxies", proxies.error().message);
+    if (!proxies || proxies->count == 0) {
+      throw CLI::ValidationError("--proxies",
+                                 proxies ? "expected at least 1" : proxies.error().message);
     }
     options.proxies = *proxies;
   };

@@ -22,10 +22,17 @@ std::string_view before_port(std::string_view text) {
   return has_port ? text.substr(0, colon) : std::string_view();
 }
 
+bool has_prefix(const ReadOptions& options) {
+  const bucket::VisitorPrefixes usual;
+  return options.prefixes.ipv4 != usual.ipv4 || options.prefixes.ipv6 != usual.ipv6;
+}
+
 }  // namespace
 
 ClientKeys::ClientKeys(const ReadOptions& options, const Layout::Traits& traits)
-    : wanted_(options.addresses),
+    : wanted_(options.addresses == AddressKeys::kByField && has_prefix(options)
+                  ? AddressKeys::kVisitor
+                  : options.addresses),
       proxies_(options.proxies),
       prefixes_(options.prefixes),
       is_address_field_(traits.has_address_keys),
@@ -55,7 +62,7 @@ std::string_view ClientKeys::address_in(std::string_view text) {
 }
 
 std::string_view ClientKeys::key_of(std::string_view text) {
-  text = proxies_ && proxies_->count > 0 ? proxies_->visitor_in(text) : text;
+  text = proxies_ ? proxies_->visitor_in(text) : text;
   text = is_address_field_ ? address_in(text) : text;
   if (expects_addresses_ && text != kNoClient && !text.empty()) {
     has_seen_address_ = has_seen_address_ || is_ip_address(text);

@@ -27,8 +27,9 @@ LIMITS = f"""limits:
   - {{name: calls, per: key, window: year, burst: {QUOTA}, mode: strict}}
   - {{name: busy, per: key, in_flight: 2}}
 """
-PYTHON = [('Limit("calls", customer)', 'Limit("calls", customer, cost=lambda request: 5, used=lambda request: 2)')]
-NODE = [("{name: 'calls', key: customer}", "{name: 'calls', key: customer, cost: () => 5, used: () => 2}"),
+PYTHON = [('Limit("calls", customer)', ('Limit("calls", customer, cost=lambda request: 5, used=lambda request: 2, '
+           'priority=lambda request: request.headers.get("priority"))'))]
+NODE = [("{name: 'calls', key: customer}", "{name: 'calls', key: customer, cost: () => 5, used: async () => 2, priority: (request) => request.headers.priority}"),
         ("limits, skip:", "limits, refusal: (request, {reason}) => ({why: reason}), skip:"), ("7421')", "7421', {timeoutMs: 60000})")]
 # The README, the example's file, and the changes that give it a settled cost, a body for refusals and patience.
 APPS = {
@@ -39,7 +40,8 @@ APPS = {
     "express": ("node", "shop.mjs", NODE),
     "fastify": ("node", "fastify_shop.mjs", NODE),
     "go": ("go", "api.go", [
-        ('"calls", Key: customer', '"calls", Key: customer, Reserve: true, Cost: func(*http.Request) float64 { return 5 }'),
+        ('"calls", Key: customer', ('"calls", Key: customer, Reserve: true, Cost: func(*http.Request) float64 { return 5 }, '
+         'Priority: func(r *http.Request) string { return r.Header.Get("Priority") }')),
         ('fmt.Fprintln(w, "hello")', 'brigadehttp.SetUsed(r, "calls", 2); fmt.Fprintln(w, "hello")'),
         ("Skip:", 'Refusal: func(_ *http.Request, told brigade.Decisions) any { return map[string]string{"why": told.Reason} }, Skip:'),
         ("brigade.Options{}", "brigade.Options{TimeoutMs: 60000}")]),
@@ -81,9 +83,9 @@ def running_example(name: str, nodes: list[Any]) -> Iterator[int]:
             server.wait()
 
 
-def visit(port: int, key: str, path: str = "/", method: str = "GET") -> tuple[int, Any, bytes]:
+def visit(port: int, key: str, path: str = "/", method: str = "GET", **more: str) -> tuple[int, Any, bytes]:
     with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as connection:
-        connection.request(method, path, headers={"X-Api-Key": key})
+        connection.request(method, path, headers={"X-Api-Key": key, **more})
         reply = connection.getresponse()
         return reply.status, reply.headers, reply.read()
 
@@ -98,6 +100,7 @@ def test_what_is_billed_equals_what_is_served(nodes: list[Any], name: str) -> No
         status, headers, _ = visit(port, name)
         assert status == 200 and re.fullmatch(r'"pace";q=1000000;w=\d+, "calls";q=60;w=\d+, "busy";q=2;qu="concurrent-requests"',
                                               headers["RateLimit-Policy"])
+        assert [visit(port, name, priority=unknown)[0] for unknown in ("x", "x" * 200)] == [429, 429]
         served = 1 + sum(status == 200 for status, _, _ in pool.map(lambda _: visit(port, name), range(100)))
         until(lambda: used(nodes[0], name) == 2 * served and would_admit(nodes[1], "busy", name), "all is settled")
         while (refused := visit(port, name))[0] == 200 or refused[1]["Brigade-Reason"] == "no_slot":
@@ -106,5 +109,5 @@ def test_what_is_billed_equals_what_is_served(nodes: list[Any], name: str) -> No
         status, headers, body = refused
         assert (status, headers["Brigade-Limit"], headers["Brigade-Reason"], json.loads(body)) == (429, "calls", "empty", {"why": "empty"})
         assert int(headers["Retry-After"]) > 0 and '"calls";r=' in headers["RateLimit"] and "json" in headers["Content-Type"]
-        for path, method, is_skipped in (("/health?a=1", "GET", True), ("/", "OPTIONS", True), ("/healthy", "GET", False)):
+        for path, method, is_skipped in (("/health?a=1", "GET", True), ("/", "OPTIONS", name not in ("django", "go")), ("/healthy", "GET", False)):
             assert ("RateLimit" not in visit(port, name, path, method)[1]) == is_skipped

@@ -15,7 +15,12 @@ import (
 	"brigade"
 )
 
-const saidAgainAfter = time.Minute
+const (
+	saidAgainAfter = time.Minute
+	keyMax         = 64 << 10  // a longer key is sent as its hash
+	keysMax        = 200 << 10 // bytes of all keys, so that they fit into one command
+	priorityMax    = 128
+)
 
 // Limit is one limit of a middleware. Its functions are given the request.
 type Limit struct {
@@ -104,6 +109,10 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 			return
 		}
 	}
+	if !fit(parts) {
+		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
+		return
+	}
 	decisions, err := g.client.AcquireAll(r.Context(), parts, 0)
 	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
 	for i, one := range decisions.Results {
@@ -120,7 +129,7 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 	}
 	if err != nil { // a limit that somebody deleted must not take the whole site down
 		g.complain(err)
-		if decisions = (brigade.Decisions{Decided: forbidsKey(err)}); !decisions.Decided { // a visitor may have chosen the key
+		if decisions = (brigade.Decisions{Decided: mayBeChosen(err)}); !decisions.Decided {
 			decisions.Admitted = g.client.NoDecision().Admitted
 		}
 	}
@@ -137,6 +146,19 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 	default:
 		next.ServeHTTP(w, r)
 	}
+}
+
+func fit(parts []brigade.Part) bool {
+	bytes := 0
+	for _, part := range parts {
+		if len(part.Key) <= keyMax {
+			bytes += len(part.Key)
+		}
+		if len(part.Priority) > priorityMax {
+			return false
+		}
+	}
+	return bytes <= keysMax
 }
 
 func (g *gate) refuse(w http.ResponseWriter, r *http.Request, decisions brigade.Decisions) {
@@ -180,8 +202,9 @@ func (g *gate) complain(err error) {
 	}
 }
 
-// forbidsKey is whether the client's user may use the limit, but not this key.
-func forbidsKey(err error) bool {
+// mayBeChosen is whether a visitor may have caused the error: by a key that the client's user may not use, or an unknown priority.
+func mayBeChosen(err error) bool {
 	var wrong *brigade.RequestError
-	return errors.As(err, &wrong) && wrong.Code == "NOPERM" && strings.Contains(wrong.Message, " may not use the key ")
+	return errors.As(err, &wrong) && (wrong.Code == "NOPERM" && strings.Contains(wrong.Message, " may not use the key ") ||
+		strings.HasPrefix(wrong.Message, "the PRIORITY is none"))
 }

@@ -14,7 +14,9 @@ import (
 func serve(client *brigade.Client, running []*brigade.Running, costs *usedCosts, next http.Handler, w http.ResponseWriter,
 	r *http.Request) {
 	response, returned := &watchedResponse{ResponseWriter: w}, false
+	inner := costs.with(r)
 	defer func() {
+		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
 		outcome := outcomeOf(r.Context(), client, response.status, returned)
 		for i, one := range running {
 			if cost, told := costs.of(i); told {
@@ -23,7 +25,7 @@ func serve(client *brigade.Client, running []*brigade.Running, costs *usedCosts,
 			one.End(outcome)
 		}
 	}()
-	next.ServeHTTP(response.withMethodsOfInner(), costs.with(r))
+	next.ServeHTTP(response.withMethodsOfInner(), inner)
 	returned = true
 }
 

@@ -85,7 +85,7 @@ function rangeOf(text) {
  */
 function ipv4In(bits) {
   const compatible = bits >= 1n << 24n && bits < 1n << 32n;
-  if (compatible || [0xffffn, 0xffff_0000n, 0x64_ff9bn << 64n].includes(bits >> 32n)) return bits; // mapped, translated, NAT64
+  if (compatible || [0xffff_0000n, 0x64_ff9bn << 64n].includes(bits >> 32n)) return bits; // translated, NAT64
   if (bits >> 96n === 0x2001_0000n) return ~bits; // Teredo
   return bits >> 112n === 0x2002n ? bits >> 80n : undefined; // 6to4
 }

@@ -6,10 +6,13 @@ const {Gate} = require('./gate');
 /** @param {import('./middleware').Options} options */
 function rateLimit(options) {
   const gate = new Gate(options);
-  return async (/** @type {any} */ request, /** @type {any} */ reply) => {
-    const {headers, refusal} = await gate.judge(request, reply, reply.raw);
-    reply.headers(headers);
-    return refusal && reply.code(refusal.status).type(refusal.type).send(refusal.body);
+  // After an async hook, Fastify would go on to the handler if the visitor left before the refusal was sent.
+  return (/** @type {any} */ request, /** @type {any} */ reply, /** @type {(error?: unknown) => void} */ done) => {
+    gate.judge(request, reply, reply.raw).then(({headers, refusal}) => {
+      reply.headers(headers);
+      if (refusal) reply.code(refusal.status).type(refusal.type).send(refusal.body);
+      else done();
+    }, done);
   };
 }
 

@@ -13,6 +13,10 @@ const {Warnings} = require('./warnings');
 
 const SAID_AGAIN_AFTER_MS = 60_000;
 const COST_MAX = 1e12;
+const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
+const PRIORITY_MAX = 128;
+/** @type {Decisions} */
+const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
 
 class Gate {
   #client;
@@ -51,13 +55,15 @@ class Gate {
     }
     const wanted = [];
     for (const limit of this.#limits) wanted.push(await requestOf(limit, request));
-    const decisions = await this.#client.acquireAll(wanted).catch((error) => this.#undecided(error));
+    const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
+      && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
+    const decisions = !fits ? NEVER : await this.#client.acquireAll(wanted).catch((error) => this.#undecided(error));
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     const ends = decisions.results.map((one, i) => this.#client.begin(this.#limits[i].name, one));
     if (ends.some(Boolean)) {
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, async (outcome) => {
-        ends.forEach((end, i) => end?.(outcome, this.#used(this.#limits[i], request, response)));
+        ends.forEach(async (end, i) => end?.(outcome, await this.#used(this.#limits[i], request, response)));
       });
     }
     return {headers};
@@ -81,16 +87,16 @@ class Gate {
   }
 
   /**
-   * A limit that somebody deleted must not take the whole site down. A forbidden key must not get a visitor in.
+   * A limit that somebody deleted must not take the whole site down. A forbidden key or an unknown priority must not get a
+   * visitor in.
    * @param {unknown} error
    * @returns {Decisions}
    */
   #undecided(error) {
     if (!(error instanceof RequestError)) throw error;
     this.#complain(error.message);
-    const none = {refusedBy: null, reason: null, results: [], headers: {}};
-    if (forbidsKey(error)) return {...none, decided: true, admitted: false, retryAfterMs: -2};
-    return {...none, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
+    if (forbidsKey(error) || error.message.startsWith('the PRIORITY is none')) return NEVER;
+    return {...NEVER, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
   }
 
   /**
@@ -99,9 +105,9 @@ class Gate {
    * @param {any} request
    * @param {any} response
    */
-  #used(limit, request, response) {
+  async #used(limit, request, response) {
     try {
-      const used = limit.used?.(request, response);
+      const used = await limit.used?.(request, response);
       return used === undefined || used === null ? undefined : checked(used);
     } catch (error) {
       this.#complain(`\`used\` failed, so the reserved cost counts: ${error}`);
@@ -134,7 +140,7 @@ function skips(rule, {method, url, originalUrl}) {
  * @param {any} request
  */
 async function requestOf({name, key, cost = 1, priority, used}, request) {
-  const word = key && keyWord((await key(request)) || '-');
+  const word = key ? keyWord((await key(request)) || '-') : undefined;
   return {
     limit: name,
     key: word === undefined || word.length > 0 ? word : '-',

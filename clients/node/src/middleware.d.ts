@@ -9,7 +9,7 @@ export interface Limit {
   cost?: number | OfRequest<number>;
   priority?: string | OfRequest<string | undefined>;
   /** The real cost, when the response has ended. `cost` is then reserved. */
-  used?: (request: any, response: any) => number | undefined;
+  used?: (request: any, response: any) => number | undefined | Promise<number | undefined>;
 }
 
 export type Skip = string | OfRequest<boolean>;

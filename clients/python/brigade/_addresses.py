@@ -55,7 +55,7 @@ def _forwarded(peer: str, forwarded_for: str | Iterable[str] | None, proxies: in
 
 def _ipv4_in(bits: int) -> int | None:
     """A number whose lowest 32 bits are the IPv4 address that this IPv6 address carries."""
-    if bits >> 32 in (0xFFFF, 0xFFFF_0000, 0x64_FF9B << 64) or 1 << 24 <= bits < 1 << 32:  # mapped, translated, NAT64, compatible
+    if bits >> 32 in (0xFFFF_0000, 0x64_FF9B << 64) or 1 << 24 <= bits < 1 << 32:  # translated, NAT64, compatible
         return bits
     if bits >> 96 == 0x2001_0000:  # Teredo
         return ~bits

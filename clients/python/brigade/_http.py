@@ -8,12 +8,14 @@ import numbers
 import time
 import typing
 
-from ._base import Decisions, RequestError, forbids_key
+from ._base import Decision, Decisions, RequestError, forbids_key
 from ._calls import Call
 from ._keys import is_pending, key_bytes, wait_for
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
+KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
+PRIORITY_MAX = 128
 
 
 @dataclasses.dataclass(frozen=True)
@@ -56,11 +58,12 @@ class HttpLimit:
         return self.key(request) or "-" if self.key else None
 
     def undecided(self, error: RequestError):
-        """A limit that somebody deleted must not take the whole site down. A forbidden key must not get a visitor in."""
+        """A limit that somebody deleted must not take the whole site down. A forbidden key or an unknown priority must not get
+        a visitor in."""
         self._complain(error)
-        if forbids_key(error):
-            return Decisions(decided=True, admitted=False, retry_after_ms=-2)
-        return Decisions(decided=False, admitted=self.client.undecided().admitted)
+        if forbids_key(error) or str(error).startswith("the PRIORITY is none"):
+            return Decision(decided=True, admitted=False, retry_after_ms=-2)
+        return self.client.undecided()
 
     def _judge(self, request, path):
         """For a Client."""
@@ -100,12 +103,16 @@ class HttpLimit:
                 return Verdict({})
         wanted = _Acquire()
         for limit in self.limits:
-            key = (key_bytes((yield self._key_for(limit, request)) or "-") or "-") if limit.key else None
+            key = yield (self.key_of(request) if self.limit is not None else limit.key and limit.key(request))
+            key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
             cost = (yield limit.cost(request)) if callable(limit.cost) else limit.cost
             priority = (yield limit.priority(request)) if callable(limit.priority) else limit.priority
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
-        decisions = yield wanted
+        fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
+        decisions = (yield wanted) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
+        if isinstance(decisions, Decision):  # of undecided()
+            decisions = Decisions(decisions.decided, decisions.admitted, decisions.retry_after_ms)
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, one, request) for limit, one in zip(self.limits, decisions.results)
@@ -120,9 +127,6 @@ class HttpLimit:
         if isinstance(body, (str, bytes)):
             return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
         return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
-
-    def _key_for(self, limit, request):
-        return self.key_of(request) if self.key else limit.key(request)
 
     def _call_of(self, limit, decision, request):
         used = limit.used and functools.partial(self._used, limit, request)
@@ -156,6 +160,6 @@ def _skips(rule, method, path):
 
 def _checked(cost):
     """A node would reject any other, and the visitor, who may have chosen it, would pass."""
-    if not (isinstance(cost, numbers.Number) and 0 <= float(cost) <= COST_MAX):
+    if isinstance(cost, bool) or not (isinstance(cost, numbers.Number) and 0 <= float(cost) <= COST_MAX):
         raise ValueError(f"brigade: expected a cost from 0 to 1e12: {cost!r}")
     return cost

@@ -36,6 +36,7 @@ class RateLimit(HttpLimit):
             call.status = response.status_code
         if verdict.calls and response.streaming:
             _end_at_close(response, verdict.calls)
+            _end_at_close(request, verdict.calls)  # Django closes it with the response that it finally sends
         else:  # a middleware before this one may replace the response, and never close it
             _end(verdict.calls)
         return response
@@ -51,8 +52,8 @@ def _end(calls: Sequence[Call], error: BaseException | None = None) -> None:
         call.end(error)
 
 
-def _end_at_close(response: Any, calls: Sequence[Call]) -> None:
-    close = response.close
+def _end_at_close(closed: Any, calls: Sequence[Call]) -> None:
+    close = closed.close
 
     def close_and_end() -> None:
         try:
@@ -60,4 +61,4 @@ def _end_at_close(response: Any, calls: Sequence[Call]) -> None:
         finally:
             _end(calls)
 
-    response.close = close_and_end
+    closed.close = close_and_end
