@@ -56,8 +56,6 @@ def node_surface(package: Path) -> Iterator[str]:
             yield from (f"{name}: exports {one}" for one in re.findall(r"\w+", exported))
         types = (package / file).with_suffix(".d.ts").read_text()
         for owner, body in re.findall(r"^export \w+ (\w+)(.*?)(?=^export |\Z)", types, re.DOTALL | re.MULTILINE):
-            if "options: Options" in body and "./middleware.js" in types:  # the middlewares share their options
-                body += (package / file).with_name("middleware.d.ts").read_text().partition("export interface Options")[2]
             named = re.sub(r"//.*|(?<=[(,])\s*\w+\??:", "", body)  # callers do not say the names of parameters
             yield from (f"{name}: {owner} has {one}" for one in re.findall(r"(\w+)\??[:(]", named))
 

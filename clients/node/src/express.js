@@ -13,7 +13,7 @@ function rateLimit(options) {
       return next(error);
     }
     const {headers, refusal} = verdict;
-    if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.append(name, value));
+    if (!res.headersSent) Object.entries(headers).forEach(([name, value]) => res.set(name, value));
     return refusal ? res.status(refusal.status).type(refusal.type).send(refusal.body) : next();
   };
 }
