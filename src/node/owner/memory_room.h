@@ -20,7 +20,7 @@ struct MemoryUse {
   // A key's slots, in a table that has just grown and is 64 % full.
   static constexpr std::size_t kBucketBytes = 50;
   static constexpr std::size_t kTallyBytes = 113;
-  static constexpr std::size_t kCounterBytes = 200;
+  static constexpr std::size_t kCounterBytes = 175;
   // An empty table of CL.THROTTLE, with its name and its first slots.
   static constexpr std::size_t kTableBytes = 1280;
   // What a std::map and the allocator add to each element.

@@ -23,7 +23,7 @@ std::uint16_t CounterTables::Table::place_for(const bucket::KeyStart& start, boo
 }
 
 KeyCounter CounterTables::Table::record_of(const KeyHash& key, const Entry& entry) const {
-  KeyCounter whole{.key = key, .counter = entry.counter, .text = entry.text};
+  KeyCounter whole{.key = key, .counter = entry.counter, .text = std::string(entry.text.view())};
   if (const auto found = top_ups.find(key); found != top_ups.end()) {
     whole.top_ups = found->second;
   }

@@ -209,9 +209,9 @@ void CounterTables::count_place(Table& table, const bucket::Counter& counter, bo
 }
 
 void CounterTables::set_text(Entry& entry, std::string_view text) {
-  if (entry.text != text) {
-    text_bytes_ = text_bytes_ - UsageTables::bytes_of(entry.text) + UsageTables::bytes_of(text);
-    std::string(text).swap(entry.text);  // an assignment would keep the old buffer
+  if (const std::string_view old = entry.text.view(); old != text) {
+    text_bytes_ = text_bytes_ - UsageTables::bytes_of(old) + UsageTables::bytes_of(text);
+    entry.text = base::ShortText(text);
   }
 }
 
@@ -306,7 +306,7 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
       COVERED("a key reaches a threshold of its quota");
       notices_.add({.at_ms = wall_ms,
                     .id = {.limit = head.limit, .key = key},
-                    .key = head.keeps_keys ? entry->text : std::string(),
+                    .key = std::string(head.keeps_keys ? entry->text.view() : ""),
                     .percent = percent,
                     .used = entry->counter.used,
                     .quota = entry->counter.quota,

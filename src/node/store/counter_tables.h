@@ -17,6 +17,7 @@
 
 #include "base/cached_map.h"
 #include "base/key_map.h"
+#include "base/short_text.h"
 #include "node/store/counter_pages.h"
 #include "node/store/notice_feed.h"
 #include "node/types/injected_bugs.h"
@@ -32,7 +33,7 @@ class CounterTables {
 
   struct Entry {
     bucket::Counter counter;
-    std::string text;
+    base::ShortText text;
   };
   struct Table {
     Head head;

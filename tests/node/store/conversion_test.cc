@@ -162,7 +162,7 @@ TEST_CASE("no key's figures change while its quota is converted, whenever its re
   CHECK(disk.store().buckets().usage().keys() == 0);
   const CounterTables::Table& table = *disk.store().counters().counting(kLimit);
   CHECK_FALSE(table.head.own.present.estimated);
-  CHECK(table.keys.find(id_of(4).key)->text == text_of(4));
+  CHECK(table.keys.find(id_of(4).key)->text.view() == text_of(4));
   disk.give(2, quota(1000));
   CHECK(disk.figures(2).left == 998);
 }
