@@ -93,7 +93,7 @@ struct KeyCounter {
   text @11 :Data;
   purse @12 :Common.Purse;
   topUps @13 :List(PastTopUp);
-  quota @14 :Int64;  # whole tokens
+  quota @14 :Int64;  # whole tokens, XOR the usualQuota of its list if that has one
   quotaRest @15 :UInt32;  # micro-tokens
   plan @16 :UInt32;
   calendar @17 :UInt16;
@@ -107,6 +107,7 @@ struct CounterPage {
   keys @2 :List(KeyCounter);
   keysOfTable @3 :UInt32;
   checkpoint @4 :UInt64;
+  usualQuota @5 :Int64;
 }
 
 # ---- the log ----
@@ -128,6 +129,7 @@ struct LogCounters {
     endsPrevious @2 :Bool;
     act @3 :Act;
     windows @4 :List(Window);
+    usualQuota @5 :Int64;
   }
   struct Window {
     calendar @0 :UInt16;

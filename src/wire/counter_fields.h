@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "node/types/counters.h"
 #include "wire/usage_fields.h"
@@ -73,9 +74,9 @@ void put_counter(Builder to, const base::KeyHash& key, const bucket::Counter& co
   to.setResets(counter.resets);
 }
 template <class Reader>
-bucket::Counter get_counter(Reader from, Checks& checks) {
+bucket::Counter get_counter(Reader from, Checks& checks, std::int64_t usual_quota) {
   const base::Tokens used = checks.held(from.getUsed());
-  const std::int64_t quota = checks.held(from.getQuota()).micro();
+  const std::int64_t quota = checks.held(from.getQuota() ^ usual_quota).micro();
   checks.expect(quota <= base::Tokens::kMaxMicro / base::Tokens::kMicro, "a quota is too large");
   return {
       .used = used,
@@ -205,9 +206,9 @@ void put(EncodeOptions options, Builder to, const node::KeyCounter& one) {
   }
 }
 template <class Reader>
-void get(Reader from, node::KeyCounter& one, Checks& checks) {
+void get(Reader from, node::KeyCounter& one, Checks& checks, std::int64_t usual_quota = 0) {
   one = {.key = get_hash(from),
-         .counter = get_counter(from, checks),
+         .counter = get_counter(from, checks, usual_quota),
          .text = to_key_text(from.getText(), checks)};
   if (from.hasPurse()) {
     one.counter.purse.set(get_purse(from, checks));
@@ -220,11 +221,32 @@ void get(Reader from, node::KeyCounter& one, Checks& checks) {
   }
 }
 
+// Most keys of a limit have the same quota. Written as zero, it packs to nothing.
+template <class Builder>
+void put_keys(EncodeOptions options, Builder to, const std::vector<node::KeyCounter>& keys) {
+  const std::int64_t usual = keys.empty() ? 0 : keys.front().counter.quota.floor();
+  to.setUsualQuota(usual);
+  auto list = to.initKeys(size_of(keys));
+  put_each(options, list, keys);
+  for (auto one : list) {
+    one.setQuota(one.getQuota() ^ usual);
+  }
+}
+template <class Reader>
+void get_keys(Reader from, std::vector<node::KeyCounter>& keys, Checks& checks) {
+  const auto list = from.getKeys();
+  const std::size_t count = checks.items(list.size());
+  keys.reserve(count);
+  for (unsigned i = 0; i < count && checks.ok(); ++i) {
+    get(list[i], keys.emplace_back(), checks, from.getUsualQuota());
+  }
+}
+
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::CounterPage& page) {
   to.setNumber(page.number);
   to.setLimit(text(page.limit));
-  put_each(options, to.initKeys(size_of(page.keys)), page.keys);
+  put_keys(options, to, page.keys);
   to.setCheckpoint(page.checkpoint);
   to.setKeysOfTable(page.keys_of_table);
 }
@@ -232,7 +254,7 @@ template <class Reader>
 void get(Reader from, node::CounterPage& page, Checks& checks) {
   page.number = from.getNumber();
   page.limit = to_text(from.getLimit());
-  get_each(from.getKeys(), page.keys, checks);
+  get_keys(from, page.keys, checks);
   page.checkpoint = from.getCheckpoint();
   page.keys_of_table = from.getKeysOfTable();
 }
@@ -265,7 +287,7 @@ void get(Reader from, node::BegunWindow& window, Checks& checks) {
 template <class Builder>
 void put(EncodeOptions options, Builder to, const node::CounterUpdate& update) {
   to.setLimit(text(update.limit));
-  put_each(options, to.initKeys(size_of(update.keys)), update.keys);
+  put_keys(options, to, update.keys);
   to.setEndsPrevious(update.ends_previous);
   to.setAct(static_cast<decltype(to.getAct())>(update.act));
   put_if_any(options, update.windows, [&](unsigned size) { return to.initWindows(size); });
@@ -273,7 +295,7 @@ void put(EncodeOptions options, Builder to, const node::CounterUpdate& update) {
 template <class Reader>
 void get(Reader from, node::CounterUpdate& update, Checks& checks) {
   update.limit = to_text(from.getLimit());
-  get_each(from.getKeys(), update.keys, checks);
+  get_keys(from, update.keys, checks);
   update.ends_previous = from.getEndsPrevious();
   update.act = checks.choice(from.getAct(), node::CounterUpdate::Act::kDrop, "act");
   get_each(from.getWindows(), update.windows, checks);
