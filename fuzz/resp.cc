@@ -16,6 +16,8 @@ Run run(const std::vector<std::string_view>& parts) {
   static const std::string info = "info";
   api::ScriptedService desk;
   desk.next = node::Decision{.verdict = node::Verdict::kRefused};
+  desk.cluster = {{.id = base::NodeId(1), .host = "h", .port = 1, .ready = true}};
+  desk.drained = true;
   api::RedisSession session(desk, info);
   for (const std::string_view part : parts) {
     session.feed(part);

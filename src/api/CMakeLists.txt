@@ -72,7 +72,9 @@ brigade_room(api
     limit_changes.cc
     metrics/limit_levels.cc
     metrics/metrics_text.cc
+    redis/redis_cluster_commands.cc
     redis/redis_connection_commands.cc
+    redis/slot_map.cc
     decision_summary.cc
     request_end.cc
     socket/listener.cc

@@ -35,6 +35,14 @@ struct KeyRoute {
   std::vector<base::NodeId> leaders = {};
 };
 
+// A node as the clients of Redis Cluster are told of it.
+struct SlotNode {
+  base::NodeId id;
+  std::string host;
+  std::uint16_t port = 0;
+  bool ready = false;  // only then it has slots
+};
+
 // Somebody who waits for parked decisions: one connection.
 class DecisionReceiver {
  public:
@@ -103,6 +111,12 @@ class DecisionService {
   [[nodiscard]] virtual std::optional<KeyRoute> route(std::string_view /*limit*/) const {
     return std::nullopt;
   }
+  // Whether the node answers as one of a Redis Cluster. The same for as long as this lives.
+  [[nodiscard]] virtual bool has_slots() const { return false; }
+  // This node, and then the other ready ones that have slots.
+  [[nodiscard]] virtual std::vector<SlotNode> slot_nodes() const { return {SlotNode()}; }
+  // The node is drained or cut off. One that is about to stop is not ready, but still decides.
+  [[nodiscard]] virtual bool cannot_decide() const { return false; }
   // The number of the cluster's last restore that this node has heard of; 0: none.
   [[nodiscard]] virtual std::uint64_t last_restore() const { return 0; }
   // Envoy has sent a limit along in place of this one, and whether it did so lately.

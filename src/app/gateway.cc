@@ -6,6 +6,7 @@
 #include <spdlog/spdlog.h>
 
 #include "bucket/limit_kind.h"
+#include "net/address.h"
 
 namespace brigade::app {
 namespace {
@@ -302,6 +303,26 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
     route.leaders.push_back(node_->leader_of(base::ShardId(shard)));
   }
   return route;
+}
+
+std::vector<api::SlotNode> Gateway::slot_nodes() const {
+  const auto at = [](base::NodeId id, const std::string& address, bool ready) {
+    const auto parsed = net::parse_host_port(address);
+    return parsed ? api::SlotNode{id, parsed->host, parsed->port, ready}
+                  : api::SlotNode{.id = id, .host = {}};
+  };
+  if (node_ == nullptr) {
+    return {at({}, *slots_at_, false)};
+  }
+  std::vector<api::SlotNode> nodes{at(node_->config().id, *slots_at_, ready())};
+  for (const auto& [id, peer] : node_->peers()) {
+    // A suspect loses its slots at once, since moving them costs nothing.
+    const node::NodeDigest* const digest = node_->digest_of(id);
+    if (peer.state == "alive" && digest != nullptr && digest->takes_slots) {
+      nodes.push_back(at(id, peer.addresses.redis, true));
+    }
+  }
+  return nodes;
 }
 
 bool Gateway::was_replaced(const std::string& limit) const {

@@ -38,6 +38,9 @@ class Gateway final : public api::DecisionService {
 
   // Clients may do what these users may. Requires: `control` outlives this; no client is there yet.
   void protect(const access::AccessControl& control) { access_control_ = &control; }
+  // Clients of Redis Cluster are told of this node at that address. Requires: no client is there
+  // yet, and the address lives as long as any is.
+  void offer_slots(const std::string& redis_address) { slots_at_ = &redis_address; }
   // From now on requests go to this node. Requires: it outlives this gateway.
   void serve(node::Node& node) { node_ = &node; }
   // Why this node is not ready yet; empty once it was: from then on it says so itself.
@@ -84,6 +87,11 @@ class Gateway final : public api::DecisionService {
   bool is_per_key(const std::string& limit) const override;
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
   [[nodiscard]] std::optional<api::KeyRoute> route(std::string_view limit) const override;
+  [[nodiscard]] bool has_slots() const override { return slots_at_ != nullptr; }
+  [[nodiscard]] std::vector<api::SlotNode> slot_nodes() const override;
+  [[nodiscard]] bool cannot_decide() const override {
+    return node_ != nullptr && !node_->ready(clock_.now());
+  }
   [[nodiscard]] std::uint64_t last_restore() const override {
     return node_ != nullptr ? node_->config().seed_generation : 0;
   }
@@ -138,6 +146,7 @@ class Gateway final : public api::DecisionService {
   GatewayCalls calls_;
   const access::AccessControl* access_control_ = nullptr;
   node::Node* node_ = nullptr;
+  const std::string* slots_at_ = nullptr;
   std::string reason_ = "starting";
   api::DecisionMetrics metrics_;
   mutable api::MetricsPage page_;

@@ -209,6 +209,9 @@ base::Status check_listeners(const NodeOptions& options) {
                    ": give each its own port"};
     }
   }
+  if (options.redis_cluster && options.redis == "off") {
+    return Error{"--redis-cluster needs the Redis protocol, which --redis off turns off"};
+  }
   for (const std::string& name : options.http_names) {
     if (name.empty() || !is_hostname(name)) {
       return Error{"--http-name " + name +
@@ -285,6 +288,8 @@ void add_listener_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--advertise", options.advertise, "address at which other nodes reach this one");
   node.add_option("--redis", options.redis, "Redis protocol address, or off")
       ->capture_default_str();
+  node.add_flag("--redis-cluster", options.redis_cluster,
+                "answer as a Redis Cluster, so that its clients find all nodes and fail over");
   node.add_option("--http", options.http, "HTTP address, or off")->capture_default_str();
   node.add_option("--http-name", options.http_names,
                   "public name under which clients reach --http, repeatable or a comma list")

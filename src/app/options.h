@@ -93,6 +93,7 @@ struct NodeOptions {
   std::string advertise;                 // empty: the bound peer address
   std::string keys;                      // a file; empty: BRIGADE_KEYS, or none
   std::string redis = "127.0.0.1:7421";  // "off": nothing listens
+  bool redis_cluster = false;
   std::string http = "127.0.0.1:7422";
   std::vector<std::string> http_names;
   std::string users;  // a file; empty: everybody may do everything

@@ -448,7 +448,9 @@ void Runtime::publish(base::Instant now) {
                  .http_ms_p99 = in_ms(time.http),
                  .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero()))},
                 now);
-  membership_->publish(node_->digest(now));
+  node::NodeDigest digest = node_->digest(now);
+  digest.takes_slots = gateway_.has_slots() && gateway_.ready();
+  membership_->publish(digest);
 }
 
 void Runtime::perform() {

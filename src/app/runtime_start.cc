@@ -244,6 +244,9 @@ base::Status Runtime::open() {
   if (auto status = open_peers(); !status) {
     return status;
   }
+  if (options_.redis_cluster) {
+    gateway_.offer_slots(client_listeners_.redis_address());
+  }
   if (auto status = client_listeners_.open(io_, options_,
                                            {.host = net::parse_host_port(advertised_)->host,
                                             .connections_max = connections_max(files_),

@@ -26,6 +26,7 @@ brigade_test(api
     metrics/decision_metrics_test.cc
     metrics/limit_levels_test.cc
     redis/redis_acquire_test.cc
+    redis/redis_cluster_test.cc
     redis/redis_connection_test.cc
     redis/redis_http_test.cc
     redis/redis_route_test.cc

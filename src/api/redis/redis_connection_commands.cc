@@ -15,8 +15,9 @@ namespace {
 // POST and HOST: end the connection.
 constexpr std::array<std::string_view, 6> kForAnybody{"AUTH",  "HELLO", "QUIT",
                                                       "RESET", "POST",  "HOST:"};
-constexpr std::array<std::string_view, 8> kForUsers{"PING",   "ROLE",   "ECHO",    "INFO",
-                                                    "SELECT", "CLIENT", "COMMAND", "CONFIG"};
+constexpr std::array<std::string_view, 12> kForUsers{"PING",    "ROLE",     "ECHO",      "INFO",
+                                                     "SELECT",  "CLIENT",   "COMMAND",   "CONFIG",
+                                                     "CLUSTER", "READONLY", "READWRITE", "ASKING"};
 // Subcommands of CLIENT that change nothing here: there are no keys to evict or track.
 constexpr std::array<std::string_view, 8> kIdleSettings{"SETINFO", "NO-EVICT",           "NO-TOUCH",
                                                         "CAPA",    "TRACKING",           "CACHING",
@@ -215,7 +216,7 @@ void RedisSession::route(std::string_view limit) {
   add_bulk(leaders);
 }
 
-// No command is described: none has keys that a client would have to route by.
+// No command is described: a standalone client does not route by keys.
 void RedisSession::command() {
   const std::string_view what = args_.size() > 1 ? args_[1] : std::string_view();
   if (same(what, "COUNT")) {
@@ -223,7 +224,7 @@ void RedisSession::command() {
   } else if (same(what, "DOCS")) {
     add(resp3_ ? "%0\r\n" : "*0\r\n");
   } else if (same(what, "INFO")) {
-    add("*" + std::to_string(args_.size() - 2) + "\r\n");
+    add_array(args_.size() - 2);
     for (std::size_t i = 2; i < args_.size(); ++i) {
       add_null();
     }
@@ -311,7 +312,7 @@ void RedisSession::hello() {
   add_bulk("proto");
   add_number(resp3_ ? 3 : 2);
   add_bulk("mode");
-  add_bulk("standalone");
+  add_bulk(service_.has_slots() ? "cluster" : "standalone");
   add_bulk("role");
   add_bulk("master");
 }

@@ -241,12 +241,14 @@ RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
       budget_(std::make_shared<MemoryBudget>(limits.held)),
       limiter_(limits.connections),
       listener_(std::move(acceptor), [this](Socket socket) { accepted(std::move(socket)); }) {
-  // Clients look here for a primary that has loaded its data and is in no Redis Cluster.
-  info_ =
-      "# Server\r\nredis_version:7.0.0\r\nserver:brigade\r\nredis_mode:standalone\r\n\r\n"
-      "# Persistence\r\nloading:0\r\n\r\n"
-      "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n"
-      "# Cluster\r\ncluster_enabled:0\r\n";
+  // Clients look here for a primary that has loaded its data, and whether it is in a Redis Cluster.
+  const bool cluster = service.has_slots();
+  info_ = std::string("# Server\r\nredis_version:7.0.0\r\nserver:brigade\r\nredis_mode:") +
+          (cluster ? "cluster" : "standalone") +
+          "\r\n\r\n# Persistence\r\nloading:0\r\n\r\n"
+          "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n"
+          "# Cluster\r\ncluster_enabled:" +
+          (cluster ? "1\r\n" : "0\r\n");
   watch();
 }
 

@@ -242,6 +242,8 @@ void RedisSession::execute() {
   }
   if (in_transaction_) {
     execute_in_transaction(name);
+  } else if (follows_moves_ && redirected(name)) {
+    return;
   } else if (same(name, "CL.THROTTLE")) {
     throttle();
   } else if (same(name, "BRIGADE.ACQUIRE")) {
@@ -256,7 +258,7 @@ void RedisSession::execute() {
     renew_slot();
   } else if (same(name, "BRIGADE.REPORT")) {
     report();
-  } else {
+  } else if (!service_.has_slots() || !execute_for_cluster(name)) {
     execute_common(name);
   }
 }

@@ -21,6 +21,8 @@
 
 namespace brigade::api {
 
+class SlotMap;
+
 class RedisSession final : public DecisionReceiver {
  public:
   static constexpr std::size_t kFrameMax = std::size_t{256} << 10U;
@@ -116,6 +118,13 @@ class RedisSession final : public DecisionReceiver {
   void config();
   void info();
   void hello();
+  // With --redis-cluster. These three return whether they have answered the command.
+  bool execute_for_cluster(std::string_view name);
+  bool redirected(std::string_view name);
+  bool describe_commands();
+  void cluster();
+  void cluster_slots(const SlotMap& map);
+  void cluster_shards(const SlotMap& map);
   void throttle();
   void acquire(bool peek);
   void acquire_all();
@@ -134,6 +143,7 @@ class RedisSession final : public DecisionReceiver {
   void reply_renew(const node::SettleReply& renewed);
 
   void add(std::string_view text) { *out_ += text; }
+  void add_array(std::size_t size) { add("*" + std::to_string(size) + "\r\n"); }
   void add_number(std::int64_t value);
   // An array of them.
   using Numbers = std::array<std::int64_t, 5>;
@@ -165,6 +175,7 @@ class RedisSession final : public DecisionReceiver {
   bool met_http_ = false;
   bool met_unknown_ = false;
   bool resp3_ = false;
+  bool follows_moves_ = false;   // it may be a client of Redis Cluster
   bool in_transaction_ = false;  // MULTI was refused: nothing is run until EXEC or DISCARD
   std::uint64_t next_token_ = 1;
   std::deque<Awaited> awaited_;  // by token
