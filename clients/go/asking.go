@@ -126,7 +126,11 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, name string, 
 		if asked.once {
 			answering = time.Until(*ends)
 		}
-		answer = connection.await(ctx, connection.send(words, late), answering)
+		sent := connection.send(words, late)
+		if asked.wait > 0 {
+			connection.stayAlone()
+		}
+		answer = connection.await(ctx, sent, answering)
 	}
 	if answer == (unsent{}) {
 		return silence{}

@@ -286,6 +286,13 @@ func (c *connection) load() (int, bool) {
 	return len(c.pending), !c.closed && !c.alone && c.refused == nil && !c.leaves && (len(c.pending) == 0 || !c.pending[0].ended)
 }
 
+// stayAlone is needed because the answer to a login or a route may have ended that before the waiting request was sent.
+func (c *connection) stayAlone() {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.alone = len(c.pending) > 0
+}
+
 func (c *connection) isClosed() bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
