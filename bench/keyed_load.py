@@ -114,8 +114,11 @@ class Cluster:
         self.nodes[0].apply([declaration(name) for name in LIMITS])
 
     def measure(self, name: str, settle_s: float = 0, **flags: object) -> Cost:
-        """Asks for one of LIMITS by the Redis protocol, or for THREE by HTTP. Each node gets a third of the connections."""
-        if name == THREE:
+        """Asks for one of LIMITS by the Redis protocol, or for THREE: at owners too, otherwise by HTTP. Each node gets a third of the connections."""
+        if name == THREE and "owners-of" in flags:
+            words = [word for each in THREE_LIMITS for word in ("AND", each, "KEY", "{key}")][1:]
+            target = Target(self.nodes, [node.redis for node in self.nodes], command("BRIGADE.ACQUIREALL", *words))
+        elif name == THREE:
             request = f"GET /v1/check/{','.join(THREE_LIMITS)}&key={{key}} HTTP/1.1\r\nHost: {HOST}\r\n\r\n"
             target = Target(self.nodes, [node.http for node in self.nodes], request)
         else:
@@ -147,7 +150,7 @@ class AtOwners:
     cluster: Cluster
 
     def measure(self, name: str, settle_s: float = 0, **flags: object) -> Cost:
-        return self.cluster.measure(name, settle_s, **flags, **{"owners-of": name})
+        return self.cluster.measure(name, settle_s, **flags, **{"owners-of": THREE_LIMITS[0] if name == THREE else name})
 
 
 class ScriptedRedis:

@@ -30,7 +30,8 @@ RATE = 5000  # requests a second in row 22
 # The most CPU time that a decision may take, as a multiple of the script's: by limit and pipeline, for uniform keys.
 MOST_CPU = {("second", 1): 1.2, ("strict", 1): 6, (THREE, 1): 3,
             **{(name, 1): 2 for name in SLOW}, **{(name, 16): 1 for name in SLOW}}
-MOST_CPU_AT_OWNERS = {("second", 1): 0.75, **{(name, 1): 1 for name in SLOW}, **{(name, 16): 0.5 for name in SLOW}}
+MOST_CPU_AT_OWNERS = {("second", 1): 0.75, (THREE, 1): 1.5,
+                      **{(name, 1): 1 for name in SLOW}, **{(name, 16): 0.5 for name in SLOW}}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -108,9 +109,7 @@ def row_21(options: argparse.Namespace) -> list[Line]:
         for spread, pipeline in itertools.product(options.spreads or ["uniform", "zipf"], options.pipelines):
             # A node decides the HTTP requests of a connection one at a time, so pipelining them shows nothing new.
             names = [name for name in options.limits if name != THREE or pipeline == 1]
-            cases: list[tuple[str, str]] = [
-                (side, name) for name in names for side in ("brigade", "owners", "script")
-                if side in sides and (side, name) != ("owners", THREE)]
+            cases: list[tuple[str, str]] = [(side, name) for name in names for side in ("brigade", "owners", "script") if side in sides]
             cases += [(side, "minute") for side in ("durable", "increx") if side in sides]
             results = alternate(options.runs, *(
                 functools.partial(sides[side].measure, name, settle_s if side in ("brigade", "owners") else 0, seconds=seconds,
