@@ -9,7 +9,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from common import ROOT, report
-from linters import CACHE, NODE_MODULES, SETTINGS, ToolError, node_tool, output_of, python_tool, run
+from linters import CACHE, NODE_MODULES, SETTINGS, ToolError, java_tool, node_tool, output_of, python_tool, run
 from new_files import new_files
 
 TEST = re.compile(r"(^|/)tests?/|[._]test\.\w+$")
@@ -92,6 +92,16 @@ def go_vet(names: list[str]) -> list[str]:
     return found
 
 
+def checkstyle(names: list[str]) -> list[str]:
+    lines = findings(*java_tool("com.puppycrawl.tools.checkstyle.Main"), "-c", SETTINGS / "checkstyle.xml", *names)
+    return [line for line in lines if not line.startswith(("Starting audit", "Audit done", "Checkstyle ends"))]
+
+
+def javac(names: list[str]) -> list[str]:
+    """Compiles the whole client, with warnings as errors."""
+    return findings(ROOT / "scripts/java_client") if any(name.startswith("clients/java/") for name in names) else []
+
+
 # The tool, the languages that it reads, and whether it reads tests too.
 TOOLS: list[tuple[Callable[[list[str]], list[str]], tuple[str, ...], bool]] = [
     (ruff, ("python",), True),
@@ -99,6 +109,8 @@ TOOLS: list[tuple[Callable[[list[str]], list[str]], tuple[str, ...], bool]] = [
     (eslint, ("javascript",), True),
     (gofmt, ("go",), True),
     (go_vet, ("go",), True),
+    (checkstyle, ("java",), True),
+    (javac, ("java",), False),
     (mypy, ("python",), False),
     (tsc, ("javascript", "typescript"), False),
 ]

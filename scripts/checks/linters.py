@@ -1,4 +1,4 @@
-"""Installs and runs the linters. Those from PyPI and npm are pinned in linters/ and go into build/linters, or into the
+"""Installs and runs the linters. Those from PyPI, npm and Maven are pinned in linters/ and go into build/linters, or into the
 folder that BRIGADE_LINTERS names. The others are Debian packages (scripts/setup --test)."""
 
 import fcntl
@@ -64,3 +64,10 @@ def python_tool(name: str) -> list[str | Path]:
 def node_tool(name: str) -> list[str | Path]:
     install(["package.json", "package-lock.json"], ["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"])
     return ["node", NODE_MODULES / ".bin" / name]
+
+
+def java_tool(main_class: str) -> list[str | Path]:
+    install(["pom.xml"], ["rm", "-rf", "jars"],
+            ["mvn", "-B", "-q", f"-Dmaven.repo.local={HOME}/maven", "-DoutputDirectory=jars",
+             "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"])
+    return ["java", "-cp", HOME / "jars/*", main_class]

@@ -10,9 +10,9 @@ from common import ROOT, git, report, skipped
 RELEASE = "c03eb78"
 LISTS = ROOT / "scripts/checks"
 # Only for a tree without git, where .gitignore cannot be applied.
-GENERATED_FOLDERS = {".git", ".cluster", "build", "brigade-data", "node_modules", "__pycache__"}
+GENERATED_FOLDERS = {".git", ".cluster", "build", "brigade-data", "node_modules", "__pycache__", "target"}
 LANGUAGE_OF_SUFFIX = {
-    ".py": "python", ".pyi": "python", ".sh": "shell", ".bash": "shell", ".go": "go",
+    ".py": "python", ".pyi": "python", ".sh": "shell", ".bash": "shell", ".go": "go", ".java": "java",
     ".js": "javascript", ".cjs": "javascript", ".mjs": "javascript",
     ".ts": "typescript", ".cts": "typescript", ".mts": "typescript",
     ".cc": "c++", ".cpp": "c++", ".h": "c++", ".hpp": "c++",

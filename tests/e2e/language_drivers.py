@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 
+import java_programs
 from skips import skip_part
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -39,11 +40,14 @@ DRIVERS = {
     "asyncio": [sys.executable, HERE / "driver.py", "asyncio"],
     "node": ["node", HERE / "driver.js"],
     "go": [GO_DRIVER],
+    "java": ["java", "-cp", java_programs.CLASS_PATH, "Driver"],
 }
 
 
 def build(all_packages=False):
-    """Asks no proxy for modules or compilers. False: there is no Go."""
+    """Go asks no proxy for modules or compilers. False: there is no Go."""
+    if java_programs.is_installed():
+        java_programs.build()
     if not shutil.which("go"):
         GO_DRIVER.unlink(missing_ok=True)
         return False

@@ -20,6 +20,12 @@ def parts(text):
     return found
 
 
+def shown_file(text):
+    """The file that a block's first line names in a comment, or None."""
+    name = re.match(r"(?:#|//|<!--) (\S+\.\w+)(?: -->)?\n", text)
+    return name and name[1]
+
+
 def same(wanted, line):
     numbers = r"(?<![\w.])\d+(?![\w.])"
     texts = re.split(f"({RESERVATION}|{re.escape('...')}|{numbers})", wanted)

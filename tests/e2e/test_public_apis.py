@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import contextlib
+import csv
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -12,13 +14,15 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import Iterator
 from typing import Any
 
+import java_programs
 import pytest
 from held_service import answers, would_admit
 from nodes import HOST, LIBRARIES, PATIENCE, cluster, free_ports, until
-from shown_commands import parts
+from shown_commands import parts, shown_file
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 QUOTA = 60
@@ -45,13 +49,36 @@ APPS = {
         ('fmt.Fprintln(w, "hello")', 'brigadehttp.SetUsed(r, "calls", 2); fmt.Fprintln(w, "hello")'),
         ("Skip:", 'Refusal: func(_ *http.Request, told brigade.Decisions) any { return map[string]string{"why": told.Reason} }, Skip:'),
         ("brigade.Options{}", "brigade.Options{TimeoutMs: 60000}")]),
+    "spring": ("java", "pom.xml", [
+        ('calls, key: "header:X-Api-Key"', 'calls, key: "header:X-Api-Key", cost: 5, reserve: true, priority: "header:Priority"'),
+        ("  filter:", "  timeout-ms: 60000\n  filter:\n    proxies: 1"), ("[/health]", "[/health, /static/**]"),
+        ("\nbrigade:", "\nserver.forward-headers-strategy: ${STRATEGY:framework}\nbrigade:"),
+        ("String hello() {", """java.util.concurrent.Callable<String> later(jakarta.servlet.http.HttpServletRequest request) {
+            return () -> hello(request);
+        }
+
+        @org.springframework.context.annotation.Bean
+        brigade.servlet.Refusal refusal() {
+            return (request, response, told) -> {
+                response.setContentType("application/json");
+                response.getWriter().write("{\\"why\\": \\"" + told.reason() + "\\"}");
+            };
+        }
+
+        @GetMapping("/blocking")
+        String hello(jakarta.servlet.http.HttpServletRequest request) {
+            brigade.servlet.RateLimitFilter.setUsed(request, "calls", 2);""")]),
 }
+# What makes each client refuse when no node decides.
+REFUSING = {"python": ("=60000", '=60000, undecided="refuse"'), "node": (": 60000", ": 60000, undecided: 'refuse'"),
+            "go": (": 60000", ": 60000, Undecided: brigade.Refuse"), "java": (": 60000", ": 60000\n  undecided: refuse")}
 
 
 @pytest.fixture(scope="module")
 def nodes() -> Iterator[list[Any]]:
-    if not all(map(shutil.which, ("node", "go"))) or not (LIBRARIES / "node_modules/fastify").exists():
-        pytest.skip("needs node, go, and the libraries of tests/e2e/client_documents --install")
+    if not all(map(shutil.which, ("node", "go", "mvn"))) or not (LIBRARIES / "node_modules/fastify").exists():
+        pytest.skip("needs node, go, mvn, and the libraries of tests/e2e/client_documents --install")
+    java_programs.build()
     with cluster(3, limits=LIMITS) as three:
         yield three
 
@@ -60,21 +87,32 @@ def nodes() -> Iterator[list[Any]]:
 def running_example(name: str, nodes: list[Any]) -> Iterator[int]:
     """Its port. It runs in a folder of its own, with a copy of its client package."""
     language, file, changes = APPS[name]
-    shown = parts((ROOT / f"clients/{language}/README.md").read_text())
-    at = next(i for i, (_, text, *_) in enumerate(shown) if re.match(rf"(#|//) {file}\n", text))
-    text, command, (port,) = shown[at][1], shown[at + 1][1].removesuffix("&"), free_ports(1)
-    for old, new in [*changes, ("10.0.0.1:7421,10.0.0.2:7421,10.0.0.3:7421", ",".join(f"{HOST}:{node.redis[1]}" for node in nodes))]:
-        assert old in text, old
-        text = text.replace(old, new)
+    readme, (port,) = (ROOT / f"clients/{language}/README.md").read_text(), free_ports(1)
+    addresses = ",".join(f"{HOST}:{node.redis[1]}" for node in nodes)
+    changes = [*changes, REFUSING[language], ("10.0.0.1:7421,10.0.0.2:7421,10.0.0.3:7421", addresses)]
+    shown = parts(readme)
+    at = next(i for i, (_, text, *_) in enumerate(shown) if shown_file(text) == file)
+    command, applied = shown[at + 1][1].removesuffix("&"), set()
+
+    def changed(text: str) -> str:
+        text = text.replace("8000", str(port))
+        for old, new in changes:
+            applied.add(old if old in text else None)
+            text = text.replace(old, new)
+        return text
+
     with tempfile.TemporaryDirectory(dir=LIBRARIES) as folder:  # Node looks for libraries in the folders above a program
         home = pathlib.Path(folder)
         shutil.copytree(ROOT / f"clients/{language}", home / "node_modules/brigade-client")
         (home / "go.mod").write_text("module shop\ngo 1.19\nrequire brigade v0.0.0\nreplace brigade => ./node_modules/brigade-client\n")
-        (home / file).write_text(text.replace("8000", str(port)))
+        (home / file).write_text(changed(shown[at][1]))
+        if language == "java":
+            java_programs.write_spring_example(home, changed)
+        assert applied >= {old for old, _ in changes}
         command = re.sub("^(python3 -m |(?=uvicorn))", f"{sys.executable} -m ", command.replace("8000", str(port)))
         server = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=home, start_new_session=True, env={
             **os.environ, "PYTHONPATH": f"{home}/node_modules/brigade-client:{LIBRARIES}/python", "GOPROXY": "off",
-            "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false"})
+            "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", **java_programs.MAVEN})
         try:
             until(lambda: server.poll() is not None or answers(port, "/health"), f"{name} is up")
             yield port
@@ -109,5 +147,51 @@ def test_what_is_billed_equals_what_is_served(nodes: list[Any], name: str) -> No
         status, headers, body = refused
         assert (status, headers["Brigade-Limit"], headers["Brigade-Reason"], json.loads(body)) == (429, "calls", "empty", {"why": "empty"})
         assert int(headers["Retry-After"]) > 0 and '"calls";r=' in headers["RateLimit"] and "json" in headers["Content-Type"]
-        for path, method, is_skipped in (("/health?a=1", "GET", True), ("/", "OPTIONS", name not in ("django", "go")), ("/healthy", "GET", False)):
+        for path, method, is_skipped in (("/health?a=1", "GET", True), ("/", "OPTIONS", name not in ("django", "go", "spring")), ("/healthy", "GET", False)):
             assert ("RateLimit" not in visit(port, name, path, method)[1]) == is_skipped
+        if name == "spring":
+            assert "RateLimit" not in visit(port, name, "/static/a")[1]
+            forged = [visit(port, "forger", **{"X-Forwarded-For": f"198.51.100.{number}, 203.0.113.7"}) for number in (1, 2)]
+            assert '"pace";r=999998;' in forged[1][1]["RateLimit"]
+        no_call_is_billed_twice(nodes, name, port)
+
+
+def test_spring_does_not_count_proxies_that_its_server_has_removed(nodes: list[Any], monkeypatch: Any, capfd: Any) -> None:
+    monkeypatch.setenv("STRATEGY", "native")
+    with running_example("spring", nodes) as port:
+        assert not answers(port, "/health") and "would trust what visitors write" in capfd.readouterr().out
+
+
+def no_call_is_billed_twice(nodes: list[Any], name: str, port: int) -> None:
+    """Each call has a key of its own. One that a crash keeps from being settled costs its reservation of 5."""
+    keys, statuses, ended = (f"{name}-{number}" for number in itertools.count()), {}, threading.Event()
+    leaders = [shard["leader"] for shard in nodes[0].get("/v1/shards")["shards"]]
+    victim = max(nodes, key=lambda node: leaders.count(node.name))
+
+    def call(lock: threading.Lock) -> None:
+        while not ended.wait(0.01):
+            with lock:
+                key = next(keys)
+            statuses[key] = visit(port, key, "/blocking" if name == "spring" else "/")[0]
+
+    def serves_more() -> None:
+        served = list(statuses.values()).count(200)
+        until(lambda: list(statuses.values()).count(200) > served + 50, "calls are served")
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        lock = threading.Lock()
+        callers = [pool.submit(call, lock) for _ in range(8)]
+        try:
+            serves_more()
+            victim.end(signal.SIGKILL)
+            serves_more()
+        finally:
+            ended.set()
+    for caller in callers:
+        caller.result()
+    victim.start()
+    victim.await_ready()
+    listed = until(lambda: (told := nodes[0].run("usage", "calls", "--csv"))[0] == 0 and told[1], "all shards list their use")
+    billed = {row["key"]: float(row["used"]) for row in csv.DictReader(listed.splitlines())}
+    allowed = {200: (2, 5), 503: (0, 5), 429: (0,)}
+    assert not {key: (status, billed.get(key, 0)) for key, status in statuses.items() if billed.get(key, 0) not in allowed[status]}

@@ -1,0 +1,138 @@
+package brigade;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+
+/**
+ * The calls of {@link Client}, without blocking. A future fails only for the caller's mistakes, with a {@link RequestException}.
+ * Cancelling a future that this class returned, or {@code orTimeout} on it, withdraws the request and gives back its slot or
+ * reservation. What is chained to a future never runs in a thread that reads from a node, so it may block.
+ */
+public final class AsyncClient implements AutoCloseable {
+    private final Cluster cluster;
+    private final Reports reports;
+    private final Commands commands;
+    private final Executor executor;
+
+    public AsyncClient(String nodes) {
+        this(nodes, Options.DEFAULT);
+    }
+
+    /** Takes the nodes' {@code --redis} addresses, with commas. It connects at the first request. */
+    public AsyncClient(String nodes, Options options) {
+        cluster = new Cluster(nodes, options);
+        reports = new Reports(cluster);
+        commands = new Commands(options, cluster.limits(), cluster::undecided);
+        executor = Background.THREADS;
+    }
+
+    /** The same client, whose futures another executor completes. */
+    AsyncClient(AsyncClient other, Executor executor) {
+        cluster = other.cluster;
+        reports = other.reports;
+        commands = other.commands;
+        this.executor = executor;
+    }
+
+    public CompletableFuture<Decision> acquire(Request request) {
+        return cluster.decide(commands.acquire(request), executor);
+    }
+
+    public CompletableFuture<Decisions> acquireAll(List<Request> requests) {
+        return cluster.decide(commands.acquireAll(List.copyOf(requests)), executor);
+    }
+
+    public CompletableFuture<Decision> peek(Request request) {
+        return cluster.decide(commands.peek(request), executor);
+    }
+
+    public CompletableFuture<Decision> throttle(String key, long maxBurst, long count, long period, long quantity) {
+        return cluster.decide(commands.throttle(key, maxBurst, count, period, quantity), executor);
+    }
+
+    public CompletableFuture<Settlement> settle(Decision decision) {
+        return settle(decision, decision.cost(), null);
+    }
+
+    public CompletableFuture<Settlement> settle(Decision decision, double cost) {
+        return settle(decision, cost, null);
+    }
+
+    /** A settlement goes on if its future is cancelled. */
+    public CompletableFuture<Settlement> settle(Decision decision, double cost, Outcome outcome) {
+        return cluster.settle(decision, cost, outcome).whenCompleteAsync((value, error) -> { }, executor);
+    }
+
+    public CompletableFuture<Long> renew(Decision decision) {
+        if (decision.reservation() == null) {
+            return CompletableFuture.completedFuture(0L);
+        }
+        Command<Long> command = new Command<>(List.of("BRIGADE.RENEW", decision.reservation()), Command.SETTLING, Command.Target.NONE,
+                Command.Effect.NONE, (node, answer) -> answer == null ? 0 : (Long) answer, null);
+        return Asking.start(cluster, cluster.inOrder(node -> node.address().equals(decision.node())), command, executor);
+    }
+
+    /** As {@link Client#call}. The call lasts until the future of its work completes. Cancelling the result cancels that future. */
+    public <T> CompletableFuture<T> call(Request request, Function<Running, CompletableFuture<T>> work) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        CompletableFuture<Decision> asked = acquire(request);
+        result.whenComplete((value, error) -> asked.cancel(false));
+        asked.thenApply(decision -> beginCall(request, decision)).thenAccept(running -> {
+            if (result.isDone()) {
+                running.used(0);
+                running.end(Outcome.IGNORE);
+                return;
+            }
+            CompletableFuture.completedFuture(running).thenCompose(work.andThen(working -> {
+                result.whenComplete((value, error) -> working.cancel(true));
+                return working;
+            })).whenComplete((value, error) -> running.endCall(error).thenRunAsync(() -> complete(result, value, error), executor));
+        }).exceptionally(error -> complete(result, null, error));
+        return result;
+    }
+
+    private static <T> Void complete(CompletableFuture<T> result, T value, Throwable error) {
+        if (error == null) {
+            result.complete(value);
+        } else {
+            result.completeExceptionally(error);
+        }
+        return null;
+    }
+
+    Running beginCall(Request request, Decision decision) {
+        if (!decision.admitted()) {
+            throw new RefusedException(request.limit(), decision);
+        }
+        Running running = begin(request.limit(), decision);
+        if (decision.reservation() != null) {
+            running.renewWith(new Renewal(this, request, decision));
+        }
+        return running;
+    }
+
+    public Running begin(String limit, Decision decision) {
+        return new Running(cluster, reports, limit, decision);
+    }
+
+    public Decision undecided() {
+        return cluster.undecided();
+    }
+
+    public Options options() {
+        return cluster.options();
+    }
+
+    public Counts counts() {
+        return cluster.counts();
+    }
+
+    /** Blocks for a few seconds at most, until outcomes and settlements have reached the nodes. */
+    @Override
+    public void close() {
+        reports.send();
+        cluster.close();
+    }
+}

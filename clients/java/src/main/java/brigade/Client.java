@@ -1,0 +1,113 @@
+package brigade;
+
+import java.util.List;
+
+/**
+ * Asks Brigade's nodes for decisions, and goes on when one of them dies. All threads may share one client. Only the caller's
+ * mistakes throw, as a {@link RequestException}. An interrupt withdraws a request, stays set, and throws a CancellationException.
+ */
+public final class Client implements AutoCloseable {
+    /** What a call does while it holds its slot. */
+    @FunctionalInterface
+    public interface Work<T, E extends Exception> {
+        T run(Running running) throws E;
+    }
+
+    private final AsyncClient async;
+    private final AsyncClient direct; // wakes the caller without a thread in between
+
+    public Client(String nodes) {
+        this(nodes, Options.DEFAULT);
+    }
+
+    /** Takes the nodes' {@code --redis} addresses, with commas. It connects at the first request. */
+    public Client(String nodes, Options options) {
+        async = new AsyncClient(nodes, options);
+        direct = new AsyncClient(async, Runnable::run);
+    }
+
+    /** The same client, with futures. */
+    public AsyncClient async() {
+        return async;
+    }
+
+    public Decision acquire(Request request) {
+        return Futures.await(direct.acquire(request));
+    }
+
+    /** Takes the tokens of all requests, or of none. It waits for as long as the most patient one. */
+    public Decisions acquireAll(List<Request> requests) {
+        return Futures.await(direct.acquireAll(requests));
+    }
+
+    /** Says what an acquire would say, and takes nothing. */
+    public Decision peek(Request request) {
+        return Futures.await(direct.peek(request));
+    }
+
+    /** Asks a bucket of maxBurst + 1 tokens that gets {@code count} more in {@code period} seconds. Nothing has to be declared. */
+    public Decision throttle(String key, long maxBurst, long count, long period, long quantity) {
+        return Futures.await(direct.throttle(key, maxBurst, count, period, quantity));
+    }
+
+    /** Frees the decision's slot. All of its cost was used. */
+    public Settlement settle(Decision decision) {
+        return Futures.join(direct.settle(decision));
+    }
+
+    /** Gives back what the real cost leaves of a reservation. It does nothing if the decision has none. */
+    public Settlement settle(Decision decision, double cost) {
+        return Futures.join(direct.settle(decision, cost));
+    }
+
+    public Settlement settle(Decision decision, double cost, Outcome outcome) {
+        return Futures.join(direct.settle(decision, cost, outcome));
+    }
+
+    /** Keeps a slot for another {@code hold}. Returns that in milliseconds, or 0 if there is no slot or no node confirmed it. */
+    public long renew(Decision decision) {
+        return Futures.await(direct.renew(decision));
+    }
+
+    /**
+     * Acquires, runs the work while it renews the slot, and tells the limit how the work ended.
+     *
+     * @throws RefusedException if the limit does not admit the call
+     */
+    public <T, E extends Exception> T call(Request request, Work<T, E> work) throws E {
+        Running running = direct.beginCall(request, acquire(request));
+        Throwable thrown = null;
+        try {
+            return work.run(running);
+        } catch (Throwable e) {
+            thrown = e;
+            throw e;
+        } finally {
+            running.endCall(thrown).join();
+        }
+    }
+
+    /** For a middleware of your own: notes the start of an admitted request. */
+    public Running begin(String limit, Decision decision) {
+        return direct.begin(limit, decision);
+    }
+
+    /** Counts and returns the answer for when no node decides. */
+    public Decision undecided() {
+        return direct.undecided();
+    }
+
+    public Options options() {
+        return direct.options();
+    }
+
+    public Counts counts() {
+        return direct.counts();
+    }
+
+    /** Waits for a few seconds at most, until outcomes and settlements have reached the nodes. */
+    @Override
+    public void close() {
+        direct.close();
+    }
+}

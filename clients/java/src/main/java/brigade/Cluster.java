@@ -1,0 +1,188 @@
+package brigade;
+
+import static brigade.Background.now;
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import brigade.Command.Effect;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+
+/** A client's nodes: in which order they are asked, and what must reach them before the client is closed. */
+final class Cluster {
+    private final Options options;
+    private final List<Node> nodes = new ArrayList<>();
+    private final Routes routes; // null: every request goes to the first node that works
+    private final Limits limits = new Limits();
+    private final Set<CompletableFuture<?>> underWay = ConcurrentHashMap.newKeySet();
+    private final AtomicLong undecided = new AtomicLong();
+    private final AtomicLong failovers = new AtomicLong();
+    private final AtomicLong unsettled = new AtomicLong();
+    private volatile long lacksAcquireAllUntil;
+
+    Cluster(String addresses, Options options) {
+        this.options = options;
+        for (String address : addresses.split(",", -1)) {
+            nodes.add(new Node(address.strip(), options));
+        }
+        Collections.shuffle(nodes);
+        routes = options.routeKeys() && nodes.size() > 1 ? new Routes(nodes) : null;
+    }
+
+    Options options() {
+        return options;
+    }
+
+    Limits limits() {
+        return limits;
+    }
+
+    Counts counts() {
+        return new Counts(undecided.get(), failovers.get(), unsettled.get());
+    }
+
+    Decision undecided() {
+        undecided.incrementAndGet();
+        return new Decision(false, options.undecided() == Options.Undecided.ADMIT, 0, -1, -1, "none", null, null, null, false, 0);
+    }
+
+    void countFailover() {
+        failovers.incrementAndGet();
+    }
+
+    boolean lacksAcquireAll() {
+        return now() < lacksAcquireAllUntil;
+    }
+
+    void setLacksAcquireAll() {
+        lacksAcquireAllUntil = now() + Node.OLD;
+    }
+
+    <T> CompletableFuture<T> decide(Command<T> command, Executor executor) {
+        Node owner = routes == null ? null : routes.owner(command.target().limit(), command.target().key(), now());
+        return Asking.start(this, inOrder(node -> node == owner), command, executor);
+    }
+
+    /** Puts nodes that failed last, but for one request after a while, which finds out how they are. */
+    List<Node> inOrder(Predicate<Node> comesFirst) {
+        record Ranked(Node node, long failedUntil, boolean comesLater) {
+        }
+
+        long now = now();
+        List<Ranked> ranks = new ArrayList<>();
+        for (Node node : nodes) {
+            long failedUntil = node.failedUntil();
+            ranks.add(new Ranked(node, failedUntil > now ? failedUntil : 0, !comesFirst.test(node)));
+        }
+        ranks.sort(Comparator.comparingLong(Ranked::failedUntil).thenComparing(Ranked::comesLater));
+        if (ranks.get(0).node().failedUntil() != 0) {
+            ranks.get(0).node().setFailed(true);
+        }
+        return ranks.stream().map(Ranked::node).toList();
+    }
+
+    void decided(String limit) {
+        if (routes != null && !limit.isEmpty()) {
+            routes.decided(limit);
+        }
+    }
+
+    void fetchRoute(Connection connection, Node node, String limit, long patience) {
+        if (routes != null && routes.beginQuery(limit, node, now())) {
+            connection.send(List.of("CLIENT", "ROUTE", Words.of(limit)), null).within(patience).thenAccept(reply -> {
+                if (reply != Connection.UNSENT && !(reply instanceof Connection.Silence)) {
+                    routes.learn(limit, node, reply);
+                }
+            });
+        }
+    }
+
+    /** Whether the node refuses connections, and the limit is still spread. Then the node has forwarded nothing. */
+    CompletableFuture<Boolean> shareHasCrashed(String limit, Node node, Node other, long patience) {
+        if (patience <= 0 || !limits.isSpread(limit)) {
+            return completedFuture(false);
+        }
+        Connection probe = Connection.open(node, options, patience);
+        return probe.send(List.of("PING"), null).within(patience).thenCompose(pong -> {
+            probe.close(false);
+            if (!probe.isClosedByNode()) {
+                return completedFuture(false);
+            }
+            return other.connection(patience, false).send(List.of("BRIGADE.PEEK", Words.of(limit), "COST", "0"), null).within(patience)
+                    .thenApply(peeked -> peeked instanceof List<?> fields && fields.size() > 3 && "local".equals(fields.get(3)));
+        });
+    }
+
+    /** Asks the node that issued the reservation first. It cannot be cancelled. */
+    CompletableFuture<Settlement> settle(Decision decision, double cost, Outcome outcome) {
+        if (decision.reservation() == null) {
+            return completedFuture(Settlement.NONE);
+        }
+        List<String> words = new ArrayList<>(List.of("BRIGADE.SETTLE", decision.reservation(), Words.cost(cost)));
+        if (outcome != null) {
+            Collections.addAll(words, "OUTCOME", outcome.word());
+        }
+        return deliver(preferring(node -> node.address().equals(decision.node())), words, Effect.NONE).handle((answer, error) -> {
+            if (answer instanceof List<?> fields) {
+                return new Settlement(true, (Long) fields.get(0), (Long) fields.get(1));
+            }
+            RuntimeException wrong = error == null ? null : Futures.unchecked(error);
+            if (wrong instanceof RequestException told && told.code().equals("CONFLICT")) {
+                return Settlement.NONE;
+            }
+            unsettled.incrementAndGet();
+            if (wrong != null && !String.valueOf(wrong.getMessage()).contains("no such reservation")) {
+                throw wrong;
+            }
+            return Settlement.NONE;
+        });
+    }
+
+    /** Takes the answer to an acquire that nobody waits for, since nobody else would settle what it holds. */
+    void giveBack(Node from, List<Request> parts, String name, Object answer) {
+        for (String reservation : Commands.reservations(answer)) {
+            deliver(preferring(node -> node == from), List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", "ignore"), Effect.NONE);
+        }
+        if (answer instanceof Connection.Silence && name != null) {
+            for (Request part : parts) {
+                deliver(preferring(node -> node != from && !node.isOld()),
+                        List.of("BRIGADE.SETTLE", "SLOT", name, Words.of(part.limit()), Words.key(part.key())), Effect.NONE);
+            }
+        }
+    }
+
+    private List<Node> preferring(Predicate<Node> comesFirst) {
+        return nodes.stream().sorted(Comparator.comparing(node -> !comesFirst.test(node))).toList();
+    }
+
+    /** Sends a command that closing waits for. */
+    CompletableFuture<Object> deliver(List<Node> order, List<String> words, Effect effect) {
+        CompletableFuture<Object> answer = Asking.start(this, order, Command.plain(words, effect), Runnable::run);
+        underWay.add(answer);
+        answer.whenComplete((value, error) -> underWay.remove(answer));
+        return answer;
+    }
+
+    void close() {
+        long ends = now() + Command.SETTLING;
+        while (connections().stream().anyMatch(Connection::expectsHolding) && now() < ends) {
+            LockSupport.parkNanos(Connection.LATE);
+        }
+        for (int pass = 0; pass < 2; pass++) { // closing a connection may start a settlement
+            CompletableFuture.allOf(underWay.toArray(CompletableFuture<?>[]::new)).exceptionally(error -> null).join();
+            connections().forEach(connection -> connection.close(false));
+        }
+    }
+
+    private List<Connection> connections() {
+        return nodes.stream().flatMap(node -> node.connections().stream()).toList();
+    }
+}

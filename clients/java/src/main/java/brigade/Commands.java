@@ -1,0 +1,169 @@
+package brigade;
+
+import brigade.Command.Effect;
+import brigade.Command.Target;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BiFunction;
+import java.util.function.Supplier;
+
+/** Writes the commands that decide, and reads their answers. It does no I/O. */
+final class Commands {
+    private final Options options;
+    private final Limits limits;
+    private final Supplier<Decision> undecided;
+    private final long timeout;
+
+    Commands(Options options, Limits limits, Supplier<Decision> undecided) {
+        this.options = options;
+        this.limits = limits;
+        this.undecided = undecided;
+        this.timeout = Background.ofMillis(options.timeoutMs());
+    }
+
+    Command<Decision> acquire(Request request) {
+        List<String> words = new ArrayList<>(List.of("BRIGADE.ACQUIRE"));
+        addTaking(words, request);
+        if (request.charge()) {
+            words.add("CHARGE");
+        }
+        return new Command<>(withReason(words), request.charge() ? Math.max(timeout, Command.SETTLING) : timeout, target(request),
+                effect(List.of(request)), reader(request, !request.reserve() && !request.charge()), null);
+    }
+
+    Command<Decision> peek(Request request) {
+        List<String> words = new ArrayList<>(List.of("BRIGADE.PEEK"));
+        addAsking(words, request);
+        return new Command<>(withReason(words), timeout, target(request), Effect.NONE, reader(request, false), null);
+    }
+
+    Command<Decisions> acquireAll(List<Request> parts) {
+        if (parts.isEmpty() || parts.stream().anyMatch(Request::charge)) {
+            throw new IllegalArgumentException("expected at least one request, and none with charge");
+        }
+        List<String> words = new ArrayList<>(List.of("BRIGADE.ACQUIREALL"));
+        for (Request part : parts) {
+            addTaking(words, part);
+            words.add("AND");
+        }
+        words.set(words.size() - 1, "EACH"); // for WAIT and SLOT
+        Request routed = parts.stream().filter(part -> !part.key().isEmpty()).findFirst().orElse(parts.get(0));
+        Command<Decisions> older = null;
+        if (parts.size() == 1) {
+            Command<Decision> one = acquire(routed);
+            older = new Command<>(one.words(), timeout, one.target(), one.effect(),
+                    one.read().andThen(decision -> Decisions.of(routed.limit(), decision)), null);
+        }
+        return new Command<>(words, timeout, target(routed), effect(parts), (node, answer) -> readAll(parts, node, answer), older);
+    }
+
+    Command<Decision> throttle(String key, long maxBurst, long count, long period, long quantity) {
+        Target target = new Target("cl.throttle/" + maxBurst + "/" + count + "/" + period, Words.key(key));
+        List<String> words = List.of("CL.THROTTLE", target.key(), Long.toString(maxBurst), Long.toString(count), Long.toString(period),
+                Long.toString(quantity));
+        return new Command<>(words, timeout, target, quantity == 0 ? Effect.NONE : Effect.ONCE, (node, answer) -> {
+            if (!(answer instanceof List<?> fields)) {
+                return undecided.get();
+            }
+            boolean admitted = (Long) fields.get(0) == 0;
+            long seconds = (Long) fields.get(3); // -1 means both: it was admitted, or it never can be
+            long never = admitted ? -1 : -2;
+            return new Decision(true, admitted, (Long) fields.get(2), seconds >= 0 ? 1000 * seconds : never,
+                    1000 * (Long) fields.get(4), "home", null, null, node.address(), false, quantity);
+        }, null);
+    }
+
+    /** The reservations in the answer to an acquire of one limit or of several. */
+    static List<String> reservations(Object answer) {
+        if (!(answer instanceof List<?> fields) || fields.size() <= 4 || fields.get(4) == null) {
+            return List.of();
+        }
+        return fields.get(4) instanceof List<?> each ? each.stream().flatMap(one -> reservations(one).stream()).toList()
+                : List.of((String) fields.get(4));
+    }
+
+    private static void addAsking(List<String> words, Request request) {
+        Collections.addAll(words, Words.of(request.limit()), "COST", Words.cost(request.cost()));
+        if (!request.key().isEmpty()) {
+            Collections.addAll(words, "KEY", Words.key(request.key()));
+        }
+        if (!request.priority().isEmpty()) {
+            Collections.addAll(words, "PRIORITY", Words.of(request.priority()));
+        }
+    }
+
+    private static void addTaking(List<String> words, Request request) {
+        addAsking(words, request);
+        if (!request.id().isEmpty()) {
+            Collections.addAll(words, "ID", Words.key(request.id()));
+        }
+        if (request.reserve()) {
+            words.add("RESERVE");
+        }
+    }
+
+    private List<String> withReason(List<String> words) {
+        if (options.reasons()) {
+            words.add("REASON");
+        }
+        return words;
+    }
+
+    private static Target target(Request request) {
+        return new Target(request.limit(), Words.key(request.key()));
+    }
+
+    private Effect effect(List<Request> parts) {
+        boolean once = false;
+        boolean reserves = false;
+        boolean mayHaveSlots = false;
+        long waitMs = 0;
+        for (Request part : parts) {
+            once |= part.id().isEmpty();
+            reserves |= part.reserve();
+            mayHaveSlots |= limits.mayHaveSlots(part.limit());
+            waitMs = Math.max(waitMs, part.waitMs());
+        }
+        boolean named = once && !parts.get(0).charge(); // any limit may have got slots since the last call
+        return new Effect(once, named, reserves || named && mayHaveSlots, Background.ofMillis(waitMs), parts);
+    }
+
+    private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {
+        return (node, answer) -> {
+            if (!(answer instanceof List<?> fields)) {
+                return undecided.get();
+            }
+            Decision decision = decision(request, node, fields);
+            limits.note(request.limit(), decision, showsSlot);
+            return decision;
+        };
+    }
+
+    private Decisions readAll(List<Request> parts, Node node, Object answer) {
+        if (!(answer instanceof List<?> fields)) {
+            return Decisions.of(null, undecided.get());
+        }
+        boolean admitted = (Long) fields.get(0) == 1;
+        List<Decision> results = new ArrayList<>();
+        for (Object each : (List<?>) fields.get(4)) {
+            Request part = parts.get(results.size());
+            Decision decision = decision(part, node, (List<?>) each);
+            if (admitted) {
+                limits.note(part.limit(), decision, !part.reserve());
+            }
+            results.add(decision);
+        }
+        Map<String, String> headers = fields.get(5) instanceof String policy
+                ? Map.of("RateLimit-Policy", policy, "RateLimit", (String) fields.get(6)) : Map.of();
+        return new Decisions(true, admitted, (Long) fields.get(1), (String) fields.get(2), (String) fields.get(3),
+                List.copyOf(results), headers);
+    }
+
+    private static Decision decision(Request request, Node node, List<?> fields) {
+        return new Decision(true, (Long) fields.get(0) == 1, (Long) fields.get(1), (Long) fields.get(2), -1, (String) fields.get(3),
+                (String) fields.get(4), fields.size() > 7 ? (String) fields.get(7) : null, node.address(),
+                fields.size() > 6 && "report".equals(fields.get(6)), request.cost());
+    }
+}

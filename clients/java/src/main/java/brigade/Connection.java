@@ -1,0 +1,266 @@
+package brigade;
+
+import static brigade.Background.MILLISECOND;
+import static brigade.Background.SECOND;
+import static brigade.Background.now;
+
+import brigade.Resp.Failure;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
+import java.net.SocketTimeoutException;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.function.Consumer;
+
+/** One connection, shared by requests: answers keep their order. Futures are completed outside its lock. */
+final class Connection {
+    /** The answer of a connection that had ended before the request. */
+    static final Object UNSENT = new Object();
+    /** So many unanswered bytes fit any socket's buffer. */
+    static final int BUFFERED = 8192;
+    /** A timer that fires later than this shows that the program itself was held up. */
+    static final long LATE = 10 * MILLISECOND;
+
+    // How long the answer to a cancelled request may take before the connection is given up.
+    private static final long UNDER_WAY = 20 * MILLISECOND;
+    // For so long after an answer, a charge is sent without a PING first.
+    private static final long TRUSTED = SECOND;
+    // A late answer is awaited for as long as a reservation can be settled.
+    private static final long LISTENING = 600 * SECOND;
+
+    /** In place of an answer. If {@code sent}, the request may have arrived. If not {@code closed} by the node, time ran out. */
+    record Silence(boolean sent, boolean closed) {
+    }
+
+    /** Takes an acquire's answer, or its silence, when nobody waits for it. {@code holds}: it may call for a settlement. */
+    record Late(boolean holds, Consumer<Object> giveBack) {
+    }
+
+    /** A request on this connection. */
+    final class Sent {
+        private final CompletableFuture<Object> answer = new CompletableFuture<>();
+        private final Late late;
+        private final int bytes;
+        private boolean ended;
+        private volatile Future<?> timer;
+
+        private Sent(Late late, int bytes) {
+            this.late = late;
+            this.bytes = bytes;
+        }
+
+        /** The answer, or a silence after so long. */
+        CompletableFuture<Object> within(long patience) {
+            long due = now() + patience;
+            timer = Background.after(patience, () -> {
+                long heldUp = now() - due;
+                if (heldUp > LATE && !answer.isDone()) { // the answer may be there already
+                    within(heldUp);
+                } else {
+                    giveUp(this);
+                }
+            });
+            if (answer.isDone()) {
+                timer.cancel(false);
+            }
+            return answer;
+        }
+
+        void cancel() {
+            if (end()) {
+                tell(new Silence(true, false));
+                Background.after(UNDER_WAY, () -> giveUp(this));
+            }
+        }
+
+        /** Whether somebody still waited. The caller must then tell them. */
+        private boolean end() {
+            synchronized (Connection.this) {
+                boolean waited = !ended;
+                ended = true;
+                return waited;
+            }
+        }
+
+        private void tell(Object told) {
+            if (timer != null) {
+                timer.cancel(false);
+            }
+            answer.complete(told);
+        }
+    }
+
+    private final Link link = new Link();
+    private final Deque<Sent> pending = new ArrayDeque<>();
+    private Sent login;
+    private long pendingBytes;
+    private long heardAt;
+    private boolean isAlone; // its request may wait for long, and would hold up others
+    private boolean isClosed;
+    private boolean isClosedByNode;
+    private boolean leaves; // its node is drained or full, or nobody waits for its answers
+    private Failure refusal; // of the access token
+    private Future<?> expiry; // set while only late answers are awaited
+
+    static Connection open(Node node, Options options, long patience) {
+        Connection connection = new Connection();
+        if (options.token() != null) {
+            connection.login = connection.send(List.of("AUTH", Words.of(options.token())), null);
+            connection.login.within(patience);
+        }
+        node.lookUp().thenAcceptAsync(address -> connection.read(address, options, patience), Background.THREADS);
+        return connection;
+    }
+
+    private void read(InetSocketAddress address, Options options, long patience) {
+        boolean byNode = false;
+        try {
+            InputStream in = link.open(address, options.tls(), patience);
+            for (boolean isUseful = true; isUseful;) {
+                isUseful = receive(Resp.decode(in));
+            }
+        } catch (IOException e) {
+            byNode = !(e instanceof SocketTimeoutException);
+            Background.LOG.log(System.Logger.Level.DEBUG, () -> "the connection to " + address + " ended: " + e);
+        } finally {
+            close(byNode);
+        }
+    }
+
+    /** Returns whether the connection is still of use. */
+    private boolean receive(Object received) {
+        Sent first;
+        Object answer;
+        boolean waited;
+        boolean isDone;
+        synchronized (this) {
+            first = pending.poll();
+            if (first == null) {
+                return false;
+            }
+            heardAt = now();
+            pendingBytes -= first.bytes;
+            if (first == login && received instanceof Failure wrong && !wrong.code().equals("ERR")) { // ERR: it has no users
+                refusal = wrong;
+            }
+            answer = refusal != null ? refusal : received;
+            leaves |= answer instanceof Failure told && told.moves();
+            waited = first.end();
+            isAlone &= !pending.isEmpty();
+            isDone = (refusal != null || leaves) && pending.isEmpty(); // the node may know the token by the next request
+            isClosed |= isDone;
+        }
+        if (waited) {
+            first.tell(answer);
+        } else if (first.late != null) {
+            first.late.giveBack().accept(answer);
+        }
+        return !isDone;
+    }
+
+    Sent send(List<String> words, Late late) {
+        byte[] bytes = Resp.encode(words);
+        Sent sent = new Sent(late, bytes.length);
+        boolean fits;
+        synchronized (this) {
+            if (isClosed || expiry != null) {
+                sent.ended = true;
+                sent.answer.complete(refusal != null ? refusal : UNSENT);
+                return sent;
+            }
+            pending.add(sent);
+            pendingBytes += bytes.length;
+            fits = pendingBytes <= BUFFERED;
+            link.queue(bytes);
+        }
+        link.flush(fits);
+        return sent;
+    }
+
+    /**
+     * Abandons the connection if nobody waits for its answers. Ending the sending side makes the node withdraw what it has not
+     * decided. Some proxies then drop its answers, so that is done only if they hold nothing, or may take long.
+     */
+    private void giveUp(Sent sent) {
+        boolean waited;
+        boolean closes = false;
+        synchronized (this) {
+            waited = sent.end();
+            if (expiry == null && pending.contains(sent) && pending.stream().allMatch(other -> other.ended)) {
+                closes = !link.wasOpened() || pending.stream().allMatch(other -> other.late == null);
+                leaves = true;
+                expiry = Background.after(LISTENING, () -> close(false));
+                if (!closes && (isAlone || !expectsHolding())) {
+                    link.endSending();
+                }
+            }
+        }
+        if (closes) {
+            close(false);
+        }
+        if (waited) {
+            sent.tell(new Silence(true, false));
+        }
+    }
+
+    void close(boolean byNode) {
+        List<Sent> unanswered;
+        Silence lost;
+        synchronized (this) {
+            isClosedByNode |= byNode && !isClosed;
+            isClosed = true;
+            link.close();
+            if (expiry != null) {
+                expiry.cancel(false);
+            }
+            lost = new Silence(link.wasOpened(), isClosedByNode);
+            unanswered = List.copyOf(pending);
+            pending.clear();
+        }
+        for (Sent sent : unanswered) {
+            if (lost.sent() && sent.late != null) {
+                sent.late.giveBack().accept(lost);
+            }
+            if (sent.end()) {
+                sent.tell(lost);
+            }
+        }
+    }
+
+    /** Whether its node may have stopped. {@code ifNew} is the answer for a connection that has had no answer yet. */
+    synchronized boolean isDoubtful(boolean ifNew) {
+        return heardAt == 0 ? ifNew : now() - heardAt > TRUSTED;
+    }
+
+    /** Whether an answer that nobody waits for may still call for a settlement. */
+    synchronized boolean expectsHolding() {
+        return pending.stream().anyMatch(sent -> sent.ended && sent.late != null && sent.late.holds());
+    }
+
+    /** How many requests await their answers, or -1 if it takes no more. A late answer holds up those behind it. */
+    synchronized int load() {
+        boolean isHeldUp = isAlone || !pending.isEmpty() && pending.peek().ended;
+        return isClosed || leaves || refusal != null || isHeldUp ? -1 : pending.size();
+    }
+
+    synchronized void setAlone() {
+        isAlone = true;
+    }
+
+    /** The answer to a login or a route may have ended its being alone before the waiting request was sent. */
+    synchronized void stayAlone() {
+        isAlone = !pending.isEmpty();
+    }
+
+    synchronized boolean isClosed() {
+        return isClosed;
+    }
+
+    synchronized boolean isClosedByNode() {
+        return isClosedByNode;
+    }
+}

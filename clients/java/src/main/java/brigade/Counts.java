@@ -1,0 +1,11 @@
+package brigade;
+
+/**
+ * What a client has counted since it was made.
+ *
+ * @param undecided decisions that no node took
+ * @param failovers requests that one node did not answer, or could not decide
+ * @param unsettled reservations that stay spent because no node settled them
+ */
+public record Counts(long undecided, long failovers, long unsettled) {
+}

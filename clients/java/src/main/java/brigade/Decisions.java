@@ -1,0 +1,24 @@
+package brigade;
+
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The answer of several limits together.
+ *
+ * @param decided if false, no node decided, and {@code admitted} follows {@link Options#undecided}
+ * @param admitted whether all limits admit the request; otherwise none is charged
+ * @param retryAfterMs the longest wait
+ * @param refusedBy the limit with that wait, or null
+ * @param reason why it refused, or null
+ * @param results one for each request; empty if no node decided
+ * @param headers RateLimit-Policy and RateLimit, as the node writes them
+ */
+public record Decisions(boolean decided, boolean admitted, long retryAfterMs, String refusedBy, String reason,
+        List<Decision> results, Map<String, String> headers) {
+    /** The answer that one limit's decision amounts to. */
+    public static Decisions of(String limit, Decision one) {
+        return new Decisions(one.decided(), one.admitted(), one.retryAfterMs(), one.decided() && !one.admitted() ? limit : null,
+                one.reason(), one.decided() ? List.of(one) : List.of(), Map.of());
+    }
+}

@@ -1,0 +1,41 @@
+package brigade;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** What a client has learned about its limits from their decisions. */
+final class Limits {
+    /** CL.THROTTLE makes a limit of every set of numbers. Beyond this many, all are forgotten. */
+    static final int KNOWN_MAX = 4096;
+
+    private record Facts(boolean isSpread, boolean lacksSlots) {
+    }
+
+    private static final Facts UNKNOWN = new Facts(false, false);
+    private final Map<String, Facts> known = new ConcurrentHashMap<>();
+
+    boolean isSpread(String limit) {
+        return known.getOrDefault(limit, UNKNOWN).isSpread();
+    }
+
+    boolean mayHaveSlots(String limit) {
+        Facts facts = known.getOrDefault(limit, UNKNOWN);
+        return !facts.isSpread() && !facts.lacksSlots();
+    }
+
+    /** {@code showsSlot}: an admission of this request has a reservation only if it took a slot. */
+    void note(String limit, Decision decision, boolean showsSlot) {
+        Facts before = known.getOrDefault(limit, UNKNOWN);
+        boolean isSpread = switch (decision.source()) {
+            case "borrowed", "shadow" -> before.isSpread(); // these do not tell the limit's kind
+            default -> decision.source().equals("local");
+        };
+        boolean lacksSlots = showsSlot && decision.admitted() ? decision.reservation() == null : before.lacksSlots();
+        if (isSpread != before.isSpread() || lacksSlots != before.lacksSlots()) {
+            if (known.size() >= KNOWN_MAX) {
+                known.clear();
+            }
+            known.put(limit, new Facts(isSpread, lacksSlots));
+        }
+    }
+}

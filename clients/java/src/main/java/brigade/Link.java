@@ -1,0 +1,101 @@
+package brigade;
+
+import java.io.BufferedInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+
+/** A connection's socket. Only {@link #open} and reading block. */
+final class Link {
+    private final Socket plain = new Socket();
+    private final ByteArrayOutputStream queued = new ByteArrayOutputStream();
+    private Socket socket; // null until it is open
+    private boolean isWriting;
+    private boolean endsSending;
+
+    InputStream open(InetSocketAddress address, SSLContext tls, long patience) throws IOException {
+        int millis = (int) Math.min(Integer.MAX_VALUE, patience / Background.MILLISECOND + 1);
+        plain.connect(address, millis);
+        plain.setTcpNoDelay(true);
+        Socket opened = plain;
+        if (tls != null) {
+            SSLSocket sealed = (SSLSocket) tls.getSocketFactory().createSocket(plain, address.getHostString(), address.getPort(), true);
+            SSLParameters parameters = sealed.getSSLParameters();
+            parameters.setEndpointIdentificationAlgorithm("HTTPS");
+            sealed.setSSLParameters(parameters);
+            sealed.startHandshake(); // if the node stalls, the requests' timeouts close the socket
+            opened = sealed;
+        }
+        synchronized (this) {
+            socket = opened;
+        }
+        flush(false);
+        return new BufferedInputStream(opened.getInputStream());
+    }
+
+    synchronized boolean wasOpened() {
+        return socket != null;
+    }
+
+    synchronized void queue(byte[] bytes) {
+        queued.writeBytes(bytes);
+    }
+
+    /** Ends the sending side after what is queued. */
+    void endSending() {
+        synchronized (this) {
+            endsSending = true;
+        }
+        flush(false);
+    }
+
+    /** Sends what is queued: in this thread if the caller knows that it fits the socket's buffer. */
+    void flush(boolean fits) {
+        byte[] bytes;
+        boolean ends;
+        synchronized (this) {
+            if (socket == null || isWriting || queued.size() == 0 && !endsSending) {
+                return;
+            }
+            bytes = queued.toByteArray();
+            ends = endsSending;
+            queued.reset();
+            endsSending = false;
+            isWriting = true;
+        }
+        if (fits && !ends && bytes.length <= Connection.BUFFERED) {
+            write(bytes, false);
+        } else {
+            Background.THREADS.execute(() -> write(bytes, ends));
+        }
+    }
+
+    private void write(byte[] bytes, boolean ends) {
+        try {
+            socket.getOutputStream().write(bytes);
+            if (ends) {
+                socket.shutdownOutput();
+            }
+        } catch (IOException e) {
+            close(); // the reader then ends what is pending
+        }
+        synchronized (this) {
+            isWriting = false;
+        }
+        flush(false);
+    }
+
+    /** Closes the socket below TLS, because a TLS socket would wait for its writer. */
+    void close() {
+        try {
+            plain.close();
+        } catch (IOException e) {
+            Background.LOG.log(System.Logger.Level.DEBUG, "a socket did not close", e);
+        }
+    }
+}

@@ -1,0 +1,110 @@
+package brigade;
+
+import static brigade.Background.SECOND;
+import static brigade.Background.now;
+
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** One configured address, its connections, and how it has answered lately. */
+final class Node {
+    /** For so long, a node that rejected something new is asked without it. */
+    static final long OLD = 60 * SECOND;
+
+    // Requests share connections beyond this many: a thousand at once must not open a thousand.
+    private static final int CONNECTIONS_MAX = 16;
+    // A node that failed is asked last for so long.
+    private static final long LEFT_ALONE = 2 * SECOND;
+    private static final Pattern ADDRESS = Pattern.compile("(?:\\[(.+)]|([^:/\\s]+)):(\\d{1,5})");
+    private static final int PORT_MAX = 65_535;
+
+    private final String address;
+    private final String host;
+    private final int port;
+    private final Options options;
+    private final List<Connection> connections = new ArrayList<>();
+    private CompletableFuture<InetSocketAddress> lookup;
+    private volatile long failedUntil; // 0: it answered last time
+    private volatile long oldUntil;
+
+    Node(String address, Options options) {
+        Matcher parts = ADDRESS.matcher(address);
+        if (!parts.matches() || Integer.parseInt(parts.group(3)) > PORT_MAX) {
+            throw new IllegalArgumentException("expected HOST:PORT, such as 10.0.0.1:7421: \"" + address + "\"");
+        }
+        this.address = address;
+        this.host = parts.group(1) != null ? parts.group(1) : parts.group(2);
+        this.port = Integer.parseInt(parts.group(3));
+        this.options = options;
+    }
+
+    String address() {
+        return address;
+    }
+
+    /** Connections share a lookup, so that a name server that hangs holds one thread. */
+    synchronized CompletableFuture<InetSocketAddress> lookUp() {
+        if (lookup == null || lookup.isDone()) {
+            lookup = CompletableFuture.supplyAsync(() -> new InetSocketAddress(host, port), Background.THREADS);
+        }
+        return lookup;
+    }
+
+    long failedUntil() {
+        return failedUntil;
+    }
+
+    void setFailed(boolean failed) {
+        failedUntil = failed ? now() + LEFT_ALONE : 0;
+    }
+
+    /** Whether its release lacks the option SLOT. */
+    boolean isOld() {
+        return now() < oldUntil;
+    }
+
+    void setOld() {
+        oldUntil = now() + OLD;
+    }
+
+    /** The one with the fewest requests. {@code alone} is for a request that may wait for long. */
+    Connection connection(long patience, boolean alone) {
+        List<Connection> spare = new ArrayList<>(); // left by requests that waited
+        Connection best = null;
+        synchronized (this) {
+            connections.removeIf(Connection::isClosed);
+            int least = 0;
+            int usable = 0;
+            for (Connection one : connections) {
+                int load = one.load();
+                if (load == 0 && usable >= CONNECTIONS_MAX) {
+                    spare.add(one);
+                } else if (load >= 0) {
+                    usable++;
+                    if (best == null || load < least) {
+                        best = one;
+                        least = load;
+                    }
+                }
+            }
+            connections.removeAll(spare);
+            if (best == null || least > 0 && (alone || usable < CONNECTIONS_MAX)) {
+                best = Connection.open(this, options, patience);
+                connections.add(best);
+            }
+            if (alone) {
+                best.setAlone();
+            }
+        }
+        spare.forEach(one -> one.close(false));
+        return best;
+    }
+
+    synchronized List<Connection> connections() {
+        return List.copyOf(connections);
+    }
+}

@@ -1,0 +1,98 @@
+package brigade;
+
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** An admitted request whose limit may want to know how it ends. */
+public final class Running {
+    private static final int TOO_MANY_REQUESTS = 429;
+    private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
+
+    private final Cluster cluster;
+    private final Reports reports;
+    private final String limit;
+    private final Decision decision;
+    private final long begun = Background.now();
+    private final AtomicBoolean ended = new AtomicBoolean();
+    private volatile double cost;
+    private volatile int status;
+    private volatile Renewal renewal;
+
+    Running(Cluster cluster, Reports reports, String limit, Decision decision) {
+        this.cluster = cluster;
+        this.reports = reports;
+        this.limit = limit;
+        this.decision = decision;
+        this.cost = decision.cost();
+    }
+
+    public Decision decision() {
+        return decision;
+    }
+
+    /** Whether a node takes this as a cost. */
+    public static boolean isCost(double tokens) {
+        return tokens >= 0 && tokens <= 1e12;
+    }
+
+    /** Tells the real cost of a request that holds a slot or a reservation. */
+    public void used(double tokens) {
+        if (!isCost(tokens)) {
+            throw new IllegalArgumentException("expected a cost from 0 to 1e12, not " + tokens);
+        }
+        cost = tokens;
+    }
+
+    /** Tells the HTTP status that an outgoing call has got, for its outcome. */
+    public void status(int value) {
+        status = value;
+    }
+
+    /** Settles the slot or reservation, or reports the outcome. Only the first call counts. The future never fails. */
+    public CompletableFuture<Void> end(Outcome outcome) {
+        return release(outcome).thenApplyAsync(nothing -> nothing, Background.THREADS);
+    }
+
+    void renewWith(Renewal keeper) {
+        renewal = keeper;
+        keeper.start();
+    }
+
+    /** Ends an outgoing call that has thrown this, or null. */
+    CompletableFuture<Void> endCall(Throwable error) {
+        return release(outcomeOf(error));
+    }
+
+    private CompletableFuture<Void> release(Outcome outcome) {
+        if (ended.getAndSet(true)) {
+            return CompletableFuture.completedFuture(null);
+        }
+        if (decision.reservation() == null && decision.wantsReport()) {
+            reports.add(limit, outcome, Background.now() - begun);
+        }
+        CompletableFuture<?> replaced = renewal == null ? CompletableFuture.completedFuture(null) : renewal.end();
+        return CompletableFuture.allOf(cluster.settle(decision, cost, outcome), replaced).exceptionally(error -> {
+            Background.LOG.log(System.Logger.Level.WARNING, "limit " + limit + ": not settled: " + Futures.unchecked(error).getMessage());
+            return null;
+        });
+    }
+
+    private Outcome outcomeOf(Throwable error) {
+        Outcome ofStatus = status == 0 ? Outcome.OK : cluster.options().outcomeOf(status);
+        if (status == TOO_MANY_REQUESTS || ofStatus == Outcome.OVERLOAD) {
+            return Outcome.OVERLOAD;
+        }
+        Throwable cause = error;
+        for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++) {
+            if (cause.getClass().getSimpleName().contains("Timeout")) { // the JDK's timeouts have no common class
+                return Outcome.OVERLOAD;
+            }
+            if (cause instanceof CancellationException || cause instanceof InterruptedException) {
+                return Outcome.LEFT;
+            }
+            cause = cause.getCause();
+        }
+        return error == null ? ofStatus : Outcome.IGNORE;
+    }
+}

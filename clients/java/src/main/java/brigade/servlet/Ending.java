@@ -1,0 +1,82 @@
+package brigade.servlet;
+
+import brigade.Options;
+import brigade.Outcome;
+import brigade.Running;
+import jakarta.servlet.AsyncEvent;
+import jakarta.servlet.AsyncListener;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+
+/** Tells an admitted request's limits how it has ended, also if it ends in another thread. */
+final class Ending implements AsyncListener {
+    private static final String ATTRIBUTE = Ending.class.getName();
+    private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
+
+    private final List<Map.Entry<String, Running>> limits;
+    private final Options options;
+    private final HttpServletResponse response;
+    private final Ending outer; // of a filter before this one
+    private volatile Outcome failure;
+
+    private Ending(List<Map.Entry<String, Running>> limits, Options options, HttpServletResponse response, Ending outer) {
+        this.limits = limits;
+        this.options = options;
+        this.response = response;
+        this.outer = outer;
+    }
+
+    static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<String, Running>> limits,
+            Options options) {
+        Ending ending = new Ending(limits, options, response, (Ending) request.getAttribute(ATTRIBUTE));
+        request.setAttribute(ATTRIBUTE, ending);
+        return ending;
+    }
+
+    static void setUsed(HttpServletRequest request, String limit, double cost) {
+        for (Ending ending = (Ending) request.getAttribute(ATTRIBUTE); ending != null; ending = ending.outer) {
+            ending.limits.stream().filter(one -> one.getKey().equals(limit)).forEach(one -> one.getValue().used(cost));
+        }
+    }
+
+    /** The servlet API has no exception for a visitor who has left. These are Tomcat's, Jetty's and Spring's. */
+    void failed(Throwable error) {
+        failure = Outcome.IGNORE;
+        Throwable cause = error;
+        for (int depth = 0; cause != null && depth < CAUSES_MAX; depth++) {
+            String name = cause.getClass().getSimpleName();
+            if (List.of("ClientAbortException", "EofException", "AsyncRequestNotUsableException").contains(name)) {
+                failure = Outcome.LEFT;
+            }
+            cause = cause.getCause();
+        }
+    }
+
+    void end() {
+        Outcome outcome = failure != null ? failure : options.outcomeOf(response.getStatus());
+        limits.forEach(one -> one.getValue().end(outcome));
+    }
+
+    @Override
+    public void onComplete(AsyncEvent event) {
+        end();
+    }
+
+    @Override
+    public void onTimeout(AsyncEvent event) {
+        failure = Outcome.OVERLOAD;
+    }
+
+    @Override
+    public void onError(AsyncEvent event) {
+        failure = event.getThrowable() instanceof IOException ? Outcome.LEFT : Outcome.IGNORE;
+    }
+
+    @Override
+    public void onStartAsync(AsyncEvent event) {
+        event.getAsyncContext().addListener(this); // a new cycle forgets its listeners
+    }
+}

@@ -1,0 +1,183 @@
+package brigade.servlet;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import brigade.Client;
+import brigade.Decisions;
+import brigade.Request;
+import brigade.RequestException;
+import brigade.Running;
+import jakarta.servlet.DispatcherType;
+import jakarta.servlet.Filter;
+import jakarta.servlet.FilterChain;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.ServletRequest;
+import jakarta.servlet.ServletResponse;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+
+/** Asks all its limits together before each request. Either all admit it, or none is charged. Each setting returns a changed copy. */
+public final class RateLimitFilter implements Filter {
+    private static final int TOO_MANY_REQUESTS = 429;
+    private static final int HASHED_FROM = 64 << 10; // a longer key is sent as its hash
+    private static final int KEYS_MAX = 200 << 10; // bytes of all keys, so that they fit into one command
+    private static final int PRIORITY_MAX = 128;
+    private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
+    private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
+
+    private final Client client;
+    private final List<Limit> limits;
+    private final Predicate<HttpServletRequest> skips;
+    private final boolean headers;
+    private final Refusal refusal;
+    private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
+
+    public RateLimitFilter(Client client, List<Limit> limits) {
+        this(client, List.copyOf(limits), request -> false, true, Refusal.PLAIN);
+        if (limits.isEmpty()) {
+            throw new IllegalArgumentException("expected at least one limit");
+        }
+    }
+
+    private RateLimitFilter(Client client, List<Limit> limits, Predicate<HttpServletRequest> skips, boolean headers, Refusal refusal) {
+        this.client = client;
+        this.limits = limits;
+        this.skips = skips;
+        this.headers = headers;
+        this.refusal = refusal;
+    }
+
+    /** Adds what is not limited: paths within the application, such as /health or one that ends in an asterisk, and methods. */
+    public RateLimitFilter skip(List<String> rules) {
+        List<String> own = rules.stream().map(rule -> rule.replaceFirst("\\*+$", "*")).toList(); // Spring writes two
+        for (String rule : own) {
+            if (!rule.matches("/[^*]*\\*?|(?i:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|TRACE|CONNECT)|[A-Z-]+")) {
+                throw new IllegalArgumentException("expected a method, or a path that begins with / and may end in *: " + rule);
+            }
+        }
+        return skip(request -> own.stream().anyMatch(rule -> matches(rule, request)));
+    }
+
+    public RateLimitFilter skip(Predicate<HttpServletRequest> rule) {
+        return new RateLimitFilter(client, limits, skips.or(rule), headers, refusal);
+    }
+
+    /** Whether responses have RateLimit and RateLimit-Policy. */
+    public RateLimitFilter headers(boolean value) {
+        return new RateLimitFilter(client, limits, skips, value, refusal);
+    }
+
+    public RateLimitFilter refusal(Refusal value) {
+        return new RateLimitFilter(client, limits, skips, headers, value);
+    }
+
+    /** Tells a request's real cost to a limit that reserves or has slots. A cost below 0 or above 1e12 is ignored. */
+    public static void setUsed(HttpServletRequest request, String limit, double cost) {
+        if (Running.isCost(cost)) {
+            Ending.setUsed(request, limit, cost);
+        }
+    }
+
+    @Override
+    public void doFilter(ServletRequest anyRequest, ServletResponse anyResponse, FilterChain chain) throws IOException, ServletException {
+        if (anyRequest instanceof HttpServletRequest request && anyResponse instanceof HttpServletResponse response
+                && request.getDispatcherType() == DispatcherType.REQUEST && !skips.test(request)) {
+            guard(request, response, chain);
+        } else {
+            chain.doFilter(anyRequest, anyResponse);
+        }
+    }
+
+    private void guard(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
+        Decisions decisions = decide(limits.stream().map(limit -> limit.requestFor(request)).toList());
+        if (headers) {
+            decisions.headers().forEach(response::addHeader);
+        }
+        if (!decisions.admitted()) {
+            refuse(request, response, decisions);
+            return;
+        }
+        List<Map.Entry<String, Running>> running = new ArrayList<>();
+        for (int i = 0; i < decisions.results().size(); i++) {
+            String name = limits.get(i).name();
+            running.add(Map.entry(name, client.begin(name, decisions.results().get(i))));
+        }
+        Ending ending = Ending.attach(request, response, running, client.options());
+        boolean endsLater = false;
+        try {
+            chain.doFilter(request, response);
+            if (request.isAsyncStarted()) {
+                request.getAsyncContext().addListener(ending);
+                endsLater = true;
+            }
+        } catch (Throwable e) {
+            ending.failed(e);
+            throw e;
+        } finally {
+            if (!endsLater) {
+                ending.end();
+            }
+        }
+    }
+
+    /** A deleted limit must not take the site down. But what a visitor may have chosen must not get that visitor in. */
+    private Decisions decide(List<Request> requests) throws ServletException {
+        if (!requests.stream().allMatch(one -> Running.isCost(one.cost()))) {
+            throw new ServletException("brigade: expected a cost from 0 to 1e12");
+        }
+        int keyBytes = requests.stream().mapToInt(one -> one.key().getBytes(UTF_8).length).filter(size -> size <= HASHED_FROM).sum();
+        if (keyBytes > KEYS_MAX || requests.stream().anyMatch(one -> one.priority().length() > PRIORITY_MAX)) {
+            return NEVER;
+        }
+        try {
+            return client.acquireAll(requests);
+        } catch (RequestException e) {
+            complain(e.getMessage());
+            boolean isForbiddenKey = e.code().equals("NOPERM") && e.getMessage().contains(" may not use the key ");
+            return isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none") ? NEVER : Decisions.of(null, client.undecided());
+        }
+    }
+
+    private void refuse(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException {
+        response.setStatus(decisions.decided() ? TOO_MANY_REQUESTS : HttpServletResponse.SC_SERVICE_UNAVAILABLE);
+        if (decisions.retryAfterMs() >= 0) {
+            response.setHeader("Retry-After", Long.toString(Math.max(1, (decisions.retryAfterMs() + 999) / 1000)));
+        }
+        if (decisions.refusedBy() != null) {
+            response.setHeader("Brigade-Limit", decisions.refusedBy());
+        }
+        if (decisions.reason() != null) {
+            response.setHeader("Brigade-Reason", decisions.reason());
+        }
+        response.setHeader("X-Content-Type-Options", "nosniff");
+        refusal.write(request, response, decisions);
+    }
+
+    private void complain(String what) {
+        long now = System.nanoTime();
+        long last = saidAt.get();
+        if (now - last >= SAID_AGAIN_AFTER && saidAt.compareAndSet(last, now)) {
+            String names = String.join(", ", limits.stream().map(Limit::name).toList());
+            System.getLogger("brigade").log(System.Logger.Level.ERROR, "limit " + names + ": " + what);
+        }
+    }
+
+    /** Containers route by the normalised path and Spring by the path as it was sent, so both must match. */
+    private static boolean matches(String rule, HttpServletRequest request) {
+        if (!rule.startsWith("/")) {
+            return rule.equalsIgnoreCase(request.getMethod());
+        }
+        String sent = request.getRequestURI().substring(request.getContextPath().length());
+        String normalised = request.getServletPath() + Objects.toString(request.getPathInfo(), "");
+        String start = rule.substring(0, rule.length() - 1);
+        return rule.endsWith("*") ? sent.startsWith(start) && normalised.startsWith(start) : sent.equals(rule) && normalised.equals(rule);
+    }
+}

@@ -1,0 +1,17 @@
+package brigade.servlet;
+
+import brigade.Decisions;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+
+/** Writes the body of a refusal. Its status and headers are set already. */
+@FunctionalInterface
+public interface Refusal {
+    Refusal PLAIN = (request, response, decisions) -> {
+        response.setContentType("text/plain; charset=utf-8");
+        response.getWriter().write(decisions.decided() ? "too many requests\n" : "no decision\n");
+    };
+
+    void write(HttpServletRequest request, HttpServletResponse response, Decisions decisions) throws IOException;
+}

@@ -1,0 +1,94 @@
+package brigade.spring;
+
+import brigade.Client;
+import brigade.Options;
+import brigade.servlet.RateLimitFilter;
+import brigade.servlet.Refusal;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
+import org.springframework.boot.cloud.CloudPlatform;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.ssl.SslBundles;
+import org.springframework.boot.web.servlet.FilterRegistrationBean;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
+import org.springframework.core.type.AnnotatedTypeMetadata;
+
+/** Makes a {@link Client} from {@code brigade.nodes}, and a filter from {@code brigade.filter.limits}. */
+@AutoConfiguration
+@EnableConfigurationProperties(BrigadeProperties.class)
+public class BrigadeAutoConfiguration {
+    @Bean
+    @ConditionalOnMissingBean
+    @Conditional(HasNodes.class)
+    Client brigadeClient(BrigadeProperties properties, ObjectProvider<SslBundles> bundles) {
+        Options options = properties.options();
+        if (properties.sslBundle() != null) {
+            options = options.tls(bundles.getObject().getBundle(properties.sslBundle()).createSslContext());
+        }
+        return new Client(String.join(",", properties.nodes()), options);
+    }
+
+    /** Unlike ConditionalOnProperty, this also sees a YAML list. */
+    static final class HasNodes implements Condition {
+        @Override
+        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+            return Binder.get(context.getEnvironment()).bind("brigade.nodes", Bindable.listOf(String.class)).isBound();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
+    static class Servlets {
+        @Bean
+        FilterRegistrationBean<jakarta.servlet.Filter> brigadeFilter(BrigadeProperties properties, ObjectProvider<Client> client,
+                ObjectProvider<Refusal> refusal, Environment environment) {
+            BrigadeProperties.Filter wanted = properties.filter();
+            FilterRegistrationBean<jakarta.servlet.Filter> registration = new FilterRegistrationBean<>();
+            registration.setOrder(wanted.order());
+            registration.setEnabled(!wanted.limits().isEmpty());
+            if (wanted.limits().isEmpty()) {
+                registration.setFilter((request, response, chain) -> chain.doFilter(request, response));
+                return registration;
+            }
+            if (wanted.countsProxies() && serverResolvesProxies(environment)) {
+                throw new IllegalStateException("the server has already removed your proxies from X-Forwarded-For, so a number in "
+                        + "brigade.filter.proxies would trust what visitors write: set server.forward-headers-strategy to none");
+            }
+            Client asked = client.getIfAvailable(() -> {
+                throw new IllegalStateException("brigade.filter.limits needs brigade.nodes");
+            });
+            registration.setFilter(new RateLimitFilter(asked, wanted.asLimits()).skip(wanted.skip()).headers(wanted.headers())
+                    .refusal(refusal.getIfAvailable(() -> Refusal.PLAIN)));
+            return registration;
+        }
+
+        /** Spring Boot turns that on by itself on Kubernetes and other platforms. */
+        private static boolean serverResolvesProxies(Environment environment) {
+            Binder binder = Binder.get(environment);
+            CloudPlatform platform = CloudPlatform.getActive(environment);
+            String usual = platform != null && platform.isUsingForwardHeaders() ? "native" : "none";
+            return binder.bind("server.forward-headers-strategy", String.class).orElse(usual).equalsIgnoreCase("native")
+                    || !binder.bind("server.tomcat.remoteip.remote-ip-header", String.class).orElse("").isEmpty()
+                    || !binder.bind("server.tomcat.remoteip.protocol-header", String.class).orElse("").isEmpty();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
+    static class Reactive {
+        Reactive(BrigadeProperties properties) {
+            if (!properties.filter().limits().isEmpty()) {
+                throw new IllegalStateException("brigade.filter.limits needs servlets: with WebFlux, ask Client.async() in a WebFilter");
+            }
+        }
+    }
+}

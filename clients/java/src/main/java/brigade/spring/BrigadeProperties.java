@@ -1,0 +1,74 @@
+package brigade.spring;
+
+import brigade.Options;
+import brigade.Running;
+import brigade.Visitors;
+import brigade.servlet.Limit;
+import java.util.List;
+import java.util.Set;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.DefaultValue;
+
+/** The properties that begin with {@code brigade}. A misspelt one stops the application, since it might turn a limit off. */
+@ConfigurationProperties(prefix = "brigade", ignoreUnknownFields = false)
+record BrigadeProperties(List<String> nodes, Long timeoutMs, @DefaultValue("admit") Options.Undecided undecided, String token,
+        String sslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
+        @DefaultValue Filter filter) {
+    record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
+            @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order) {
+        boolean countsProxies() {
+            return String.join(",", proxies).strip().matches("0*[1-9]\\d*");
+        }
+
+        List<Limit> asLimits() {
+            Visitors visitors = Visitors.DIRECT.proxies(String.join(",", proxies)).ipv4Prefix(ipv4Prefix).ipv6Prefix(ipv6Prefix);
+            return limits.stream().map(one -> one.asLimit(visitors)).toList();
+        }
+    }
+
+    record OneLimit(String name, String key, @DefaultValue("1") double cost, String priority, boolean reserve) {
+        private static final String HEADER = "header:";
+
+        OneLimit {
+            if (name == null || !Running.isCost(cost)) {
+                throw new IllegalArgumentException("expected a limit's name, and a cost from 0 to 1e12");
+            }
+        }
+
+        Limit asLimit(Visitors visitors) {
+            Limit limit = Limit.of(name).cost(request -> cost).reserve(reserve)
+                    .priority(request -> isHeader(priority) ? request.getHeader(headerOf(priority)) : priority);
+            if (key == null) {
+                return limit;
+            }
+            if (isHeader(key)) {
+                return limit.key(request -> request.getHeader(headerOf(key)));
+            }
+            return switch (key) {
+                case "address" -> limit.key(visitors);
+                case "user" -> limit.key(request -> request.getRemoteUser());
+                default -> throw new IllegalArgumentException("limit " + name + ": expected address, user or header:NAME as key, not " + key);
+            };
+        }
+
+        private static boolean isHeader(String source) {
+            return source != null && source.startsWith(HEADER) && !headerOf(source).isEmpty();
+        }
+
+        private static String headerOf(String source) {
+            return source.substring(HEADER.length()).strip();
+        }
+    }
+
+    Options options() {
+        Options usual = Options.DEFAULT;
+        return new Options(timeoutMs != null ? timeoutMs : usual.timeoutMs(), undecided, token, null, routeKeys, reasons,
+                overloadStatuses != null ? overloadStatuses : usual.overloadStatuses());
+    }
+
+    /** Leaves out the token. */
+    @Override
+    public String toString() {
+        return "BrigadeProperties[nodes=" + nodes + "]";
+    }
+}

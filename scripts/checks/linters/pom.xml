@@ -1,0 +1,9 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>brigade</groupId>
+  <artifactId>linters</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency><groupId>com.puppycrawl.tools</groupId><artifactId>checkstyle</artifactId><version>12.3.1</version></dependency>
+  </dependencies>
+</project>
