@@ -9,26 +9,14 @@ from typing import Any
 
 import language_drivers
 import pytest
+from client_cases import CASES
 from nodes import BRIGADE, HOST, PATIENCE, ask, until
 
 SPELLINGS = [("2001:db8:5:6::/64", "2001:db8:5:6::1", "2001:DB8:5:6:7::2"),
              ("192.0.2.1", "::ffff:192.0.2.1", "64:ff9b::c000:201"),
              ("192.0.2.2", "64:ff9b::192.0.2.2", "2002:c000:202:9::1"),
              ("192.0.2.3", "::192.0.2.3", "2001:0:4136:e378:8000:63bf:3fff:fdfc")]
-OURS = "127.0.0.0/8,10.0.0.0/8,2001:db8:f::/48"
-# The lines of X-Forwarded-For of a request from HOST, the settings, and the visitor's key.
-FORWARDED = [(["6.6.6.6, 192.0.2.9"], {"proxies": 1}, "192.0.2.9"),
-             (["6.6.6.6, 192.0.2.9", "10.1.1.1"], {"proxies": 2}, "192.0.2.9"),
-             (["6.6.6.6," * 999 + "192.0.2.9:4711,10.1.1.1 , 10.2.2.2"], {"proxies": 3}, "192.0.2.9"),
-             (["192.0.2.9"], {"proxies": 5}, "192.0.2.9"),
-             (["10.0.0.7, 192.0.2.9, [2001:db8:f::1]:80", "::ffff:10.1.1.1"], {"proxies": OURS}, "192.0.2.9"),
-             (["10.0.0.7, 10.1.1.1"], {"proxies": OURS}, "10.0.0.7"),
-             (["192.0.2.9"], {"proxies": 1, "ipv4_prefix": 24}, "192.0.2.0/24"),
-             (["64:ff9b::c000:2c9"], {"proxies": 1, "ipv4_prefix": 25}, "192.0.2.128/25"),
-             (["2001:db8:5:6ff::1"], {"proxies": 1, "ipv6_prefix": 56}, "2001:db8:5:600::/56"),
-             (["2001:DB8:5:6::1"], {"proxies": 1, "ipv6_prefix": 128}, "2001:db8:5:6::1"),
-             (["192.0.2.9"], {"proxies": 0}, HOST),
-             (["192.0.2.9, unknown"], {"proxies": OURS}, HOST)]
+FORWARDED = [*CASES["forwarded"], (["6.6.6.6," * 999 + "192.0.2.9:4711,10.1.1.1 , 10.2.2.2"], {"proxies": 3}, "192.0.2.9")]
 
 
 def declare(node: Any, name: str, more: str = "") -> None:

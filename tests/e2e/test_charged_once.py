@@ -1,15 +1,16 @@
 """In every language, one call of a client package is charged at most once and leaves no slot behind."""
 
-import functools
 import itertools
+import re
 import shutil
 import socket
 import subprocess
 
 import language_drivers
 import pytest
+from client_cases import CASES
 from faulty_relay import Relays
-from language_drivers import DRIVERS, ROOT, Driver
+from language_drivers import DRIVERS, ROOT
 from nodes import HOST, PATIENCE, ask, until
 
 BURST = 1000
@@ -26,8 +27,7 @@ LIMITS = f"""limits:
 IMPATIENT_MS = 150  # for calls that wait for their timeout
 PATIENT_MS = 60_000
 KEYS = (f"key{i}" for i in itertools.count())
-CANCELS = pytest.mark.parametrize("client", ["asyncio", "go"], indirect=True)
-build_go = functools.cache(language_drivers.build)
+CANCELLING = ["asyncio", "go", "java"]  # the others have no way to cancel a call
 
 
 @pytest.fixture(scope="module")
@@ -40,15 +40,18 @@ def nodes(shared_nodes):
     return shared_nodes
 
 
-@pytest.fixture(scope="module", params=DRIVERS)
-def client(request):
-    if request.param == "go":
-        build_go()
-    if not shutil.which(DRIVERS[request.param][0]):
-        pytest.skip(f"{request.param} is not installed")
-    driver = Driver(request.param, DRIVERS[request.param], PYTHONPATH=str(ROOT / "clients/python"), PYTHONDONTWRITEBYTECODE="1")
-    yield driver
-    driver.end()
+@pytest.fixture(scope="module")
+def drivers():
+    language_drivers.build()
+    started = {driver.name: driver for driver in language_drivers.drivers()}
+    yield started
+    for driver in started.values():
+        driver.end()
+
+
+@pytest.fixture(params=DRIVERS)
+def client(request, drivers):
+    return drivers.get(request.param) or pytest.skip(f"{request.param} is not installed")
 
 
 @pytest.fixture
@@ -76,42 +79,31 @@ def call(client, limit, key, **options):
     return client.do("throttle", key=key, max_burst=BURST - 1, count=1, period=86400, quantity=COST)
 
 
-def strike(client, relays, kind, limit, **options):
-    """One call with a new key meets the fault. Repeats if a busy machine kept the request from being decided."""
+@pytest.mark.parametrize(("client", "case"), [
+    pytest.param(name, case, id="-".join([name, case["fault"], *case["left"], *case.get("with", ())]))
+    for name in DRIVERS for case in CASES["faults"] if case["fault"] != "cancelled" or name in CANCELLING], indirect=["client"])
+def test_a_call_that_meets_a_fault(client, relays, nodes, case):
+    kind, limits, options = case["fault"], list(case["left"]), case.get("with", {})
+
     def struck():
+        """Repeats if a busy machine kept the request from being decided."""
         client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
-        fault, key = relays.arm(kind), next(KEYS)
-        answer = call(client, limit, key, **options)
+        fault, key = relays.arm("late" if kind == "cancelled" else kind), next(KEYS)
+        if kind == "cancelled":
+            answer = client.do("cancel", after_ms=IMPATIENT_MS, limit=limits[0], key=key, cost=COST, **options)
+        elif len(limits) > 1:
+            answer = client.do("acquire_all", parts=[{"limit": limit, "key": key, "cost": COST} for limit in limits])
+        else:
+            answer = call(client, limits[0], key, **options)
         return fault.release() and (key, answer)
 
-    return until(struck, "the request is decided")
-
-
-@pytest.mark.parametrize(("kind", "limit"), [
-    *itertools.product(["lost", "uncertain"], ["once-slow", "once-quota", "once-strict", None]),
-    ("late", "once-strict"), ("late", None), ("stalled", "once-quota")])
-def test_a_request_that_may_have_arrived_is_not_sent_again(client, relays, nodes, kind, limit):
-    key, answer = strike(client, relays, kind, limit)
-    assert not answer["decided"]
-    assert until(lambda: left(nodes[0], limit, key), "the owner answers") == BURST - COST
-
-
-def test_a_charge_that_may_have_arrived_is_not_sent_again(client, relays, nodes):
-    key, _ = strike(client, relays, "uncertain", "once-charged", charge=True)
-    assert until(lambda: left(nodes[0], "once-charged", key), "the owner answers") == BURST - COST
-
-
-def test_a_request_with_an_id_goes_on_to_the_next_node(client, relays, nodes):
-    key, answer = strike(client, relays, "lost", "once-strict", id="order 1")
-    assert (answer["decided"], answer["remaining"]) == (True, BURST - COST)
-    assert until(lambda: left(nodes[0], "once-strict", key), "the owner answers") == BURST - COST
-
-
-@pytest.mark.parametrize(("kind", "limit", "reserve"), [
-    ("late", "once-slots", False), ("stalled", "once-slots", False), ("lost", "once-slots", False), ("late", "once-quota", True)])
-def test_what_nobody_heard_of_is_given_back(client, relays, nodes, kind, limit, reserve):
-    key, _ = strike(client, relays, kind, limit, reserve=reserve)
-    until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
+    key, answer = until(struck, "the request is decided")
+    assert answer.items() >= (case.get("answer") or {"decided": False}).items()
+    for limit, tokens in case["left"].items():
+        if tokens == BURST:
+            until(lambda limit=limit: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
+        else:
+            assert until(lambda limit=limit: left(nodes[0], limit, key), "the owner answers") == tokens
 
 
 @pytest.mark.parametrize("kind", ["lost", "late"])
@@ -149,21 +141,7 @@ def test_a_lost_slot_is_given_back_if_a_node_program_closes_its_client_at_once(r
     until(freed, "the slot and the tokens are back")
 
 
-@pytest.mark.parametrize(("limit", "reserve"), [("once-slots", False), ("once-quota", True)])
-@CANCELS
-def test_what_a_cancelled_call_took_is_given_back(client, relays, nodes, limit, reserve):
-
-    def cancelled():
-        fault, key = relays.arm("late"), next(KEYS)
-        assert client.do("cancel", after_ms=IMPATIENT_MS, limit=limit, key=key, cost=COST, reserve=reserve)["cancelled"]
-        return fault.release() and key
-
-    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
-    key = until(cancelled, "the request is decided")
-    until(lambda: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
-
-
-@CANCELS
+@pytest.mark.parametrize("client", CANCELLING, indirect=True)
 def test_a_cancelled_call_leaves_the_queue(client, nodes):
     key = next(KEYS)
     client.do("open", nodes=[f"{HOST}:{nodes[0].ports['redis']}"], timeout_ms=PATIENT_MS)
@@ -251,7 +229,7 @@ def test_a_reservation_is_settled_without_a_cost(client, relays, nodes):
     assert left(nodes[0], "once-slow", key) == BURST - COST
 
 
-@pytest.mark.parametrize("client", ["python", "asyncio", "node"], indirect=True)  # Go's Call has no cost
+@pytest.mark.parametrize("client", ["python", "asyncio", "node", "java"], indirect=True)  # Go's Call has no cost
 def test_a_call_with_a_reservation_refunds_what_it_did_not_use(client, relays, nodes):
     client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
     key = next(KEYS)
@@ -259,20 +237,8 @@ def test_a_call_with_a_reservation_refunds_what_it_did_not_use(client, relays, n
     assert left(nodes[0], "once-slow", key) == BURST - 30
 
 
-ADDRESS_KEYS = {
-    "198.51.100.7": ["198.51.100.7", "198.51.100.7:443", "::ffff:198.51.100.7", "[::FFFF:C633:6407]:443", "::ffff:0:c633:6407",
-                     "::198.51.100.7", "64:ff9b::c633:6407", "2002:c633:6407:5::1", "2001:0:4136:e378:8000:63bf:39cc:9bf8"],
-    "2001:db8:7:7::/64": ["2001:db8:7:7::42", "2001:DB8:7:7:1:2:3:4", "[2001:db8:7:7::42]:443", "2001:db8:7:7::/64"],
-    "64:ff9b:1::c633:6407": ["64:ff9b:1::198.51.100.7"],
-    "0:0:0:1::/64": ["0:0:0:1::5"],
-    "fe80::/64": ["fe80::1%eth0"],
-    "::/64": ["::1", "::"],
-    **{text: [text] for text in ("198.51.100.07", "alice", "unknown:80", " 198.51.100.7", "[", "1::2::3", "")},
-}
-
-
 def test_an_address_becomes_the_key_of_its_visitor(client):
-    for key, addresses in ADDRESS_KEYS.items():
+    for key, addresses in [*CASES["addresses"].items(), *((text, [text]) for text in CASES["no addresses"])]:
         assert client.do("addresses", keys=addresses)["keys"] == [key] * len(addresses)
 
 
@@ -287,24 +253,18 @@ def test_several_limits_are_charged_together_or_not_at_all(client, nodes):
     client.do("open", nodes=[f"{HOST}:{node.ports['redis']}" for node in nodes], timeout_ms=PATIENT_MS)
     first, second = several(client, key), several(client, key, wait_ms=1)
     assert first["admitted"] and [bool(one["reservation"]) for one in first["results"]] == [False, True, True]
-    assert first["headers"]["RateLimit"].startswith('"once-strict";r=900;t=')
     assert [second[name] for name in ("decided", "admitted", "refused_by", "reason")] == [True, False, "once-slots", "no_slot"]
     until(lambda: [left(nodes[0], limit, key) for limit in ("once-strict", "once-quota")] == [BURST - COST] * 2, "it is charged once")
     wrong = client.do("acquire_all", parts=[{"limit": "once-quota", "key": key}, {"limit": "nosuch"}])
     assert wrong["request_error"] == "ERR" and "(limit nosuch)" in wrong["message"]
 
 
-@pytest.mark.parametrize("kind", ["late", "lost"])
-def test_several_limits_give_back_what_nobody_heard_of(client, relays, nodes, kind):
-    def struck():
-        client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind == "late" else PATIENT_MS)
-        fault, key = relays.arm(kind), next(KEYS)
-        assert not several(client, key)["decided"]
-        return fault.release() and key
-
-    key = until(struck, "the request is decided")
-    until(lambda: left(nodes[0], "once-slots", key) == BURST, "the slot and its tokens are back")
-    assert left(nodes[0], "once-strict", key) == BURST - COST
+def test_several_limits_tell_their_headers(client, relays):
+    client.do("open", nodes=relays.addresses, timeout_ms=PATIENT_MS)
+    for case in CASES["headers"]:
+        key = next(KEYS)
+        headers = client.do("acquire_all", parts=[{"limit": limit, "key": key, "cost": COST} for limit in case["limits"]])["headers"]
+        assert {name: re.sub(r"(?<=;[tw]=)\d+", "#", value) for name, value in headers.items()} | {"limits": case["limits"]} == case
 
 
 def test_one_limit_is_asked_of_a_node_without_acquireall(client, relays):
