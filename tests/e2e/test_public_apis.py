@@ -117,7 +117,8 @@ def running_example(name: str, nodes: list[Any]) -> Iterator[int]:
             until(lambda: server.poll() is not None or answers(port, "/health"), f"{name} is up")
             yield port
         finally:
-            os.killpg(server.pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(server.pid, signal.SIGKILL)
             server.wait()
 
 
