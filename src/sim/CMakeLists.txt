@@ -95,6 +95,7 @@ brigade_room(sim_adaptive
     adaptive/cluster_limiter.cc
     adaptive/contenders.cc
     adaptive/plot.cc
+    adaptive/quick_limiters.cc
     adaptive/scenario.cc
     adaptive/server.cc
     adaptive/trial.cc

@@ -9,7 +9,6 @@
 namespace brigade::sim::adaptive {
 namespace {
 
-constexpr const char* kLimit = "service";
 constexpr node::ShardId kOnlyShard(0);
 constexpr Duration kFormingCluster = base::seconds(5);
 
@@ -23,26 +22,6 @@ WorldConfig cluster_for(const Scenario& scenario, std::uint64_t seed) {
   config.looks_every = 4096;
   config.faults.delay_max = std::chrono::microseconds(200);
   return config;
-}
-
-bucket::LimitSpec limit_for(const Scenario& scenario, adapt::Unit unit) {
-  const std::size_t servers = scenario.per_key ? 1 : scenario.servers;
-  const auto ceiling = static_cast<std::uint32_t>(10 * servers * scenario.workers);
-  const Duration work = adapt::to_duration(scenario.work);
-  bucket::LimitSpec spec;
-  spec.name = kLimit;
-  if (unit == adapt::Unit::kSlots) {
-    spec.per_key = scenario.per_key;
-    spec.in_flight = ceiling;
-    spec.hold = std::min(100 * work, bucket::kHoldMax);
-    spec.adapt.min_slots = 1;
-    return spec;
-  }
-  // The burst is what the ceiling gives in one latency, and at least in 100 ms.
-  spec.set_rate({.amount = Tokens::whole(ceiling), .period = work});
-  spec.burst = spec.rate.over(std::max(work, base::milliseconds(100)));
-  spec.adapt.min_rate = {.amount = Tokens::whole(ceiling), .period = 100 * work};
-  return spec;
 }
 
 }  // namespace

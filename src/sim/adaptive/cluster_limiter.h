@@ -1,6 +1,5 @@
 // Brigade as the limiter of a trial: real nodes in a simulated cluster, whose leadership moves on
-// every minute. The ceiling is ten times what the service can do, so it tells the controller
-// nothing.
+// every minute.
 #pragma once
 
 #include <cstdint>

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdio>
-#include <numeric>
 #include <optional>
+#include <span>
+#include <utility>
 #include <vector>
 
 #include "adapt/round.h"
@@ -23,8 +24,9 @@ struct Column {
 };
 
 std::vector<Column> adaptive_columns(const Options& options) {
-  std::vector<Column> columns = {{"slots", Contender::kSlots, &Targets::slots},
-                                 {"rate", Contender::kRate, &Targets::rate}};
+  std::vector<Column> columns = {
+      {"slots", options.quick ? Contender::kQuickSlots : Contender::kSlots, &Targets::slots},
+      {"rate", options.quick ? Contender::kQuickRate : Contender::kRate, &Targets::rate}};
   std::erase_if(columns, [&](const Column& one) {
     return !options.only.empty() && options.only != one.name;
   });
@@ -87,14 +89,28 @@ int print_rows(const std::vector<Scenario>& scenarios, const Options& options) {
   return 0;
 }
 
+// One line for each of the worst tenth, with what `--trace` does not show.
+void print_worst(const std::vector<std::pair<double, std::uint64_t>>& sorted) {
+  for (const auto& [goodput, number] : std::span(sorted).first((sorted.size() + 9) / 10)) {
+    const Scenario world = random_scenario(number);
+    std::printf(
+        "  world %-6s %5.1f: %3zu workers, %4.0f ms, sigma %.1f, deadline %2.0fx, thrashing %.2f, "
+        "errors %.3f, %zu retries\n",
+        std::to_string(number).c_str(), goodput, world.workers, 1000 * world.work, world.sigma,
+        world.deadline, world.thrashing, world.errors, world.retries);
+  }
+}
+
 int print_random_worlds(const Options& options) {
   std::printf(
-      "goodput in percent of the oracle's; targets for slots: mean 94, tenth percentile 85\n"
+      "goodput in percent of the oracle's; `--random 1 --first WORLD --trace` shows a world\n"
+      "targets for the mean and the tenth percentile: slots 96 and 92, rate 90 and 75\n"
       "%-6s %6s %17s %6s %22s\n",
       "", "mean", "tenth percentile", "worst", "median p99 / oracle's");
   for (const Column& column : adaptive_columns(options)) {
-    std::vector<double> goodputs;
+    std::vector<std::pair<double, std::uint64_t>> goodputs;  // with the world's number
     std::vector<double> tails;
+    double sum = 0;
     for (std::uint64_t number = options.first; number < options.first + options.random; ++number) {
       const Scenario world = random_scenario(number);
       const Score oracle = run_trial(world, Contender::kOracle, number);
@@ -102,15 +118,15 @@ int print_random_worlds(const Options& options) {
       if (!score) {
         return kBroken;
       }
-      goodputs.push_back(100 * score->goodput / oracle.goodput);
+      sum += goodputs.emplace_back(100 * score->goodput / oracle.goodput, number).first;
       tails.push_back(score->p99 / oracle.p99);
     }
     std::ranges::sort(goodputs);
     std::ranges::sort(tails);
-    const double sum = std::accumulate(goodputs.begin(), goodputs.end(), 0.0);
     std::printf("%-6s %6.1f %17.1f %6.1f %22.2f\n", column.name,
-                sum / static_cast<double>(goodputs.size()), goodputs[goodputs.size() / 10],
-                goodputs.front(), tails[tails.size() / 2]);
+                sum / static_cast<double>(goodputs.size()), goodputs[goodputs.size() / 10].first,
+                goodputs.front().first, tails[tails.size() / 2]);
+    print_worst(goodputs);
     std::fflush(stdout);
   }
   return 0;
@@ -133,7 +149,10 @@ void print_trace(const Scenario& scenario, const Column& column, std::uint64_t s
 
 void declare(CLI::App& command, Options& options) {
   command.add_option("--rows", options.rows, "only those whose name contains this");
-  command.add_option("--random", options.random, "this many random worlds in place of the rows");
+  CLI::Option* const random = command.add_option("--random", options.random,
+                                                 "this many random worlds in place of the rows");
+  command.add_flag("--quick", options.quick, "only the controllers, without a cluster")
+      ->needs(random);
   command.add_option("--first", options.first, "first seed, or first random world");
   command.add_option("--seeds", options.seeds, "the mean of this many seeds")
       ->check(CLI::Range(1, 1000));

@@ -13,7 +13,8 @@ struct Options {
   std::uint64_t random = 0;  // this many random worlds in place of the rows
   std::uint64_t first = 1;
   std::uint64_t seeds = 1;
-  std::string only;  // "slots" or "rate"; empty: both
+  std::string only;    // "slots" or "rate"; empty: both
+  bool quick = false;  // random worlds run without a cluster
   bool list = false;
   bool trace = false;
   bool plot = false;

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "sim/adaptive/cluster_limiter.h"
+#include "sim/adaptive/quick_limiters.h"
 #include "sim/adaptive/yardsticks.h"
 
 namespace brigade::sim::adaptive {
@@ -21,6 +22,12 @@ Score run_trial(const Scenario& scenario, Contender contender, std::uint64_t see
       break;
     case Contender::kRate:
       limiter = std::make_unique<ClusterLimiter>(scenario, adapt::Unit::kRate, seed);
+      break;
+    case Contender::kQuickSlots:
+      limiter = std::make_unique<QuickSlots>(scenario);
+      break;
+    case Contender::kQuickRate:
+      limiter = std::make_unique<QuickRate>(scenario, seed);
       break;
   }
   return run_trial(scenario, *limiter, seed);

@@ -8,9 +8,9 @@
 
 namespace brigade::sim::adaptive {
 
-enum class Contender : std::uint8_t { kOracle, kFixed, kSlots, kRate };
+enum class Contender : std::uint8_t { kOracle, kFixed, kSlots, kRate, kQuickSlots, kQuickRate };
 
-// Requires: with kRate, the scenario is not `per_key`.
+// Requires: a scenario that is `per_key` has no rate and nothing quick.
 Score run_trial(const Scenario& scenario, Contender contender, std::uint64_t seed);
 
 }  // namespace brigade::sim::adaptive

@@ -1,7 +1,9 @@
 #include "sim/adaptive/scenario.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "adapt/round.h"
 #include "sim/adaptive/dice.h"
 
 namespace brigade::sim::adaptive {
@@ -118,6 +120,26 @@ void add_clients(Table& table) {
 }
 
 }  // namespace
+
+bucket::LimitSpec limit_for(const Scenario& scenario, adapt::Unit unit) {
+  const std::size_t servers = scenario.per_key ? 1 : scenario.servers;
+  const auto ceiling = static_cast<std::uint32_t>(10 * servers * scenario.workers);
+  const base::Duration work = adapt::to_duration(scenario.work);
+  bucket::LimitSpec spec;
+  spec.name = kLimit;
+  if (unit == adapt::Unit::kSlots) {
+    spec.per_key = scenario.per_key;
+    spec.in_flight = ceiling;
+    spec.hold = std::min(100 * work, bucket::kHoldMax);
+    spec.adapt.min_slots = 1;
+    return spec;
+  }
+  // The burst is what the ceiling gives in one latency, and at least in 100 ms.
+  spec.set_rate({.amount = base::Tokens::whole(ceiling), .period = work});
+  spec.burst = spec.rate.over(std::max(work, base::milliseconds(100)));
+  spec.adapt.min_rate = {.amount = base::Tokens::whole(ceiling), .period = 100 * work};
+  return spec;
+}
 
 std::vector<Scenario> all_scenarios() {
   Table table;

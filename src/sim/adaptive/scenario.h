@@ -6,6 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "adapt/settings.h"
+#include "bucket/limit_spec.h"
+
 namespace brigade::sim::adaptive {
 
 // The numbers multiply those of the scenario. With several servers, only the first one changes.
@@ -53,6 +56,10 @@ struct Scenario {
   [[nodiscard]] double capacity() const { return static_cast<double>(workers) / work; }
   [[nodiscard]] double length() const { return phase_length * static_cast<double>(phases.size()); }
 };
+
+constexpr const char* kLimit = "service";
+// Its ceiling is ten times what the service can do, so that it tells the controller nothing.
+bucket::LimitSpec limit_for(const Scenario& scenario, adapt::Unit unit);
 
 // The rows of `brigade-sim adaptive`.
 std::vector<Scenario> all_scenarios();

@@ -6,10 +6,10 @@
 
 namespace brigade::sim::adaptive {
 
-bool Pace::take(double now, double rate, double burst) {
+bool Pace::take(double now, double rate, double burst, double cost) {
   level_ = std::min(burst, level_ + rate * (now - std::exchange(filled_at_, now)));
-  const bool enough = level_ >= 1;
-  level_ -= enough ? 1 : 0;
+  const bool enough = level_ >= cost;
+  level_ -= enough ? cost : 0;
   return enough;
 }
 

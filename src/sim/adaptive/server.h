@@ -14,7 +14,7 @@ namespace brigade::sim::adaptive {
 // A token bucket in seconds and requests. It begins empty.
 class Pace {
  public:
-  bool take(double now, double rate, double burst);
+  bool take(double now, double rate, double burst, double cost = 1);
 
  private:
   double level_ = 0;

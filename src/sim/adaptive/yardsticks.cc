@@ -4,13 +4,19 @@
 #include <cmath>
 #include <utility>
 
+#include "adapt/round.h"
+
 namespace brigade::sim::adaptive {
 
-void Yardstick::after(double delay, std::function<void()> action) {
+base::TimePoint Alone::time() const {
+  return base::TimePoint(adapt::to_duration(now_));
+}
+
+void Alone::after(double delay, std::function<void()> action) {
   due_.emplace(now_ + delay, std::move(action));
 }
 
-std::string Yardstick::run_until(double end) {
+std::string Alone::run_until(double end) {
   while (!due_.empty() && due_.begin()->first <= end) {
     const auto next = due_.extract(due_.begin());
     now_ = next.key();
@@ -25,7 +31,7 @@ void Yardstick::ask(const Server& server, Answer answer) {
 
 bool Yardstick::within_rate(const Server& server, double rate) {
   const double burst = std::max(2.0, rate * std::max(0.1, scenario_.work));
-  return paces_[server.number()].take(now_, rate, burst);
+  return paces_[server.number()].take(now(), rate, burst);
 }
 
 bool FixedRate::admits(const Server& server) {

@@ -11,13 +11,25 @@
 
 namespace brigade::sim::adaptive {
 
-class Yardstick : public Limiter {
+// A limiter without a cluster, which needs an agenda of its own.
+class Alone : public Limiter {
  public:
-  explicit Yardstick(const Scenario& scenario) : scenario_(scenario) {}
-
   [[nodiscard]] double now() const final { return now_; }
   void after(double delay, std::function<void()> action) final;
   std::string run_until(double end) final;
+
+ protected:
+  [[nodiscard]] base::TimePoint time() const;
+
+ private:
+  double now_ = 0;
+  std::multimap<double, std::function<void()>> due_;
+};
+
+class Yardstick : public Alone {
+ public:
+  explicit Yardstick(const Scenario& scenario) : scenario_(scenario) {}
+
   void ask(const Server& server, Answer answer) override;
 
  protected:
@@ -27,8 +39,6 @@ class Yardstick : public Limiter {
   const Scenario& scenario_;
 
  private:
-  double now_ = 0;
-  std::multimap<double, std::function<void()>> due_;
   std::map<std::size_t, Pace> paces_;  // by server
 };
 
