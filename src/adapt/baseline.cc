@@ -18,9 +18,7 @@ constexpr double kUsualOverloadRise = 0.0025;
 double Baseline::allowed_latency(const Round& round, const Settings& settings) const {
   const double busy_workers = std::max(1.0, round.throughput * latency);
   const double queue = std::max(0.15, 0.3 * variation) + 0.7 / std::sqrt(busy_workers);
-  // A limit that acts late cannot hold a queue that is much shorter than its delay.
-  const double waiting = std::max(latency * queue, settings.feedback_delay() / 20);
-  return std::max(latency + waiting, to_seconds(settings.acceptable_latency));
+  return std::max(latency * (1 + queue), to_seconds(settings.acceptable_latency));
 }
 
 bool Baseline::exceeded_by_overload(const Round& round) const {

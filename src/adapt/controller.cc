@@ -8,9 +8,6 @@ namespace brigade::adapt {
 
 namespace {
 
-constexpr double kFirstSlots = 16;
-constexpr double kFirstPartOfRate = 0.05;
-
 constexpr double kFewestOutcomes = 12;
 constexpr double kPlentyOfOutcomes = 400;
 constexpr double kShortestRound = 0.05;  // seconds
@@ -20,9 +17,6 @@ constexpr std::int32_t kRoundsAfterConfirmed = 30;
 constexpr std::int32_t kRoundsAfterChanged = 5;
 constexpr std::int32_t kRoundsAfterDisturbed = 3;
 
-// A part of overload outcomes above the usual one that noise does not explain.
-constexpr double kErrorsOfQuota = 0.05;
-
 bool all_sensible(std::initializer_list<double> values) {
   return std::ranges::all_of(values, [](double value) { return value >= 0 && value < 1e18; });
 }
@@ -30,8 +24,7 @@ bool all_sensible(std::initializer_list<double> values) {
 bool sensible(const State& state) {
   const Baseline& baseline = state.baseline;
   const Probe probe = state.probe.value_or(Probe{});
-  return all_sensible({state.limit, state.peak, std::abs(state.age), state.reported,
-                       state.recent_admitted, state.recent_outcomes, state.latency,
+  return all_sensible({state.limit, state.peak, std::abs(state.age), state.latency,
                        state.steering.knee, state.overload_part, baseline.latency,
                        baseline.variation, baseline.overload_part, probe.limit_before,
                        probe.best_throughput, probe.latency_before, probe.load_before,
@@ -42,8 +35,7 @@ bool sensible(const State& state) {
 
 State first_state(const Settings& settings) {
   State state;
-  state.limit = settings.bounded(
-      settings.unit == Unit::kSlots ? kFirstSlots : kFirstPartOfRate * settings.ceiling);
+  state.limit = settings.first();
   return state;
 }
 
@@ -72,6 +64,11 @@ void grow_older(State& state, base::Duration by) {
 
 }  // namespace
 
+bool Learned::plausible() const {
+  return all_sensible({limit, unloaded_latency, variation}) && usual_overload_part >= 0 &&
+         usual_overload_part < 1;
+}
+
 Controller::Controller(const Settings& settings, base::TimePoint now)
     : Controller(settings, first_state(settings), now) {}
 
@@ -83,7 +80,7 @@ Controller::Controller(const Settings& settings, const State& state, base::TimeP
 Controller::Controller(const Settings& settings, const Learned& learned, base::TimePoint now)
     : Controller(settings, restored_state(learned), now) {}
 
-void Controller::observe(base::TimePoint now, const Tally& tally) {
+void Controller::observe(base::TimePoint now, const Tally& tally, base::Duration span) {
   pass_time(now);
   if (!tally.plausible()) {
     return;
@@ -91,36 +88,25 @@ void Controller::observe(base::TimePoint now, const Tally& tally) {
   if (tally.outcomes() > 0) {
     state_.since_outcome = 0;
   }
-  if (state_.age >= 0) {
+  // What lies mostly before the round shows the effect of an earlier limit.
+  const double seconds = to_seconds(span);
+  if (state_.age >= 0 && state_.age < seconds) {
+    state_.age = state_.age < seconds / 2 ? 0 : seconds;
+  }
+  if (state_.age >= seconds) {
     state_.tally += tally;
     // Slots that are stuck would look like demand that is being served, and raise the limit.
     const bool stuck = tally.in_flight_sum > 0 && state_.since_outcome > 2 * state_.latency;
     if (!stuck || silent()) {
-      advance(now);
+      advance();
     }
   }
 }
 
-void Controller::report(base::TimePoint now, const Tally& tally, base::Duration span,
-                        std::size_t reporters) {
-  pass_time(now);
-  if (!tally.plausible() || span <= base::Duration::zero()) {
-    return;
-  }
-  if (tally.outcomes() > 0) {
-    state_.since_outcome = 0;
-  }
-  // A report that lies mostly before the round shows the effect of an earlier limit.
-  if (state_.age >= to_seconds(span) / 2) {
-    state_.tally += tally;
-    state_.reported += to_seconds(span) / static_cast<double>(std::max<std::size_t>(reporters, 1));
-  }
-}
-
-void Controller::advance(base::TimePoint now) {
-  pass_time(now);
+void Controller::advance() {
   if (silent()) {
-    endure_silence();
+    abandon_probe();
+    begin_round(0);
     return;
   }
   const Tally& tally = state_.tally;
@@ -128,8 +114,7 @@ void Controller::advance(base::TimePoint now) {
     return;
   }
   const Round round = measure();
-  if (round.length < std::max({kShortestRound, 0.6 * settings_.feedback_delay(),
-                               state_.baseline.latency, round.latency})) {
+  if (round.length < std::max({kShortestRound, state_.baseline.latency, round.latency})) {
     return;
   }
   if (state_.latency == 0 && tally.ok > 0) {
@@ -141,20 +126,21 @@ void Controller::advance(base::TimePoint now) {
   }
 }
 
-void Controller::continue_from(const Settings& settings, const State& state, base::TimePoint now) {
-  Controller next(settings, state, now);
-  next.missing_reports_ = missing_reports_;
-  *this = next;
-}
-
 void Controller::configure(const Settings& settings, base::TimePoint now) {
   pass_time(now);
-  if (settings.unit != settings_.unit) {
-    *this = Controller(settings, now);
-    return;
-  }
   settings_ = settings;
   move_to(state_.limit, Reason::kSettings);
+}
+
+void Controller::rescale(const Settings& settings, double by) {
+  settings_ = settings;
+  state_.limit = settings.bounded(state_.limit * by);
+  const auto scale = [&](double& slots) { slots = std::min(slots * by, settings.ceiling); };
+  scale(state_.peak);
+  scale(state_.steering.knee);
+  if (state_.probe) {
+    scale(state_.probe->limit_before);
+  }
 }
 
 void Controller::pin(std::optional<double> limit, base::TimePoint now) {
@@ -233,45 +219,19 @@ void Controller::pass_time(base::TimePoint now) {
 
 void Controller::begin_round(double after) {
   state_.tally = {};
-  state_.reported = 0;
   state_.age = -after;
 }
 
-double Controller::round_length() const {
-  return settings_.unit == Unit::kRate ? state_.reported : state_.age;
-}
-
 bool Controller::silent() const {
-  const Tally& tally = state_.tally;
   const auto abandoned = abandoned_after();
-  if (!abandoned || tally.admitted < kFewestOutcomes) {
-    return false;
-  }
-  const double patience = std::max(1.0, to_seconds(*abandoned));
-  // The round of a rate may have got a few outcomes before the service stalled.
-  const double usual =
-      tally.admitted * state_.recent_outcomes / std::max(1.0, state_.recent_admitted);
-  const bool stopped = settings_.unit == Unit::kRate && state_.since_outcome > patience &&
-                       usual > 4 * std::max(kFewestOutcomes, tally.outcomes());
-  return (tally.outcomes() == 0 || stopped) && round_length() > patience;
-}
-
-// Slots limit themselves when nothing ends. A rate does not, so it stays below the knee, and loses
-// the headroom that the retries of a stall would fill.
-void Controller::endure_silence() {
-  abandon_probe();
-  if (settings_.unit == Unit::kRate && !pinned_) {
-    const double below_knee = state_.steering.knee > 0 ? 0.9 * state_.steering.knee : state_.limit;
-    move_to(std::min({state_.limit, below_knee, answered_rate_.value_or(state_.limit)}),
-            Reason::kSilence);
-  }
-  begin_round(0);
+  return abandoned && state_.tally.admitted >= kFewestOutcomes && state_.tally.outcomes() == 0 &&
+         state_.age > std::max(1.0, to_seconds(*abandoned));
 }
 
 Round Controller::measure() const {
   const Tally& tally = state_.tally;
   Round round;
-  round.length = std::max(round_length(), 1e-9);
+  round.length = std::max(state_.age, 1e-9);
   round.outcomes = tally.outcomes();
   round.throughput = tally.ok / round.length;
   round.latency = tally.ok > 0 ? tally.mean_latency() : state_.latency;
@@ -280,18 +240,12 @@ Round Controller::measure() const {
       std::max(round.variation, state_.baseline.variation) / std::sqrt(std::max(1.0, tally.ok));
   round.overload_part = tally.overload / round.outcomes;
   round.refused_part = tally.refused / std::max(1.0, tally.admitted + tally.refused);
-  round.load = round.outcomes / round.length;
+  round.load = round.outcomes / round.length * round.latency;
   // How much of the limit's use the outcomes account for. Some clients report nothing. And slots
   // that are used in bursts are more than the mean over the round shows.
   double explained = 1;
-  if (settings_.unit == Unit::kRate) {
-    explained = (state_.recent_outcomes + round.outcomes) /
-                std::max(1.0, state_.recent_admitted + tally.admitted);
-  } else {
-    round.load *= round.latency;
-    if (tally.in_flight_sum > 0 && round.load > 0) {
-      explained = round.load * (tally.admitted + tally.refused) / tally.in_flight_sum;
-    }
+  if (tally.in_flight_sum > 0 && round.load > 0) {
+    explained = round.load * (tally.admitted + tally.refused) / tally.in_flight_sum;
   }
   if (explained > 0 && explained < 0.85) {
     round.throughput /= explained;
@@ -329,18 +283,11 @@ void Controller::end_round(const Round& round) {
     baseline.variation = round.variation;
   }
   baseline.refine(state_.tally);
-  state_.recent_admitted = 0.98 * state_.recent_admitted + state_.tally.admitted;
-  state_.recent_outcomes = 0.98 * state_.recent_outcomes + round.outcomes;
-  if (settings_.unit == Unit::kRate) {
-    missing_reports_.add_round(state_.tally, round.length);
-    suspect_stall(missing_reports_.suggest_stall());
-  }
 
   const double before = state_.limit;
   if (state_.probe) {
     continue_probe(round);
   } else if (!pinned_) {
-    answered_rate_ = std::lerp(answered_rate_.value_or(round.load), round.load, 0.25);
     steer(Diagnosis(round, baseline, settings_));
   }
   state_.latency = round.latency;
@@ -348,8 +295,7 @@ void Controller::end_round(const Round& round) {
   state_.overload_part = round.overload_part;
 
   const bool large_change = std::abs(std::log(state_.limit / before)) > 0.15;
-  const bool draining = settings_.unit == Unit::kRate && state_.limit < before;
-  begin_round(large_change || draining ? round.latency + settings_.feedback_delay() / 3 : 0);
+  begin_round(large_change ? round.latency : 0);
 }
 
 void Controller::steer(const Diagnosis& seen) {
@@ -357,11 +303,10 @@ void Controller::steer(const Diagnosis& seen) {
   if (probe_is_due(seen)) {
     state_.probe = Probe{.limit_before = state_.limit};
     ++state_.probes;
-    move_to(state_.probe->step_down(settings_.unit, state_.limit, seen.round, state_.baseline),
-            Reason::kProbe);
+    move_to(state_.probe->step_down(seen.round, state_.baseline), Reason::kProbe);
     return;
   }
-  const double wanted = state_.steering.next_limit(settings_.unit, state_.limit, seen);
+  const double wanted = state_.steering.next_limit(state_.limit, seen);
   const double next = stall_suspected_ ? std::min(wanted, state_.limit) : wanted;
   const Reason for_cut = seen.failing ? Reason::kOverload : Reason::kLatency;
   move_to(next, next > state_.limit ? Reason::kGrowth : for_cut);
@@ -379,40 +324,15 @@ bool Controller::probe_is_due(const Diagnosis& seen) {
   }
   // Cuts that go on and on may be chasing a baseline that is no longer true.
   const bool still_cutting = seen.failing || (seen.slow() && state_.steering.cutting);
-  const bool cut_took_effect = settings_.unit == Unit::kSlots || round.load < 1.1 * state_.limit;
-  const bool suspicious =
-      round.limited() && still_cutting && cut_took_effect && state_.limit < 0.7 * state_.peak;
+  const bool suspicious = round.limited() && still_cutting && state_.limit < 0.7 * state_.peak;
   return suspicious || (at_limit && state_.rounds_to_probe == 0);
-}
-
-// A lower rate takes effect slowly, so a round of its probe may still show the load before it.
-Probe::Finding Controller::judge_probe(const Round& round) {
-  const Probe& probe = *state_.probe;
-  Baseline& baseline = state_.baseline;
-  const bool at_floor = state_.limit <= settings_.floor;
-  if (settings_.unit == Unit::kRate && !at_floor) {
-    // More requests end than are admitted: a queue is draining, and its latency is no baseline.
-    if (round.load > 1.1 * state_.limit && round.latency > state_.allowed_latency) {
-      return Probe::Finding::kDisturbed;
-    }
-    // Reports come late, and a quota stays exhausted for a moment. Errors that are still falling
-    // are not the usual ones.
-    if (probe.overload_before > baseline.overload_part + kErrorsOfQuota &&
-        round.overload_part > baseline.overload_part + 0.02 &&
-        round.overload_part < 0.8 * probe.overload_before) {
-      return Probe::Finding::kQueueLeft;
-    }
-  }
-  return probe.judge(round, at_floor, baseline);
 }
 
 void Controller::continue_probe(const Round& round) {
   Probe& probe = *state_.probe;
-  const bool had_errors = probe.overload_before > state_.baseline.overload_part + kErrorsOfQuota;
-  switch (judge_probe(round)) {
+  switch (probe.judge(round, state_.limit <= settings_.floor, state_.baseline)) {
     case Probe::Finding::kQueueLeft:
-      move_to(probe.step_down(settings_.unit, state_.limit, round, state_.baseline),
-              Reason::kProbe);
+      move_to(probe.step_down(round, state_.baseline), Reason::kProbe);
       return;
     case Probe::Finding::kDisturbed:
       state_.rounds_to_probe = kRoundsAfterDisturbed;
@@ -426,12 +346,7 @@ void Controller::continue_probe(const Round& round) {
     case Probe::Finding::kConfirmed: {
       const double fitting = std::max(probe.best_throughput, round.throughput) *
                              state_.baseline.allowed_latency(round, settings_);
-      const bool slots = settings_.unit == Unit::kSlots;
-      move_to(slots ? std::min(probe.limit_before, 1.2 * fitting) : probe.limit_before,
-              Reason::kProbeEnded);
-      if (!slots && had_errors) {
-        state_.steering.knee = probe.best_throughput;  // they ended below this: it is a quota
-      }
+      move_to(std::min(probe.limit_before, 1.2 * fitting), Reason::kProbeEnded);
       state_.rounds_to_probe = kRoundsAfterConfirmed;
       break;
     }

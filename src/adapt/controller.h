@@ -1,16 +1,14 @@
-// Moves a limit between its floor and its ceiling, so that the service behind it is busy but has
-// only a short queue. Counts and outcomes go in, and a number comes out.
+// Moves a number of slots between its floor and its ceiling, so that the service behind it is busy
+// but has only a short queue. Counts and outcomes go in, and a number comes out.
 //
 // It works in rounds: it collects outcomes until their mean can be trusted, compares that with
 // the Baseline, and lets Steering or a Probe choose the next limit. It never allocates.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 
 #include "adapt/baseline.h"
-#include "adapt/missing_reports.h"
 #include "adapt/probe.h"
 #include "adapt/round.h"
 #include "adapt/settings.h"
@@ -27,6 +25,9 @@ struct Learned {
   double variation = 0;
   double usual_overload_part = 0;
   friend bool operator==(const Learned&, const Learned&) = default;
+
+  // False if a value is negative, huge or NaN.
+  [[nodiscard]] bool plausible() const;
 };
 
 // All that a controller knows. It holds lengths of time in seconds and no clock reading, so another
@@ -41,9 +42,9 @@ struct State {
 
   // The unfinished round. It begins when the requests admitted under an earlier limit have ended.
   Tally tally;
-  double age = 0;       // negative before it begins
-  double reported = 0;  // the time that its reports cover
-  // Decaying sums, whose ratio is the part of the clients that report.
+  double age = 0;  // negative before it begins
+  // These three are unused. They are a part of the released Handover.
+  double reported = 0;
   double recent_admitted = 0;
   double recent_outcomes = 0;
 
@@ -68,19 +69,13 @@ class Controller {
   // Starts from what a lost leader had learned. Values that make no sense are ignored.
   Controller(const Settings& settings, const Learned& learned, base::TimePoint now);
 
-  // For slots: requests and outcomes that occurred just now. Ends the round if it is complete.
-  void observe(base::TimePoint now, const Tally& tally);
-  // For a rate: what one of `reporters` nodes counted during `span`. Rates come from the spans,
-  // because reports do not arrive in step with the rounds. `reporters` is the number of nodes that
-  // report regularly. Call `advance` to act on it.
-  void report(base::TimePoint now, const Tally& tally, base::Duration span, std::size_t reporters);
-  // Ends the round if it is complete. For a rate, call it about every 50 ms.
-  void advance(base::TimePoint now);
+  // Requests and outcomes of the `span` that ends now. Ends the round if it is complete.
+  void observe(base::TimePoint now, const Tally& tally, base::Duration span = {});
 
-  // Goes on from another state of the same traffic. It ends a pin.
-  void continue_from(const Settings& settings, const State& state, base::TimePoint now);
-  // Keeps what it has learned, unless the unit changes.
+  // Keeps what it has learned.
   void configure(const Settings& settings, base::TimePoint now);
+  // Multiplies every number of slots that it remembers. The reason for the last move stays.
+  void rescale(const Settings& settings, double by);
   // Holds the limit at this value, which may be below the floor but not above the ceiling. With no
   // value, the limit adapts again from where it was pinned.
   void pin(std::optional<double> limit, base::TimePoint now);
@@ -106,15 +101,13 @@ class Controller {
  private:
   void pass_time(base::TimePoint now);
   void begin_round(double after);
-  [[nodiscard]] double round_length() const;
+  void advance();
   [[nodiscard]] bool silent() const;
-  void endure_silence();
   [[nodiscard]] Round measure() const;
   [[nodiscard]] bool conclusive(const Round& round) const;
   void end_round(const Round& round);
   void steer(const Diagnosis& seen);
   bool probe_is_due(const Diagnosis& seen);
-  Probe::Finding judge_probe(const Round& round);
   void continue_probe(const Round& round);
   void abandon_probe();
   void move_to(double limit, Reason reason);
@@ -123,9 +116,6 @@ class Controller {
   State state_;
   base::TimePoint now_;  // the times in `state_` are as of this moment
   std::optional<double> pinned_;
-  // Requests a second that ended in the last rounds, outside probes.
-  std::optional<double> answered_rate_;
-  MissingReports missing_reports_;
   bool stall_suspected_ = false;
 };
 

@@ -14,13 +14,11 @@ constexpr int kShortRounds = 3;
 
 }  // namespace
 
-void MissingReports::add_round(const Tally& tally, double length) {
-  const double ended = tally.outcomes() + tally.ignored;
-  const double usual =
-      tally.admitted * std::min(1.0, usual_.ended / std::max(1.0, usual_.admitted));
+void MissingReports::add(double due, double ended, double length) {
+  const double usual = due * std::min(1.0, usual_.ended / std::max(1.0, usual_.due));
   const double noise = 2 * std::sqrt(usual);
   missing_ = std::clamp(missing_ + kExpectedPart * usual - ended, 0.0, 3 * noise);
-  lately_ = {.admitted = lately_.admitted + tally.admitted, .ended = lately_.ended + ended};
+  lately_ = {.due = lately_.due + due, .ended = lately_.ended + ended};
   if (missing_ > noise && seconds_ < kLongestStall) {
     ++rounds_;
     seconds_ += length;
@@ -30,7 +28,7 @@ void MissingReports::add_round(const Tally& tally, double length) {
     usual_ = lately_;
     missing_ = 0;
   } else if (rounds_ <= kShortRounds) {
-    usual_ = {.admitted = kUsualKept * usual_.admitted + lately_.admitted,
+    usual_ = {.due = kUsualKept * usual_.due + lately_.due,
               .ended = kUsualKept * usual_.ended + lately_.ended};
   }
   lately_ = {};

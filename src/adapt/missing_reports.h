@@ -2,19 +2,17 @@
 // service. Their clients may also have stopped reporting, so after a minute the new part is usual.
 #pragma once
 
-#include "adapt/round.h"
-
 namespace brigade::adapt {
 
 class MissingReports {
  public:
-  // `length` is in seconds.
-  void add_round(const Tally& tally, double length);
+  // Of `length` seconds: the requests that should have ended, and those that were reported.
+  void add(double due, double ended, double length);
   [[nodiscard]] bool suggest_stall() const { return rounds_ > 0; }
 
  private:
   struct Sums {
-    double admitted = 0;
+    double due = 0;
     double ended = 0;
   };
 

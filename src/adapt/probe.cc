@@ -19,7 +19,7 @@ bool too_troubled_to_probe(const Round& round, const Baseline& baseline) {
   return round.overload_part >= (slow ? kManyErrors + baseline.overload_part : kMostlyErrors);
 }
 
-double Probe::step_down(Unit unit, double limit, const Round& round, const Baseline& baseline) {
+double Probe::step_down(const Round& round, const Baseline& baseline) {
   constexpr double kStep = 0.8;
   latency_before = round.latency;
   load_before = round.load;
@@ -27,8 +27,7 @@ double Probe::step_down(Unit unit, double limit, const Round& round, const Basel
   best_throughput = std::max(best_throughput, round.throughput);
   // Of the slots in use, this part is being worked on if the baseline is right.
   const double working = std::min(1.0, baseline.latency / round.latency);
-  const double lowered = unit == Unit::kSlots ? round.load * std::max(0.5, kStep * working)
-                                              : kStep * std::min(limit, round.load);
+  const double lowered = round.load * std::max(0.5, kStep * working);
   // The probe must get below a quota. Otherwise the quota's errors would look like usual ones.
   return lowered * (1 - round.overload_part);
 }

@@ -6,7 +6,6 @@
 
 #include "adapt/baseline.h"
 #include "adapt/round.h"
-#include "adapt/settings.h"
 
 namespace brigade::adapt {
 
@@ -31,7 +30,7 @@ struct Probe {
   friend bool operator==(const Probe&, const Probe&) = default;
 
   // Gives the limit for the next round of the probe.
-  double step_down(Unit unit, double limit, const Round& round, const Baseline& baseline);
+  double step_down(const Round& round, const Baseline& baseline);
   // Judges the round after a step down, and updates the baseline with what it shows.
   Finding judge(const Round& round, bool at_floor, Baseline& baseline) const;
 };

@@ -11,6 +11,10 @@ base::Duration to_duration(double seconds) {
   return std::chrono::round<base::Duration>(bounded);
 }
 
+double faded(double amount, double memory) {
+  return 1 - std::exp(-amount / memory);
+}
+
 void Tally::add_ok(base::Duration latency) {
   // The controller compares latencies by their ratio, so none may be 0.
   const double seconds = std::max(to_seconds(latency), 1e-6);

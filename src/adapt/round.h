@@ -12,6 +12,8 @@ inline double to_seconds(base::Duration duration) {
 }
 // Saturates at about 30 years. NaN and negative values give 0.
 base::Duration to_duration(double seconds);
+// The weight that a mean gives to this much new input, if it remembers about `memory` of it.
+double faded(double amount, double memory);
 
 // Sums over some requests. Tallies of several nodes or periods add up.
 struct Tally {
@@ -22,7 +24,7 @@ struct Tally {
   // Of the `ok` outcomes only: a quick error says nothing about the service's queue.
   double latency_sum = 0;      // seconds
   double latency_squares = 0;  // seconds squared
-  // Slots only: over the admitted and refused requests, the slots in use when each arrived.
+  // Not in reports: over the admitted and refused requests, the slots in use when each arrived.
   double in_flight_sum = 0;
   double ignored = 0;  // a rate only: requests whose end was reported, and is no outcome
   friend bool operator==(const Tally&, const Tally&) = default;
@@ -49,7 +51,7 @@ struct Round {
   double uncertainty = 0;    // the standard error of `latency`, divided by it
   double overload_part = 0;  // of the outcomes
   double refused_part = 0;   // of the requests
-  double load = 0;           // how much of the limit was in use, in the limit's unit
+  double load = 0;           // the slots that were in use
   friend bool operator==(const Round&, const Round&) = default;
 
   // Whether the limit, and not the demand, decided how much the service got.

@@ -28,8 +28,8 @@ struct Settings {
   [[nodiscard]] double bounded(double limit) const {
     return limit >= floor ? std::min(limit, ceiling) : floor;
   }
-  // Seconds from a change of the limit until the controller can hear of its effect.
-  [[nodiscard]] double feedback_delay() const { return unit == Unit::kRate ? 0.25 : 0; }
+  // Low, because a first crowd would flood the service at the ceiling.
+  [[nodiscard]] double first() const { return bounded(unit == Unit::kSlots ? 16 : 0.05 * ceiling); }
 };
 
 }  // namespace brigade::adapt

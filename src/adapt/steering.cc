@@ -21,12 +21,6 @@ double with_headroom(double slots) {
   return std::max(kHeadroom * slots, slots + 3 * std::sqrt(slots) + 2);
 }
 
-// The rate that drains or fills the service's queue to this latency before the next decision.
-double rate_towards(double latency, const Diagnosis& seen) {
-  const double horizon = std::max(seen.round.length, seen.round.latency) + seen.feedback_delay;
-  return seen.capacity * (1 + (latency - seen.round.latency) / horizon);
-}
-
 }  // namespace
 
 Diagnosis::Diagnosis(const Round& measured, const Baseline& baseline, const Settings& settings)
@@ -35,19 +29,17 @@ Diagnosis::Diagnosis(const Round& measured, const Baseline& baseline, const Sett
       comfortable((baseline.latency + allowed) / 2),
       capacity(measured.throughput / (1 - baseline.overload_part)),
       accepted_part((1 - measured.overload_part) / (1 - baseline.overload_part)),
-      feedback_delay(settings.feedback_delay()),
       failing(baseline.exceeded_by_overload(measured)) {}
 
 double effective_limit(double limit, const Round& round) {
   return std::min(limit, kHeadroom * round.load);
 }
 
-double Steering::next_limit(Unit unit, double limit, const Diagnosis& seen) {
-  const bool slots = unit == Unit::kSlots;
+double Steering::next_limit(double limit, const Diagnosis& seen) {
   if (seen.slow() || seen.failing) {
     // An outage, including the round in which it ends, says nothing about the capacity.
     const bool outage = seen.round.overload_part > 0.95 || (cutting && knee == 0 && !seen.slow());
-    const double wanted = slots ? cut_slots(limit, seen) : cut_rate(limit, seen);
+    const double wanted = cut(limit, seen);
     knee = outage ? 0 : knee;
     knee_from_overload = !seen.slow();
     cutting = true;
@@ -57,10 +49,10 @@ double Steering::next_limit(Unit unit, double limit, const Diagnosis& seen) {
   if (seen.round.refused_part == 0 && seen.queued()) {
     return limit;
   }
-  return slots ? raise_slots(limit, seen) : raise_rate(limit, seen);
+  return raise(limit, seen);
 }
 
-double Steering::cut_slots(double limit, const Diagnosis& seen) {
+double Steering::cut(double limit, const Diagnosis& seen) {
   const Round& round = seen.round;
   double wanted = limit;
   if (seen.slow()) {
@@ -79,25 +71,7 @@ double Steering::cut_slots(double limit, const Diagnosis& seen) {
   return knee;
 }
 
-double Steering::cut_rate(double limit, const Diagnosis& seen) {
-  double wanted = seen.slow() ? rate_towards(seen.comfortable, seen) : limit;
-  if (seen.failing) {
-    wanted = std::min(wanted, std::min(limit, seen.round.load) * seen.accepted_part);
-  }
-  // A rate is cut below the capacity to drain the queue, so the knee is not the new limit.
-  const double effective = effective_limit(limit, seen.round);
-  if (seen.slow() && seen.failing) {
-    // Requests time out in the queue, and the throughput understates the capacity.
-    knee = cutting ? knee : 0.7 * effective;
-  } else if (seen.slow() && cutting) {
-    knee = std::clamp(knee, seen.capacity, 1.1 * seen.capacity);
-  } else {
-    knee = seen.capacity;
-  }
-  return std::clamp(wanted, std::max(effective / 3, limit / 4), limit);
-}
-
-double Steering::raise_slots(double limit, const Diagnosis& seen) const {
+double Steering::raise(double limit, const Diagnosis& seen) const {
   const double fitting = fitting_slots(seen);
   double step = limit;
   bool near_errors = false;
@@ -111,22 +85,6 @@ double Steering::raise_slots(double limit, const Diagnosis& seen) const {
     step = std::max(seen.queued() ? 0 : step, 0.7 * (fitting - seen.round.load));
   }
   return std::clamp(with_headroom(fitting + 1), limit, limit + std::min(step, limit));
-}
-
-double Steering::raise_rate(double limit, const Diagnosis& seen) const {
-  // Too high a rate builds a queue until the next report, so it grows slowly above the knee.
-  double growth = 0.25;
-  if (knee > 0) {
-    const double distance = std::log(limit / knee);
-    growth = distance > 0 ? std::min(0.4 * distance, growth) : std::min(-0.8 * distance, 1.0);
-  }
-  double wanted = limit * (1 + std::max(growth, kSmallestGrowth));
-  if (seen.queued()) {
-    wanted = std::min(wanted, rate_towards(seen.allowed, seen));
-  }
-  // Requests that come in batches are refused by the burst, at a mean rate far below the limit.
-  const bool wants_more = seen.round.limited() && !seen.queued();
-  return wants_more ? wanted : std::min(wanted, std::max(limit, kHeadroom * seen.round.load));
 }
 
 }  // namespace brigade::adapt

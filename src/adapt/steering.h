@@ -12,12 +12,11 @@ struct Diagnosis {
   Diagnosis(const Round& measured, const Baseline& baseline, const Settings& settings);
 
   Round round;
-  double allowed;         // latency
-  double comfortable;     // halfway from the baseline to the allowed latency
-  double capacity;        // requests per second that the service handled, its usual errors included
-  double accepted_part;   // of the outcomes: those that were `ok` or usual errors
-  double feedback_delay;  // as in Settings
-  bool failing;           // more overload outcomes than usual
+  double allowed;        // latency
+  double comfortable;    // halfway from the baseline to the allowed latency
+  double capacity;       // requests per second that the service handled, its usual errors included
+  double accepted_part;  // of the outcomes: those that were `ok` or usual errors
+  bool failing;          // more overload outcomes than usual
 
   [[nodiscard]] bool slow() const { return round.latency > allowed; }
   [[nodiscard]] bool queued() const { return round.latency >= comfortable; }
@@ -25,19 +24,17 @@ struct Diagnosis {
 
 // Remembers where the service was last overloaded, and approaches that point carefully.
 struct Steering {
-  double knee = 0;                  // in the limit's unit; 0: not known
+  double knee = 0;                  // in slots; 0: not known
   bool knee_from_overload = false;  // errors marked it, with no rise in latency to warn of them
   bool cutting = false;             // the last round was too much for the service
   friend bool operator==(const Steering&, const Steering&) = default;
 
   // The limit for the next round. The caller keeps it between floor and ceiling.
-  double next_limit(Unit unit, double limit, const Diagnosis& seen);
+  double next_limit(double limit, const Diagnosis& seen);
 
  private:
-  double cut_slots(double limit, const Diagnosis& seen);
-  double cut_rate(double limit, const Diagnosis& seen);
-  [[nodiscard]] double raise_slots(double limit, const Diagnosis& seen) const;
-  [[nodiscard]] double raise_rate(double limit, const Diagnosis& seen) const;
+  double cut(double limit, const Diagnosis& seen);
+  [[nodiscard]] double raise(double limit, const Diagnosis& seen) const;
 };
 
 // The part of a limit that matters: no more than the headroom above what is in use.

@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "adapt/controller.h"
+#include "adapt/rate_controller.h"
 #include "base/prng.h"
 
 namespace brigade::adapt::bounds_test {
@@ -51,24 +52,34 @@ void mislead(Controller& controller, base::Prng& rng, double usual_latency, base
   }
   const Tally tally = false_tally(rng, usual_latency);
   for (std::uint64_t copies = rng.below(4); copies > 0; --copies) {
-    if (settings.unit == Unit::kSlots) {
-      controller.observe(now, tally);
-    } else {
-      controller.report(now, tally, rng.between(base::Duration(0), base::seconds(1)), rng.below(4));
-    }
+    controller.observe(now, tally);
   }
-  controller.advance(now);
 }
 
-TEST_CASE("false, missing and repeated outcomes never move a limit past its floor or ceiling") {
+void mislead(RateController& controller, const Settings& settings, base::Prng& rng,
+             double usual_latency) {
+  if (rng.chance(1, 100)) {
+    controller = RateController(
+        settings, Learned{any_number(rng), any_number(rng), any_number(rng), any_number(rng)});
+  } else if (rng.chance(1, 50)) {
+    controller.rescale(settings, any_size(rng));
+  }
+  const Tally tally = false_tally(rng, usual_latency);
+  for (std::uint64_t copies = rng.below(4); copies > 0; --copies) {
+    const base::Duration span =
+        rng.chance(1, 10) ? to_duration(any_number(rng) / 1000) : base::milliseconds(100);
+    controller.report(base::TimePoint(), tally, span);
+  }
+}
+
+TEST_CASE("false, missing and repeated outcomes never move slots past their floor or ceiling") {
   int reached_floor = 0;
   int reached_ceiling = 0;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     base::Prng rng(seed);
     const auto floor = static_cast<double>(rng.between(1, 10));
-    const Settings settings{.unit = seed % 2 == 0 ? Unit::kSlots : Unit::kRate,
-                            .floor = floor,
+    const Settings settings{.floor = floor,
                             .ceiling = floor + static_cast<double>(rng.between(20, 300))};
     const double usual_latency = static_cast<double>(rng.between(1, 300)) / 1000;
     base::TimePoint now;
@@ -83,6 +94,36 @@ TEST_CASE("false, missing and repeated outcomes never move a limit past its floo
       within = within && limit >= settings.floor && limit <= settings.ceiling &&
                std::isfinite(state.allowed_latency + state.peak + state.steering.knee +
                              state.baseline.latency + state.baseline.variation);
+      reached_floor += limit == settings.floor ? 1 : 0;
+      reached_ceiling += limit == settings.ceiling ? 1 : 0;
+    }
+    REQUIRE(within);
+  }
+  CHECK(reached_floor > 100);
+  CHECK(reached_ceiling > 100);
+}
+
+TEST_CASE("false, missing and repeated reports never move a rate past its floor or ceiling") {
+  int reached_floor = 0;
+  int reached_ceiling = 0;
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    CAPTURE(seed);
+    base::Prng rng(seed);
+    const auto floor = static_cast<double>(rng.between(1, 10));
+    const Settings settings{.unit = Unit::kRate,
+                            .floor = floor,
+                            .ceiling = floor + static_cast<double>(rng.between(20, 300))};
+    const double usual_latency = static_cast<double>(rng.between(1, 300)) / 1000;
+    RateController controller(settings);
+    bool within = true;
+    for (int step = 0; step < 500; ++step) {
+      mislead(controller, settings, rng, usual_latency);
+      const double limit = controller.limit();
+      const Learned learned = controller.learned();
+      // A number that is not finite would make the notice unreadable.
+      within = within && limit >= settings.floor && limit <= settings.ceiling &&
+               std::isfinite(learned.limit + learned.unloaded_latency + learned.variation +
+                             learned.usual_overload_part);
       reached_floor += limit == settings.floor ? 1 : 0;
       reached_ceiling += limit == settings.ceiling ? 1 : 0;
     }

@@ -8,7 +8,6 @@
 namespace brigade::adapt::controller_test {
 
 constexpr Settings kSlots{.unit = Unit::kSlots, .floor = 2, .ceiling = 400};
-constexpr Settings kRate{.unit = Unit::kRate, .floor = 10, .ceiling = 4000};
 
 Tally successes(double count, double latency, double variation = 0.3) {
   return {.admitted = count,
@@ -110,7 +109,6 @@ TEST_CASE("a lightly used service that gets slower keeps room for random arrival
 
 TEST_CASE("the first crowd meets a low limit, not the ceiling") {
   CHECK(Controller(kSlots, base::TimePoint()).limit() == 16);
-  CHECK(Controller(kRate, base::TimePoint()).limit() == 200);
   CHECK(Controller({.floor = 50, .ceiling = 400}, base::TimePoint()).limit() == 50);
   CHECK(Controller({.floor = 1, .ceiling = 3}, base::TimePoint()).limit() == 3);
 }
@@ -125,26 +123,6 @@ TEST_CASE("lucky rounds do not lower the baseline, but a faster service does") {
     baseline.refine(successes(15, 0.07, 0.5));
   }
   CHECK(baseline.latency == doctest::Approx(0.07).epsilon(0.05));
-}
-
-TEST_CASE("a rate is measured by the spans of reports, whenever they arrive") {
-  // Two nodes send 100 requests a second each, and half of them get 429.
-  const auto limit_after = [](base::Duration between_reports) {
-    base::TimePoint now;
-    Controller controller(kRate, Learned{.limit = 400, .unloaded_latency = 0.1}, now);
-    now += base::seconds(1);
-    Tally tally = successes(10, 0.1);
-    tally.admitted = 20;
-    tally.overload = 10;
-    for (int node = 0; node < 2; ++node) {
-      now += between_reports;
-      controller.report(now, tally, base::milliseconds(200), 2);
-    }
-    controller.advance(now);
-    return controller.limit();
-  };
-  CHECK(limit_after(base::milliseconds(1)) == doctest::Approx(400.0 / 3));
-  CHECK(limit_after(base::milliseconds(900)) == doctest::Approx(400.0 / 3));
 }
 
 TEST_CASE("the errors of a quota do not become usual") {
@@ -207,103 +185,6 @@ TEST_CASE("a shadow limit never probes") {
   loop.controller.configure(settings, loop.now);
   loop.run(60);
   CHECK(loop.status().probes == 0);
-}
-
-TEST_CASE("a rate stays below its last overload when the reports stop") {
-  base::TimePoint now;
-  Controller controller(kRate, Learned{.limit = 400, .unloaded_latency = 0.1}, now);
-  for (int i = 0; i < 50; ++i) {
-    now += base::milliseconds(100);
-    controller.report(now, {.admitted = 40}, base::milliseconds(100), 1);
-    controller.advance(now);
-  }
-  CHECK(controller.limit() == doctest::Approx(360));
-  CHECK(controller.status(now).reason == Reason::kSilence);
-}
-
-TEST_CASE("a rate with headroom admits no more during a stall than before it") {
-  base::TimePoint now;
-  Controller controller(kRate, now);
-  const auto run = [&](int seconds, double demand, bool answers) {
-    for (int i = 0; i < 10 * seconds; ++i) {
-      const double admitted = std::min(demand, controller.limit()) / 10;
-      Tally tally = answers ? successes(admitted, 0.1) : Tally{.admitted = admitted};
-      tally.refused = demand / 10 - admitted;
-      now += base::milliseconds(100);
-      controller.report(now, tally, base::milliseconds(100), 1);
-      controller.advance(now);
-    }
-  };
-  run(30, 300, true);
-  REQUIRE(controller.limit() > 550);
-  run(2, 3000, false);  // clients retry
-  const double held = controller.limit();
-  CHECK(held <= 300);
-  CHECK(held > 250);
-  run(60, 3000, false);
-  CHECK(controller.limit() == held);
-  CHECK(controller.status(now).reason == Reason::kSilence);
-  run(10, 3000, true);
-  CHECK(controller.limit() > 550);
-}
-
-// Clients that want more than a rate allows, of a service that has room.
-struct Reporters {
-  Controller controller{
-      {.unit = Unit::kRate, .floor = 1, .ceiling = 1e12}, State{.limit = 200}, base::TimePoint()};
-  base::TimePoint now = {};
-
-  // Returns by what factor the limit has grown. Of the admitted requests, a part is not reported.
-  double run(double seconds, double reported, double ignored = 0) {
-    const double before = controller.limit();
-    for (int i = 0; i < static_cast<int>(10 * seconds); ++i) {
-      const double admitted = controller.limit() / 10;
-      Tally tally = successes(reported * admitted, 0.1);
-      tally.admitted = tally.refused = admitted;
-      tally.ignored = ignored * admitted;
-      now += base::milliseconds(100);
-      controller.report(now, tally, base::milliseconds(100), 1);
-      controller.advance(now);
-      controller.continue_from(controller.settings(), controller.state(now), now);
-    }
-    return controller.limit() / before;
-  }
-};
-
-TEST_CASE("a rate does not grow while a part of the usual reports is missing") {
-  for (const double usual : {1.0, 0.5}) {
-    CAPTURE(usual);
-    Reporters clients;
-    REQUIRE(clients.run(5, usual) > 2);
-    CHECK(clients.run(30, 0.6 * usual) <= 1.25);
-    CHECK(clients.run(3, usual) > 1.5);
-  }
-}
-
-TEST_CASE(
-    "a rate grows if reports are ignored, and a minute after some clients stopped reporting") {
-  Reporters clients;
-  clients.run(5, 1);
-  CHECK(clients.run(3, 0.5, 0.5) > 1.5);
-  CHECK(clients.run(55, 0.5) <= 1.25);
-  CHECK(clients.run(10, 0.5) > 1.5);
-}
-
-TEST_CASE("a few outcomes at the start of a round do not hide a stall from a rate") {
-  base::TimePoint now;
-  State state;
-  state.limit = state.steering.knee = 400;
-  state.latency = state.baseline.latency = 0.1;
-  state.recent_admitted = state.recent_outcomes = 1000;
-  state.tally = successes(5, 0.1);
-  state.since_outcome = 0;
-  Controller controller(kRate, state, now);
-  for (int i = 0; i < 50; ++i) {
-    now += base::milliseconds(100);
-    controller.report(now, {.admitted = 40}, base::milliseconds(100), 1);
-    controller.advance(now);
-  }
-  CHECK(controller.limit() == doctest::Approx(360));
 }
 
 TEST_CASE("slots that are stuck in the service do not raise the limit") {

@@ -1,4 +1,5 @@
-// Adaptive slots in a simulated cluster, in shorter versions of the rows of `brigade-sim adaptive`.
+// Adaptive limits in a simulated cluster, in shorter versions of the rows of `brigade-sim
+// adaptive`.
 #include <algorithm>
 #include <string_view>
 
@@ -37,6 +38,26 @@ TEST_CASE("slots follow the workers where a fixed rate collapses, also through a
   CHECK_FALSE(ever(score, 5, adapt::Reason::kStart));
   CHECK_FALSE(ever(score, 0, adapt::Reason::kRestored));
   CHECK(run_trial(steps, Contender::kFixed, 1).goodput < 60);
+}
+
+TEST_CASE("a rate follows the workers nearly as well as slots") {
+  const Score score = run_trial(row("steps, 2.5x", 15), Contender::kRate, 1);
+  CHECK(score.broken == "");
+  CHECK(score.goodput > 92);
+}
+
+TEST_CASE("without a cluster, the controllers keep most of the oracle's goodput in random worlds") {
+  constexpr int kWorlds = 12;
+  double slots = 0;
+  double rate = 0;
+  for (std::uint64_t number = 1; number <= kWorlds; ++number) {
+    const Scenario world = random_scenario(number);
+    const double oracle = run_trial(world, Contender::kOracle, number).goodput;
+    slots += run_trial(world, Contender::kQuickSlots, number).goodput / oracle / kWorlds;
+    rate += run_trial(world, Contender::kQuickRate, number).goodput / oracle / kWorlds;
+  }
+  CHECK(slots > 0.94);
+  CHECK(rate > 0.86);
 }
 
 TEST_CASE("slots find a quota from its 429s") {

@@ -22,16 +22,6 @@ constexpr double kCostTolerance = 0.03;
 // follows a quiet hour would look like a trickle.
 constexpr double kRequestsInPause = 12;
 
-adapt::State rescaled(adapt::State state, double by) {
-  state.limit *= by;
-  state.peak *= by;
-  state.steering.knee *= by;
-  if (state.probe) {
-    state.probe->limit_before *= by;
-  }
-  return state;
-}
-
 }  // namespace
 
 ReportedLimit::ReportedLimit(const bucket::LimitSpec& spec, std::uint64_t term, base::TimePoint now)
@@ -40,9 +30,9 @@ ReportedLimit::ReportedLimit(const bucket::LimitSpec& spec, std::uint64_t term, 
       since_(now),
       present_(first_limit(settings_)),
       moved_at_(now),
-      controller_(settings_, now),
+      controller_(settings_),
       watchers_(spec.adapt.watch, now),
-      watch_rule_(settings_, present_, controller_.limit()) {}
+      watch_rule_(settings_, present_, settings_.first()) {}
 
 void ReportedLimit::configure(const bucket::LimitSpec& spec, std::optional<double> pin,
                               base::TimePoint now) {
@@ -52,11 +42,11 @@ void ReportedLimit::configure(const bucket::LimitSpec& spec, std::optional<doubl
   }
   if (const adapt::Settings settings = reported_settings(spec); settings != settings_) {
     settings_ = settings;
-    controller_.configure(in_requests(), now);
+    controller_.configure(in_requests());
     restart_watch_rule();
   }
   if (pin != std::exchange(pin_, pin)) {
-    controller_.pin(pin ? std::optional(*pin / mean_cost_) : std::nullopt, now);
+    pin_controller();
   }
 }
 
@@ -88,7 +78,8 @@ void ReportedLimit::recall(const AdaptMemory& memory, base::TimePoint now) {
   reason_ = adapt::Reason::kRestored;
   adapt::Learned learned = memory.learned;
   learned.limit = present_ / mean_cost_;
-  continue_from(adapt::Controller(in_requests(), learned, now).state(now), now);
+  controller_ = adapt::RateController(in_requests(), learned);
+  pin_controller();
   restart_watch_rule();
   if (settings_.unit == adapt::Unit::kSlots) {
     sampled_at_ = now;  // the cap must not be lifted before this leader's first sample
@@ -104,16 +95,15 @@ void ReportedLimit::observe(const ReportCycles::Cycle& cycle, base::TimePoint no
   if (settings_.unit == adapt::Unit::kSlots) {
     return;  // their owners see the outcomes themselves
   }
-  follow_costs(cycle, now);
+  follow_costs(cycle);
   const base::Duration pause =
       std::min(cycle.idle_before, adapt::to_duration(kRequestsInPause * mean_cost_ / present_));
-  controller_.report(now, {}, pause, 1);
-  controller_.report(now, cycle.tally, cycle.span, 1);
-  controller_.advance(now);
+  controller_.report(now, {}, pause);
+  controller_.report(now, cycle.tally, cycle.span);
 }
 
 // When the mean cost changes, the limit stays the same in tokens.
-void ReportedLimit::follow_costs(const ReportCycles::Cycle& cycle, base::TimePoint now) {
+void ReportedLimit::follow_costs(const ReportCycles::Cycle& cycle) {
   if (cycle.tally.admitted <= 0 || cycle.admitted_cost <= 0) {
     return;
   }
@@ -123,7 +113,7 @@ void ReportedLimit::follow_costs(const ReportCycles::Cycle& cycle, base::TimePoi
   const double mean = std::clamp(recent_cost_ / recent_requests_, 1e-6, 1e12);
   if (std::abs(mean / mean_cost_ - 1) > kCostTolerance) {
     const double before = std::exchange(mean_cost_, mean);
-    continue_from(rescaled(controller_.state(now), before / mean), now);
+    controller_.rescale(in_requests(), before / mean);
   }
 }
 
@@ -169,8 +159,7 @@ void ReportedLimit::choose(base::TimePoint now) {
     moved_at_ = now;
     if (!by_outcomes && settings_.unit == adapt::Unit::kRate) {
       // When outcomes come, their controller starts from here.
-      const adapt::State state = controller_.state(now);
-      continue_from(rescaled(state, present_ / mean_cost_ / state.limit), now);
+      controller_.rescale(in_requests(), present_ / mean_cost_ / controller_.limit());
     }
   }
 }
@@ -187,14 +176,11 @@ bool ReportedLimit::outcomes_count(base::TimePoint now) const {
 }
 
 void ReportedLimit::restart_watch_rule() {
-  watch_rule_ = adapt::WatchRule(settings_, present_, adapt::Controller(settings_, since_).limit());
+  watch_rule_ = adapt::WatchRule(settings_, present_, settings_.first());
 }
 
-void ReportedLimit::continue_from(const adapt::State& state, base::TimePoint now) {
-  controller_.continue_from(in_requests(), state, now);
-  if (pin_) {
-    controller_.pin(*pin_ / mean_cost_, now);
-  }
+void ReportedLimit::pin_controller() {
+  controller_.pin(pin_ ? std::optional(*pin_ / mean_cost_) : std::nullopt);
 }
 
 adapt::Settings ReportedLimit::in_requests() const {
@@ -206,10 +192,11 @@ adapt::Settings ReportedLimit::in_requests() const {
 
 AdaptNotice ReportedLimit::notice_for(base::NodeId node, base::TimePoint now) const {
   const adapt::Status status = controller_.status(now);
-  adapt::Learned learned = controller_.learned().value_or(adapt::Learned{});
-  // A successor must not take the dip of a probe for the limit.
-  learned.limit =
-      reason_ == adapt::Reason::kProbe ? std::max(present_, learned.limit * mean_cost_) : present_;
+  adapt::Learned learned = controller_.learned();
+  // A successor must not take a swing of the controller's rate for the limit.
+  const bool swings =
+      !pin_ && outcomes_count(now) && present_ > 0.999 * controller_.limit() * mean_cost_;
+  learned.limit = swings ? learned.limit * mean_cost_ : present_;
   if (reason_ == adapt::Reason::kStart) {
     learned = {};  // a successor starts anew too
   }

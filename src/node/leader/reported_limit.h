@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "adapt/controller.h"
+#include "adapt/rate_controller.h"
 #include "adapt/watch_rule.h"
 #include "node/leader/report_cycles.h"
 #include "node/leader/service_watchers.h"
@@ -42,12 +42,11 @@ class ReportedLimit {
 
   void recall(const AdaptMemory& memory, base::TimePoint now);
   void observe(const ReportCycles::Cycle& cycle, base::TimePoint now);
-  void follow_costs(const ReportCycles::Cycle& cycle, base::TimePoint now);
+  void follow_costs(const ReportCycles::Cycle& cycle);
   void observe_service(base::TimePoint now);
   void choose(base::TimePoint now);
   void restart_watch_rule();
-  // Continues from this state, whose limits count requests of the mean cost.
-  void continue_from(const adapt::State& state, base::TimePoint now);
+  void pin_controller();
   [[nodiscard]] adapt::Settings in_requests() const;
   [[nodiscard]] bool outcomes_count(base::TimePoint now) const;
 
@@ -66,7 +65,7 @@ class ReportedLimit {
   double mean_cost_ = 1;
   double recent_cost_ = 0;  // decaying sums
   double recent_requests_ = 0;
-  adapt::Controller controller_;
+  adapt::RateController controller_;
 
   ServiceWatchers watchers_;
   adapt::WatchRule watch_rule_;

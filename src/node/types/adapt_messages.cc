@@ -19,8 +19,7 @@ adapt::Settings reported_settings(const bucket::LimitSpec& spec) {
 }
 
 double first_limit(const adapt::Settings& settings) {
-  return settings.unit == adapt::Unit::kSlots ? settings.ceiling
-                                              : adapt::Controller(settings, {}).limit();
+  return settings.unit == adapt::Unit::kSlots ? settings.ceiling : settings.first();
 }
 
 std::string_view to_text(WatchStatus::State state) {
