@@ -10,6 +10,7 @@ namespace {
 // The lowest of many rough means is below the true mean, so the baseline waits for a precise one.
 constexpr double kEvidenceOutcomes = 100;
 constexpr double kEvidenceUncertainty = 0.025;
+constexpr double kRoughOutcomes = 10;
 // How fast the usual part of overload outcomes may rise, per batch of evidence.
 constexpr double kUsualOverloadRise = 0.0025;
 
@@ -29,6 +30,11 @@ bool Baseline::exceeded_by_overload(const Round& round) const {
 
 void Baseline::refine(const Tally& round) {
   evidence += round;
+  // A baseline that is far too high allows a long queue, and a rough mean is enough to show that.
+  const double error = std::max(variation, round.variation()) / std::sqrt(std::max(1.0, round.ok));
+  if (round.ok >= kRoughOutcomes && round.mean_latency() * (1 + 3 * error) < latency / 2) {
+    latency = round.mean_latency() * (1 + 3 * error);
+  }
   if (evidence.ok <= kEvidenceOutcomes ||
       evidence.variation() / std::sqrt(evidence.ok) >= kEvidenceUncertainty) {
     return;

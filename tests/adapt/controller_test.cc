@@ -125,6 +125,13 @@ TEST_CASE("lucky rounds do not lower the baseline, but a faster service does") {
   CHECK(baseline.latency == doctest::Approx(0.07).epsilon(0.05));
 }
 
+TEST_CASE("one round corrects a baseline that is far too high") {
+  Baseline baseline{.latency = 1, .variation = 0.5, .overload_part = 0, .evidence = {}};
+  baseline.refine(successes(15, 0.1, 0.5));
+  CHECK(baseline.latency > 0.1);
+  CHECK(baseline.latency < 0.15);
+}
+
 TEST_CASE("the errors of a quota do not become usual") {
   Loop loop;
   loop.workers = 1000;
