@@ -53,6 +53,13 @@ State restored_state(const Learned& learned) {
   return state;
 }
 
+// Whether the slots were still draining from before a cut. Those that end last are the slowest, and
+// cutting for them again would take the limit to its floor.
+bool of_earlier_limit(const Tally& tally, double limit) {
+  return tally.refused > 0 && tally.admitted < tally.outcomes() / 2 &&
+         tally.in_flight_sum > 1.2 * limit * (tally.admitted + tally.refused);
+}
+
 void grow_older(State& state, base::Duration by) {
   const double seconds = std::max(0.0, to_seconds(by));
   state.age += seconds;
@@ -121,6 +128,8 @@ void Controller::advance() {
     // The very first outcomes are those of the quickest requests. They give only a time scale.
     state_.latency = round.latency;
     begin_round(round.latency);
+  } else if (settings_.unit == Unit::kSlots && of_earlier_limit(tally, limit())) {
+    begin_round(0);
   } else if (conclusive(round)) {
     end_round(round);
   }

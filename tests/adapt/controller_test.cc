@@ -206,6 +206,24 @@ TEST_CASE("slots that are stuck in the service do not raise the limit") {
   CHECK(controller.limit() == 16);
 }
 
+TEST_CASE("timeouts of slots from before a cut do not cut again, but those of new slots do") {
+  base::TimePoint now;
+  Controller controller(kSlots, Learned{.limit = 50, .unloaded_latency = 0.1}, now);
+  const auto time_out = [&](double admitted, double in_use) {
+    for (int i = 0; i < 10; ++i) {
+      now += base::milliseconds(100);
+      controller.observe(now, {.admitted = admitted,
+                               .refused = 100 - admitted,
+                               .overload = 15,
+                               .in_flight_sum = 100 * in_use});
+    }
+  };
+  time_out(0, 150);
+  CHECK(controller.limit() == 50);
+  time_out(15, 50);
+  CHECK(controller.limit() < 25);
+}
+
 TEST_CASE("a controller continues from another one's state on a different clock") {
   Loop first;
   first.run(3.3);
