@@ -102,6 +102,7 @@ struct Configure {
   restore @9 :Restore;  # null: it is not a step of a restore
   counted @10 :List(Text);
   topUp @11 :Counters.TopUp;  # null: none
+  wallMs @12 :Int64;
 }
 
 # What is said of one key.

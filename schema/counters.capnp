@@ -22,6 +22,7 @@ struct LoggedCalendar {
   previous @4 :Usage.CountedWindow;
   previousOpen @5 :Bool;
   windowSince @6 :Int64;
+  changedMs @7 :Int64;
 }
 
 # It has the fields of the limit's own calendar.
@@ -50,6 +51,7 @@ struct CounterTableRecord {
   movedAt @21 :Int64;
   formerPlans @22 :List(Text);
   notifyAt @23 :List(UInt16);
+  changedMs @24 :Int64;
 
   enum Pass {
     none @0;

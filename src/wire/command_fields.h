@@ -298,6 +298,7 @@ void put(EncodeOptions options, Builder to, const node::Configure& command) {
   put_each(options, to.initCredits(size_of(command.credits)), command.credits);
   put_each(options, to.initKeys(size_of(command.keys)), command.keys);
   put_texts(to.initKeysOf(size_of(command.keys_of)), command.keys_of);
+  to.setWallMs(command.wall_ms);
   if (command.top_up) {
     put(options, to.initTopUp(), *command.top_up);
   }
@@ -320,6 +321,7 @@ void get(Reader from, node::Configure& command, Checks& checks) {
   get_each(from.getKeys(), command.keys, checks);
   get_texts(from.getKeysOf(), command.keys_of, checks);
   get_texts(from.getCounted(), command.counted, checks);
+  command.wall_ms = std::max<std::int64_t>(0, from.getWallMs());
   if (from.hasTopUp()) {
     get(from.getTopUp(), command.top_up.emplace(), checks);
   }

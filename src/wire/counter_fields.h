@@ -105,6 +105,7 @@ void put_calendar(EncodeOptions options, Builder to, const node::LoggedCalendar&
   put(options, to.initPrevious(), calendar.previous);
   to.setPreviousOpen(calendar.previous_open);
   to.setWindowSince(calendar.since.count());
+  to.setChangedMs(calendar.changed_ms);
 }
 template <class Reader>
 void get_calendar(Reader from, node::LoggedCalendar& calendar, Checks& checks) {
@@ -114,6 +115,7 @@ void get_calendar(Reader from, node::LoggedCalendar& calendar, Checks& checks) {
   get(from.getPrevious(), calendar.previous, checks);
   calendar.previous_open = from.getPreviousOpen();
   calendar.since = checks.span(from.getWindowSince());
+  calendar.changed_ms = std::max<std::int64_t>(0, from.getChangedMs());
 }
 
 template <class Builder>

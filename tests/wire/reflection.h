@@ -47,7 +47,7 @@ inline constexpr std::size_t kFields<node::HandedSlots> = 4;
 template <>
 inline constexpr std::size_t kFields<node::KeyRecord> = 5;
 template <>
-inline constexpr std::size_t kFields<node::Configure> = 12;
+inline constexpr std::size_t kFields<node::Configure> = 13;
 template <>
 inline constexpr std::size_t kFields<bucket::KeyTerms> = 7;
 template <>

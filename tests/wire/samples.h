@@ -225,6 +225,7 @@ class Sampler {
     value.own.of_keys = {};
     for (std::uint16_t id = 0; id < value.calendars(); ++id) {
       value.logged(id).start.zone = "Europe/Oslo";
+      value.logged(id).changed_ms = up_to(std::int64_t{1} << 47);
     }
     value.source.window = up_to(std::int64_t{1} << 47);
   }
@@ -241,6 +242,10 @@ class Sampler {
     value.number = up_to(std::int64_t{1} << 47);
   }
   void fill(node::LogCounters& value) {
+    fill_fields(value);
+    value.wall_ms = up_to(std::int64_t{1} << 47);
+  }
+  void fill(node::Configure& value) {
     fill_fields(value);
     value.wall_ms = up_to(std::int64_t{1} << 47);
   }

@@ -277,6 +277,8 @@ bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
 
 void OwnedCounters::begin_change(Configure& change, Instant now) {
   log_.windows().begin_change(now);
+  const bool has_time = store_.meta().version >= kCountersVersion && !change.restore;
+  change.wall_ms = has_time ? log_.windows().wall_ms(now) : 0;
   const auto add = [&](const bucket::LimitSpec& spec) {
     if (lacks_counters(spec)) {
       change.counted.push_back(spec.name);

@@ -421,9 +421,12 @@ void CounterTables::recover(int withhold_percent, std::int64_t wall_ms, ShardTim
     for (std::uint16_t id = 0; id < table.head.calendars(); ++id) {
       LoggedCalendar& one = table.head.logged(id);
       const std::uint32_t period = one.age.period;
-      if (wall_ms != 0) {
-        begin_window(limit, {.calendar = id, .number = table.head.calendar(one).at(wall_ms).number},
-                     now);
+      // A new calendar's first window is that of its change.
+      for (const std::int64_t ms : {std::min(one.changed_ms, wall_ms), wall_ms}) {
+        if (ms != 0) {
+          begin_window(limit, {.calendar = id, .number = table.head.calendar(one).at(ms).number},
+                       now);
+        }
       }
       one.present.recovered = true;
       one.previous.recovered = one.previous.recovered || period != one.age.period;

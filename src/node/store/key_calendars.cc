@@ -1,6 +1,8 @@
 #include "node/store/key_calendars.h"
 
 #include <numeric>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "base/coverage.h"
@@ -65,6 +67,27 @@ void KeyCalendars::follow_all(const std::string& limit) const {
   }
   for (const KeyHash& key : keys) {
     follow({.limit = limit, .key = key});
+  }
+}
+
+void KeyCalendars::note_change(const Configure& change) const {
+  std::set<std::string> limits(change.keys_of.begin(), change.keys_of.end());
+  limits.insert(change.counted.begin(), change.counted.end());
+  for (const bucket::LimitSpec& spec : change.limits) {
+    limits.insert(spec.name);
+  }
+  for (const KeyChange& one : change.keys) {
+    limits.insert(one.id.limit);
+  }
+  for (const std::string& limit : limits) {
+    const CounterTables::Table* const table = shard_.counters.counting(limit);
+    for (std::uint16_t id = 0; table != nullptr && id < table->head.calendars(); ++id) {
+      const LoggedCalendar& one = table->head.logged(id);
+      if (one.present.number == 0 && one.changed_ms != change.wall_ms && table->is_in_use(id)) {
+        shard_.counters.edit(
+            limit, [&](CounterTableRecord& head) { head.logged(id).changed_ms = change.wall_ms; });
+      }
+    }
   }
 }
 

@@ -20,6 +20,8 @@ class KeyCalendars {
   void follow(const LedgerId& key) const;
   // The limit has got its counters, or has lost its keys.
   void follow_all(const std::string& limit) const;
+  // New calendars keep the time of the change, so that any leader logs the same first window.
+  void note_change(const Configure& change) const;
 
  private:
   StrictLimits& strict_;

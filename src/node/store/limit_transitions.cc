@@ -57,6 +57,7 @@ Outcome LimitTransitions::apply(std::uint64_t index, const Configure& command) {
   }
   Outcome outcome{.version = meta_.config_version};
   change_keys(index, command, outcome);
+  calendars().note_change(command);
   return outcome;
 }
 

@@ -145,6 +145,7 @@ struct Configure {
   std::optional<Restore> restore = {};
   std::vector<std::string> counted = {};  // limits that get counters; the leader lists them
   std::optional<TopUp> top_up = {};       // it comes alone
+  std::int64_t wall_ms = 0;  // when it was proposed, from kCountersVersion on; 0: not known
 };
 
 // Strict mode: one effect per id while it is remembered; refusals are not (protocol 6.7).

@@ -87,7 +87,8 @@ bool needs_billing_version(const Command& command) {
   const auto is_kept = [](const BanRecord& ban) { return ban.kept_ms != 0; };
   const auto* change = std::get_if<Configure>(&command);
   return change != nullptr &&
-         (change->top_up || (change->restore && !change->restore->notices.empty()) ||
+         (change->top_up || change->wall_ms != 0 ||
+          (change->restore && !change->restore->notices.empty()) ||
           std::ranges::any_of(change->keys, of_key) ||
           std::ranges::any_of(change->limits, of_limit) ||
           (change->restore && std::ranges::any_of(change->restore->bans, is_kept)));

@@ -20,6 +20,7 @@ std::int64_t LoggedCalendar::before(bucket::Window window, std::int64_t number) 
 int LoggedCalendar::begin(bucket::Window window, std::int64_t number, ShardTime now) {
   if (present.number == 0) {
     present.number = number;
+    changed_ms = 0;
     return 0;
   }
   const std::int64_t last = before(window, number);

@@ -14,8 +14,9 @@ struct LoggedCalendar {
   bucket::CounterAge age = {};
   CountedWindow present = {};
   CountedWindow previous = {};
-  bool previous_open = false;  // unlogged spends may be of the previous window
-  ShardTime since{0};          // when the present window was logged
+  bool previous_open = false;   // unlogged spends may be of the previous window
+  ShardTime since{0};           // when the present window was logged
+  std::int64_t changed_ms = 0;  // a wall time in its first window, until that is logged; or 0
   friend bool operator==(const LoggedCalendar&, const LoggedCalendar&) = default;
 
   // The number of the window before this one. Numbers are dates, so they need no zone.
