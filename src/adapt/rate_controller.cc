@@ -22,6 +22,8 @@ constexpr double kTurnsInUsualRate = 8;
 constexpr double kFewestMissed = 12;
 constexpr double kLatenciesOfSilence = 10;
 constexpr double kShortestSilence = 1;  // seconds
+// False reports must not overflow the clock.
+constexpr base::Duration kLongestSpan = base::seconds(86'400);
 
 Tally delayed(Tally tally) {
   tally.latency_squares += kReportDelay * (2 * tally.latency_sum + kReportDelay * tally.ok);
@@ -95,7 +97,7 @@ void RateController::report(base::TimePoint now, const Tally& tally, base::Durat
     // A refused request has found the limit in full use, also if it came in a batch.
     seen.in_flight_sum = tally.admitted * in_flight_.requests() +
                          tally.refused * std::max(in_flight_.requests(), rate_ * unloaded_turn_);
-    clock_ += span;
+    clock_ += std::min(span, kLongestSpan);
     slots_.suspect_stall(missing_.suggest_stall());
     slots_.observe(clock_, seen, span);
   }
