@@ -15,6 +15,9 @@ constexpr double kHandoverStall = 0.1;
 constexpr double kUnloggedRefill = 1.1;
 // A dead node's share returns after its session.
 constexpr double kSharesSettle = 4;
+// A node keeps its share until the entry that shrinks it has arrived (protocol 4.2).
+constexpr double kSharesShrink = 1;
+constexpr double kSharesSlow = 0.3;
 // "What a crash costs" in docs/concepts.md.
 constexpr double kCrashPart = 0.05;
 constexpr double kAllowancePart = 0.005;
@@ -92,6 +95,8 @@ void Balance::widen(const Balance& other) {
   shrunk_at_ = std::max(shrunk_at_, other.shrunk_at_);
   uncounted_at_ = std::max(uncounted_at_, other.uncounted_at_);
   unspread_at_ = std::max(unspread_at_, other.unspread_at_);
+  slowed_at_ = std::max(slowed_at_, other.slowed_at_);
+  shares_rate_ = std::max(shares_rate_, other.shares_rate_);
   miscounts_ = miscounts_ || other.miscounts_;
   shares_moved_at_ = std::max(shares_moved_at_, other.shares_moved_at_);
 }
@@ -109,6 +114,10 @@ bool Balance::misses_windows() const {
   return (bucket_.quota || window_ends_ != kEndless) && idle_ && conditions_->old_version;
 }
 
+bool Balance::may_be_before(double time) const {
+  return conditions_->now < time || (conditions_->troubled() && conditions_->troubled_since < time);
+}
+
 void Balance::pass(double seconds, double in_flight) {
   if (bucket_.burst == 0) {
     return;
@@ -117,8 +126,12 @@ void Balance::pass(double seconds, double in_flight) {
     may_forget(kEndless);
   }
   // A blocked quota drains at its average rate, which is at most that of a daily one.
-  const double most =
-      seconds * (bucket_.quota && misses_windows() ? tables_.largest / 86'400 : rate_.most);
+  const double rate = bucket_.quota && misses_windows() ? tables_.largest / 86'400 : rate_.most;
+  const double of_shares =
+      may_be_before(slowed_at_ + kSharesSlow)
+          ? seconds
+          : std::max(0.0, slowed_at_ + kSharesSlow - (conditions_->now - seconds));
+  const double most = seconds * rate + of_shares * std::max(0.0, shares_rate_ - rate);
   double least = conditions_->troubled() || counted_ ? 0 : seconds * rate_.least * kSlowestClock;
   if (bucket_.kind == Kind::kSpread) {
     // A full share wastes its refill, so only the time to fill every share is certain.
@@ -135,9 +148,7 @@ void Balance::pass(double seconds, double in_flight) {
 
 void Balance::begin_window() {
   // What a share lacks counts against the window in which it comes back (protocol 4.6).
-  const double shares_back = unspread_at_ + kSharesSettle;
-  const bool shares_out = conditions_->now < shares_back ||
-                          (conditions_->troubled() && conditions_->troubled_since < shares_back);
+  const bool shares_out = may_be_before(unspread_at_ + kSharesSettle);
   // Protocol 6.19: a record that has yet to move may lie in a table without windows.
   const bool strays = conditions_->old_version && lags_ && tables_.rate.most > 0;
   const double missed = misses_windows() || shares_out || strays ? spent_.most : 0;
@@ -342,6 +353,7 @@ void Balance::convert(const Terms& from, double in_flight) {
     shrunk_at_ =
         terms_.kind == Kind::kSpread && burst < bucket_.burst ? conditions_->now : shrunk_at_;
     unspread_at_ = bucket_.kind == Kind::kSpread ? conditions_->now : unspread_at_;
+    note_slower_shares();
   }
   hidden_ = std::max(hidden_, spent_.most + in_flight - (from.has_bucket() ? burst : 0));
   const double own = from.has_bucket() ? from.burst : 0;
@@ -365,6 +377,14 @@ void Balance::convert(const Terms& from, double in_flight) {
   }
 }
 
+void Balance::note_slower_shares() {
+  if (bucket_.kind == Kind::kSpread && terms_.rate < bucket_.rate) {
+    shares_rate_ =
+        std::max(bucket_.rate, may_be_before(slowed_at_ + kSharesSlow) ? shares_rate_ : 0);
+    slowed_at_ = conditions_->now;
+  }
+}
+
 void Balance::reset() {
   spent_ = debt_ = {};
   lacks_ = hidden_ = 0;
@@ -375,8 +395,7 @@ void Balance::reset() {
 
 void Balance::spend(Range taken, Era asked, double refilled, double since_lowering) {
   // Nodes spend from larger shares until a lowering has reached them all (protocol 4.2).
-  const bool shrinks = conditions_->now < shrunk_at_ + 1 ||
-                       (conditions_->troubled() && conditions_->troubled_since < shrunk_at_ + 1);
+  const bool shrinks = may_be_before(shrunk_at_ + kSharesShrink);
   const double least = asked == era_ && !shrinks ? std::max(0.0, taken.least - refilled) : 0;
   // While its chunk is logged, refill that overflows pays nothing that is owed (protocol 4.4).
   const double wasted = bucket_.kind == Kind::kSlow ? std::min(refilled, hidden_) : 0;

@@ -118,6 +118,9 @@ class Balance {
   void note_quota();
   // So much use of this window, and of the one before, may not have been logged.
   void may_omit(double present, double before);
+  // A fault that began before `time` puts it off.
+  [[nodiscard]] bool may_be_before(double time) const;
+  void note_slower_shares();
   void convert(const Terms& from, double in_flight);
 
   const Conditions* conditions_;
@@ -168,6 +171,8 @@ class Balance {
   double lost_at_ = -kEndless;
   double shares_moved_at_ = -kEndless;
   double shrunk_at_ = -kEndless;
+  double slowed_at_ = -kEndless;     // when its rate was last lowered while it was spread
+  double shares_rate_ = 0;           // the rate before that
   double uncounted_at_ = -kEndless;  // when its limit last lost its windows
   double unspread_at_ = -kEndless;   // when it last stopped being spread
 };
