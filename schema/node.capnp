@@ -26,7 +26,7 @@ struct NodeDigest {
   leaving @5 :Bool;
   replicas @6 :UInt32;
   leading @7 :UInt32;
-  takesSlots @8 :Bool;
+  takesHashSlots @8 :Bool;
 
   struct Load {
     cpuPermille @0 :UInt32;

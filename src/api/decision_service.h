@@ -36,7 +36,7 @@ struct KeyRoute {
 };
 
 // A node as the clients of Redis Cluster are told of it.
-struct SlotNode {
+struct ClusterNode {
   base::NodeId id;
   std::string host;
   std::uint16_t port = 0;
@@ -112,9 +112,9 @@ class DecisionService {
     return std::nullopt;
   }
   // Whether the node answers as one of a Redis Cluster. The same for as long as this lives.
-  [[nodiscard]] virtual bool has_slots() const { return false; }
+  [[nodiscard]] virtual bool is_redis_cluster() const { return false; }
   // This node, and then the other ready ones that have slots.
-  [[nodiscard]] virtual std::vector<SlotNode> slot_nodes() const { return {SlotNode()}; }
+  [[nodiscard]] virtual std::vector<ClusterNode> cluster_nodes() const { return {ClusterNode()}; }
   // The node is drained or cut off. One that is about to stop is not ready, but still decides.
   [[nodiscard]] virtual bool cannot_decide() const { return false; }
   // The number of the cluster's last restore that this node has heard of; 0: none.

@@ -305,20 +305,20 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
   return route;
 }
 
-std::vector<api::SlotNode> Gateway::slot_nodes() const {
+std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
   const auto at = [](base::NodeId id, const std::string& address, bool ready) {
     const auto parsed = net::parse_host_port(address);
-    return parsed ? api::SlotNode{id, parsed->host, parsed->port, ready}
-                  : api::SlotNode{.id = id, .host = {}};
+    return parsed ? api::ClusterNode{id, parsed->host, parsed->port, ready}
+                  : api::ClusterNode{.id = id, .host = {}};
   };
   if (node_ == nullptr) {
-    return {at({}, *slots_at_, false)};
+    return {at({}, *redis_cluster_at_, false)};
   }
-  std::vector<api::SlotNode> nodes{at(node_->config().id, *slots_at_, ready())};
+  std::vector<api::ClusterNode> nodes{at(node_->config().id, *redis_cluster_at_, ready())};
   for (const auto& [id, peer] : node_->peers()) {
     // A suspect loses its slots at once, since moving them costs nothing.
     const node::NodeDigest* const digest = node_->digest_of(id);
-    if (peer.state == "alive" && digest != nullptr && digest->takes_slots) {
+    if (peer.state == "alive" && digest != nullptr && digest->takes_hash_slots) {
       nodes.push_back(at(id, peer.addresses.redis, true));
     }
   }

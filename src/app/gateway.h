@@ -40,7 +40,7 @@ class Gateway final : public api::DecisionService {
   void protect(const access::AccessControl& control) { access_control_ = &control; }
   // Clients of Redis Cluster are told of this node at that address. Requires: no client is there
   // yet, and the address lives as long as any is.
-  void offer_slots(const std::string& redis_address) { slots_at_ = &redis_address; }
+  void offer_hash_slots(const std::string& redis_address) { redis_cluster_at_ = &redis_address; }
   // From now on requests go to this node. Requires: it outlives this gateway.
   void serve(node::Node& node) { node_ = &node; }
   // Why this node is not ready yet; empty once it was: from then on it says so itself.
@@ -87,8 +87,8 @@ class Gateway final : public api::DecisionService {
   bool is_per_key(const std::string& limit) const override;
   [[nodiscard]] const bucket::LimitSpec* declared_limit(const std::string& name) const override;
   [[nodiscard]] std::optional<api::KeyRoute> route(std::string_view limit) const override;
-  [[nodiscard]] bool has_slots() const override { return slots_at_ != nullptr; }
-  [[nodiscard]] std::vector<api::SlotNode> slot_nodes() const override;
+  [[nodiscard]] bool is_redis_cluster() const override { return redis_cluster_at_ != nullptr; }
+  [[nodiscard]] std::vector<api::ClusterNode> cluster_nodes() const override;
   [[nodiscard]] bool cannot_decide() const override {
     return node_ != nullptr && !node_->ready(clock_.now());
   }
@@ -146,7 +146,7 @@ class Gateway final : public api::DecisionService {
   GatewayCalls calls_;
   const access::AccessControl* access_control_ = nullptr;
   node::Node* node_ = nullptr;
-  const std::string* slots_at_ = nullptr;
+  const std::string* redis_cluster_at_ = nullptr;
   std::string reason_ = "starting";
   api::DecisionMetrics metrics_;
   mutable api::MetricsPage page_;

@@ -449,7 +449,7 @@ void Runtime::publish(base::Instant now) {
                  .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero()))},
                 now);
   node::NodeDigest digest = node_->digest(now);
-  digest.takes_slots = gateway_.has_slots() && gateway_.ready();
+  digest.takes_hash_slots = gateway_.is_redis_cluster() && gateway_.ready();
   membership_->publish(digest);
 }
 

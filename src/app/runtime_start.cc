@@ -245,7 +245,7 @@ base::Status Runtime::open() {
     return status;
   }
   if (options_.redis_cluster) {
-    gateway_.offer_slots(client_listeners_.redis_address());
+    gateway_.offer_hash_slots(client_listeners_.redis_address());
   }
   if (auto status = client_listeners_.open(io_, options_,
                                            {.host = net::parse_host_port(advertised_)->host,

@@ -99,7 +99,7 @@ static void put(EncodeOptions options, schema::NodeDigest::Builder to,
   put(options, to.initLoad(), digest.load);
   to.setDraining(digest.draining);
   to.setLeaving(digest.leaving);
-  to.setTakesSlots(digest.takes_slots);
+  to.setTakesHashSlots(digest.takes_hash_slots);
   to.setReplicas(digest.replicas);
   to.setLeading(digest.leading);
   if (!digest.leads.empty()) {
@@ -116,7 +116,7 @@ static void get(schema::NodeDigest::Reader from, node::NodeDigest& digest, Check
   get(from.getLoad(), digest.load, checks);
   digest.draining = from.getDraining();
   digest.leaving = from.getLeaving();
-  digest.takes_slots = from.getTakesSlots();
+  digest.takes_hash_slots = from.getTakesHashSlots();
   digest.replicas = from.getReplicas();
   digest.leading = from.getLeading();
   get_each(from.getLeads(), digest.leads, checks);

@@ -54,7 +54,7 @@ class ScriptedService : public DecisionService, public AdminService {
   std::vector<node::Completion> reported;
   std::set<std::string> per_key;
   std::optional<KeyRoute> key_route;
-  std::vector<SlotNode> cluster;  // empty: it has no slots
+  std::vector<ClusterNode> cluster;  // empty: it has no slots
   bool drained = false;
   std::vector<std::function<void(const node::AdminReply&)>> unanswered;
   std::vector<Denial> denials;
@@ -116,8 +116,8 @@ class ScriptedService : public DecisionService, public AdminService {
     refused.push_back(std::string(address) + ": " + std::string(why));
   }
   std::optional<KeyRoute> route(std::string_view) const override { return key_route; }
-  bool has_slots() const override { return !cluster.empty(); }
-  std::vector<SlotNode> slot_nodes() const override { return cluster; }
+  bool is_redis_cluster() const override { return !cluster.empty(); }
+  std::vector<ClusterNode> cluster_nodes() const override { return cluster; }
   bool cannot_decide() const override { return drained; }
   bool is_per_key(const std::string& limit) const override { return per_key.contains(limit); }
   void undecided(std::string_view address, std::string_view why) override {

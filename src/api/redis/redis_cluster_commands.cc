@@ -58,7 +58,7 @@ bool RedisSession::redirected(std::string_view name) {
   if (command == nullptr || !command->decides || args_.size() < 2) {
     return false;
   }
-  const SlotMap map(service_.slot_nodes());
+  const SlotMap map(service_.cluster_nodes());
   if (map.ranges().empty()) {
     return false;
   }
@@ -103,7 +103,7 @@ void RedisSession::cluster() {
         "NODES, INFO, MYID or KEYSLOT key");
     return;
   }
-  const std::vector<SlotNode> nodes = service_.slot_nodes();
+  const std::vector<ClusterNode> nodes = service_.cluster_nodes();
   const SlotMap map(nodes);
   if (is("INFO")) {
     add_bulk(map.info_text());

@@ -312,7 +312,7 @@ void RedisSession::hello() {
   add_bulk("proto");
   add_number(resp3_ ? 3 : 2);
   add_bulk("mode");
-  add_bulk(service_.has_slots() ? "cluster" : "standalone");
+  add_bulk(service_.is_redis_cluster() ? "cluster" : "standalone");
   add_bulk("role");
   add_bulk("master");
 }

@@ -242,7 +242,7 @@ RedisServer::RedisServer(asio::io_context& io, asio::ip::tcp::acceptor acceptor,
       limiter_(limits.connections),
       listener_(std::move(acceptor), [this](Socket socket) { accepted(std::move(socket)); }) {
   // Clients look here for a primary that has loaded its data, and whether it is in a Redis Cluster.
-  const bool cluster = service.has_slots();
+  const bool cluster = service.is_redis_cluster();
   info_ = std::string("# Server\r\nredis_version:7.0.0\r\nserver:brigade\r\nredis_mode:") +
           (cluster ? "cluster" : "standalone") +
           "\r\n\r\n# Persistence\r\nloading:0\r\n\r\n"

@@ -258,7 +258,7 @@ void RedisSession::execute() {
     renew_slot();
   } else if (same(name, "BRIGADE.REPORT")) {
     report();
-  } else if (!service_.has_slots() || !execute_for_cluster(name)) {
+  } else if (!service_.is_redis_cluster() || !execute_for_cluster(name)) {
     execute_common(name);
   }
 }

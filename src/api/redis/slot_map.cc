@@ -26,8 +26,8 @@ int hash_slot(std::string_view key) {
   return static_cast<int>(crc % kHashSlots);
 }
 
-SlotMap::SlotMap(const std::vector<SlotNode>& nodes) : asked_(nodes.front()) {
-  for (const SlotNode& node : nodes) {
+SlotMap::SlotMap(const std::vector<ClusterNode>& nodes) : asked_(nodes.front()) {
+  for (const ClusterNode& node : nodes) {
     if (node.ready) {
       ranges_.push_back({.node = node});
     }
@@ -41,18 +41,18 @@ SlotMap::SlotMap(const std::vector<SlotNode>& nodes) : asked_(nodes.front()) {
   }
 }
 
-const SlotNode& SlotMap::owner(int slot) const {
+const ClusterNode& SlotMap::owner(int slot) const {
   return std::ranges::lower_bound(ranges_, slot, {}, &Range::last)->node;
 }
 
-std::string SlotMap::id_of(const SlotNode& node) {
+std::string SlotMap::id_of(const ClusterNode& node) {
   constexpr int kDigits = 16;
   constexpr std::size_t kZeros = 24;
   return base::hex(node.id.value(), kDigits) + std::string(kZeros, '0');
 }
 
 std::string SlotMap::nodes_text() const {
-  const auto line = [&](const SlotNode& node) {
+  const auto line = [&](const ClusterNode& node) {
     return id_of(node) + " " + address_of(node) + "@0 " + (node.id == asked_.id ? "myself," : "") +
            "master - 0 0 0 connected";
   };

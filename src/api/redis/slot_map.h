@@ -20,31 +20,31 @@ inline constexpr int kHashSlots = 16384;
 class SlotMap {
  public:
   struct Range {
-    SlotNode node;
+    ClusterNode node;
     int first = 0;
     int last = 0;
   };
 
   // `nodes` has the asked node first. Nodes that know the same ready ones make the same map.
-  explicit SlotMap(const std::vector<SlotNode>& nodes);
+  explicit SlotMap(const std::vector<ClusterNode>& nodes);
 
   // Empty if no node is ready.
   [[nodiscard]] const std::vector<Range>& ranges() const { return ranges_; }
   // Requires: a node is ready.
-  [[nodiscard]] const SlotNode& owner(int slot) const;
+  [[nodiscard]] const ClusterNode& owner(int slot) const;
   // The replies to CLUSTER NODES and CLUSTER INFO.
   [[nodiscard]] std::string nodes_text() const;
   [[nodiscard]] std::string info_text() const;
 
   // 40 hex digits.
-  [[nodiscard]] static std::string id_of(const SlotNode& node);
+  [[nodiscard]] static std::string id_of(const ClusterNode& node);
   // An IPv6 address has no brackets here.
-  [[nodiscard]] static std::string address_of(const SlotNode& node) {
+  [[nodiscard]] static std::string address_of(const ClusterNode& node) {
     return node.host + ":" + std::to_string(node.port);
   }
 
  private:
-  SlotNode asked_;
+  ClusterNode asked_;
   std::vector<Range> ranges_;
 };
 

@@ -585,7 +585,7 @@ struct NodeDigest {
   LoadReport load;
   bool draining = false;
   bool leaving = false;           // for good: its replicas must go elsewhere
-  bool takes_slots = false;       // it has --redis-cluster, and is ready
+  bool takes_hash_slots = false;  // it has --redis-cluster, and is ready
   std::uint32_t replicas = 0;     // of shards, on this node
   std::uint32_t leading = 0;      // how many of them lead; `leads` may be shortened
   std::vector<LeadReport> leads;  // shards that this node leads

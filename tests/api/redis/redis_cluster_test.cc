@@ -11,7 +11,7 @@
 namespace brigade::api::redis_cluster_test {
 namespace {
 
-SlotNode slot_node(std::uint16_t number, bool ready = true) {
+ClusterNode cluster_node(std::uint16_t number, bool ready = true) {
   return {.id = base::NodeId(number), .host = "h", .port = number, .ready = ready};
 }
 
@@ -31,9 +31,9 @@ TEST_CASE("a key has the slot that Redis gives it") {
 }
 
 TEST_CASE("every slot has one ready node, whichever node is asked") {
-  std::vector<SlotNode> nodes{slot_node(100, false)};
+  std::vector<ClusterNode> nodes{cluster_node(100, false)};
   for (std::uint16_t count = 1; count < 40; ++count) {
-    nodes.push_back(slot_node(count));
+    nodes.push_back(cluster_node(count));
     const SlotMap map(nodes);
     const SlotMap other({nodes.rbegin(), nodes.rend()});
     REQUIRE(map.ranges().size() == count);
@@ -60,7 +60,7 @@ TEST_CASE("without the flag a node is no Redis Cluster") {
 
 TEST_CASE("a node that is not ready names itself without slots") {
   Asking client;
-  client.service.cluster = {slot_node(1, false), slot_node(2)};
+  client.service.cluster = {cluster_node(1, false), cluster_node(2)};
   CHECK(client.say("cluster slots") ==
         "*1\r\n*3\r\n:0\r\n:16383\r\n*3\r\n$1\r\nh\r\n:2\r\n$40\r\n" + slot_id('2') + "\r\n");
   CHECK(client.say("CLUSTER NODES")
@@ -79,7 +79,7 @@ TEST_CASE("a node that is not ready names itself without slots") {
 TEST_CASE("a drained node redirects only the decisions of clients that may follow") {
   Asking client;
   client.service.next = node::Decision{.verdict = node::Verdict::kRefused};
-  client.service.cluster = {slot_node(1, false), slot_node(2), slot_node(3)};
+  client.service.cluster = {cluster_node(1, false), cluster_node(2), cluster_node(3)};
   client.service.drained = true;
   const auto is_moved = [&](const std::string& line) {
     return client.say(line).starts_with("-MOVED ");
