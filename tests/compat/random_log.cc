@@ -139,6 +139,7 @@ std::vector<std::string> RandomLog::tables_of(const LimitSpec& limit) const {
 bool RandomLog::declare(const LimitSpec& spec, Configure command) {
   command.stamp = later();
   command.limits = {spec};
+  command.wall_ms = knows(node::kBillingVersion) ? window_ : 0;
   if (!store_.is_home(spec.name)) {
     command.versions = {node::Version(rng_.chance(1, 10) ? 1 : log_.size())};
   }
@@ -187,7 +188,7 @@ void RandomLog::add_leaders_memory(const LimitSpec& limit, Configure& command) {
 
 void RandomLog::change_keys(const LimitSpec& limit) {
   using enum KeyChange::Act;
-  Configure command{.stamp = later()};
+  Configure command{.stamp = later(), .wall_ms = knows(node::kBillingVersion) ? window_ : 0};
   for (int count = one_of(rng_, {1, 1, 1, 3}); count > 0; --count) {
     const Key key = key_of(limit);
     KeyChange change{.act = one_of(rng_, {kDeclare, kOverride, kOverride, kReset}),

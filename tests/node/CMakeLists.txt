@@ -55,6 +55,7 @@ brigade_test(node
     owner/slot_owner_test.cc
     owner/strict_batches_test.cc
     shard/held_requests_test.cc
+    shard/backup_pages_test.cc
     shard/late_copies_test.cc
     shard/snapshot_test.cc
     shard/state_check_test.cc

@@ -50,6 +50,7 @@ TEST_CASE("saved stories catch the injected bugs that random seeds seldom meet")
   for (const auto& [name, bug] :
        {std::pair("repeated-ban.story", node::Bug::kEndedBanDropped),
         std::pair("renewal-after-late-report.story", node::Bug::kRenewalOutlastsMark),
+        std::pair("calendar-change-before-crash.story", node::Bug::kChangeTimeLost),
         std::pair("overage-before-a-crash.story", node::Bug::kCreditAnsweredEarly)}) {
     const std::string file = name;
     const std::string wrong = mix::play(story_in(kStories / file), {.bug = bug}).wrong;

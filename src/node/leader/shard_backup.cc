@@ -476,9 +476,16 @@ void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
     BackupReply reply =
         PageReader(context_.store, owned_, context_.rules.bug, now).read(request.from);
     reply.ticket = request.ticket;
-    if (std::ranges::none_of(reply.page.limits, [&](const bucket::LimitSpec& spec) {
-          return awaits_counters(context_.store, spec);
-        })) {
+    const auto lacks_counters = [&](const bucket::LimitSpec& spec) {
+      return awaits_counters(context_.store, spec);
+    };
+    const auto lacks_window = [&](const SavedCounters& saved) {
+      return context_.rules.bug != Bug::kBackupBeforeWindow &&
+             owned_.counters().log().windows().awaits_any(
+                 *context_.store.counters().find(saved.table.limit), now);
+    };
+    if (std::ranges::none_of(reply.page.limits, lacks_counters) &&
+        std::ranges::none_of(reply.page.counters, lacks_window)) {
       send(from, std::move(reply));
     }
   }

@@ -53,9 +53,10 @@ std::int64_t CounterWindows::unlogged(const Head& head, const LoggedCalendar& ca
     return 0;
   }
   const std::int64_t wall_ms = clock_.ms_at(now);
-  const std::int64_t changed_ms = calendar.changed_ms != 0 ? calendar.changed_ms : changed_at_ms_;
-  const bucket::WindowSpan shown = head.calendar(calendar).at(
-      calendar.present.number == 0 ? std::min(changed_ms, wall_ms) : wall_ms);
+  // The first window of a new calendar is that of its change, so one that has begun since refills.
+  const bool is_new = calendar.present.number == 0 && calendar.changed_ms != 0;
+  const bucket::WindowSpan shown =
+      head.calendar(calendar).at(is_new ? std::min(calendar.changed_ms, wall_ms) : wall_ms);
   const std::int64_t window = bug_ == Bug::kWindowByTime ? shown.begins_ms : shown.number;
   const bool again = bug_ == Bug::kWindowAgain && window != calendar.present.number;
   return window > calendar.present.number || again ? window : 0;

@@ -31,11 +31,7 @@ class CounterWindows {
   // Call when tables have changed. They are scanned within a second.
   void changed() { stale_ = true; }
 
-  // The first window of a new calendar is that of its change, so one that has begun since refills.
-  void begin_change(Instant now) {
-    changed_at_ms_ = clock_.known() ? clock_.ms_at(now) : INT64_MAX;
-  }
-  // Call when the limit has changed: its table may need that window.
+  // Call when the limit has changed: a new calendar needs its first window.
   void look_at(const std::string& limit);
 
   // False: the request must wait for the log. `logged` caches the span of the calendar's window.
@@ -77,7 +73,6 @@ class CounterWindows {
   Bug bug_;
   WallClock clock_;
   std::set<std::string, std::less<>> due_;
-  std::int64_t changed_at_ms_ = INT64_MAX;  // when the latest change was proposed
   bool stale_ = true;
   base::TimePoint next_scan_{};
   std::int64_t next_window_ms_ = INT64_MAX;  // of the scanned tables

@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/store/key_calendars.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -265,19 +266,13 @@ bool OwnedCounters::awaits_window(const Configure& change, Instant now) {
     const Table* const table = store_.counters().find(limit);
     return table != nullptr && log_.windows().awaits_any(*table, now);
   };
-  std::set<std::string> of_keys(change.keys_of.begin(), change.keys_of.end());
-  for (const KeyChange& one : change.keys) {
-    of_keys.insert(one.id.limit);
-  }
   return !store_.meta().restore.unfinished() &&
-         (std::ranges::any_of(change.limits, awaits, &bucket::LimitSpec::name) ||
-          std::ranges::any_of(of_keys, awaits) ||
+         (std::ranges::any_of(limits_of(change), awaits) ||
           (change.top_up && awaits(change.top_up->key.limit)));
 }
 
 void OwnedCounters::begin_change(Configure& change, Instant now) {
-  log_.windows().begin_change(now);
-  const bool has_time = store_.meta().version >= kCountersVersion && !change.restore;
+  const bool has_time = store_.meta().version >= kCountersVersion && bug_ != Bug::kChangeTimeLost;
   change.wall_ms = has_time ? log_.windows().wall_ms(now) : 0;
   const auto add = [&](const bucket::LimitSpec& spec) {
     if (lacks_counters(spec)) {
@@ -317,16 +312,9 @@ void OwnedCounters::follow_calendars(const Configure& change, Reservations& rese
   for (const KeyChange& one : change.keys) {
     changed[one.id.limit].push_back(one.id.key);
   }
-  // Such a change does not name the keys that it concerns.
-  std::set<std::string> whole(change.keys_of.begin(), change.keys_of.end());
-  whole.insert(change.counted.begin(), change.counted.end());
-  for (const bucket::LimitSpec& spec : change.limits) {
-    whole.insert(spec.name);
-  }
-  for (const std::string& limit : whole) {
-    changed.try_emplace(limit);
-  }
-  for (auto& [limit, keys] : changed) {
+  const std::set<std::string> whole = whole_limits_of(change);
+  for (const std::string& limit : limits_of(change)) {
+    std::vector<KeyHash>& keys = changed[limit];
     const Table* const table = store_.counters().counting(limit);
     if (table == nullptr || table->head.of_keys.empty()) {
       continue;

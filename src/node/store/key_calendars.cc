@@ -1,8 +1,6 @@
 #include "node/store/key_calendars.h"
 
 #include <numeric>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "base/coverage.h"
@@ -70,16 +68,25 @@ void KeyCalendars::follow_all(const std::string& limit) const {
   }
 }
 
-void KeyCalendars::note_change(const Configure& change) const {
+std::set<std::string> whole_limits_of(const Configure& change) {
   std::set<std::string> limits(change.keys_of.begin(), change.keys_of.end());
   limits.insert(change.counted.begin(), change.counted.end());
   for (const bucket::LimitSpec& spec : change.limits) {
     limits.insert(spec.name);
   }
+  return limits;
+}
+
+std::set<std::string> limits_of(const Configure& change) {
+  std::set<std::string> limits = whole_limits_of(change);
   for (const KeyChange& one : change.keys) {
     limits.insert(one.id.limit);
   }
-  for (const std::string& limit : limits) {
+  return limits;
+}
+
+void KeyCalendars::note_change(const Configure& change) const {
+  for (const std::string& limit : limits_of(change)) {
     const CounterTables::Table* const table = shard_.counters.counting(limit);
     for (std::uint16_t id = 0; table != nullptr && id < table->head.calendars(); ++id) {
       const LoggedCalendar& one = table->head.logged(id);

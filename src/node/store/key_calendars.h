@@ -3,11 +3,17 @@
 // It lives for one entry. Each function does nothing for a limit that has no counters.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "node/store/strict_limits.h"
 
 namespace brigade::node {
+
+// The limits of which `change` may give any key another calendar.
+std::set<std::string> whole_limits_of(const Configure& change);
+// Those, and the limits of the keys that it names.
+std::set<std::string> limits_of(const Configure& change);
 
 class KeyCalendars {
  public:

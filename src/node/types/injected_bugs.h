@@ -149,6 +149,8 @@ enum class Bug : std::uint8_t {
   kCalendarChangeRefills,     // K1: a key that changes its calendar has its whole quota again
   kCalendarChangeLost,        // K2: an unlogged counter takes its key back to its old calendar
   kKeyCalendarNotWithheld,    // K3: a new leader withholds nothing of keys with a calendar
+  kChangeTimeLost,            // K4: the first window of a calendar is that in which it is logged
+  kBackupBeforeWindow,        // K5: a backup has a calendar without its first window
   kNoticeRepeated,            // T1: every spend above a threshold gives a notice
   kNoticeNotStored,           // T2: a replica keeps its notices only in memory
   kFreeUseRefunded,           // F1: the settlement of a request that took no tokens refunds some

@@ -130,6 +130,8 @@ constexpr std::array kBugs{
     std::pair{"strict-beside-counters", node::Bug::kStrictBesideCounters},
     std::pair{"credit-answered-early", node::Bug::kCreditAnsweredEarly},
     std::pair{"calendar-change-refills", node::Bug::kCalendarChangeRefills},
+    std::pair{"change-time-lost", node::Bug::kChangeTimeLost},
+    std::pair{"backup-before-window", node::Bug::kBackupBeforeWindow},
     std::pair{"calendar-change-lost", node::Bug::kCalendarChangeLost},
     std::pair{"key-calendar-not-withheld", node::Bug::kKeyCalendarNotWithheld},
     std::pair{"notice-repeated", node::Bug::kNoticeRepeated},

@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include "node/shard/recovered_shard.h"
 #include "node/store/token_store.h"
 #include "node/types/key_space.h"
 
@@ -30,13 +31,18 @@ class Shard {
   Outcome apply(const Command& command) { return store_.apply(++index_, command); }
   // One entry that gives each of these keys its start.
   Outcome give(const std::vector<std::pair<std::string, bucket::KeyStart>>& starts) {
-    Configure command{.stamp = base::seconds(static_cast<std::int64_t>(index_))};
+    Configure command{.stamp = base::seconds(static_cast<std::int64_t>(index_)),
+                      .wall_ms = kJanuary};
     for (const auto& [key, start] : starts) {
       KeyChange change{.act = KeyChange::Act::kOverride, .id = {"api", hash(key)}, .key = key};
       change.rule.terms.emplace().start.set(start);
       command.keys.push_back(std::move(change));
     }
     return apply(command);
+  }
+  void recover(std::int64_t wall_ms) {
+    const LastCopy copy{.store = store_, .withhold = 0, .wall_ms = wall_ms};
+    REQUIRE(store_.restore(recovered(copy, NodeId(1), {NodeId(1)}).state.records));
   }
   [[nodiscard]] const CounterTables::Table& table() const {
     return *store_.counters().counting("api");
@@ -70,6 +76,19 @@ TEST_CASE("a key that gets a billing day keeps what it has spent, and since when
   CHECK(shard.table().head.logged(after.calendar).start.day == 17);
   CHECK(after.spent == spent.spent);
   CHECK(after.past->began.number == kJanuary);
+}
+
+TEST_CASE("a recovery refills a key whose first window was not logged and has ended") {
+  for (const auto& [day, still_spent] : {std::pair(10, 600), std::pair(20, 0)}) {
+    Shard shard;
+    bucket::Counter spent = shard.counter("ann");
+    spent.used = spent.spent = Tokens::whole(600);
+    shard.apply(LogCounters{
+        .updates = {{.limit = "api", .keys = {{.key = Shard::hash("ann"), .counter = spent}}}}});
+    shard.give({{"ann", on(17)}});
+    shard.recover(kJanuary + day * bucket::kMsPerDay);
+    CHECK(shard.table().head.up_to_date(shard.counter("ann")).spent == Tokens::whole(still_spent));
+  }
 }
 
 TEST_CASE("a calendar's place is used again, but not by the entry that has emptied it") {
