@@ -1920,6 +1920,7 @@ components:
         outgoing: {$ref: "#/components/schemas/Names"}
         commit: {type: integer, format: int64, nullable: true, description: Null if the answering node has no replica.}
         applied: {type: integer, format: int64, nullable: true}
+        needs_region: {type: string, description: "In a cluster with several regions, the one without which the shard has no quorum. Missing if there is none."}
         problems:
           description: Replicas that have halted or diverged.
           type: array

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 
 #include "cli/adaptation_table.h"
 #include "cli/rate_unit.h"
@@ -265,12 +266,23 @@ std::string members_text(const std::vector<json>& members) {
 
 std::string shards_text(const std::vector<json>& shards) {
   std::string text = shards_table(shards).text();
+  std::map<std::string, std::vector<std::string>> needs;
   for (const json& shard : shards) {
+    if (shard.contains("needs_region")) {
+      needs[text_at(shard, "needs_region")].push_back(number(shard, "id"));
+    }
     for (const json& one : list_at(shard, "problems")) {
       text += printable("shard " + number(shard, "id") + " on " + text_at(one, "member") + ": " +
                         text_at(one, "problem")) +
               '\n';
     }
+  }
+  for (const auto& [region, ids] : needs) {
+    text += printable("warning: losing " +
+                      (region.empty() ? "the nodes without --region" : "region " + region) +
+                      " would stop " + (ids.size() == 1 ? "shard " : "shards ") + joined(ids) +
+                      "; voters spread by themselves once three regions have nodes") +
+            '\n';
   }
   return text;
 }

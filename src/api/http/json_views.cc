@@ -146,6 +146,9 @@ ordered_json shards_json(const node::StatusView& status) {
   out["shards"] = ordered_json::array();
   for (const node::ShardView& shard : status.shards) {
     out["shards"].push_back(shard_json(shard));
+    if (shard.needs_region) {
+      out["shards"].back()["needs_region"] = *shard.needs_region;
+    }
   }
   return out;
 }

@@ -23,6 +23,19 @@ std::map<ShardId, const ReplicaReport*> configurations(const Surveys& surveys) {
   return known;
 }
 
+std::optional<std::string> region_needed_by(const std::vector<NodeId>& voters,
+                                            const Members& members) {
+  std::map<std::string, std::size_t> votes;
+  for (const NodeId voter : voters) {
+    if (const std::string* const region = members.region_of(voter)) {
+      if (2 * ++votes[*region] >= voters.size() && members.spans_regions()) {
+        return *region;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 std::vector<ShardView> shard_views(const Surveys& surveys, const Members& members) {
   std::vector<ShardView> shards(members.self().shards);
   for (std::uint32_t i = 0; i < shards.size(); ++i) {
@@ -42,6 +55,7 @@ std::vector<ShardView> shard_views(const Surveys& surveys, const Members& member
       view.voters = names(replica->voters);
       view.outgoing = names(replica->outgoing);
       view.learners = names(replica->learners);
+      view.needs_region = region_needed_by(replica->voters, members);
     }
   }
   for (const auto& [id, survey] : surveys) {

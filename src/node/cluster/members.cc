@@ -1,5 +1,6 @@
 #include "node/cluster/members.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/hex.h"
@@ -21,6 +22,19 @@ void Members::forgotten(NodeId peer) {
 const NodeDigest* Members::digest(NodeId peer) const {
   const auto found = digests_.find(peer);
   return found == digests_.end() ? nullptr : &found->second;
+}
+
+const std::string* Members::region_of(NodeId id) const {
+  const auto found = peers_.find(id);
+  return id == config_.id        ? &config_.home.region
+         : found != peers_.end() ? &found->second.home.region
+                                 : nullptr;
+}
+
+bool Members::spans_regions() const {
+  return std::ranges::any_of(peers_, [&](const auto& peer) {
+    return peer.second.state != "left" && peer.second.home.region != config_.home.region;
+  });
 }
 
 NodeId Members::named(const std::string& name) const {

@@ -25,6 +25,11 @@ class Members {
   // Null: it has said nothing since it was seen last.
   [[nodiscard]] const NodeDigest* digest(NodeId peer) const;
 
+  // Null: the node is not known.
+  [[nodiscard]] const std::string* region_of(NodeId id) const;
+  // Whether some member that has not left is in another region.
+  [[nodiscard]] bool spans_regions() const;
+
   // Zero: nobody has this name. Of several the one that lives.
   [[nodiscard]] NodeId named(const std::string& name) const;
   // Somebody who does not live, by name or by id as `brigade shards` shows it. Zero: there is none.

@@ -259,7 +259,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                    : phase.draining ? Eligibility::kKept
                                     : Eligibility::kEligible;
   all.push_back({.node = node_.config.id,
-                 .zone = node_.config.home.place(),
+                 .region = node_.config.home.region,
+                 .zone = node_.config.home.zone,
                  .eligibility = own,
                  .draining = phase.draining,
                  .fresh = {},
@@ -280,7 +281,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
     }
     const NodeDigest* const digest = node_.members.digest(id);
     all.push_back({.node = id,
-                   .zone = peer.home.place(),
+                   .region = peer.home.region,
+                   .zone = peer.home.zone,
                    .eligibility = eligibility(peer, now),
                    .draining = digest != nullptr && digest->draining,
                    .fresh = {},

@@ -21,6 +21,9 @@ ConfChange change(ChangeKind kind, ReplicaId replica) {
   return {.changes = {{.kind = kind, .replica = replica}}};
 }
 
+// How many sound voters are in a node's region, and how many in its zone.
+using Crowding = std::pair<std::size_t, std::size_t>;
+
 class Plan {
  public:
   explicit Plan(const PlacementView& view);
@@ -29,11 +32,11 @@ class Plan {
  private:
   [[nodiscard]] const PlacementCandidate& candidate(ReplicaId replica) const;
   [[nodiscard]] bool sound(ReplicaId voter) const;
-  [[nodiscard]] bool new_zone(const PlacementCandidate& candidate) const;
+  [[nodiscard]] Crowding crowding(const PlacementCandidate& at, ReplicaId without = {}) const;
   [[nodiscard]] bool needed(const PlacementCandidate& candidate) const;
   [[nodiscard]] bool useful(const PlacementCandidate& candidate) const;
   [[nodiscard]] std::optional<ReplicaId> victim(Eligibility eligibility) const;
-  [[nodiscard]] std::optional<ReplicaId> crowded() const;
+  [[nodiscard]] std::optional<ReplicaId> crowded(const PlacementCandidate* other) const;
   [[nodiscard]] std::optional<ReplicaId> relieved_by(const PlacementCandidate& other,
                                                      std::size_t more) const;
   [[nodiscard]] std::optional<ReplicaId> candidate() const;
@@ -41,7 +44,6 @@ class Plan {
 
   const PlacementView& view_;
   std::map<base::NodeId, const PlacementCandidate*> candidates_;
-  std::map<std::string, std::size_t> zones_;  // of sound voters
   std::size_t sound_ = 0;
 };
 
@@ -50,10 +52,7 @@ Plan::Plan(const PlacementView& view) : view_(view) {
     candidates_[one.node] = &one;
   }
   for (const ReplicaId voter : view.voters) {
-    if (sound(voter)) {
-      ++sound_;
-      ++zones_[candidate(voter).zone];
-    }
+    sound_ += sound(voter) ? 1 : 0;
   }
 }
 
@@ -67,14 +66,21 @@ bool Plan::sound(ReplicaId voter) const {
   return candidate(voter).eligibility <= Eligibility::kKept;
 }
 
-bool Plan::new_zone(const PlacementCandidate& candidate) const {
-  return !zones_.contains(candidate.zone);
+Crowding Plan::crowding(const PlacementCandidate& at, ReplicaId without) const {
+  Crowding count;
+  for (const ReplicaId voter : view_.voters) {
+    if (voter != without && sound(voter) && candidate(voter).region == at.region) {
+      ++count.first;
+      count.second += candidate(voter).zone == at.zone ? 1 : 0;
+    }
+  }
+  return count;
 }
 
 // Whether the shard is safer with a replica there.
 bool Plan::needed(const PlacementCandidate& candidate) const {
   return candidate.eligibility == Eligibility::kEligible &&
-         (sound_ < view_.replicas || (new_zone(candidate) && crowded()));
+         (sound_ < view_.replicas || crowded(&candidate));
 }
 
 // Whether a learner there should go on. Its node counts it already.
@@ -93,25 +99,30 @@ std::optional<ReplicaId> Plan::victim(Eligibility eligibility) const {
   return std::nullopt;
 }
 
-// A sound voter that shares its zone with another one.
-std::optional<ReplicaId> Plan::crowded() const {
+// The most crowded sound voter. With `other`, only one that would be less crowded there.
+std::optional<ReplicaId> Plan::crowded(const PlacementCandidate* other) const {
+  std::optional<ReplicaId> found;
+  Crowding most;
   for (const ReplicaId voter : view_.voters) {
-    if (sound(voter) && zones_.at(candidate(voter).zone) > 1 && node_of(voter) != view_.leader) {
-      return voter;
+    const Crowding here = crowding(candidate(voter), voter);
+    if (sound(voter) && node_of(voter) != view_.leader && here > most &&
+        (other == nullptr || crowding(*other, voter) < here)) {
+      found = voter;
+      most = here;
     }
   }
-  return std::nullopt;
+  return found;
 }
 
 // The voter whose node has the most replicas, and so many more than `other`, if that can take its
-// place without losing a zone.
+// place without more crowding.
 std::optional<ReplicaId> Plan::relieved_by(const PlacementCandidate& other,
                                            std::size_t more) const {
   std::optional<ReplicaId> fullest;
   for (const ReplicaId voter : view_.voters) {
     const PlacementCandidate& one = candidate(voter);
     if (sound(voter) && node_of(voter) != view_.leader && one.replicas >= other.replicas + more &&
-        (one.zone == other.zone || new_zone(other) || zones_.at(one.zone) > 1) &&
+        crowding(other, voter) <= crowding(one, voter) &&
         (!fullest || one.replicas > candidate(*fullest).replicas)) {
       fullest = voter;
     }
@@ -119,8 +130,9 @@ std::optional<ReplicaId> Plan::relieved_by(const PlacementCandidate& other,
   return fullest;
 }
 
-// What the shard needs goes first, and a new zone; then the node with the fewest replicas, if it is
-// only about those; then a hash decides, so that the shards spread over equal nodes.
+// What the shard needs goes first, and the least crowded place; then the node with the fewest
+// replicas, if it is only about those; then a hash decides, so that the shards spread over equal
+// nodes.
 std::optional<ReplicaId> Plan::candidate() const {
   const bool balance =
       view_.balance && sound_ == view_.replicas && view_.voters.size() == view_.replicas;
@@ -130,7 +142,7 @@ std::optional<ReplicaId> Plan::candidate() const {
       taken.insert(node_of(id));
     }
   }
-  using Rank = std::tuple<bool, bool, std::size_t, std::uint64_t>;
+  using Rank = std::tuple<bool, Crowding, std::size_t, std::uint64_t>;
   std::optional<std::pair<Rank, ReplicaId>> best;
   for (const PlacementCandidate& one : view_.candidates) {
     const bool is_needed = needed(one);
@@ -141,7 +153,7 @@ std::optional<ReplicaId> Plan::candidate() const {
     std::string bytes;
     base::append_le(bytes, one.node.value());
     base::append_le(bytes, view_.shard.value());
-    const Rank rank{!is_needed, !new_zone(one), is_needed ? 0 : one.replicas,
+    const Rank rank{!is_needed, crowding(one), is_needed ? 0 : one.replicas,
                     base::hash_key(bytes, kSpreadSeed).low};
     if (!best || rank < best->first) {
       best = {rank, one.fresh};
@@ -156,7 +168,8 @@ ConfChange Plan::promote(ReplicaId learner) const {
     leaves = victim(Eligibility::kLost);
   }
   if (!leaves && sound_ >= view_.replicas) {
-    leaves = needed(candidate(learner)) ? crowded() : relieved_by(candidate(learner), 1);
+    leaves = needed(candidate(learner)) ? crowded(&candidate(learner))
+                                        : relieved_by(candidate(learner), 1);
   }
   ConfChange swap = change(ChangeKind::kAddVoter, learner);
   if (leaves) {
@@ -187,7 +200,7 @@ std::optional<ConfChange> Plan::next() const {
     return change(ChangeKind::kRemove, *leaves);
   }
   if (sound_ > view_.replicas) {
-    if (const auto leaves = crowded()) {
+    if (const auto leaves = crowded(nullptr)) {
       return change(ChangeKind::kRemove, *leaves);
     }
   }

@@ -2,8 +2,8 @@
 // again after each step is committed, so that a new leader continues where the old one stopped.
 //
 // Rules (protocol 3.11, 8.4): as many voters as `replicas` and the cluster's size allow, spread
-// over zones; a learner catches up before it votes; one change at a time; what is well placed
-// stays, unless its node has at least two replicas more than another.
+// over regions and then zones; a learner catches up before it votes; one change at a time; what is
+// well placed stays, unless its node has at least two replicas more than another.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,8 @@ enum class Eligibility : std::uint8_t {
 
 struct PlacementCandidate {
   base::NodeId node;
-  std::string zone;
+  std::string region;
+  std::string zone;  // regions may number their zones alike
   Eligibility eligibility = Eligibility::kKept;
   bool draining = false;  // keeps what it has, but no leadership is handed to it
   raft::ReplicaId fresh;  // the id of the next replica here; zero: none is left

@@ -28,9 +28,6 @@ struct Addresses {
 struct Location {
   std::string region;
   std::string zone;
-
-  // Regions may number their zones alike.
-  [[nodiscard]] std::string place() const { return region + "/" + zone; }
 };
 // Who a member is: what gossip says of others, and a node of itself.
 struct MemberInfo {
@@ -63,6 +60,8 @@ struct ShardView {
   std::optional<std::uint64_t> applied;
   // What is wrong with single copies, by member.
   std::vector<std::pair<std::string, std::string>> problems = {};
+  // In a cluster with several regions: the one without which the shard has no quorum.
+  std::optional<std::string> needs_region = {};
 };
 struct BucketView {
   std::string node;

@@ -17,9 +17,12 @@ using raft::ReplicaId;
 class Shard {
  public:
   void node(std::uint64_t id, Eligibility eligibility = Eligibility::kEligible,
-            std::string zone = {}) {
-    candidates_[id] = {
-        .node = NodeId(id), .zone = std::move(zone), .eligibility = eligibility, .fresh = {}};
+            std::string zone = {}, std::string region = {}) {
+    candidates_[id] = {.node = NodeId(id),
+                       .region = std::move(region),
+                       .zone = std::move(zone),
+                       .eligibility = eligibility,
+                       .fresh = {}};
   }
   void voter(std::uint64_t id) { view_.voters.insert(replica_id(NodeId(id), 0)); }
   void learner(std::uint64_t id) { view_.learners.insert(replica_id(NodeId(id), 0)); }
@@ -253,6 +256,33 @@ TEST_SUITE("node/placement") {
     CHECK(shard.least_voters() == 3);
     shard.has(1, 99);
     CHECK_FALSE(shard.next());  // it leads
+  }
+
+  TEST_CASE("voters spread over regions before zones, and levelling gives up no region") {
+    Shard shard = three_voters_of(3);
+    for (std::uint64_t id = 1; id <= 4; ++id) {
+      shard.node(id, Eligibility::kEligible, std::to_string(id), "us");
+    }
+    shard.node(5, Eligibility::kEligible, "1", "eu");
+    shard.node(6, Eligibility::kEligible, "1", "ap");
+    CHECK(shard.settle() == 4);
+    CHECK(shard.voters() == std::vector<std::uint64_t>{1, 5, 6});
+    CHECK(shard.least_voters() == 3);
+    shard.balance();
+    shard.has(5, 9);
+    shard.has(2, 0);
+    CHECK_FALSE(shard.next());
+  }
+
+  TEST_CASE("five voters in three regions have no majority in one") {
+    Shard shard = three_voters_of(3);
+    shard.want(5);
+    for (std::uint64_t id = 1; id <= 7; ++id) {
+      shard.node(id, Eligibility::kEligible, "a", id <= 4 ? "us" : id <= 6 ? "eu" : "ap");
+    }
+    shard.settle();
+    const std::vector<std::uint64_t> voters = shard.voters();
+    CHECK(std::vector(voters.begin() + 2, voters.end()) == std::vector<std::uint64_t>{5, 6, 7});
   }
 
   TEST_CASE("no zone is given up to level the nodes") {
