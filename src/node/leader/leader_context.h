@@ -23,7 +23,8 @@ class Successors {
   // Whether some other voter, up to date or not, may lead next.
   [[nodiscard]] virtual bool has_successor() const = 0;
   // The best voter that has all committed entries, or with `behind` also one that lacks some.
-  [[nodiscard]] virtual std::optional<raft::ReplicaId> successor(bool behind) const = 0;
+  // With `near`, only one in this node's region.
+  [[nodiscard]] virtual std::optional<raft::ReplicaId> successor(bool behind, bool near) const = 0;
 };
 
 // A node's wish to lead no more. It outlasts terms.

@@ -23,6 +23,7 @@ Rotation::Rotation(const LeaderContext& context, OwnedBuckets& owned, const Stri
 
 void Rotation::resume(Instant now) {
   phase_ = Phase::kNone;
+  ordered_ = false;
   successor_ = raft::ReplicaId();
   // Not at once: the last leader may not have heard yet that this node drains.
   due_ = context_.step_down.wanted ? now.slow + kLeaveAgain : term_end(now);
@@ -65,8 +66,7 @@ Rotation::Step Rotation::run(Instant now) {
     return Step::kNone;
   }
   const bool last = context_.step_down.process_ends && !context_.successors.has_successor();
-  const bool possible =
-      (last || context_.successors.successor(false)) && !context_.core.changing_conf();
+  const bool possible = (last || next_leader(false)) && !context_.core.changing_conf();
   if (possible && (!owned_.wind_down_for_handover(now) || (last && returns_are_due(now)))) {
     // The next leader would know nothing of leases, and would deduct allowances. Decisions go on
     // meanwhile.
@@ -84,6 +84,7 @@ Rotation::Step Rotation::run(Instant now) {
   const bool soon = context_.step_down.wanted || context_.core.changing_conf();
   due_ = soon ? now.slow + kLeaveAgain : term_end(now);
   if (!possible) {
+    ordered_ = ordered_ && soon;
     return Step::kNone;
   }
   phase_ = Phase::kHandingOver;
@@ -91,9 +92,9 @@ Rotation::Step Rotation::run(Instant now) {
 }
 
 Rotation::Step Rotation::handover_applied(Instant now) {
-  auto next = context_.successors.successor(false);
+  auto next = next_leader(false);
   if (!next) {
-    next = context_.successors.successor(true);
+    next = next_leader(true);
   }
   if (!next && context_.step_down.process_ends && !context_.successors.has_successor()) {
     COVERED("a leader stops and nobody is there to lead next");

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "node/leader/leader_context.h"
 #include "node/owner/owned_buckets.h"
@@ -40,13 +41,21 @@ class Rotation {
   // Ends the attempt and plans the next one.
   void resume(Instant now);
 
-  void begin_now(Instant now) { due_ = now.slow; }
+  // Only such a rotation, or that of a node that steps down, may go to another region.
+  void begin_now(Instant now) {
+    due_ = now.slow;
+    ordered_ = true;
+  }
   void plan_full_term(Instant now) { due_ = term_end(now); }
 
   [[nodiscard]] bool under_way() const { return phase_ != Phase::kNone; }
   // The Handover is logged, the process ends, and no voter is there to lead next.
   [[nodiscard]] bool is_over() const { return phase_ == Phase::kOver; }
   [[nodiscard]] base::TimePoint due() const { return due_; }
+  // The voter that a rotation would hand over to; see Successors::successor().
+  [[nodiscard]] std::optional<raft::ReplicaId> next_leader(bool behind) const {
+    return context_.successors.successor(behind, !ordered_ && !context_.step_down.wanted);
+  }
   // The replica that leadership is being transferred to, if any.
   [[nodiscard]] raft::ReplicaId successor() const { return successor_; }
 
@@ -62,6 +71,7 @@ class Rotation {
   const StrictBatches& strict_;
   Phase phase_ = Phase::kNone;
   base::TimePoint due_ = base::kNever;
+  bool ordered_ = false;  // by begin_now()
   raft::ReplicaId successor_;
 };
 

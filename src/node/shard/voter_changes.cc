@@ -22,8 +22,13 @@ constexpr base::Duration kAvoidedFor = std::chrono::minutes(5);
 void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
   ineligible_.clear();
   leading_.clear();
+  far_.clear();
+  const auto self = std::ranges::find(candidates, node_of(core_.self()), &PlacementCandidate::node);
   bool leaves = false;
   for (const PlacementCandidate& candidate : candidates) {
+    if (self != candidates.end() && candidate.region != self->region) {
+      far_.insert(candidate.node);
+    }
     leading_[candidate.node] = candidate.leading;
     leaves = leaves || (candidate.node == node_of(core_.self()) &&
                         candidate.eligibility == Eligibility::kExcluded);
@@ -48,7 +53,7 @@ bool VoterChanges::has_successor() const {
   });
 }
 
-std::optional<raft::ReplicaId> VoterChanges::successor(bool behind) const {
+std::optional<raft::ReplicaId> VoterChanges::successor(bool behind, bool near) const {
   const auto ids = core_.membership().voters.ids();
   std::vector<raft::ReplicaId> order(ids.upper_bound(core_.self()), ids.end());
   order.insert(order.end(), ids.begin(), ids.lower_bound(core_.self()));
@@ -56,7 +61,7 @@ std::optional<raft::ReplicaId> VoterChanges::successor(bool behind) const {
   for (const raft::ReplicaId id : order) {
     const auto progress = core_.membership().progress.find(id);
     if (!ineligible_.contains(node_of(id)) && progress != core_.membership().progress.end() &&
-        progress->second.active() &&
+        progress->second.active() && !(near && far_.contains(node_of(id))) &&
         (behind || progress->second.match() >= core_.log().committed()) &&
         (!best || leading(id) < leading(*best))) {
       best = id;
@@ -95,7 +100,7 @@ bool VoterChanges::keeps_quorum(const raft::ConfChange& change) const {
 }
 
 bool VoterChanges::leads_too_many() const {
-  const auto next = successor(false);
+  const auto next = successor(false, false);
   return next && all_there() && leading(core_.self()) >= leading(*next) + 2;
 }
 

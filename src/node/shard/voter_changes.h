@@ -43,7 +43,7 @@ class VoterChanges final : public Successors {
   [[nodiscard]] bool has_successor() const override;
   // Of the voters that may lead and have all committed entries, the one whose node leads the fewest
   // shards, and the next one in order among equals. `behind`: also of those that lack some.
-  [[nodiscard]] std::optional<raft::ReplicaId> successor(bool behind) const override;
+  [[nodiscard]] std::optional<raft::ReplicaId> successor(bool behind, bool near) const override;
   // All voters are there, and this node leads at least two shards more than the successor's.
   [[nodiscard]] bool leads_too_many() const;
 
@@ -78,6 +78,7 @@ class VoterChanges final : public Successors {
   const TokenStore& store_;
   const StateCheck& check_;
   std::set<base::NodeId> ineligible_;
+  std::set<base::NodeId> far_;                   // in other regions
   std::map<base::NodeId, std::size_t> leading_;  // shards, as each node said last
   std::map<raft::ReplicaId, base::TimePoint> last_seen_;
   std::map<raft::ReplicaId, std::pair<raft::Index, base::TimePoint>> learned_;  // and since when
