@@ -68,9 +68,12 @@ void SessionServer::on(NodeId from, const RenewRequest& renew, base::TimePoint n
   waiting_.push_back({.from = from, .renew = renew});
 }
 
-void SessionServer::end_round(base::TimePoint now, SessionWork& work) {
-  for (const Asked& asked : std::exchange(asked_, {})) {
-    answer(asked, now, work);
+void SessionServer::end_round(std::uint64_t ticket, base::TimePoint now, SessionWork& work) {
+  while (!asked_.empty() && asked_.begin()->first <= ticket) {
+    const auto round = asked_.extract(asked_.begin());
+    for (const Asked& asked : round.mapped()) {
+      answer(asked, now, work);
+    }
   }
 }
 

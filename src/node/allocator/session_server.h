@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "base/time.h"
@@ -38,9 +39,10 @@ class SessionServer {
   void on(NodeId from, const LoadNotice& notice, base::TimePoint now, SessionWork& work);
   // Renewals wait for a read round that begins after they were received.
   [[nodiscard]] bool wants_round() const { return !waiting_.empty(); }
-  void begin_round() { asked_ = std::exchange(waiting_, {}); }
-  // The round found us still leading.
-  void end_round(base::TimePoint now, SessionWork& work);
+  // Requires: tickets ascend.
+  void begin_round(std::uint64_t ticket) { asked_[ticket] = std::exchange(waiting_, {}); }
+  // The round found us still leading, which also answers for the earlier ones.
+  void end_round(std::uint64_t ticket, base::TimePoint now, SessionWork& work);
   // A command was applied at this index, whoever proposed it.
   void applied(std::uint64_t index, const Command& command, const Outcome& outcome,
                base::TimePoint now, SessionWork& work);
@@ -76,8 +78,8 @@ class SessionServer {
   ShardTime stamp_at_win_;
   SessionExpiry watch_;
 
-  std::vector<Asked> waiting_;  // renewals for the next read round
-  std::vector<Asked> asked_;    // that the one under way answers
+  std::vector<Asked> waiting_;                         // renewals for the next read round
+  std::map<std::uint64_t, std::vector<Asked>> asked_;  // by the round that answers them
 
   ShareAllocator shares_;
 };

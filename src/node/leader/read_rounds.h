@@ -1,10 +1,15 @@
 // Paces a leader's read rounds. A round that a quorum confirms extends the owners' authority and
-// lets the renewals of sessions be answered (protocol 3.4, 3.9). One round runs at a time.
+// lets the renewals of sessions be answered (protocol 3.4, 3.9).
+//
+// Rounds overlap if the quorum is far, because authority would otherwise end between two of them.
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
+#include <utility>
 
 #include "base/time.h"
 
@@ -18,52 +23,57 @@ class ReadRounds {
     bool sessions = false;
   };
 
+  struct Round {
+    std::uint64_t ticket = 0;
+    base::Instant started;
+  };
+
   explicit ReadRounds(base::Instant now) : next_for_owners_(now.slow) {}
 
   // Those of `wanted` for whom a round may begin now.
   [[nodiscard]] Wanted due(const Wanted& wanted, base::Instant now) const {
-    return {.owners = !round_ && wanted.owners && now.slow >= next_for_owners_,
-            .sessions = !round_ && wanted.sessions && now.slow >= next_for_sessions_};
+    return {.owners = wanted.owners && now.slow >= next(next_for_owners_),
+            .sessions = wanted.sessions && now.slow >= next(next_for_sessions_)};
   }
   void begin(const Wanted& wanted, std::uint64_t ticket, base::Instant now) {
     if (wanted.owners) {
       next_for_owners_ = now.slow + kOwnersEvery;
     }
     next_for_sessions_ = now.slow + kSessionsEvery;
-    round_ = Round{.ticket = ticket, .started = now};
+    open_.push_back({.ticket = ticket, .started = now});
   }
+  // A confirmed round makes the earlier ones needless.
   void confirmed(std::uint64_t ticket) {
-    if (round_ && round_->ticket == ticket) {
-      round_->confirmed = true;
+    const auto found = std::ranges::find(open_, ticket, &Round::ticket);
+    if (found != open_.end()) {
+      confirmed_ = *found;
+      open_.erase(open_.begin(), found + 1);
     }
   }
-  void refused() { round_.reset(); }
-  // Ends the round if it is confirmed, and returns when it started.
-  std::optional<base::Instant> finish() {
-    if (!round_ || !round_->confirmed) {
-      return std::nullopt;
-    }
-    const base::Instant started = round_->started;
-    round_.reset();
-    return started;
-  }
+  void refused() { open_.clear(); }
+  // The latest round that was confirmed since the last call.
+  std::optional<Round> finish() { return std::exchange(confirmed_, std::nullopt); }
   [[nodiscard]] base::TimePoint next_deadline(const Wanted& wanted) const {
-    return std::min(!round_ && wanted.owners ? next_for_owners_ : base::kNever,
-                    !round_ && wanted.sessions ? next_for_sessions_ : base::kNever);
+    return std::min(wanted.owners ? next(next_for_owners_) : base::kNever,
+                    wanted.sessions ? next(next_for_sessions_) : base::kNever);
   }
 
  private:
   static constexpr base::Duration kOwnersEvery = base::milliseconds(100);
   // Renewals that come within this time share a round: hundreds of nodes need no more than a few.
   static constexpr base::Duration kSessionsEvery = base::milliseconds(20);
+  static constexpr base::Duration kOverlapAfter = base::milliseconds(50);
+  // A round that takes longer than these gives no authority.
+  static constexpr std::size_t kOpenMax = 6;
 
-  struct Round {
-    std::uint64_t ticket = 0;
-    base::Instant started;
-    bool confirmed = false;
-  };
+  [[nodiscard]] base::TimePoint next(base::TimePoint if_none_is_open) const {
+    return open_.empty()             ? if_none_is_open
+           : open_.size() < kOpenMax ? open_.back().started.slow + kOverlapAfter
+                                     : base::kNever;
+  }
 
-  std::optional<Round> round_;
+  std::deque<Round> open_;
+  std::optional<Round> confirmed_;
   base::TimePoint next_for_owners_;
   base::TimePoint next_for_sessions_{};
 };

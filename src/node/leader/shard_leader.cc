@@ -426,8 +426,8 @@ void ShardLeader::begin_read(Instant now) {
   if (due.owners) {
     owned_.sweep(now);
   }
-  sessions_.begin_round();
   const std::uint64_t ticket = context_.counters.next_ticket++;
+  sessions_.begin_round(ticket);
   rounds_.begin(due, ticket, now);
   context_.core.step(raft::ReadIndex{.ticket = ticket}, now.slow);
 }
@@ -435,16 +435,16 @@ void ShardLeader::begin_read(Instant now) {
 // What is committed and not applied yet, as while this machine's disk stalls, is its own: it is
 // heeded from its proposal on (protocol 3.4).
 void ShardLeader::finish_read(Instant now) {
-  const auto started = rounds_.finish();
-  if (!started) {
+  const auto round = rounds_.finish();
+  if (!round) {
     return;
   }
   const bool decided = owned_.in_authority(now);
-  owned_.confirmed(*started, now);
+  owned_.confirmed(round->started, now);
   if (!decided) {
     answer_held(now);
   }
-  sessions_.end_round(now.slow, context_.work);
+  sessions_.end_round(round->ticket, now.slow, context_.work);
 }
 
 void ShardLeader::flush_strict(Instant now) {
@@ -505,8 +505,7 @@ void ShardLeader::flush_ahead(Instant now) {
   if (rotating() || now.slow >= rotation_.due()) {
     return;
   }
-  if (now.slow >= rotation_.due() - context_.term_length / 12 &&
-      context_.successors.successor(false)) {
+  if (now.slow >= rotation_.due() - context_.term_length / 12 && rotation_.next_leader(false)) {
     owned_.ahead().return_credits();
   }
   // Without authority nothing is decided, whatever is logged for it.

@@ -81,8 +81,8 @@ struct Shard {
   RenewReply renewed(const RenewRequest& renew, Instant now) {
     allocator.on(kHolder, renew, now.slow, work);
     REQUIRE(allocator.wants_round());
-    allocator.begin_round();
-    allocator.end_round(now.slow, work);
+    allocator.begin_round(1);
+    allocator.end_round(1, now.slow, work);
     return said<RenewReply>();
   }
   // Time is up for whoever was not heard of.
@@ -150,12 +150,12 @@ TEST_CASE("a renewal is answered by a read round that began after it came") {
   Shard shard(Bug::kNone);
   shard.open(at(0));
   const RenewRequest renew = shard.due<RenewRequest>(at(100));
-  shard.allocator.begin_round();
+  shard.allocator.begin_round(1);
   shard.allocator.on(kHolder, renew, at(101).slow, shard.work);
-  shard.allocator.end_round(at(102).slow, shard.work);
+  shard.allocator.end_round(1, at(102).slow, shard.work);
   CHECK(shard.work.sends.empty());
-  shard.allocator.begin_round();
-  shard.allocator.end_round(at(103).slow, shard.work);
+  shard.allocator.begin_round(1);
+  shard.allocator.end_round(1, at(103).slow, shard.work);
   CHECK(shard.said<RenewReply>().live);
 }
 
