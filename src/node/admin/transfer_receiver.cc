@@ -30,7 +30,7 @@ void TransferReceiver::run(Instant now) {
     if (!it->begun) {
       Actions asked;
       it->borrowed_before = limit->share().totals().borrowed;
-      it->begun = limit->pull(it->request.from, it->request.amount, now, asked);
+      it->begun = limit->pull(it->request.from, it->request.amount, limits_.peers(), now, asked);
       for (Send& send : asked.sends) {
         outbox_.send(send.to, std::move(send.message), send.expires);
       }

@@ -195,7 +195,7 @@ std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std
     cancel_in_flight(multi, now);
     return sum_up_refusal(multi);
   }
-  multi.answer_by = now.slow + kOtherPartsTimeout;
+  multi.answer_by = now.slow + kOtherPartsTimeout + 2 * limits_.peers().farthest();
   for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
     if (multi.decisions[i].admitted()) {
       undo_remaining(multi.decisions[i], multi.requests[i]);
@@ -267,7 +267,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
       return refuse(ticket, multi, short_at, now);
     }
     // As long as it would wait alone.
-    const TimePoint until = multi.begun + std::max(request.wait, kBorrowTimeout);
+    const TimePoint until = multi.begun + std::max(request.wait, limits_.peers().loan_wait());
     const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
                          limit->minted_after(request) <= multi.begun + request.wait - now.slow;
     if (now.slow >= until || !hopeful) {

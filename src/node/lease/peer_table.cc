@@ -1,6 +1,7 @@
 #include "node/lease/peer_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/key_hash.h"
 
@@ -12,8 +13,10 @@ std::uint64_t PeerTable::hash_of(const LedgerId& ledger) {
 
 void PeerTable::joined(NodeId peer, const Location& where) {
   const auto [it, fresh] = peers_.try_emplace(peer);
-  it->second.where = where;
-  if (fresh) {
+  const bool far = where.region != home_.region;
+  if (fresh || it->second.far != far) {
+    it->second = {.far = far, .traded = it->second.traded};
+    it->second.rtt = far ? kRttFar : it->second.rtt;
     update_rtt_p99();
   }
 }
@@ -54,13 +57,15 @@ void PeerTable::answered(NodeId peer, base::Duration rtt, base::TimePoint now) {
   }
   // Jacobson, Karels 1988: gains 1/8 and 1/4.
   Peer& one = found->second;
-  const auto bound = [&] { return one.rtt + 3 * one.deviation; };
-  const bool counted = bound() >= rtt_p99_ || !one.breaker.closed();
+  const bool counted = one.bound() >= rtt_p99_ || !one.breaker.closed() || one.far;
+  if (!std::exchange(one.measured, true) && one.far) {
+    one.rtt = std::min(rtt, one.rtt);
+  }
+  one.breaker.succeeded(std::max(base::Duration::zero(), rtt - distance(peer)), now);
   const base::Duration error = rtt - one.rtt;
   one.rtt += error / 8;
   one.deviation += ((error < base::Duration::zero() ? -error : error) - one.deviation) / 4;
-  one.breaker.succeeded(rtt, now);
-  if (counted || bound() > rtt_p99_) {
+  if (counted || one.bound() > rtt_p99_) {
     update_rtt_p99();
   }
 }
@@ -79,7 +84,7 @@ std::optional<bucket::Candidate> PeerTable::candidate(NodeId peer, base::TimePoi
   }
   return bucket::Candidate{.id = peer,
                            .expected = {},
-                           .same_region = found->second.where.region == home_.region,
+                           .same_region = !found->second.far,
                            .overloaded = found->second.pressed};
 }
 
@@ -93,14 +98,20 @@ std::vector<bucket::Candidate> PeerTable::candidates(base::TimePoint now) const 
   return all;
 }
 
+base::Duration PeerTable::distance(NodeId peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.far ? found->second.bound() : base::Duration(0);
+}
+
 void PeerTable::update_rtt_p99() {
-  base::Duration most = kRttMin;
+  rtt_p99_ = kRttMin;
+  farthest_ = {};
   for (const auto& [id, peer] : peers_) {
     if (peer.breaker.closed()) {
-      most = std::max(most, peer.rtt + 3 * peer.deviation);
+      rtt_p99_ = std::max(rtt_p99_, peer.bound());
+      farthest_ = std::max(farthest_, distance(id));
     }
   }
-  rtt_p99_ = std::min(most, kRttMax);
 }
 
 bool PeerTable::admit(NodeId peer, base::TimePoint now) {

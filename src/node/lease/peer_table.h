@@ -4,6 +4,7 @@
 // Threads: single-threaded (owner: node).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -18,6 +19,7 @@
 namespace brigade::node {
 
 // An answer is awaited for so long, and so long a request waits for tokens that others have.
+// The round trip to other regions comes on top.
 constexpr base::Duration kBorrowTimeout = base::milliseconds(50);
 
 class PeerTable {
@@ -42,6 +44,12 @@ class PeerTable {
   [[nodiscard]] std::vector<bucket::Candidate> candidates(base::TimePoint now) const;
   // The slowest believable round trip to any live peer; at least 200 us.
   [[nodiscard]] base::Duration rtt_p99() const { return rtt_p99_; }
+  // The round trip to this peer if it is in another region, and otherwise zero.
+  [[nodiscard]] base::Duration distance(NodeId peer) const;
+  // The largest of those.
+  [[nodiscard]] base::Duration farthest() const { return farthest_; }
+  // How long a request waits for a loan: for one round in its region, and one beyond.
+  [[nodiscard]] base::Duration loan_wait() const { return kBorrowTimeout + 2 * farthest_; }
   // Call before a request leaves: the breaker of this peer counts a probe.
   bool admit(NodeId peer, base::TimePoint now);
   [[nodiscard]] bool empty() const { return peers_.empty(); }
@@ -60,13 +68,18 @@ class PeerTable {
  private:
   static constexpr base::Duration kRttMin = std::chrono::microseconds(200);
   static constexpr base::Duration kRttMax = base::milliseconds(500);
+  // Assumed of a peer in another region until it has answered.
+  static constexpr base::Duration kRttFar = base::milliseconds(250);
   struct Peer {
-    Location where;
+    bool far = false;  // it is in another region
+    bool measured = false;
     base::Duration rtt = base::milliseconds(1);        // moving average
     base::Duration deviation = base::milliseconds(1);  // moving mean deviation
     base::Breaker breaker{kBorrowTimeout};
     bool pressed = false;
     LeaseTotals traded;
+
+    [[nodiscard]] base::Duration bound() const { return std::min(rtt + 3 * deviation, kRttMax); }
   };
 
   // After every change of a round trip, or of whether a breaker is closed: rtt_p99() is asked for
@@ -76,6 +89,7 @@ class PeerTable {
   Location home_;
   std::map<NodeId, Peer> peers_;
   base::Duration rtt_p99_ = kRttMin;
+  base::Duration farthest_{0};
 };
 
 }  // namespace brigade::node

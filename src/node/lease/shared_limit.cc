@@ -239,7 +239,7 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
   const bool lends = config_.spec.lend.enabled && !peers.empty() && !stopped_;
   // A first share takes two entries of the log, longer than a loan where the disk is slow.
   if (share_.valid(now) && !share_.epoch() && first_share_by_ == base::kNever) {
-    first_share_by_ = now.slow + 4 * kBorrowTimeout;
+    first_share_by_ = now.slow + 4 * (kBorrowTimeout + peers.farthest());
   }
   const bool first = awaits_share(now);
   // Without the margin of `retry_after`: a request that waits here is served as soon as it can be.
@@ -253,7 +253,7 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
     share_.totals().refused += request.cost;
     return false;
   }
-  TimePoint deadline = now.slow + std::max(wait, kBorrowTimeout);
+  TimePoint deadline = now.slow + std::max(wait, peers.loan_wait());
   if (first && share_.valid(now)) {
     deadline = std::max(deadline, first_share_by_);
   }

@@ -72,7 +72,7 @@ class SharedLimit {
   // Answers a peer's request, the same each time.
   LeaseReply lend(NodeId borrower, const LeaseRequest& request, PeerTable& peers, Instant now);
   // An operator's transfer: borrows from this lender. False while another round is under way.
-  bool pull(NodeId lender, Tokens amount, Instant now, Actions& out);
+  bool pull(NodeId lender, Tokens amount, const PeerTable& peers, Instant now, Actions& out);
   void forbid_lending(bool forbidden) { no_lend_ = forbidden; }
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);

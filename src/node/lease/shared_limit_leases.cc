@@ -74,8 +74,8 @@ LeaseReply SharedLimit::lend(NodeId borrower, const LeaseRequest& request, PeerT
   wake();
   share_.hear(borrower, request.reports, now);
   heard(borrower, request.own, now);
-  const base::Duration lasts =
-      request.by_hand ? kByHand * bucket::kLeaseLasts : bucket::kLeaseLasts;
+  const base::Duration lasts = request.by_hand ? kByHand * bucket::kLeaseLasts
+                                               : bucket::kLeaseLasts + peers.distance(borrower);
   const auto* lease = share_.given().answer_to(borrower, request.number);
   const bool lends = config_.spec.lend.enabled && !no_lend_ && !stopped_ && borrower != self_;
   if (lease == nullptr && lends && request.version == config_.version && share_.valid(now)) {
@@ -98,9 +98,10 @@ LeaseReply SharedLimit::lend(NodeId borrower, const LeaseRequest& request, PeerT
   return reply;
 }
 
-bool SharedLimit::pull(NodeId lender, Tokens amount, Instant now, Actions& out) {
+bool SharedLimit::pull(NodeId lender, Tokens amount, const PeerTable& peers, Instant now,
+                       Actions& out) {
   wake();
-  if (!borrower_.pull(lender, amount, needs(NodeId(), now), held_, now, out.sends)) {
+  if (!borrower_.pull(lender, amount, needs(NodeId(), now), held_, peers, now, out.sends)) {
     return false;
   }
   pulled_until_ = now.slow + kByHand * bucket::kLeaseLasts;

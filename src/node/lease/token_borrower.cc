@@ -88,7 +88,7 @@ void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
     open_.erase(open_.begin());
   }
   ++round_;
-  began_ = now;
+  answers_by_ = now;
   want_ = want;
   got_ = Tokens{};
   first_ = needs.first;
@@ -98,7 +98,9 @@ void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
 }
 
 void TokenBorrower::ask(const bucket::LenderChoice& choice, const Needs& needs,
-                        bucket::HeldLeases& held, Instant now, std::vector<Send>& sends) {
+                        bucket::HeldLeases& held, const PeerTable& peers, Instant now,
+                        std::vector<Send>& sends) {
+  answers_by_ = std::max(answers_by_, now.slow + kBorrowTimeout + peers.distance(choice.id));
   const std::uint64_t number = next_request_++;
   open_[number] = {.lender = choice.id,
                    .sent = now,
@@ -179,7 +181,7 @@ void TokenBorrower::collect(const Needs& needs, bucket::HeldLeases& held, PeerTa
     begin(needs, needs.first, now.slow);
     for (const bucket::LenderChoice& one : chosen) {
       if (peers.admit(one.id, now.slow)) {
-        ask(one, needs, held, now, sends);
+        ask(one, needs, held, peers, now, sends);
       }
     }
   }
@@ -212,14 +214,14 @@ void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTab
   bool leader = false;
   for (const bucket::LenderChoice& one : chosen) {
     if (peers.admit(one.id, now.slow)) {
-      ask(one, needs, held, now, sends);
+      ask(one, needs, held, peers, now, sends);
       sum += one.want;
       leader = leader || one.id == needs.leader;
     }
   }
   const bool unsure = sum < want || now.slow == load_moved_;
   if (needs.leader && !leader && (index || unsure)) {
-    ask({.id = needs.leader, .want = want}, needs, held, now, sends);
+    ask({.id = needs.leader, .want = want}, needs, held, peers, now, sends);
   }
   if (awaited_ == 0) {
     pause(now.slow);
@@ -227,12 +229,12 @@ void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTab
 }
 
 bool TokenBorrower::pull(NodeId lender, Tokens amount, const Needs& needs, bucket::HeldLeases& held,
-                         Instant now, std::vector<Send>& sends) {
+                         const PeerTable& peers, Instant now, std::vector<Send>& sends) {
   if (awaited_ > 0) {
     return false;
   }
   begin(needs, amount, now.slow);
-  ask({.id = lender, .want = amount}, needs, held, now, sends);
+  ask({.id = lender, .want = amount}, needs, held, peers, now, sends);
   auto& request = std::get<LeaseRequest>(sends.back().message);
   request.by_hand = true;
   request.wants = {.want = amount, .least = {}, .unit = {}};
@@ -336,7 +338,7 @@ void TokenBorrower::pause(TimePoint now) {
 }
 
 void TokenBorrower::expire(PeerTable& peers, Instant now) {
-  if (awaited_ == 0 || now.slow < began_ + kBorrowTimeout) {
+  if (awaited_ == 0 || now.slow < answers_by_) {
     return;
   }
   COVERED("a lender does not answer in time");

@@ -59,8 +59,8 @@ class TokenBorrower {
   void consider(const Needs& needs, bucket::HeldLeases& held, PeerTable& peers, Instant now,
                 std::vector<Send>& sends);
   // An operator's transfer: asks this lender alone. False while a round is under way.
-  bool pull(NodeId lender, Tokens amount, const Needs& needs, bucket::HeldLeases& held, Instant now,
-            std::vector<Send>& sends);
+  bool pull(NodeId lender, Tokens amount, const Needs& needs, bucket::HeldLeases& held,
+            const PeerTable& peers, Instant now, std::vector<Send>& sends);
   // For a node that no longer borrows, in place of consider().
   void stop_collecting() {
     collection_.stop();
@@ -91,7 +91,7 @@ class TokenBorrower {
   // When the next round may begin, if one is wanted.
   [[nodiscard]] TimePoint next_round() const { return next_round_; }
   [[nodiscard]] TimePoint next_deadline() const {
-    return awaited_ > 0 ? began_ + kBorrowTimeout : collects_at_;
+    return awaited_ > 0 ? answers_by_ : collects_at_;
   }
   [[nodiscard]] const BorrowCounts& counts() const { return counts_; }
 
@@ -119,7 +119,7 @@ class TokenBorrower {
                std::vector<Send>& sends);
   void begin(const Needs& needs, Tokens want, TimePoint now);
   void ask(const bucket::LenderChoice& choice, const Needs& needs, bucket::HeldLeases& held,
-           Instant now, std::vector<Send>& sends);
+           const PeerTable& peers, Instant now, std::vector<Send>& sends);
   [[nodiscard]] std::vector<bucket::Candidate> candidates(const PeerTable& peers,
                                                           TimePoint now) const;
   // Peers together are expected to have so much by then.
@@ -136,7 +136,7 @@ class TokenBorrower {
   // The round under way, or the last one.
   std::uint64_t round_ = 0;
   std::size_t awaited_ = 0;
-  TimePoint began_{};
+  TimePoint answers_by_{};
   Tokens want_;
   Tokens got_;
   Tokens first_;      // what the request in front lacked
