@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <set>
@@ -112,6 +113,7 @@ struct Machine {
   std::size_t number = 0;
   node::NodeId id;
   std::string name;
+  std::size_t region = 0;
   Disk disk;
   node::ClusterVersion version = node::kNewestVersion;  // that its next process knows
   Process node;
@@ -140,6 +142,16 @@ struct Machine {
       return TimePoint(Duration(true_ns + true_ns * ppm / 1'000'000));
     };
     return {.slow = line(slow_ppm), .fast = line(fast_ppm)};
+  }
+
+  [[nodiscard]] node::Location home() const {
+    return {.region = std::array{"us", "eu", "ap"}.at(region), .zone = {}};
+  }
+  // One way.
+  [[nodiscard]] Duration distance_to(const Machine& other) const {
+    const int ms =
+        region == other.region ? 0 : std::array{0, 35, 70, 100}.at(region + other.region);
+    return base::milliseconds(ms);
   }
 };
 

@@ -32,6 +32,7 @@ World::World(const WorldConfig& config, const node::Codec& codec)
     machine->number = i;
     machine->id = NodeId(i + 1);
     machine->name = "n" + std::to_string(i + 1);
+    machine->region = i % config_.regions;
     machine->version = config_.version;
     machine->outcome = i + config_.spares < config_.machines ? "" : kNotJoined;
     if (config_.faults.drift) {
@@ -104,6 +105,7 @@ void World::boot(Machine& machine) {
   node::NodeConfig config{.id = machine.id,
                           .boot = {rng_.next(), rng_.next()},
                           .name = machine.name,
+                          .home = machine.home(),
                           .shards = config_.shards,
                           .bms_term = config_.bms_term,
                           .start = machine.life,
@@ -296,17 +298,18 @@ void World::deliver(NodeId from, NodeId to, Kind kind, Act act) {
     return;
   }
   if (rng_.below(1000) < config_.faults.double_permille) {
-    carry(receiver, kind, act);
+    carry(sender, receiver, kind, act);
   }
-  carry(receiver, kind, std::move(act));
+  carry(sender, receiver, kind, std::move(act));
 }
 
 template <class Act>
-void World::carry(Machine& receiver, Kind kind, Act act) {
+void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act) {
   const bool slow = rng_.below(1000) < config_.faults.slow_permille &&
                     (kind == Kind::kNode || config_.faults.slow_raft);
   const Duration most = slow ? config_.faults.slow_max : config_.faults.delay_max;
-  const Duration delay = config_.faults.delay_min + receiver.late + some(most);
+  const Duration delay =
+      config_.faults.delay_min + receiver.late + sender.distance_to(receiver) + some(most);
   at(now_ + delay, [this, &receiver, act = std::move(act)] {
     if (!receiver.node) {
       return;

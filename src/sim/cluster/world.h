@@ -64,6 +64,9 @@ struct WorldConfig {
   std::size_t spares = 0;                       // the last machines; they run once they join()
   node::ClusterVersion version = node::kNewestVersion;  // that programs know until they upgrade()
   std::size_t memory_max = 0;
+  // Machines lie in turn in so many of the regions us, eu and ap, which are 70, 140 and 200 ms of
+  // round trip apart.
+  std::size_t regions = 1;
 };
 
 class Checkers;
@@ -184,6 +187,8 @@ class World {
   void isolate(std::size_t machine, bool cut);
   // For so long it hears nothing from one machine, or is cut off from all.
   void cut(std::size_t machine, std::optional<std::size_t> from, Duration lasts);
+  // For so long its region and the others hear nothing of each other.
+  void cut_region(std::size_t machine, Duration lasts);
   void pause(std::size_t machine, Duration lasts);
   // From now on the network and the disks are as these faults say.
   void set_weather(const Faults& faults) { config_.faults = faults; }
@@ -251,7 +256,7 @@ class World {
   template <class Act>
   void deliver(node::NodeId from, node::NodeId to, Kind kind, Act act);
   template <class Act>
-  void carry(Machine& receiver, Kind kind, Act act);
+  void carry(const Machine& sender, Machine& receiver, Kind kind, Act act);
   void gossip();
   void inject_faults();
   void every(Duration mean, const std::function<void()>& act);

@@ -91,6 +91,17 @@ void World::cut(std::size_t number, std::optional<std::size_t> from, Duration la
   });
 }
 
+void World::cut_region(std::size_t number, Duration lasts) {
+  const std::size_t region = machines_[number]->region;
+  for (const auto& one : machines_) {
+    for (const auto& other : machines_) {
+      if ((one->region == region) != (other->region == region)) {
+        cut(one->number, other->number, lasts);
+      }
+    }
+  }
+}
+
 void World::pause(std::size_t number, Duration lasts) {
   machines_[number]->paused_until = std::max(machines_[number]->paused_until, now_ + lasts);
 }

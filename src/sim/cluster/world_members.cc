@@ -22,7 +22,7 @@ node::MemberInfo view_of(const Machine& machine) {
           .name = machine.name,
           .state = machine.outcome.empty() ? "alive" : machine.outcome,
           .addresses = {},
-          .home = {},
+          .home = machine.home(),
           .live = machine.outcome.empty(),
           .version = machine.node ? machine.node->config().version : machine.version};
 }
