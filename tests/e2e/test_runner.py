@@ -12,7 +12,8 @@ from nodes import PATIENCE, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CALLED = ("bin/cmake", "bin/ctest", "bin/traefik", "build/release/brigade-sim", "bench/run", "tests/compat/check",
-          *(f"scripts/{name}" for name in ("setup", "check", "attack", "workload", "demo")),
+          "tests/spin/check",
+          *(f"scripts/{name}" for name in ("setup", "install", "check", "attack", "workload", "demo")),
           *(f"tests/e2e/{name}" for name in ("client_packages", "client_documents", "chart", "readme", "docs")))
 NOTES_ITS_CALL = """#!/bin/sh
 echo "${0##*/} $*" >>"$CALLS"
@@ -106,6 +107,12 @@ def test_quick_builds_once_and_starts_no_node(copy):
     assert (said[-1], code) == ("8 passed, 0 failed, 0 skipped", 0)
     assert None not in copy.first_calls("check layers", "ctest --test-dir build/release", "brigade-sim")
     assert copy.first_calls("cmake --preset asan", "docs", "client_documents") == [None] * 3
+
+
+def test_spin_installs_its_tool_and_builds_nothing(copy):
+    said, code = copy.run("spin")
+    assert (said[-1], code) == ("3 passed, 0 failed, 0 skipped", 0)
+    assert copy.calls() == ["setup --test", "install spin", "check "]
 
 
 def test_a_failed_build_ends_the_run(copy):
