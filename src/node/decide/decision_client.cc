@@ -95,6 +95,18 @@ std::optional<Decision> DecisionClient::acquire_part(ServedLimit& served,
   return begin_part({.spec = spec, .keys = served.keys, .request = request}, part, now);
 }
 
+bool DecisionClient::take_part_here(ServedLimit& served, const AcquireRequest& request, Instant now,
+                                    Decision& out, SettlementRequest& kept) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  if (spec.shadow || request.peek || never_fits(spec, request) ||
+      !decide_as_owner({.spec = spec, .keys = served.keys, .request = request}, now, out, &kept)) {
+    return false;
+  }
+  served.count(out, request.cost);
+  note_refused(served, out, request.key, now);
+  return true;
+}
+
 std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                                                      const AcquireRequest& request,
                                                      const PartId& part, Instant now) {
@@ -153,7 +165,8 @@ void DecisionClient::cancel(Ticket request, Instant now) {
 
 // ---- decided here ----
 
-bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out) {
+bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out,
+                                     SettlementRequest* kept) {
   const auto& [spec, keys, request, implicit, never, patience, ban] = question;
   if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_slots()) {
     return false;
@@ -191,13 +204,17 @@ bool DecisionClient::decide_as_owner(const Question& question, Instant now, Deci
   }
   out.valid_until = owner->until();
   if (reserve && out.admitted()) {
-    const SettlementRequest settlement{.shard = shard,
-                                       .ledger = {.limit = spec.name, .key = key},
-                                       .id = id,
-                                       .key_text = std::string(request.key.substr(
-                                           0, spec.needs_key_text() ? bucket::kKeyMax : 0))};
-    out.reservation = reservations_.give_out(
-        {.bucket = {}, .request = settlement, .reserved = request.cost}, now);
+    SettlementRequest settlement{.shard = shard,
+                                 .ledger = {.limit = spec.name, .key = key},
+                                 .id = id,
+                                 .key_text = std::string(request.key.substr(
+                                     0, spec.needs_key_text() ? bucket::kKeyMax : 0))};
+    if (kept != nullptr) {
+      *kept = std::move(settlement);
+    } else {
+      out.reservation = reservations_.give_out(
+          {.bucket = {}, .request = std::move(settlement), .reserved = request.cost}, now);
+    }
   }
   return true;
 }

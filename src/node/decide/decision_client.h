@@ -48,6 +48,10 @@ class DecisionClient {
   // Takes the part as a reservation, so that it can be called off. Nullopt: it ends at on_part().
   std::optional<Decision> acquire_part(ServedLimit& served, const AcquireRequest& request,
                                        const PartId& part, Instant now);
+  // The same without a message, if this node is the owner and can decide at once. `kept` settles
+  // an admitted part.
+  bool take_part_here(ServedLimit& served, const AcquireRequest& request, Instant now,
+                      Decision& out, SettlementRequest& kept);
   // For one that is refused already: what this part would be told. It takes nothing.
   // Nullopt: it ends at on_part().
   std::optional<Decision> look_at_part(const ServedLimit& served, const AcquireRequest& request,
@@ -98,8 +102,9 @@ class DecisionClient {
   bool resolve(const Question& question, Ticket ticket, Instant now, Decision& out);
   // The same where this node is not the owner, or the owner cannot decide at once.
   bool decide_elsewhere(const Question& question, Ticket ticket, Instant now, Decision& out);
-  // At once. False: the leader must be asked.
-  bool decide_as_owner(const Question& question, Instant now, Decision& out);
+  // At once. False: the leader must be asked. With `kept`, a reservation goes there and gets no id.
+  bool decide_as_owner(const Question& question, Instant now, Decision& out,
+                       SettlementRequest* kept = nullptr);
   bool decide_from_leases(const Question& question, Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
   // Asks the leader. False: too many wait already.

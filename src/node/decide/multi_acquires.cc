@@ -342,6 +342,16 @@ bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant n
     multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
     return false;
   }
+  Decision& here = multi.decisions[at];
+  if (SettlementRequest kept; decisions_.take_part_here(*served, request, now, here, kept)) {
+    if (here.admitted()) {
+      multi.taken = now.fast;
+      multi.parts.push_back({.index = at, .settle = std::move(kept)});
+    } else if (is_refusal(here)) {
+      refusals_.add(served->keys.hash(request.key), now.slow);
+    }
+    return here.admitted();
+  }
   const DecisionClient::PartId id{.multi = ticket, .index = at, .ticket = outbox_.new_ticket()};
   auto refusal = decisions_.acquire_part(*served, request, id, now);
   if (!refusal) {
@@ -424,8 +434,7 @@ void MultiAcquires::abandon(Ticket ticket, Instant now) {
 }
 
 void MultiAcquires::prove(Acquire& multi, Instant now) {
-  for (const std::size_t i : multi.local) {
-    Decision& one = multi.decisions[i];
+  for (Decision& one : multi.decisions) {
     if (now.fast > multi.taken && now.fast < one.valid_until) {
       one.valid_until = base::kNever;
     }

@@ -63,7 +63,7 @@ class MultiAcquires {
     std::optional<std::size_t> refused_by;  // the first part that refused
     TimePoint answer_by = base::kNever;     // after that, silent owners are left out
     TimePoint begun;
-    TimePoint taken;  // fast line: when the locals were, at the latest
+    TimePoint taken;  // fast line: when tokens were last taken on this node
   };
 
   // Why it is no request that can be decided; nullopt: it is one.
