@@ -2,6 +2,7 @@
 # Commands of the token store: the payload of Raft entries, kept on disk for as long as a log is.
 
 using Cxx = import "/capnp/c++.capnp";
+using Advances = import "advances.capnp";
 using Bans = import "bans.capnp";
 using Common = import "common.capnp";
 using Slots = import "slots.capnp";
@@ -233,6 +234,7 @@ struct Handover {
   forgotten @10 :List(Forgotten);
   waiting @11 :List(Waiting);
   refusalsAtMs @12 :Int64;
+  advances @13 :List(Advances.OpenAdvance);
 
   struct Session {
     account @0 :UInt64;

@@ -109,6 +109,7 @@ struct LimitSpec {
   overage @27 :Int64;
   notifyAt @28 :List(UInt16);
   countAll @29 :Bool;
+  regional @30 :Bool;
 
   struct Adapt {
     minSlots @0 :UInt32;
@@ -164,6 +165,8 @@ struct Purse {
   credit @1 :Int64;
   drawn @2 :Drawn;
   previous @3 :Drawn;
+  advanced @4 :Int64;
+  previousAdvanced @5 :Int64;
 }
 
 struct Plan {

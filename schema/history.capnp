@@ -2,6 +2,7 @@
 # What a node reports in a survey about its recent decisions.
 
 using Cxx = import "/capnp/c++.capnp";
+using Advances = import "advances.capnp";
 using Common = import "common.capnp";
 $Cxx.namespace("brigade::schema");
 
@@ -13,6 +14,7 @@ struct ExplainReport {
   seesBack @4 :Int64;
   shares @5 :List(PlannedShare);
   purse @6 :Common.Purse;
+  advances @7 :List(Advances.OpenAdvance);
 
   struct PlannedShare {
     node @0 :UInt64;

@@ -3,6 +3,7 @@
 
 using Cxx = import "/capnp/c++.capnp";
 using Adapt = import "adapt.capnp";
+using Advances = import "advances.capnp";
 using Backup = import "backup.capnp";
 using Bans = import "bans.capnp";
 using Common = import "common.capnp";
@@ -63,6 +64,9 @@ struct Frame {
     usageReply @40 :Usage.UsageReply;
     slotRenewRequest @41 :Slots.SlotRenewRequest;
     slotRenewed @42 :Slots.SlotRenewed;
+    advanceRecall @43 :List(Common.Bits128);
+    deputyRequests @44 :List(Advances.DeputyRequest);
+    deputyReplies @45 :List(Advances.DeputyReply);
   }
 }
 
@@ -304,6 +308,7 @@ struct DecisionReply {
   round @18 :UInt64;
   term @19 :UInt64;
   windowLeft @20 :Int64;
+  advance @21 :Advances.AdvanceGrant;  # null: none
 }
 
 struct DecisionRequests {
@@ -340,6 +345,7 @@ struct DecisionRequests {
     term @20 :UInt64;
     attemptAge @21 :Int64;
     onlyCounts @22 :Bool;
+    advance @23 :Advances.AdvanceAsk;  # null: it is a client's request
   }
 }
 
@@ -358,6 +364,8 @@ struct SettlementRequest {
   cost @7 :Int64;
   formerId @8 :Common.Bits128;  # null: zero
   keyText @9 :Data;
+  hasMelted @10 :Bool;
+  melted @11 :Int64;
 }
 
 struct SettlementReply {

@@ -32,6 +32,7 @@ struct KeyRoute {
   std::uint64_t seed = 0;
   std::uint64_t placement = 0;
   // By shard; zero where the leader is unknown. Empty: the limit is spread, or does not exist.
+  // A regional limit has its deputies here.
   std::vector<base::NodeId> leaders = {};
 };
 

@@ -299,6 +299,13 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
   const bucket::LimitSpec* const spec = declared_limit(std::string(limit));
   const bool has_owner = spec != nullptr ? !bucket::has_shares(bucket::kind_of(*spec))
                                          : limit.starts_with(bucket::kImplicitNames);
+  if (const node::RegionMap& regions = node_->regions();
+      has_owner && regions.is_active() &&
+      (spec != nullptr ? spec->regional : config.regional_throttle)) {
+    return api::KeyRoute{.node = config.id,
+                         .seed = regions.seed(),
+                         .leaders = {regions.deputies().begin(), regions.deputies().end()}};
+  }
   for (std::uint32_t shard = 0; has_owner && shard < config.shards; ++shard) {
     route.leaders.push_back(node_->leader_of(base::ShardId(shard)));
   }

@@ -221,6 +221,14 @@ void add_load(const node::LoadReport& load, std::vector<api::SampledFamily>& fam
 
 std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   std::vector<api::SampledFamily> families;
+  const node::HeldAdvances::Totals& regional = node.advances().totals();
+  families.push_back(
+      {.name = "brigade_regional_requests_total",
+       .help = "Requests of regional limits, by whether an advance here or the key's owner decided "
+               "them.",
+       .counter = true,
+       .samples = {{.labels = {{"by", "advance"}}, .value = static_cast<double>(regional.decided)},
+                   {.labels = {{"by", "owner"}}, .value = static_cast<double>(regional.missed)}}});
   add_limits(node, families);
   add_adaptation_metrics(node, now, families);
   add_ban_metrics(node, families);

@@ -288,6 +288,8 @@ void add_listener_flags(CLI::App& node, NodeOptions& options) {
   node.add_option("--advertise", options.advertise, "address at which other nodes reach this one");
   node.add_option("--redis", options.redis, "Redis protocol address, or off")
       ->capture_default_str();
+  node.add_flag("--regional-throttle", options.regional_throttle,
+                "decide CL.THROTTLE in this region, like a limit with `regional: true`");
   node.add_flag("--redis-cluster", options.redis_cluster,
                 "answer as a Redis Cluster, so that its clients find all nodes and fail over");
   node.add_option("--http", options.http, "HTTP address, or off")->capture_default_str();

@@ -94,6 +94,7 @@ struct NodeOptions {
   std::string keys;                      // a file; empty: BRIGADE_KEYS, or none
   std::string redis = "127.0.0.1:7421";  // "off": nothing listens
   bool redis_cluster = false;
+  bool regional_throttle = false;
   std::string http = "127.0.0.1:7422";
   std::vector<std::string> http_names;
   std::string users;  // a file; empty: everybody may do everything

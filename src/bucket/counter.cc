@@ -49,7 +49,9 @@ Counter Counter::at(const CounterAge& age) const {
       next.past.set({.previous_began = past->began});
     }
     if (purse) {
-      next.purse.set({.credit = purse->credit, .previous = follows ? purse->drawn : Drawn()});
+      next.purse.set({.credit = purse->credit,
+                      .previous = follows ? purse->drawn : Drawn(),
+                      .previous_advanced = follows ? purse->advanced : Tokens{}});
     }
   }
   if (epoch != age.epoch) {
@@ -143,6 +145,11 @@ Tokens Counter::count(const LimitSpec& policy, const CounterAge& age, Tokens cos
   Tokens untaken;
   if (counting == Counting::kOnlyUse) {
     used = countable(used + cost);
+  } else if (counting == Counting::kAdvance) {
+    spent = countable(spent + cost);
+    Purse next = *purse;
+    next.advanced = countable(next.advanced + cost);
+    purse.set(next);
   } else {
     untaken = counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
   }
@@ -185,6 +192,16 @@ void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {
   spent = countable(spent - refund);
   debt = countable(debt - refund);
   group = used + spent > Tokens{} || resets > 0 ? group : 0;
+}
+
+void Counter::bill_advance(const CounterMark& made, Tokens amount) {
+  Purse next = *purse;
+  if (made.epoch == epoch && made.period + 1 >= period) {
+    Tokens& advanced = made.period == period ? next.advanced : next.previous_advanced;
+    advanced = countable(advanced - amount);
+  }
+  purse.set(next);
+  settle(made, amount, {});
 }
 
 void Counter::reset(const CounterAge& age) {

@@ -60,9 +60,10 @@ struct CounterPast {
 
 // How a request is counted.
 enum class Counting : std::uint8_t {
-  kTake,    // it was admitted
-  kCharge,  // its cost is known only afterwards
-  kOnlyUse  // it was served without tokens (protocol 6.23)
+  kTake,     // it was admitted
+  kCharge,   // its cost is known only afterwards
+  kOnlyUse,  // it was served without tokens (protocol 6.23)
+  kAdvance   // it is billed when it is settled (protocol 6.24)
 };
 
 struct Counter {
@@ -130,6 +131,8 @@ struct Counter {
   // Corrects the bill of the mark's window by `more`, and gives `refund` back: first what the
   // request drew, and then to the quota.
   void settle(const CounterMark& made, base::Tokens more, base::Tokens refund);
+  // Bills all of an advance, as if it had been a client's reservation.
+  void bill_advance(const CounterMark& made, base::Tokens amount);
   // Gives the whole quota back. The bill stays.
   void reset(const CounterAge& age);
   void top_up(base::Tokens amount, bool this_window);

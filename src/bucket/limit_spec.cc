@@ -39,6 +39,29 @@ Status validate_burst(Tokens burst) {
   return base::ok();
 }
 
+Status validate_regional(const LimitSpec& spec) {
+  if (!spec.per_key) {
+    return Error{
+        "regional: expected only with `per: key`; for one bucket, `spread: true` lets every node "
+        "decide"};
+  }
+  const bool has_overage =
+      spec.overage != Tokens{} || std::ranges::any_of(spec.plans.list(), [](const Plan& plan) {
+        return plan.terms.overage.value_or(Tokens{}) != Tokens{};
+      });
+  for (const auto& [has, field] :
+       {std::pair(spec.mode == Mode::kStrict, "mode: strict"),
+        std::pair(spec.has_slots(), "in_flight"), std::pair(spec.ban.enabled(), "ban"),
+        std::pair(spec.charges, "overdraft: charge"), std::pair(has_overage, "overage"),
+        std::pair(spec.adapts_rate(), "adapt")}) {
+    if (has) {
+      return Error{"regional: expected only without `" + std::string(field) +
+                   "`, which needs a key's owner to see every request"};
+    }
+  }
+  return base::ok();
+}
+
 Status validate_amounts(const LimitSpec& spec) {
   if (spec.has_windows() &&
       static_cast<base::Wide>(spec.burst.micro()) * 1000 <=
@@ -60,6 +83,9 @@ Status validate_amounts(const LimitSpec& spec) {
   }
   if (spec.count_all && !spec.has_windows()) {
     return Error{"count_all: expected only with `window`: only a quota counts each key's use"};
+  }
+  if (auto status = spec.regional ? validate_regional(spec) : base::ok(); !status) {
+    return status;
   }
   if (const auto& at = spec.notify_at; !at.empty()) {
     if (!spec.has_windows()) {

@@ -20,6 +20,10 @@ struct Purse {
   base::Tokens credit = {};         // is left, and lasts
   Drawn drawn = {};                 // in this window
   Drawn previous = {};              // in the one before
+  // Given to other regions in those windows, and not settled: spent, but not billed
+  // (protocol 6.24).
+  base::Tokens advanced = {};
+  base::Tokens previous_advanced = {};
   friend bool operator==(const Purse&, const Purse&) = default;
 
   // What can be drawn, if the key's terms allow so much overage in a window.

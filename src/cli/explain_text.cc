@@ -43,6 +43,9 @@ std::string explained_terms(const json& terms) {
   if (const double overage = number_at(terms, "overage"); overage > 0) {
     parts.push_back("overage " + number_text(overage));
   }
+  if (flag_at(terms, "regional")) {
+    parts.emplace_back("regional");
+  }
   if (flag_at(terms, "count_all")) {
     parts.emplace_back("all use is counted");
   }
@@ -202,6 +205,12 @@ Outcome explain_outcome(const json& answer) {
     line("pinned", "at " + number_text(number_at(pin, "pin")) + " by " + explained_override(pin));
   }
   line("left", explained_tokens(left));
+  label = "advances";
+  for (const json& advance : list_at(answer, "advances")) {
+    line(std::exchange(label, ""), number_text(number_at(advance, "tokens")) + " went to " +
+                                       text_at(advance, "holder") + ", until " +
+                                       time_at(advance, "ends_ms"));
+  }
   line("credit", explained_credit(left));
   if (const double overage = number_at(left, "overage"); overage > 0) {
     line("overage", number_text(overage) + " served in this window");

@@ -41,7 +41,10 @@ brigade_room(node
     cluster/members.cc
     cluster/outbox.cc
     cluster/overload_detector.cc
+    cluster/region_map.cc
     cluster/replica_host.cc
+    decide/deputies.cc
+    decide/held_advances.cc
     decide/limit_reporter.cc
     decide/held_slots.cc
     decide/multi_acquires.cc
@@ -53,7 +56,9 @@ brigade_room(node
     decide/sessions.cc
     decide/slot_client.cc
     leader/ban_gate.cc
+    leader/changed_keys.cc
     leader/counter_reader.cc
+    leader/given_advances.cc
     leader/report_cycles.cc
     leader/reported_limit.cc
     leader/reported_limits.cc
@@ -136,6 +141,7 @@ brigade_room(node
     decide/decision_history.cc
     decide/largest_users.cc
     decide/last_refusals.cc
+    decide/local_decisions.cc
     decide/local_limits.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc

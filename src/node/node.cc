@@ -31,8 +31,11 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
       key_borrower_(config_.boot.low >> 4U, config_.rules.bug),
       reservations_(context_, limits_, key_borrower_),
       slots_(context_, limits_, reservations_),
-      decisions_(context_, limits_, key_borrower_, reservations_, slots_),
-      multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_),
+      regions_(members_),
+      advances_(context_, regions_, reservations_),
+      decisions_(context_, limits_, key_borrower_, reservations_, slots_, regions_, advances_),
+      deputies_(context_, regions_, limits_, decisions_),
+      multi_acquires_(limits_, decisions_, reservations_, slots_, advances_, outbox_),
       reporter_(context_, limits_, quotas_),
       priced_(context_, {.limits = limits_,
                          .reporter = reporter_,
@@ -80,7 +83,9 @@ std::optional<Decision> Node::acquire_all(std::span<const AcquireRequest> reques
 bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
                 Decision& out) {
   if (served.has_owner) {
-    return decisions_.acquire(served, request, ticket, now, out);
+    const bucket::LimitSpec& spec = served.config.spec;
+    return !(spec.regional && deputies_.pass_on(spec, request, ticket, now)) &&
+           decisions_.acquire(served, request, ticket, now, out);
   }
   if (!limits_.acquire(served, request, ticket, now, out)) {
     return false;
@@ -96,7 +101,8 @@ bool Node::take(ServedLimit& served, const AcquireRequest& request, Ticket ticke
   std::optional<Decision> decision(std::in_place);
   if (draining()) {
     decision->verdict = Verdict::kDraining;
-  } else if (!decisions_.throttle(request, ticket, now, *decision)) {
+  } else if ((config_.regional_throttle && deputies_.pass_on(request, ticket, now)) ||
+             !decisions_.throttle(request, ticket, now, *decision)) {
     decision.reset();
     history_.await(ticket, request);
     return decision;
@@ -135,6 +141,7 @@ void Node::seen(const MemberInfo& peer, Instant now) {
     return;
   }
   members_.seen(peer);
+  regions_.heard(peer.id, now.slow);
   if (peer.live) {
     limits_.peers().joined(peer.id, peer.home);
     sessions_.met_peer(now);
@@ -146,12 +153,14 @@ void Node::seen(const MemberInfo& peer, Instant now) {
 
 void Node::forgotten(NodeId peer) {
   members_.forgotten(peer);
+  regions_.heard(peer, base::kNever);
   limits_.left(peer);
   outbox_.leaders().left(peer);
 }
 
 void Node::heard(NodeId peer, const NodeDigest& digest, Instant now) {
   members_.heard(peer, digest);
+  regions_.heard(peer, now.slow);
   for (const LeadReport& lead : digest.leads) {
     note_leader(lead.shard, peer, lead.term, now);
   }
@@ -256,9 +265,14 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       },
       [&](const DecisionReplies& m) {
         for (const DecisionReply& one : m.all) {
-          decisions_.on(from, one, now);
+          if (!advances_.on(from, one, now)) {
+            decisions_.on(from, one, now);
+          }
         }
       },
+      [&](const AdvanceRecall& m) { advances_.on(m, now); },
+      [&](const DeputyRequests& m) { deputies_.on(from, m, now); },
+      [&](const DeputyReplies& m) { deputies_.on(from, m, now); },
       [&](const SettlementReply& m) { reservations_.on(from, m, now); },
       [&](const ForwardedSettleRequest& m) { reservations_.on(from, m, now); },
       [&](const ForwardedSettleReply& m) { reservations_.on(from, m); },
@@ -385,6 +399,8 @@ void Node::settle(Instant now, Actions& out) {
   limits_.run(now, out);
   decisions_.run(now);
   decisions_.run_keys(now);
+  advances_.run(now);
+  deputies_.run(now);
   multi_acquires_.run(now);
   reservations_.run(now);
   slots_.run(now);
@@ -427,6 +443,8 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
     }
   }
   outbox_.flush(out);
+  deputies_.collect(out.answers);
+  std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
   priced_.finish(out.answers, now);
   history_.note(out.answers, now);
   admin_.collect_peeks(out.answers);
@@ -436,12 +454,12 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
 }
 
 TimePoint Node::next_deadline(Instant now) const {
-  return std::min({replica_host_.next_deadline(lifecycle_.phase(), now),
-                   key_borrower_.next_deadline(), sessions_.next_deadline(),
-                   quotas_.next_deadline(), limits_.next_deadline(), decisions_.next_deadline(),
-                   reservations_.next_deadline(), slots_.next_deadline(),
-                   multi_acquires_.next_deadline(now), admin_.next_deadline(now),
-                   priced_.next_deadline(), reporter_.next_deadline()});
+  return std::min(
+      {replica_host_.next_deadline(lifecycle_.phase(), now), key_borrower_.next_deadline(),
+       sessions_.next_deadline(), quotas_.next_deadline(), limits_.next_deadline(),
+       decisions_.next_deadline(), reservations_.next_deadline(), slots_.next_deadline(),
+       multi_acquires_.next_deadline(now), admin_.next_deadline(now), priced_.next_deadline(),
+       reporter_.next_deadline(), advances_.next_deadline(), deputies_.next_deadline()});
 }
 
 // ---- state ----

@@ -23,6 +23,7 @@
 #include "node/admin/limit_copies.h"
 #include "node/cluster/overload_detector.h"
 #include "node/decide/decision_history.h"
+#include "node/decide/deputies.h"
 #include "node/decide/multi_acquires.h"
 #include "node/decide/priced_requests.h"
 #include "node/decide/quota_limits.h"
@@ -149,6 +150,8 @@ class Node {
     return limits_.has_seen_slots() ? slots_.held().all(now.slow) : config_.held_slots;
   }
   [[nodiscard]] const KeyBorrower& key_borrower() const { return key_borrower_; }
+  [[nodiscard]] const RegionMap& regions() const { return regions_; }
+  [[nodiscard]] const HeldAdvances& advances() const { return advances_; }
   [[nodiscard]] const PeerTable& peer_table() const { return limits_.peers(); }
   // For checkers: the tokens that this request would take now.
   [[nodiscard]] Tokens price(const AcquireRequest& request) const {
@@ -194,7 +197,10 @@ class Node {
   KeyBorrower key_borrower_;
   ReservationClient reservations_;
   SlotClient slots_;
+  RegionMap regions_;
+  HeldAdvances advances_;
   DecisionClient decisions_;
+  Deputies deputies_;
   MultiAcquires multi_acquires_;
   LimitReporter reporter_;
   PricedRequests priced_;

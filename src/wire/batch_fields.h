@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <concepts>
 #include <vector>
 
 #include "node/types/messages.h"
@@ -62,6 +63,9 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     }
     if (ask.ban != node::BanAsk()) {
       put(options, one.initBan(), ask.ban);
+    }
+    if (ask.advance) {
+      put(options, one.initAdvance(), *ask.advance);
     }
     if (ask.slot.wanted) {
       put(options, one.initSlot(), ask.slot);
@@ -127,6 +131,9 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     if (one.hasBan()) {
       get(one.getBan(), ask.ban, checks);
     }
+    if (one.hasAdvance()) {
+      ask.advance.set(get_advance_ask(one.getAdvance(), checks));
+    }
     if (one.hasSlot()) {
       get(one.getSlot(), ask.slot, checks);
     }
@@ -143,6 +150,20 @@ void get(Reader from, node::DecisionReplies& message, Checks& checks) {
   if (checks.ok()) {
     get_each(from.getTolds(), message.all, checks);
   }
+}
+
+// These take the list itself.
+template <class Reader, class One>
+  requires std::same_as<One, node::DeputyRequest> || std::same_as<One, node::DeputyReply>
+void get(Reader from, node::Batch<One>& message, Checks& checks) {
+  checks.expect(from.size() <= node::Batch<One>::kMost, "a batch is too long");
+  if (checks.ok()) {
+    get_each(from, message.all, checks);
+  }
+}
+template <class Reader>
+void get(Reader from, node::AdvanceRecall& message, Checks& checks) {
+  get_each(from, message.keys, checks);
 }
 
 }  // namespace brigade::wire

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "node/types/commands.h"
+#include "wire/advance_fields.h"
 #include "wire/ban_fields.h"
 #include "wire/charge_fields.h"
 #include "wire/common_fields.h"
@@ -462,6 +463,9 @@ void put(EncodeOptions options, Builder to, const node::Handover& command) {
   if (!command.forgotten.empty()) {
     put_each(options, to.initForgotten(size_of(command.forgotten)), command.forgotten);
   }
+  if (!command.advances.empty()) {
+    put_each(options, to.initAdvances(size_of(command.advances)), command.advances);
+  }
   if (!command.waiting.empty()) {
     put_each(options, to.initWaiting(size_of(command.waiting)), command.waiting);
   }
@@ -479,6 +483,7 @@ void get(Reader from, node::Handover& command, Checks& checks) {
   get_each(from.getCharges(), command.charges, checks);
   get_each(from.getForgotten(), command.forgotten, checks);
   get_each(from.getWaiting(), command.waiting, checks);
+  get_each(from.getAdvances(), command.advances, checks);
   get_each(from.getRefusals(), command.refusals, checks);
   get_each(from.getBans(), command.bans, checks);
 }

@@ -234,6 +234,7 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   to.setOverage(spec.overage.micro());
   put_numbers(spec.notify_at, [&](unsigned size) { return to.initNotifyAt(size); });
   to.setCountAll(spec.count_all);
+  to.setRegional(spec.regional);
   to.setCharges(spec.charges);
   to.setKeepWhenIsolated(spec.keep_when_isolated);
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
@@ -280,6 +281,7 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   spec.overage = checks.held(from.getOverage());
   get_numbers(from.getNotifyAt(), spec.notify_at, checks);
   spec.count_all = from.getCountAll();
+  spec.regional = from.getRegional();
   spec.charges = from.getCharges();
   spec.keep_when_isolated = from.getKeepWhenIsolated();
   spec.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");

@@ -65,6 +65,9 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setRound(message.round.number);
   to.setTerm(message.round.term);
   put_own(to, message);
+  if (message.advance.amount > base::Tokens{}) {
+    put(options, to.initAdvance(), message.advance);
+  }
   if (message.slots.allowed > 0) {
     put(options, to.initSlots(), message.slots);
   }
@@ -84,6 +87,9 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.strict = from.getStrict();
   message.round = {.number = from.getRound(), .term = from.getTerm()};
   get_own(from, message, checks);
+  if (from.hasAdvance()) {
+    get(from.getAdvance(), message.advance, checks);
+  }
   if (from.hasSlots()) {
     get(from.getSlots(), message.slots, checks);
   }
@@ -115,6 +121,8 @@ void put(EncodeOptions options, Builder to, const node::SettlementRequest& messa
   put_former_id(to, message.former_id);
   put_key_text(to, message.key_text);
   to.setCost(message.cost.micro());
+  to.setHasMelted(message.melted.has_value());
+  to.setMelted(message.melted.value_or(base::Tokens{}).micro());
 }
 template <class Reader>
 void get(Reader from, node::SettlementRequest& message, Checks& checks) {
@@ -127,6 +135,9 @@ void get(Reader from, node::SettlementRequest& message, Checks& checks) {
   message.former_id = get_former_id(from);
   message.key_text = to_blob(from.getKeyText());
   message.cost = checks.held(from.getCost());
+  if (from.getHasMelted()) {
+    message.melted = checks.held(from.getMelted());
+  }
 }
 
 template <class Builder>

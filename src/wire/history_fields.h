@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "node/types/history_reports.h"
+#include "wire/advance_fields.h"
 #include "wire/report_fields.h"
 
 namespace brigade::wire {
@@ -34,6 +35,7 @@ void put(EncodeOptions options, Builder to, const node::ExplainReport& report) {
   to.setSeesBack(report.sees_back.count());
   put_each(options, to.initShares(size_of(report.shares)), report.shares);
   put_purse(to, report.purse);
+  put_each(options, to.initAdvances(size_of(report.advances)), report.advances);
 }
 template <class Reader>
 void get(Reader from, node::ExplainReport& report, Checks& checks) {
@@ -45,6 +47,7 @@ void get(Reader from, node::ExplainReport& report, Checks& checks) {
   report.sees_back = checks.span(from.getSeesBack());
   get_each(from.getShares(), report.shares, checks);
   report.purse = get_purse(from, checks);
+  get_each(from.getAdvances(), report.advances, checks);
 }
 
 template <class Builder>

@@ -61,6 +61,15 @@ struct PeerPut {
   void operator()(const node::SlotRenewRequest& m) { put(options, to.initSlotRenewRequest(), m); }
   void operator()(const node::SlotRenewed& m) { put(options, to.initSlotRenewed(), m); }
   void operator()(const node::SlotsEnded& m) { put(options, to.initSlotsEnded(), m); }
+  void operator()(const node::AdvanceRecall& m) {
+    put_each(options, to.initAdvanceRecall(size_of(m.keys)), m.keys);
+  }
+  void operator()(const node::DeputyRequests& m) {
+    put_each(options, to.initDeputyRequests(size_of(m.all)), m.all);
+  }
+  void operator()(const node::DeputyReplies& m) {
+    put_each(options, to.initDeputyReplies(size_of(m.all)), m.all);
+  }
   void operator()(const node::AdaptReports& m) { put(options, to.initAdaptReports(), m); }
   void operator()(const node::AdaptNotices& m) { put(options, to.initAdaptNotices(), m); }
 };
@@ -103,6 +112,12 @@ void get_others(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
       return read<node::AdaptReports>(from.getAdaptReports(), frame, checks);
     case Schema::ADAPT_NOTICES:
       return read<node::AdaptNotices>(from.getAdaptNotices(), frame, checks);
+    case Schema::ADVANCE_RECALL:
+      return read<node::AdvanceRecall>(from.getAdvanceRecall(), frame, checks);
+    case Schema::DEPUTY_REQUESTS:
+      return read<node::DeputyRequests>(from.getDeputyRequests(), frame, checks);
+    case Schema::DEPUTY_REPLIES:
+      return read<node::DeputyReplies>(from.getDeputyReplies(), frame, checks);
     case Schema::USAGE_REQUEST:
       return read<node::UsageRequest>(from.getUsageRequest(), frame, checks);
     case Schema::USAGE_REPLY:

@@ -30,6 +30,8 @@ void put_purse(Builder owner, const bucket::Purse& purse) {
     auto to = owner.initPurse();
     to.setWindowCredit(purse.window_credit.micro());
     to.setCredit(purse.credit.micro());
+    to.setAdvanced(purse.advanced.micro());
+    to.setPreviousAdvanced(purse.previous_advanced.micro());
     put_drawn(purse.drawn, [&] { return to.initDrawn(); });
     put_drawn(purse.previous, [&] { return to.initPrevious(); });
   }
@@ -40,7 +42,9 @@ bucket::Purse get_purse(Reader owner, Checks& checks) {
   return {.window_credit = checks.held(from.getWindowCredit()),
           .credit = checks.held(from.getCredit()),
           .drawn = get_drawn(from.getDrawn(), checks),
-          .previous = get_drawn(from.getPrevious(), checks)};
+          .previous = get_drawn(from.getPrevious(), checks),
+          .advanced = checks.held(from.getAdvanced()),
+          .previous_advanced = checks.held(from.getPreviousAdvanced())};
 }
 
 }  // namespace brigade::wire

@@ -26,6 +26,7 @@ brigade_test(node
     decide/parallel_parts_test.cc
     decide/peek_test.cc
     decide/prices_test.cc
+    decide/regional_copies_test.cc
     decide/session_end_test.cc
     decide/several_limits_test.cc
     decide/strict_give_back_test.cc
@@ -54,8 +55,8 @@ brigade_test(node
     owner/repeated_requests_test.cc
     owner/slot_owner_test.cc
     owner/strict_batches_test.cc
-    shard/held_requests_test.cc
     shard/backup_pages_test.cc
+    shard/held_requests_test.cc
     shard/late_copies_test.cc
     shard/snapshot_test.cc
     shard/state_check_test.cc

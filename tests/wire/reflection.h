@@ -53,6 +53,8 @@ inline constexpr std::size_t kFields<bucket::KeyTerms> = 7;
 template <>
 inline constexpr std::size_t kFields<bucket::CounterPast> = 3;
 template <>
+inline constexpr std::size_t kFields<node::SettlementRequest> = 10;
+template <>
 inline constexpr std::size_t kFields<node::UsageRow> = 10;
 template <>
 inline constexpr std::size_t kFields<node::ProposeRequest> = 5;
@@ -171,12 +173,17 @@ auto fields(T& t) {
            ad, ae] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae);
-  } else {
-    static_assert(kCount == 31, "add a branch for this number of fields");
+  } else if constexpr (kCount == 31) {
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
            ad, ae, af] = t;
     return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
                     ab, ac, ad, ae, af);
+  } else {
+    static_assert(kCount == 32, "add a branch for this number of fields");
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa, ab, ac,
+           ad, ae, af, ag] = t;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, u, v, w, x, y, z, aa,
+                    ab, ac, ad, ae, af, ag);
   }
 }
 

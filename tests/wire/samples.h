@@ -377,6 +377,10 @@ class Sampler {
     fill_fields(value);
     value.implicit = implicit();
   }
+  void fill(node::AdvanceGrant& value) {
+    fill_fields(value);
+    value = value.amount > base::Tokens{} ? value : node::AdvanceGrant();
+  }
   void fill(node::LeaseRequest& value) {
     fill_fields(value);
     value.implicit = implicit();

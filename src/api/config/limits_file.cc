@@ -219,6 +219,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"overage", reader.parsed(spec.overage, "a number of tokens", base::parse_tokens)},
       {"notify_at", notify_at_field(reader, spec)},
       {"count_all", reader.flag(spec.count_all)},
+      {"regional", reader.flag(spec.regional)},
       {"max_keys", reader.count(spec.max_keys, 1, 1'000'000'000)},
       {"keep_keys", reader.flag(spec.keep_keys)},
       {"in_flight", reader.count(spec.in_flight, 1, bucket::kInFlightMax)},

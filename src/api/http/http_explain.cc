@@ -124,6 +124,9 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
                         .day = start.day != 1 ? start.day : std::uint8_t{0},
                         .day_of = policy.window});
   }
+  if (policy.regional) {
+    out["regional"] = true;
+  }
   if (policy.count_all) {
     out["count_all"] = true;
   }
@@ -215,6 +218,12 @@ ordered_json explanation_json(const Explanation& explanation) {
   out["shares"] = ordered_json::array();
   for (const node::ExplainedShare& share : explanation.shares) {
     out["shares"].push_back(explained_share_json(share));
+  }
+  for (const node::OpenAdvance& advance : explanation.advances) {
+    out["advances"].push_back(
+        {{"holder", advance.holder},
+         {"tokens", advance.amount.as_double()},
+         {"ends_ms", milliseconds_or_null(advance.lasts, explanation.as_of_ms)}});
   }
   if (explanation.view) {
     add_adaptation(out, *explanation.view);

@@ -71,6 +71,10 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
                         purse.previous.total() - purse.previous.overage);
     append_usage_amount(out, "previous_overage", purse.previous.overage);
   }
+  if (one.purse.advanced + one.purse.previous_advanced > base::Tokens{}) {
+    append_usage_amount(out, "advanced", one.purse.advanced);
+    append_usage_amount(out, "previous_advanced", one.purse.previous_advanced);
+  }
   append_period_terms(out, "terms", one.terms);
   append_period_terms(out, "previous_terms", one.previous_terms);
   if (one.window) {

@@ -365,6 +365,9 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
     limit["per"] = "key";
   }
   limit["mode"] = text(spec.mode);
+  if (spec.regional) {
+    limit["regional"] = true;
+  }
   if (spec.has_windows()) {
     add_window(limit, spec);
   } else if (!spec.has_only_slots()) {

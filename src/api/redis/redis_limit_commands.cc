@@ -106,11 +106,7 @@ void RedisSession::throttle() {
   const bool fine = to_integer(args_[2], request.max_burst) &&
                     to_integer(args_[3], request.count) && to_integer(args_[4], request.period_s) &&
                     (args_.size() == 5 || to_integer(args_[5], request.quantity));
-  constexpr std::int64_t kMost = Tokens::kMaxMicro / Tokens::kMicro - 2;
-  constexpr std::int64_t kCentury = std::int64_t{100} * 366 * 86'400;
-  if (!fine || request.key.empty() || request.max_burst < 0 || request.max_burst > kMost ||
-      request.count <= 0 || request.count > kMost || request.period_s <= 0 ||
-      request.period_s > kCentury || request.quantity < 0 || request.quantity > kMost) {
+  if (!fine || !request.is_valid()) {
     add_error(std::string("ERR expected ") + kThrottleForm);
     return;
   }

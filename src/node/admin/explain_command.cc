@@ -203,6 +203,7 @@ class ExplainCommand final : public SurveyingCommand {
     add_level(out);
     if (out.level && leader != nullptr) {
       add_purse(leader->explained.purse, out);
+      out.advances = leader->explained.advances;
     }
     return out;
   }

@@ -84,6 +84,10 @@ void SurveyResponder::report_history(const SurveyRequest& request, Instant now,
     if (replica->serves() && replica->store().is_home(request.explain)) {
       answer.explained.shares = replica->leading()->shares().planned(request.explain);
     }
+    if (replica->serves()) {
+      std::ranges::move(replica->leading()->advances().list(request.only.key, now),
+                        std::back_inserter(answer.explained.advances));
+    }
     const auto* const table = replica->store().counters().counting(request.explain);
     if (const auto purse = replica->serves() && table != nullptr
                                ? table->stored(request.only.key).purse

@@ -85,6 +85,7 @@ struct WindowDoubts {
   bool lost = false;
   bool estimated = false;
   bool recovered = false;
+  bool advanced = false;
   Tokens deducted;
   int omitted = 0;
 
@@ -100,7 +101,12 @@ struct WindowDoubts {
     deducted = std::max(deducted, window.deducted);
   }
   void add_notes(const std::string& which, UsageView& view) const {
-    view.exact = view.exact && !lost && omitted == 0 && !estimated && !recovered;
+    view.exact = view.exact && !lost && omitted == 0 && !estimated && !recovered && !advanced;
+    if (advanced) {
+      view.notes.push_back("In " + which +
+                           " regions were given advances that they have not settled. A key's use "
+                           "may be too low by its error, which includes them.");
+    }
     if (lost) {
       view.notes.push_back("In " + which +
                            " a leader was lost while keys were in use. Their use may be too high "
@@ -285,14 +291,19 @@ class WindowUsageCommand final : public AdminCommand {
         row.use.before = std::exchange(row.use.used, Tokens{});
         row.remaining =
             row.renewed > Tokens{} ? row.renewed : std::min(row.quota, row.remaining + row.quota);
-        row.purse = {.credit = row.purse.credit, .previous = row.purse.drawn};
+        row.purse = {.credit = row.purse.credit,
+                     .previous = row.purse.drawn,
+                     .previous_advanced = row.purse.advanced};
       }
       if (row.own ? row.own->previous_begins_ms == 0 : !has_last) {
         row.use.before = {};
         row.purse.previous = {};
+        row.purse.previous_advanced = {};
       }
       const bool has_use = row.use.used + row.use.before > Tokens{} || row.purse != bucket::Purse();
       if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
+        present_.advanced = present_.advanced || row.purse.advanced > Tokens{};
+        previous_.advanced = previous_.advanced || row.purse.previous_advanced > Tokens{};
         keys.push_back(row.own
                            ? own_usage_of(std::move(row))
                            : usage_of(std::move(row), present, has_last ? last : CountedWindow()));
@@ -333,10 +344,10 @@ class WindowUsageCommand final : public AdminCommand {
     KeyUsage one{.key = std::move(row.use.text),
                  .hash = view_.per_key ? std::optional(row.use.key) : std::nullopt,
                  .used = row.use.used,
-                 .error = error(present),
+                 .error = error(present) + row.purse.advanced,
                  .cut = cut,
                  .previous = row.use.before,
-                 .previous_error = error(last)};
+                 .previous_error = error(last) + row.purse.previous_advanced};
     one.exempt = row.exempt;
     one.purse = row.purse;
     one.terms = one.used > Tokens{} ? std::move(row.terms) : PeriodTerms();

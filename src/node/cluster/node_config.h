@@ -37,6 +37,7 @@ struct NodeConfig {
   // Node::held_slots() of the last process, if it stopped cleanly. Requires: no other process has
   // been given it, or will be (protocol 9.5, S10).
   std::optional<SlotsReport> held_slots = {};
+  bool regional_throttle = false;  // CL.THROTTLE's limits count as `regional`
 };
 
 }  // namespace brigade::node

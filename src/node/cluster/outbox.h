@@ -31,6 +31,10 @@ class Outbox {
   // Decisions leave in batches.
   void send(NodeId to, DecisionRequest request) { send_in_batch(sends_, to, std::move(request)); }
   void send(NodeId to, DecisionReply reply) { send_in_batch(sends_, to, reply); }
+  void send(NodeId to, DeputyRequest request) { send_in_batch(sends_, to, std::move(request)); }
+  void send(NodeId to, DeputyReply reply, base::TimePoint expires) {
+    send_in_batch(sends_, to, reply, expires);
+  }
   // If nobody is known to lead the shard, to somebody who may know.
   template <class Message>
   void send_to_leader(ShardId shard, Message message) {

@@ -6,7 +6,6 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/cluster/local_owner.h"
 
 namespace brigade::node {
 namespace {
@@ -20,12 +19,15 @@ constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 }  // namespace
 
 DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
-                               ReservationClient& reservations, SlotClient& slots)
+                               ReservationClient& reservations, SlotClient& slots,
+                               const RegionMap& regions, HeldAdvances& advances)
     : node_(node),
       limits_(limits),
       keys_(keys),
       reservations_(reservations),
       slots_(slots),
+      regions_(regions),
+      advances_(advances),
       implicit_(node.config.key_seed) {
   reservations_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
   slots_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
@@ -34,12 +36,24 @@ DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, Key
 // ---- requests ----
 
 bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant now, Decision& out) {
-  return decide_as_owner(question, now, out) || decide_elsewhere(question, ticket, now, out);
+  if (regions_.is_regional(question.spec, question.implicit != nullptr)) [[unlikely]] {
+    return resolve_regional(question, ticket, now, out);
+  }
+  return local_.decide_as_owner(question, now, out) || decide_elsewhere(question, ticket, now, out);
+}
+
+[[gnu::noinline]] bool DecisionClient::resolve_regional(const Question& question, Ticket ticket,
+                                                        Instant now, Decision& out) {
+  if (advances_.may_decide(question) && advances_.ask(question, now)) {
+    advances_.take(question, now, out);
+    return true;
+  }
+  return local_.decide_as_owner(question, now, out) || decide_elsewhere(question, ticket, now, out);
 }
 
 [[gnu::noinline]] bool DecisionClient::decide_elsewhere(const Question& question, Ticket ticket,
                                                         Instant now, Decision& out) {
-  if (decide_from_leases(question, now, out)) {
+  if (local_.decide_from_leases(question, now, out)) {
     return true;
   }
   PendingDecision pending = pending_for(question, now);
@@ -99,7 +113,8 @@ bool DecisionClient::take_part_here(ServedLimit& served, const AcquireRequest& r
                                     Decision& out, SettlementRequest& kept) {
   const bucket::LimitSpec& spec = served.config.spec;
   if (spec.shadow || request.peek || never_fits(spec, request) ||
-      !decide_as_owner({.spec = spec, .keys = served.keys, .request = request}, now, out, &kept)) {
+      !local_.decide_as_owner({.spec = spec, .keys = served.keys, .request = request}, now, out,
+                              &kept)) {
     return false;
   }
   served.count(out, request.cost);
@@ -124,7 +139,8 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                           .keys = served.keys,
                           .request = look,
                           .ban = spec.ban.enabled() && !request.peek ? &kCounts : nullptr};
-  if (Decision decision; question.ban == nullptr && decide_as_owner(question, now, decision)) {
+  if (Decision decision;
+      question.ban == nullptr && local_.decide_as_owner(question, now, decision)) {
     return decision;
   }
   return begin_part(question, part, now);
@@ -163,111 +179,6 @@ void DecisionClient::cancel(Ticket request, Instant now) {
   pending_.erase(request);
 }
 
-// ---- decided here ----
-
-bool DecisionClient::decide_as_owner(const Question& question, Instant now, Decision& out,
-                                     SettlementRequest* kept) {
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
-  if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_slots()) {
-    return false;
-  }
-  const KeyHash key = keys.hash(request.key);
-  const ShardId shard = keys.home(key, node_.config.shards);
-  const auto owner = LocalOwner::of(node_, shard, now);
-  if (!owner) {
-    return false;
-  }
-  const bool reserve = request.reserve && !request.peek;
-  const KeyHash id = reserve ? KeyHash{node_.rng.next(), node_.rng.next()} : KeyHash{};
-  const auto reply = owner->decide({.limit = keys.named(spec.name),
-                                    .key = key,
-                                    .cost = request.cost,
-                                    .priority = request.priority,
-                                    .peek = request.peek,
-                                    .implicit = implicit != nullptr ? &spec : nullptr,
-                                    .reserve = reserve,
-                                    .id = id,
-                                    .charge = request.charge,
-                                    .text = request.key.substr(0, bucket::kKeyMax)},
-                                   now);
-  const bool wait = reply && reply->verdict == Verdict::kRefused &&
-                    request.wait > Duration::zero() &&
-                    reply->retry_after <= std::min(request.wait, spec.queue.max_wait);
-  if (!reply || wait) {
-    return false;  // worth waiting for
-  }
-  const DecisionTerms terms = DecisionTerms::of(spec, request, never);
-  fill_decision(out, terms, *reply, wall_clock_, node_.config.rules.drift, now);
-  if (is_free_use(terms, out)) {
-    out = Decision();
-    return false;  // it took nothing, and counting it may have to wait
-  }
-  out.valid_until = owner->until();
-  if (reserve && out.admitted()) {
-    SettlementRequest settlement{.shard = shard,
-                                 .ledger = {.limit = spec.name, .key = key},
-                                 .id = id,
-                                 .key_text = std::string(request.key.substr(
-                                     0, spec.needs_key_text() ? bucket::kKeyMax : 0))};
-    if (kept != nullptr) {
-      *kept = std::move(settlement);
-    } else {
-      out.reservation = reservations_.give_out(
-          {.bucket = {}, .request = std::move(settlement), .reserved = request.cost}, now);
-    }
-  }
-  return true;
-}
-
-bool DecisionClient::decide_from_leases(const Question& question, Instant now, Decision& out) {
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
-  // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
-  // may come back to a bucket must have been taken from it.
-  if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_windows() || spec.has_slots() ||
-      request.cost <= Tokens{} || request.peek || request.reserve || request.charge ||
-      request.cost > spec.burst || spec.reserved(request.priority) != 0) {
-    return false;
-  }
-  const KeyHash key = keys.hash(request.key);
-  const auto decided = keys_.decide({.spec = spec,
-                                     .key = key,
-                                     .shard = keys.home(key, node_.config.shards),
-                                     .cost = request.cost,
-                                     .may_be_refused = request.wait == Duration::zero(),
-                                     .implicit = implicit != nullptr,
-                                     .text = request.key},
-                                    now);
-  if (!decided) {
-    return false;
-  }
-  const bool blocked = decided->retry_after == Duration::max();
-  out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
-  out.source = decided->taken ? Source::kBorrowed : Source::kHome;
-  out.reason = decided->banned ? Reason::kBanned : Reason::kNone;
-  out.remaining = decided->remaining;
-  out.retry_after = blocked || decided->taken
-                        ? Duration::zero()
-                        : wait_to_tell(decided->retry_after, node_.config.rules.drift);
-  const bool own = decided->own.size > Tokens{};  // of the key
-  out.burst = own ? decided->own.size : spec.burst;
-  out.rate = own ? decided->own.rate : spec.rate;
-  out.valid_until = decided->valid_until;
-  return true;
-}
-
-void DecisionClient::run_keys(Instant now) {
-  std::vector<KeyBorrower::Request> requests;
-  std::vector<Send> returns;
-  keys_.turn(now, requests, returns);
-  for (KeyBorrower::Request& one : requests) {
-    one.request.seed_generation = node_.config.seed_generation;
-    node_.outbox.send_to_leader(one.shard, std::move(one.request));
-  }
-  for (Send& one : returns) {
-    node_.outbox.send(one.to, std::move(one.message));
-  }
-}
-
 // ---- asked of leaders ----
 
 PendingDecision DecisionClient::pending_for(const Question& question, Instant now) {
@@ -297,6 +208,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
     pending.wait_until = now.slow + std::min(request.wait, spec.queue.max_wait);
     pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);
   }
+  pending.regional = regions_.is_regional(spec, implicit != nullptr);
   pending.clients_id = !request.id.empty();
   if (pending.clients_id) {
     // The same id has one effect on each bucket: a shard keeps the ids of many.
@@ -422,7 +334,9 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   Decision decision;
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
-      (reply.verdict == Verdict::kAdmitted || reply.verdict == Verdict::kRefused)) {
+      (reply.verdict == Verdict::kRefused
+           ? !(pending.regional && pending.request.peek)
+           : reply.verdict == Verdict::kAdmitted && !pending.regional)) {
     keys_.heard(pending.request.ledger.key,
                 {.level = reply.remaining,
                  .asked = pending.asked,
@@ -434,6 +348,11 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
                           pending.terms.reserved == 0,
                  .banned_for = reply.banned_for,
                  .retry_after = pending.terms.reserved == 0 ? reply.retry_after : Duration::max()});
+  }
+  if (const DecisionRequest& asked = pending.request; pending.regional) {
+    const bool may_fit = asked.peek && pending.terms.reserved == 0;
+    advances_.complete(asked.ledger.key, may_fit ? std::optional(asked.cost) : std::nullopt, now,
+                       decision);
   }
   const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
                        reply.retry_after <= pending.wait_until - now.slow;
@@ -587,6 +506,9 @@ void DecisionClient::run(Instant now) {
     end_waits(now);
   }
   draining_ = drains;
+  if (drains && !advances_.empty()) {
+    advances_.settle_all(now);
+  }
   while (const auto ticket = due_.pop(now.slow)) {
     PendingDecision& pending = pending_.at(*ticket);
     if (now.slow < pending.deadline) {

@@ -1,5 +1,6 @@
-// Decides about limits that have an owner: here if this node is the owner, from leases of their
-// keys if it has some, else by asking the leader of the bucket's shard (protocol 6.1).
+// Decides about limits that have an owner: here if this node is the owner, from leases or
+// advances of their keys if it has some, else by asking the leader of the bucket's shard
+// (protocol 6.1).
 //
 // Threads: single-threaded (owner: node). Limits: kPendingMax decisions asked of leaders at once,
 // refused beyond.
@@ -13,6 +14,8 @@
 #include <string>
 #include <unordered_map>
 
+#include "node/decide/held_advances.h"
+#include "node/decide/local_decisions.h"
 #include "node/decide/pending_decision.h"
 #include "node/decide/slot_client.h"
 #include "node/decide/throttle_limits.h"
@@ -28,7 +31,8 @@ class DecisionClient {
 
   // All must outlive this.
   DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
-                 ReservationClient& reservations, SlotClient& slots);
+                 ReservationClient& reservations, SlotClient& slots, const RegionMap& regions,
+                 HeldAdvances& advances);
 
   // The node has another key seed.
   void follow_seed() { implicit_ = ThrottleLimits(node_.config.key_seed); }
@@ -69,31 +73,18 @@ class DecisionClient {
   // Somebody leads this shard: who was asked in vain is asked again.
   void new_leader(ShardId shard, Instant now);
   void run(Instant now);
-  void run_keys(Instant now);
+  void run_keys(Instant now) { local_.run_keys(now); }
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
   // What a wall clock shows: when windows end.
   void wall_clock(const WallClock& clock) { wall_clock_ = clock; }
   // Leases of keys are given back, and all is settled.
   [[nodiscard]] bool holds_nothing() const {
-    return reservations_.idle() && slots_.idle() && keys_.count() == 0;
+    return reservations_.idle() && slots_.idle() && keys_.count() == 0 && advances_.empty();
   }
   // For checkers: whether a client waits for the reply with this ticket.
   [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
 
  private:
-  // How long a decision elsewhere may take before the client hears that there is no way.
-  static constexpr Duration kPendingPatience = base::seconds(1);
-  // A request and the limit that it is for.
-  struct Question {
-    const bucket::LimitSpec& spec;
-    const KeySpace& keys;
-    const AcquireRequest& request;
-    const ThrottleLimit* implicit = nullptr;  // no declared limit but CL.THROTTLE's
-    bool never = false;  // the cost is above the burst: only what is left is asked for
-    Duration patience = kPendingPatience;
-    const BanAsk* ban = nullptr;  // of a peek that must reach the leader as a message
-  };
-
   // CL.THROTTLE with BAN or BLOCK.
   bool throttle_with_ban(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
   // What was used above a reservation.
@@ -102,10 +93,8 @@ class DecisionClient {
   bool resolve(const Question& question, Ticket ticket, Instant now, Decision& out);
   // The same where this node is not the owner, or the owner cannot decide at once.
   bool decide_elsewhere(const Question& question, Ticket ticket, Instant now, Decision& out);
-  // At once. False: the leader must be asked. With `kept`, a reservation goes there and gets no id.
-  bool decide_as_owner(const Question& question, Instant now, Decision& out,
-                       SettlementRequest* kept = nullptr);
-  bool decide_from_leases(const Question& question, Instant now, Decision& out);
+  // From an advance, or else as resolve() does.
+  bool resolve_regional(const Question& question, Ticket ticket, Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
   // Asks the leader. False: too many wait already.
   bool begin(PendingDecision&& pending, Instant now);
@@ -134,6 +123,8 @@ class DecisionClient {
   KeyBorrower& keys_;
   ReservationClient& reservations_;
   SlotClient& slots_;
+  const RegionMap& regions_;
+  HeldAdvances& advances_;
   PartDone part_done_;
   ThrottleLimits implicit_;
   std::unordered_map<Ticket, PendingDecision> pending_;  // by our ticket
@@ -144,6 +135,7 @@ class DecisionClient {
   std::uint64_t copies_ = 0;  // sent to leaders
   bool draining_ = false;
   WallClock wall_clock_;
+  LocalDecisions local_{node_, regions_, keys_, reservations_, wall_clock_};
 };
 
 }  // namespace brigade::node

@@ -41,11 +41,13 @@ void undo_remaining(Decision& part, const AcquireRequest& request) {
 }  // namespace
 
 MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
-                             ReservationClient& reservations, SlotClient& slots, Outbox& outbox)
+                             ReservationClient& reservations, SlotClient& slots,
+                             HeldAdvances& advances, Outbox& outbox)
     : limits_(limits),
       decisions_(decisions),
       reservations_(reservations),
       slots_(slots),
+      advances_(advances),
       outbox_(outbox) {
   decisions_.on_part([this](const PendingDecision& pending, Decision decision, bool ours,
                             Instant now) { on_part(pending, std::move(decision), ours, now); });
@@ -285,6 +287,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
           reservations_.reserve(multi.ledgers[i], multi.decisions[i], multi.requests[i].cost, now);
     }
   }
+  find_advanced(multi, now);
   plan_asking(multi, now);
   multi.asking = true;
   multi.taken = now.fast;
@@ -300,6 +303,51 @@ std::vector<ReservationId> MultiAcquires::keeping(Ticket ticket) const {
     }
   }
   return kept;
+}
+
+void MultiAcquires::find_advanced(Acquire& multi, Instant now) {
+  std::erase_if(multi.remote, [&](std::size_t i) {
+    const AcquireRequest& request = multi.requests[i];
+    const ServedLimit* const served = limits_.find(request.limit);
+    if (served == nullptr || !served->config.spec.regional) {
+      return false;
+    }
+    const Question question{.spec = served->config.spec, .keys = served->keys, .request = request};
+    const auto is_same = [&](std::size_t other) {
+      return multi.requests[other].limit == request.limit &&
+             multi.requests[other].key == request.key;
+    };
+    const bool is_covered = advances_.may_decide(question) && advances_.ask(question, now) &&
+                            std::ranges::none_of(multi.advanced, is_same);
+    if (is_covered) {
+      multi.advanced.push_back(i);
+    }
+    return is_covered;
+  });
+}
+
+bool MultiAcquires::take_advanced(Acquire& multi, Instant now) {
+  const std::vector<std::size_t> parts = std::exchange(multi.advanced, {});
+  const auto is_covered = [&](std::size_t i) {
+    const ServedLimit* const served = limits_.find(multi.requests[i].limit);
+    return served != nullptr &&
+           advances_.covers(
+               {.spec = served->config.spec, .keys = served->keys, .request = multi.requests[i]},
+               now);
+  };
+  if (!std::ranges::all_of(parts, is_covered)) {
+    COVERED("an advance ends while the other limits of its request are asked");
+    multi.remote.insert(multi.remote.end(), parts.begin(), parts.end());
+    return false;
+  }
+  for (const std::size_t i : parts) {
+    const AcquireRequest& request = multi.requests[i];
+    ServedLimit& served = *limits_.find(request.limit);
+    advances_.take({.spec = served.config.spec, .keys = served.keys, .request = request}, now,
+                   multi.decisions[i]);
+    served.count(multi.decisions[i], request.cost);
+  }
+  return true;
 }
 
 // A caller that one limit keeps refusing must not hold tokens of the others, so buckets that
@@ -322,14 +370,16 @@ void MultiAcquires::plan_asking(Acquire& multi, Instant now) const {
 }
 
 std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, Instant now) {
-  while (multi.next < multi.remote.size() &&
-         (multi.in_flight == 0 || multi.next > multi.one_by_one)) {
-    const std::size_t at = multi.remote[multi.next++];
-    if (!ask(ticket, multi, at, now)) {
-      give_back(multi, now);
-      return refuse(ticket, multi, at, now);
+  do {
+    while (multi.next < multi.remote.size() &&
+           (multi.in_flight == 0 || multi.next > multi.one_by_one)) {
+      const std::size_t at = multi.remote[multi.next++];
+      if (!ask(ticket, multi, at, now)) {
+        give_back(multi, now);
+        return refuse(ticket, multi, at, now);
+      }
     }
-  }
+  } while (multi.in_flight == 0 && !take_advanced(multi, now));
   return multi.in_flight == 0 ? std::optional(admit(multi, now)) : std::nullopt;
 }
 

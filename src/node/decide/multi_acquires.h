@@ -3,7 +3,8 @@
 // Spread limits are taken first, and none of them is held while the request is parked. Limits with
 // an owner follow, each as a reservation. They are asked at once, so each owner node gets one
 // message. If any refuses, the reservations are called off, and the limits that were not asked are
-// queried to report the longest wait.
+// queried to report the longest wait. Parts that advances cover are taken last, so that nothing has
+// to go back to an advance.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
 #pragma once
@@ -26,7 +27,7 @@ class MultiAcquires {
 
   // All must outlive this.
   MultiAcquires(LocalLimits& limits, DecisionClient& decisions, ReservationClient& reservations,
-                SlotClient& slots, Outbox& outbox);
+                SlotClient& slots, HeldAdvances& advances, Outbox& outbox);
 
   // Nothing: the answer comes later.
   std::optional<Decision> acquire(std::span<const AcquireRequest> requests, Ticket ticket,
@@ -45,13 +46,14 @@ class MultiAcquires {
     std::vector<LedgerId> ledgers;         // whose buckets are charged, where it is done here
     std::vector<Decision> decisions;
     std::vector<std::size_t> local;
-    std::vector<std::size_t> remote;  // with an owner, in the order of asking
-    bool asking = false;              // locals are taken, remotes being asked
-    std::size_t offered = 0;          // so many of the locals were asked, and count as demand
-    std::size_t next = 0;             // position in `remote` of the first that was not asked
-    std::size_t one_by_one = 0;       // so many at the start of `remote` are asked one at a time
-    std::vector<Account> accounts;    // by request: where it was charged
-    std::vector<Ticket> tickets;      // by request: of its message in flight, or 0
+    std::vector<std::size_t> remote;    // with an owner, in the order of asking
+    std::vector<std::size_t> advanced;  // moved out of `remote`: advances here cover them
+    bool asking = false;                // locals are taken, remotes being asked
+    std::size_t offered = 0;            // so many of the locals were asked, and count as demand
+    std::size_t next = 0;               // position in `remote` of the first that was not asked
+    std::size_t one_by_one = 0;         // so many at the start of `remote` are asked one at a time
+    std::vector<Account> accounts;      // by request: where it was charged
+    std::vector<Ticket> tickets;        // by request: of its message in flight, or 0
     std::size_t in_flight = 0;
     struct Part {
       std::size_t index = 0;
@@ -74,6 +76,9 @@ class MultiAcquires {
   void give_back(Acquire& multi, Instant now);
   // A clock that was read after the take, and before its rights ended, proves it.
   static void prove(Acquire& multi, Instant now);
+  void find_advanced(Acquire& multi, Instant now);
+  // Takes all such parts. False: it takes none, and moves them back to `remote`.
+  bool take_advanced(Acquire& multi, Instant now);
   // Decides which parts with an owner are asked one at a time, and moves them to the front.
   void plan_asking(Acquire& multi, Instant now) const;
   // Asks for the next parts elsewhere; the decision when there is none left, or no way to ask.
@@ -99,6 +104,7 @@ class MultiAcquires {
   DecisionClient& decisions_;
   ReservationClient& reservations_;
   SlotClient& slots_;
+  HeldAdvances& advances_;
   Outbox& outbox_;
   RecentRefusals refusals_;
   std::map<Ticket, Acquire> acquires_;  // under way

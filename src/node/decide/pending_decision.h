@@ -27,6 +27,7 @@ struct PendingDecision {
   std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
   bool pointed = false;          // asked where the last answer pointed to
   bool waits = false;            // counted among those that wait for its limit
+  bool regional = false;         // advances may hold some of its key's tokens
   std::string key;               // as the client wrote it
   DecisionTerms terms;
   std::size_t part = 0;                                 // its position in `multi`

@@ -266,6 +266,10 @@ void ReservationClient::ask(Settlement& settlement, Instant now) {
 
 void ReservationClient::call_off(SettlementRequest request, bool counted, Instant now) {
   request.actual = Tokens{};
+  settle_unasked(std::move(request), counted, now);
+}
+
+void ReservationClient::settle_unasked(SettlementRequest request, bool counted, Instant now) {
   // A leader that comes back later than this knows nothing of it any more.
   begin({.request = std::move(request),
          .forwarded = {},

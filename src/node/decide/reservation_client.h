@@ -78,6 +78,8 @@ class ReservationClient {
   // What may have been charged for an acquire that came to nothing goes back, as soon as a leader
   // answers. `counted`: as admitted, by its limit.
   void call_off(SettlementRequest request, bool counted, Instant now);
+  // The same with the request's own `actual`.
+  void settle_unasked(SettlementRequest request, bool counted, Instant now);
   // It was used as it was charged: nobody will settle it, and nothing depends on the answer.
   // `asked_once`: no copy of the acquire is in flight, so the owner need not remember it.
   void close(SettlementRequest request, Tokens cost, bool asked_once, Instant now);

@@ -9,6 +9,7 @@ namespace {
 // A request that has waited longer for a change is dropped, and its node asks again. Kept, it could
 // be charged when nobody waits for it any more.
 constexpr base::Duration kHeldForChange = base::milliseconds(100);
+constexpr base::Duration kHeldForRecall = base::milliseconds(250);
 constexpr base::Duration kCountedAgain = base::milliseconds(1);
 
 }  // namespace
@@ -36,6 +37,20 @@ void ShardLeader::answer_after_change(Instant now) {
   for (auto& [who, held] : std::exchange(held_for_change_, {})) {
     if (now.slow - held.since < kHeldForChange) {
       decide_or_hold(who.first, std::move(held), now);
+    }
+  }
+}
+
+// A request whose recall is not answered is decided when its node asks again.
+void ShardLeader::answer_after_recall(const KeyHash& key, Instant now) {
+  for (auto& [who, held] : std::exchange(held_for_recall_, {})) {
+    if (now.slow - held.since >= kHeldForRecall) {
+      continue;
+    }
+    if (held.request.ledger.key == key) {
+      decide_or_hold(who.first, std::move(held), now);
+    } else {
+      held_for_recall_.emplace(who, std::move(held));
     }
   }
 }

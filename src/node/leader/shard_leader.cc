@@ -39,6 +39,7 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
                        .bug = context.rules.bug,
                        .memory = context.memory},
              now),
+      advances_(context_, owned_, handover, now),
       bans_(context_, handover, now),
       slots_(context_, {.buckets = owned_, .bans = bans_, .closed = closed_}, handover, now),
       rotation_(context_, owned_, strict_, now),
@@ -118,9 +119,12 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const std::pair who(from, request.ticket);
   held_.erase(who);  // the same request waits once
   held_for_change_.erase(who);
+  held_for_recall_.erase(who);
   held_for_counters_.erase(who);
   if (!decides_keys_of(request.seed_generation) ||
-      (request.only_counts && !context_.store.has_counters(request.ledger.limit))) {
+      (request.only_counts && !context_.store.has_counters(request.ledger.limit)) ||
+      (request.advance &&
+       kind_of(context_.store.limit(request.ledger.limit)) == bucket::LimitKind::kStrict)) {
     DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
     closed_.note(request, reply);
     return send(from, reply);
@@ -184,20 +188,29 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     }
     return true;
   }
+  if (!request.advance && advances_.holds_back(request, now)) {
+    if (held_for_recall_.size() < kHeldMax) {
+      const std::pair who(from, request.ticket);
+      held_for_recall_.insert_or_assign(who, std::move(held));
+    }
+    return true;
+  }
   if (SlotServer::decides(request, policy)) {
     return (context_.memory->is_limited() &&
             refuses_slot_for_memory(from, request, policy->spec, now)) ||
            slots_.decide(from, request, policy->spec, now);
   }
-  auto reply = owned_.decide(request, now);
+  auto reply = request.advance ? advances_.give(from, held.request, policy, now)
+                               : owned_.decide(request, now);
   if (reply) {
+    advances_.shorten_wait(request, *reply);
     // A ban that began after another copy was charged does not take that admission back.
-    if (!reply->again || reply->verdict != Verdict::kAdmitted) {
+    if (!request.advance && (!reply->again || reply->verdict != Verdict::kAdmitted)) {
       bans_.review(request, *reply, now);
     }
     reply->again = reply->again && !is_clients(request.id);  // no other request has paid for it
     closed_.note(request, *reply);
-    ++context_.counters.decided;
+    context_.counters.decided += request.advance ? 0 : 1;
     if (!owned_.counters().log().replies().withhold(from, *reply, now.slow)) {
       send(from, *reply, owned_.until());
     }
@@ -225,6 +238,10 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
       owned_.want(now);
       if (!rotating() && owned_.in_authority(now) &&
           !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now)) {
+        if (const auto reply = advances_.settle(request, now)) {
+          send(from, *reply);
+          return answer_after_recall(request.ledger.key, now);
+        }
         send(from, owned_.settle(request, now));
         slots_.call_off(request, now);
         wake_waiters(now);
@@ -475,7 +492,8 @@ void ShardLeader::flush_changes(Instant now) {
         next_change_ = now.slow;
         return;
       }
-      next_change_ = owned_.wind_down_for_change(now) &&
+      const bool are_back = advances_.wind_down(changes_.front().second, now);
+      next_change_ = owned_.wind_down_for_change(now) && are_back &&
                              !owned_.counters().awaits_window(changes_.front().second, now)
                          ? base::kNever
                          : now.slow + Rotation::kLookAgain;
@@ -489,6 +507,7 @@ void ShardLeader::flush_changes(Instant now) {
     const LeadersTables tables{context_.store, owned_.in_memory(), stamp(now), now};
     auto mistake = context_.store.mistake_in(change);
     mistake = mistake ? mistake : why_premature(change, tables, context_.rules.bug);
+    mistake = mistake ? mistake : advances_.why_premature(change, now);
     if (mistake) {
       answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)},
              now);
@@ -497,6 +516,9 @@ void ShardLeader::flush_changes(Instant now) {
     list_cleared_limits(context_.store.limits(), context_.store.meta().restore, change);
     change.stamp = sessions_.stamp(now.slow);
     propose(std::move(change), {.submitted = origin}, now);
+  }
+  if (changes_.empty() && !owned_.change_under_way()) {
+    advances_.resume();
   }
 }
 
@@ -530,7 +552,8 @@ void ShardLeader::expire_overrides(std::int64_t wall_ms, Instant now) {
   Configure change{.keys = store.key_limits().ended(wall_ms, store.meta().version)};
   const LeadersTables tables{store, owned_.in_memory(), stamp(now), now};
   std::erase_if(change.keys, [&](const KeyChange& key) {
-    return why_premature({.keys = {key}}, tables, context_.rules.bug).has_value();
+    const Configure one{.keys = {key}};
+    return why_premature(one, tables, context_.rules.bug) || advances_.why_premature(one, now);
   });
   if (!change.keys.empty() && changes_.empty() && !owned_.change_under_way()) {
     changes_.emplace_back(std::nullopt, std::move(change));
@@ -544,6 +567,7 @@ void ShardLeader::take_step(Rotation::Step step, Instant now) {
     case Rotation::Step::kHandOver: {
       Handover handover = sessions_.hand_over(now.slow);
       owned_.hand_over(handover, now);
+      advances_.hand_over(handover, now);
       slots_.hand_over(handover, now);
       bans_.hand_over(handover, now);
       propose(std::move(handover), {.rotation = true}, now);

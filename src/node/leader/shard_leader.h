@@ -19,6 +19,7 @@
 #include "node/leader/accepted_commands.h"
 #include "node/leader/ban_gate.h"
 #include "node/leader/closed_rounds.h"
+#include "node/leader/given_advances.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
@@ -76,7 +77,7 @@ class ShardLeader {
   // to be sent like another node's. Requires: owned().in_authority(now).
   std::optional<DecisionReply> decide(const KeyRequest& take, Instant now) {
     // One return statement, so that the reply is not copied.
-    auto reply = restoring()               ? std::nullopt
+    auto reply = restoring() || advances_.has(take.key) ? std::nullopt
                  : bans_.may_concern(take) ? decide_beside_bans(copy_by_fields(take), now)
                                            : owned_.decide(take, now);
     context_.counters.decided += reply ? 1 : 0;
@@ -124,6 +125,7 @@ class ShardLeader {
   [[nodiscard]] Rotation& rotation() { return rotation_; }
   [[nodiscard]] const Rotation& rotation() const { return rotation_; }
   [[nodiscard]] const OwnedBuckets& owned() const { return owned_; }
+  [[nodiscard]] const GivenAdvances& advances() const { return advances_; }
   [[nodiscard]] const SlotOwner& slots() const { return slots_.owner(); }
   [[nodiscard]] SlotControllers& slot_controllers() { return slots_.controllers(); }
   // The shard's time by this leader's clock.
@@ -174,6 +176,7 @@ class ShardLeader {
   void answer_held(Instant now);
   void wake_waiters(Instant now);
   void answer_after_change(Instant now);
+  void answer_after_recall(const KeyHash& key, Instant now);
   // Nothing was taken for them: they may ask again.
   void refuse_held();
 
@@ -224,6 +227,7 @@ class ShardLeader {
   LeaderContext context_;
   SessionServer sessions_;
   OwnedBuckets owned_;
+  GivenAdvances advances_;
   BanGate bans_;
   ClosedRounds closed_{context_};
   SlotServer slots_;
@@ -239,6 +243,7 @@ class ShardLeader {
   base::TimePoint next_change_ = base::kNever;
   HeldRequests held_;               // for authority, or for a chunk to be logged
   HeldRequests held_for_change_;    // of their limit; nothing is logged for these meanwhile
+  HeldRequests held_for_recall_;    // of their keys' advances
   HeldRequests held_for_counters_;  // for a window, a handover or authority
   base::TimePoint next_counted_{};  // when these are decided again
   bool may_lack_counters_ = true;   // some quota may have to be converted

@@ -32,6 +32,9 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
   if (closed_.awaits_log(request.ticket)) {
     return;  // the answer to the earlier copy will do
   }
+  if (request.advance && !advances_.is_new(request)) {
+    return;
+  }
   if (closed_.is_closed(request)) {
     return send_round_back(from, request);
   }

@@ -39,7 +39,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(const KeyDemand& demand,
 std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDemand& demand,
                                                         Instant now) {
   const Tokens cost = demand.cost;
-  key.leased = may_be_leased(demand.spec);  // the limit may have changed
+  key.leased = !demand.regional && may_be_leased(demand.spec);  // the limit may have changed
   if (!demand.spec.match.empty() && key.text.empty()) {
     key.text = demand.text.substr(0, bucket::kKeyMax);
   }
@@ -64,9 +64,10 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
         .taken = true, .remaining = has - cost, .valid_until = paid.until, .own = key.own};
   }
   const base::Rate rate = key.own.size > Tokens{} ? key.own.rate : demand.spec.rate;
-  const Duration ago = now.fast - std::max(key.level_at, now.fast - kBelieved);
+  const Duration believed = demand.regional ? kBelievedFromAfar : kBelieved;
+  const Duration ago = now.fast - std::max(key.level_at, now.fast - believed);
   const Tokens most = has + key.level + rate.over(ago);
-  if (ago >= kBelieved || !demand.may_be_refused || demand.spec.ban.enabled()) {
+  if (ago >= believed || !demand.may_be_refused || demand.spec.ban.enabled()) {
     return std::nullopt;
   }
   if (key.never && cost >= *key.never && now.fast < key.never_until) {

@@ -46,6 +46,7 @@ struct KeyDemand {
   bool may_be_refused = true;  // false: it waits for tokens, where they are minted
   bool implicit = false;       // CL.THROTTLE's
   std::string_view text = {};  // the key as its client wrote it
+  bool regional = false;       // it has advances in place of leases
 };
 
 class KeyBorrower {
@@ -60,6 +61,7 @@ class KeyBorrower {
   static constexpr Duration kPauseMin = base::milliseconds(2);
   static constexpr Duration kPauseMax = base::milliseconds(64);
   static constexpr Duration kBelieved = base::milliseconds(100);
+  static constexpr Duration kBelievedFromAfar = base::seconds(1);  // the level of a regional key
 
   // `first_request`: requests are numbered from here; no two processes of a node may meet.
   KeyBorrower(std::uint64_t first_request, Bug bug) : last_request_(first_request), bug_(bug) {}

@@ -5,6 +5,7 @@
 
 #include "base/coverage.h"
 #include "base/int128.h"
+#include "bucket/advance.h"
 #include "bucket/lease_policy.h"
 #include "bucket/limit_kind.h"
 #include "node/types/key_space.h"
@@ -409,8 +410,7 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
     return reply;
   }
   if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {
-    reply.settled = counters_.settle(*counted, reservations_, request.id,
-                                     std::max(Tokens{}, request.actual), now);
+    reply.settled = counters_.settle(*counted, reservations_, request, now);
     return reply;
   }
   const LedgerId bucket = one->bucket;
@@ -420,7 +420,12 @@ SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant n
   } else {
     in_memory_.cut(*table, bucket.limit, bucket.key, now);
   }
-  const auto [settled, back] = reservations_.settle(request.id, std::max(Tokens{}, request.actual));
+  const Tokens actual = std::max(Tokens{}, request.actual);
+  const Tokens most =
+      request.melted && bug_ != Bug::kMeltedRefunded
+          ? bucket::advance_refund(one->reserved - actual, *request.melted, one->refundable, actual)
+          : one->reserved;
+  const auto [settled, back] = reservations_.settle(request.id, actual, most);
   if (table == nullptr) {
     ahead_.refund(bucket, back, now);
   } else if (back > Tokens{}) {

@@ -36,8 +36,8 @@ namespace brigade::node {
 // For functions that are not inlined. A plain copy reads 16 bytes at a time, which stalls the
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
-  const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts] =
-      take;
+  const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
+               advance] = take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -48,7 +48,8 @@ namespace brigade::node {
           .id = {.high = id.high, .low = id.low},
           .charge = charge,
           .text = {text.data(), text.size()},
-          .only_counts = only_counts};
+          .only_counts = only_counts,
+          .advance = advance};
 }
 
 class OwnedBuckets {
@@ -100,6 +101,9 @@ class OwnedBuckets {
   SettlementReply settle(const SettlementRequest& request, Instant now);
   // Forgets a reservation that was used in full. It refunds nothing, so it needs no authority.
   void close(const KeyHash& id) { reservations_.forget(id); }
+
+  // The reservation is an advance's: only close() and its limit's end forget it.
+  void pin(const KeyHash& id) { reservations_.pin(id); }
 
   // ---- token leases ----
 

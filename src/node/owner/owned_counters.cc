@@ -142,9 +142,10 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   const bool draws =
       next.purse && bug_ != Bug::kCreditAnsweredEarly &&
       next.purse != (before != nullptr ? table.head.up_to_date(before->counter) : logged).purse;
-  const bool is_covered = unlogged.may_spend() && !draws && ahead <= allowance &&
-                          next.debt <= logged.debt && next.noticed <= logged.noticed &&
-                          unlogged.keys().size() < kUnloggedMax;
+  const bool is_covered =
+      (take.advance && bug_ == Bug::kAdvanceUnlogged) ||
+      (unlogged.may_spend() && !draws && ahead <= allowance && next.debt <= logged.debt &&
+       next.noticed <= logged.noticed && unlogged.keys().size() < kUnloggedMax);
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
@@ -182,12 +183,21 @@ bool OwnedCounters::confirm(const Ask& ask, Instant now) {
   return ask.ticket != 0;
 }
 
-Settled OwnedCounters::settle(const Table& table, Reservations& reservations, const KeyHash& id,
-                              Tokens actual, Instant now) {
-  const KeyHash key = reservations.find(id)->bucket.key;
+Settled OwnedCounters::settle(const Table& table, Reservations& reservations,
+                              const SettlementRequest& request, Instant now) {
+  const Reservation& made = *reservations.find(request.id);
+  const KeyHash key = made.bucket.key;
+  const bucket::LimitSpec& limit = store_.limit(table.head.limit)->spec;
   const bucket::Counter before = counter(table, key);
   bucket::Counter next = before;
-  const Settled told = reservations.settle(id, actual, store_.limit(table.head.limit)->spec, next);
+  if (request.melted) {
+    next.bill_advance(made.counted, made.reserved);
+  }
+  const Settled told =
+      reservations.settle(request.id, std::max(Tokens{}, request.actual), limit, next);
+  if (request.melted) {
+    next.notice_use(limit);
+  }
   if (next != before) {
     UnloggedCounters& unlogged = log_.of(table.head.limit);
     unlogged.set(key, next, store_.counter(table, key));

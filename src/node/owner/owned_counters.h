@@ -45,7 +45,7 @@ class OwnedCounters {
   // For a request that repeats one that was counted. False: it must be decided again later.
   bool confirm(const Ask& ask, Instant now);
   // Settles a reservation that a counter has counted.
-  Settled settle(const Table& table, Reservations& reservations, const KeyHash& id, Tokens actual,
+  Settled settle(const Table& table, Reservations& reservations, const SettlementRequest& request,
                  Instant now);
   // Whether the log may decide the limit's requests: it has the window, and all that was counted.
   [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);

@@ -117,6 +117,7 @@ struct Explanation {
   std::optional<std::uint32_t> shard = {};
   std::string leader = {};  // empty: none answered
   std::vector<ExplainedShare> shares = {};
+  std::vector<OpenAdvance> advances = {};
 
   LastRefusal last_refusal = {};
   std::string refused_by = {};                 // the node that the client asked

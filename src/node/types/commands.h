@@ -13,6 +13,7 @@
 #include "bucket/limit_kind.h"
 #include "bucket/limit_spec.h"
 #include "bucket/refusal_counter.h"
+#include "node/types/advances.h"
 #include "node/types/bans.h"
 #include "node/types/counters.h"
 #include "node/types/reservations.h"
@@ -297,7 +298,8 @@ struct Handover {
   std::vector<HandedCharge> charges = {};        // the oldest first; from kHandedChargesVersion on
   std::vector<ForgottenCharges> forgotten = {};  // likewise; covers those that are not listed
   std::vector<WaitingRequest> waiting = {};      // likewise; `forgotten` does not cover these
-  std::int64_t refusals_at_ms = 0;  // when they were listed, by the wall clock; 0: not known
+  std::int64_t refusals_at_ms = 0;         // when they were listed, by the wall clock; 0: not known
+  std::vector<OpenAdvance> advances = {};  // their reservations are among `reservations`
 };
 struct CancelHandover {};
 

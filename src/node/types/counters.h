@@ -19,6 +19,11 @@ template <class Take>
   if (take.only_counts) {
     return bucket::Counting::kOnlyUse;
   }
+  if constexpr (requires { take.advance; }) {
+    if (take.advance) {
+      return bucket::Counting::kAdvance;
+    }
+  }
   return take.charge ? bucket::Counting::kCharge : bucket::Counting::kTake;
 }
 

@@ -78,7 +78,7 @@ bool needs_billing_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) { return one.rule.terms && one.rule.terms->start; };
   const auto of_limit = [](const bucket::LimitSpec& spec) {
     return std::ranges::any_of(spec.keys, [](const auto& one) { return bool(one.terms.start); }) ||
-           spec.overage != Tokens{} || !spec.notify_at.empty() || spec.count_all ||
+           spec.overage != Tokens{} || !spec.notify_at.empty() || spec.count_all || spec.regional ||
            spec.window > bucket::Window::kYear || spec.ban.grows() ||
            std::ranges::any_of(spec.plans.list(), [](const bucket::Plan& plan) {
              return plan.terms.overage.has_value();

@@ -163,6 +163,13 @@ struct ThrottleRequest {
   bool charge = false;         // used already: takes what is there of it
   bucket::BanSpec ban = {};
   Duration block{0};  // bans the key at once, for this long
+
+  [[nodiscard]] bool is_valid() const {
+    constexpr std::int64_t kMost = Tokens::kMaxMicro / Tokens::kMicro - 2;
+    constexpr std::int64_t kCentury = std::int64_t{100} * 366 * 86'400;
+    return !key.empty() && max_burst >= 0 && max_burst <= kMost && count > 0 && count <= kMost &&
+           period_s > 0 && period_s <= kCentury && quantity >= 0 && quantity <= kMost;
+  }
 };
 
 // Ends a reservation or a slot. Views live only for the call.

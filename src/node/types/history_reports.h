@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "bucket/purse.h"
+#include "node/types/advances.h"
 #include "node/types/reason.h"
 #include "node/types/rights.h"
 
@@ -44,9 +45,10 @@ struct PlannedShare {
 struct ExplainReport {
   bool answered = false;  // false from a program before kCustomersVersion
   LastRefusal last;
-  base::Duration sees_back{0};       // the node has forgotten no refusal that is younger
-  std::vector<PlannedShare> shares;  // from the leader of a spread limit's shard
-  bucket::Purse purse = {};          // from the leader of the key's shard
+  base::Duration sees_back{0};             // the node has forgotten no refusal that is younger
+  std::vector<PlannedShare> shares;        // from the leader of a spread limit's shard
+  bucket::Purse purse = {};                // from the leader of the key's shard
+  std::vector<OpenAdvance> advances = {};  // likewise
 };
 
 // The tokens that one key was admitted with, apart from the error of sampling.

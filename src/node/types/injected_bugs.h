@@ -156,6 +156,16 @@ enum class Bug : std::uint8_t {
   kFreeUseRefunded,           // F1: the settlement of a request that took no tokens refunds some
   kRenewalUnlisted,           // S11: a holder does not list a slot for longer when it is renewed
   kRenewalOutlastsMark,       // S12: a slot is renewed beyond the logged end of its mark
+  // Advances:
+  kAdvanceUnlogged,        // D1: a quota's advance is given before its counter is logged
+  kCoverIgnoresOthers,     // D2: a cover includes what other reservations may refund
+  kAdvanceNeverMelts,      // D3
+  kAdvanceFromReceipt,     // D4: an advance's age counts from its reply
+  kMeltedRefunded,         // D5: all that a holder has not spent is refunded
+  kAdvanceGivenTwice,      // D6: a late copy of a settled request is decided again
+  kAdvanceOutlastsWindow,  // D7
+  kChangeBesideAdvance,    // D8: a change does not wait for advances
+  kDeputyChargesTwice,     // E1: a deputy decides every copy of a request
   // Bans:
   kBanForgotten,     // N2: a new leader admits its own node's clients without a look at the bans
   kBannedKeyLent,    // N3: the keys of a limit with `ban` are leased

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -18,10 +19,12 @@
 #include "bucket/token_lease.h"
 #include "node/types/adapt_messages.h"
 #include "node/types/adapt_status.h"
+#include "node/types/advances.h"
 #include "node/types/backup_page.h"
 #include "node/types/commands.h"
 #include "node/types/decision.h"
 #include "node/types/history_reports.h"
+#include "node/types/published.h"
 #include "node/types/records.h"
 #include "node/types/rights.h"
 #include "raft/messages.h"
@@ -200,6 +203,7 @@ struct DecisionRequest {
   Round round = {};
   base::Duration attempt_age{0};  // if the attempt began in an earlier term; otherwise zero
   bool only_counts = false;  // it is served anyway, and only adds to the key's use (protocol 6.23)
+  base::Boxed<AdvanceAsk> advance = {};
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -214,6 +218,7 @@ struct KeyRequest {
   bool charge = false;
   std::string_view text = {};  // as DecisionRequest::key_text, but may be set for any limit
   bool only_counts = false;
+  bool advance = false;
 };
 struct DecisionReply {
   Ticket ticket = 0;
@@ -237,6 +242,7 @@ struct DecisionReply {
   // if it is sent back.
   Round round = {};
   base::Duration window_left{0};  // of a key with a calendar of its own
+  AdvanceGrant advance = {};
 };
 // What one turn asks of one node, or answers to it.
 template <class One>
@@ -246,6 +252,8 @@ struct Batch {
 };
 using DecisionRequests = Batch<DecisionRequest>;
 using DecisionReplies = Batch<DecisionReply>;
+using DeputyRequests = Batch<DeputyRequest>;
+using DeputyReplies = Batch<DeputyReply>;
 // Ends a reservation on a home key or a strict limit: with what was used, or with nothing when the
 // acquire that it belongs to came to nothing. Repeated until it is answered.
 struct SettlementRequest {
@@ -262,6 +270,7 @@ struct SettlementRequest {
   Tokens cost;                // of a strict acquire that was not reserved, and comes to nothing
   KeyHash former_id = {};     // as in its DecisionRequest
   std::string key_text = {};  // likewise; an overdraft is charged with it
+  std::optional<Tokens> melted = {};  // of an advance that its holder has received (D5)
 };
 struct SettlementReply {
   Ticket ticket = 0;
@@ -542,56 +551,7 @@ using PeerMessage =
                  SettlementRequest, SettlementReply, LeaseReturn, LoadNotice, TokensFound,
                  ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest, SlotSettleReply,
                  SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
-                 BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed>;
-
-// ---- what a node publishes of itself through gossip ----
-
-// Changes rarely; part of the member record.
-struct MemberMeta {
-  std::string redis;
-  std::string http;
-  std::string envoy;
-  std::string region;
-  std::string zone;
-  std::string version;
-  std::vector<std::uint32_t> keys;  // secure::KeyId, newest first; none: it speaks in the clear
-  bool accepts_plain = false;       // talks in the clear with those who do
-  ClusterVersion cluster_version = kOldestVersion;  // the newest that its program knows
-};
-struct LeadReport {
-  ShardId shard;
-  std::uint64_t term = 0;
-};
-struct FreeReport {
-  std::uint64_t limit = 0;  // PeerTable::hash_of the ledger
-  bucket::BucketState own;
-};
-// What the load monitoring agent saw last.
-struct LoadReport {
-  double cpu = 0;  // 0..1 of the cores allowed
-  std::uint64_t memory_bytes = 0;
-  std::uint64_t memory_limit_bytes = 0;  // of the container, else of the machine; 0: unknown
-  std::uint64_t net_in_bps = 0;
-  std::uint64_t net_out_bps = 0;
-  double request_ms_p99 = 0;  // of all client protocols, and of each
-  double redis_ms_p99 = 0;
-  double http_ms_p99 = 0;
-  double queue_ms = 0;  // how long work waited for the loop, at worst
-  double offered_per_s = 0;
-  bool pressed = false;  // too busy to be given more
-};
-// Changes all the time; an opaque digest to gossip.
-struct NodeDigest {
-  LoadReport load;
-  bool draining = false;
-  bool leaving = false;           // for good: its replicas must go elsewhere
-  bool takes_hash_slots = false;  // it has --redis-cluster, and is ready
-  std::uint32_t replicas = 0;     // of shards, on this node
-  std::uint32_t leading = 0;      // how many of them lead; `leads` may be shortened
-  std::vector<LeadReport> leads;  // shards that this node leads
-  std::vector<Version> configs;   // per shard: the configuration that this node serves
-  std::vector<FreeReport> free;   // at most kMaxFreeReports, most free first
-  static constexpr std::size_t kMaxFreeReports = 8;
-};
+                 BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed,
+                 AdvanceRecall, DeputyRequests, DeputyReplies>;
 
 }  // namespace brigade::node

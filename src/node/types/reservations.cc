@@ -57,7 +57,7 @@ bool Reservations::add(Reservation reservation) {
   if (by_id_.contains(reservation.id)) {
     return false;
   }
-  while (by_id_.size() >= most_ && !ages_.empty()) {
+  while (ages_.size() >= most_ && !ages_.empty()) {
     COVERED("the oldest reservation is spent: there are too many");
     forget(KeyHash(ages_.begin()->second));
   }
@@ -278,7 +278,7 @@ void Reservations::trim(std::size_t kept, ShardTime now) {
 }
 
 void Reservations::check_invariants() const {
-  BRIGADE_CHECK(by_id_.size() <= most_ && by_id_.size() == ages_.size());
+  BRIGADE_CHECK(ages_.size() <= most_ && by_id_.size() >= ages_.size());
   Tokens sum;
   for (const auto& [id, one] : by_id_) {
     BRIGADE_CHECK(one.refundable >= Tokens{} && one.refundable <= one.reserved);

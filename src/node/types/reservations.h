@@ -79,7 +79,7 @@ class Reservations {
   [[nodiscard]] std::size_t count() const { return by_id_.size(); }
   // Whether those from `since` on may be forgotten early: none is older, and half the room is used.
   [[nodiscard]] bool is_crowded_since(ShardTime since) const {
-    return count() > most_ / 2 && ages_.begin()->first >= since;
+    return ages_.size() > most_ / 2 && ages_.begin()->first >= since;
   }
   // Grows with every change.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
@@ -100,6 +100,12 @@ class Reservations {
                 std::uint64_t holder = 0);
   // A request with the same id is told the same. True when it is the holder's own.
   bool repeat(const KeyHash& id, std::uint64_t holder);
+  // Neither its age nor a lack of room forgets it from now on, and newest_open() leaves it out.
+  void pin(const KeyHash& id) { ages_.erase({by_id_.at(id).since, id}); }
+  [[nodiscard]] bool has_pinned() const { return by_id_.size() > ages_.size(); }
+  [[nodiscard]] bool is_pinned(const Reservation& one) const {
+    return !ages_.contains({one.since, one.id});
+  }
   // The bucket has room for this much beside its level: more is not refundable any more.
   void cut(std::string_view limit, const KeyHash& key, Tokens room);
   struct Settlement {

@@ -58,6 +58,8 @@ constexpr ClusterVersion kStrictClassVersion = 10;
 // From this one on quotas may have credit, `overage`, notices, `count_all`, calendars of keys, and
 // windows of an hour or a quarter, and bans may grow.
 constexpr ClusterVersion kBillingVersion = 10;
+// From this one on limits may be `regional`, and owners give advances.
+constexpr ClusterVersion kRegionsVersion = 10;
 // From this one on slots can be renewed.
 constexpr ClusterVersion kRenewalVersion = 10;
 // From this one on a key's overrides are layers.

@@ -1,0 +1,118 @@
+#include "node/decide/local_decisions.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "bucket/limit_kind.h"
+#include "node/cluster/local_owner.h"
+#include "node/decide/owner_decision.h"
+
+namespace brigade::node {
+
+bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Decision& out,
+                                     SettlementRequest* kept) {
+  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
+  if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_slots()) {
+    return false;
+  }
+  const KeyHash key = keys.hash(request.key);
+  const ShardId shard = keys.home(key, node_.config.shards);
+  const auto owner = LocalOwner::of(node_, shard, now);
+  if (!owner) {
+    return false;
+  }
+  const bool reserve = request.reserve && !request.peek;
+  const KeyHash id = reserve ? KeyHash{node_.rng.next(), node_.rng.next()} : KeyHash{};
+  const auto reply = owner->decide({.limit = keys.named(spec.name),
+                                    .key = key,
+                                    .cost = request.cost,
+                                    .priority = request.priority,
+                                    .peek = request.peek,
+                                    .implicit = implicit != nullptr ? &spec : nullptr,
+                                    .reserve = reserve,
+                                    .id = id,
+                                    .charge = request.charge,
+                                    .text = request.key.substr(0, bucket::kKeyMax)},
+                                   now);
+  const bool wait = reply && reply->verdict == Verdict::kRefused &&
+                    request.wait > Duration::zero() &&
+                    reply->retry_after <= std::min(request.wait, spec.queue.max_wait);
+  if (!reply || wait) {
+    return false;  // worth waiting for
+  }
+  const DecisionTerms terms = DecisionTerms::of(spec, request, never);
+  fill_decision(out, terms, *reply, wall_clock_, node_.config.rules.drift, now);
+  if (is_free_use(terms, out)) {
+    out = Decision();
+    return false;  // it took nothing, and counting it may have to wait
+  }
+  out.valid_until = owner->until();
+  if (reserve && out.admitted()) {
+    SettlementRequest settlement{.shard = shard,
+                                 .ledger = {.limit = spec.name, .key = key},
+                                 .id = id,
+                                 .key_text = std::string(request.key.substr(
+                                     0, spec.needs_key_text() ? bucket::kKeyMax : 0))};
+    if (kept != nullptr) {
+      *kept = std::move(settlement);
+    } else {
+      out.reservation = reservations_.give_out(
+          {.bucket = {}, .request = std::move(settlement), .reserved = request.cost}, now);
+    }
+  }
+  return true;
+}
+
+bool LocalDecisions::decide_from_leases(const Question& question, Instant now, Decision& out) {
+  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
+  // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
+  // may come back to a bucket must have been taken from it.
+  if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_windows() || spec.has_slots() ||
+      request.cost <= Tokens{} || request.peek || request.reserve || request.charge ||
+      request.cost > spec.burst || spec.reserved(request.priority) != 0) {
+    return false;
+  }
+  const KeyHash key = keys.hash(request.key);
+  const auto decided = keys_.decide({.spec = spec,
+                                     .key = key,
+                                     .shard = keys.home(key, node_.config.shards),
+                                     .cost = request.cost,
+                                     .may_be_refused = request.wait == Duration::zero(),
+                                     .implicit = implicit != nullptr,
+                                     .text = request.key,
+                                     .regional = regions_.is_regional(spec, implicit != nullptr)},
+                                    now);
+  if (!decided) {
+    return false;
+  }
+  const bool blocked = decided->retry_after == Duration::max();
+  out.verdict = blocked ? Verdict::kNever : decided->taken ? Verdict::kAdmitted : Verdict::kRefused;
+  out.source = decided->taken ? Source::kBorrowed : Source::kHome;
+  out.reason = decided->banned ? Reason::kBanned : Reason::kNone;
+  out.remaining = decided->remaining;
+  out.retry_after = blocked || decided->taken
+                        ? Duration::zero()
+                        : wait_to_tell(decided->retry_after, node_.config.rules.drift);
+  const bool own = decided->own.size > Tokens{};  // of the key
+  out.burst = own ? decided->own.size : spec.burst;
+  out.rate = own ? decided->own.rate : spec.rate;
+  out.valid_until = decided->valid_until;
+  return true;
+}
+
+void LocalDecisions::run_keys(Instant now) {
+  std::vector<KeyBorrower::Request> requests;
+  std::vector<Send> returns;
+  keys_.turn(now, requests, returns);
+  for (KeyBorrower::Request& one : requests) {
+    one.request.seed_generation = node_.config.seed_generation;
+    node_.outbox.send_to_leader(one.shard, std::move(one.request));
+  }
+  for (Send& one : returns) {
+    node_.outbox.send(one.to, std::move(one.message));
+  }
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,344 @@
+#include "node/leader/given_advances.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/coverage.h"
+#include "bucket/advance.h"
+#include "bucket/limit_kind.h"
+
+namespace brigade::node {
+namespace {
+
+// A request must be answered within a second, after up to two round trips.
+constexpr base::Duration kRequestAwaitsRecall = base::milliseconds(500);
+constexpr base::Duration kChangeAwaitsRecall = base::milliseconds(1500);
+constexpr base::Duration kRecallAgain = base::milliseconds(200);
+// So that an advance is settled, and its use billed, when its window ends.
+constexpr base::Duration kEndsBeforeWindow = base::seconds(1);
+constexpr int kQuotaParts = 100;
+
+// The holder's clock may be slow, and this one fast.
+base::TimePoint end_of(base::Duration lasts, Instant now) {
+  constexpr int kDriftParts = 400;
+  return now.slow + lasts + lasts / kDriftParts;
+}
+
+KeyRequest look_at(const DecisionRequest& request, Tokens cost) {
+  return {.limit = base::HashedName(request.ledger.limit),
+          .key = request.ledger.key,
+          .cost = cost,
+          .priority = request.priority,
+          .peek = true,
+          .implicit = request.implicit.get(),
+          .id = {},
+          .text = request.key_text};
+}
+
+}  // namespace
+
+GivenAdvances::GivenAdvances(const LeaderContext& context, OwnedBuckets& owned,
+                             const Handover* handover, Instant now)
+    : context_(context), owned_(owned) {
+  if (handover != nullptr) {
+    for (const OpenAdvance& open : handover->advances) {
+      add(open, now);
+    }
+    return;
+  }
+  for (const auto& [limit, config] : context.store.limits()) {
+    if (config.spec.regional) {
+      unknown_until_[limit] = end_of(bucket::kAdvanceLasts, now);
+    }
+  }
+}
+
+std::ranges::subrange<GivenAdvances::All::const_iterator> GivenAdvances::of_key(
+    const KeyHash& key) const {
+  return {given_.lower_bound({key, {}}),
+          given_.upper_bound({key, {.high = UINT64_MAX, .low = UINT64_MAX}})};
+}
+
+Tokens GivenAdvances::amount_of(const KeyHash& key) const {
+  Tokens sum;
+  for (const auto& [ids, given] : of_key(key)) {
+    sum += given.open.amount;
+  }
+  return sum;
+}
+
+void GivenAdvances::add(OpenAdvance open, Instant now) {
+  const base::TimePoint until = end_of(open.lasts, now);
+  if (!open.node) {
+    unknown_until_[open.ledger.limit] = until;
+    return;
+  }
+  const Reservation* const made = owned_.reservations().find(open.id);
+  if (made != nullptr) {
+    owned_.pin(open.id);
+  }
+  const std::pair ids(open.ledger.key, open.id);
+  given_[ids] = {.open = std::move(open),
+                 .until = until,
+                 .of_quota = made != nullptr && made->counted.period != 0};
+}
+
+void GivenAdvances::make_room(Instant now) {
+  if (now.slow < next_sweep_) {
+    return;
+  }
+  next_sweep_ = now.slow + base::seconds(1);
+  const base::Duration kept = given_.size() < kMost ? Reservations::kWindow : base::seconds(1);
+  std::erase_if(given_, [&](const auto& one) {
+    const bool is_over = one.second.until + kept < now.slow;
+    if (is_over) {
+      owned_.close(one.second.open.id);
+    }
+    return is_over;
+  });
+}
+
+// ---- requests ----
+
+bool GivenAdvances::is_new(const DecisionRequest& request) {
+  std::uint64_t& highest = highest_[request.attempt.sender];
+  return std::exchange(highest, std::max(highest, request.round.number)) < request.round.number ||
+         context_.rules.bug == Bug::kAdvanceGivenTwice;
+}
+
+bool GivenAdvances::may_give(const DecisionRequest& request, const bucket::LimitSpec& policy,
+                             Instant now) {
+  make_room(now);
+  const bool is_recalled = std::ranges::any_of(of_key(request.ledger.key), [&](const auto& one) {
+    return one.second.recalled != base::kNever &&
+           now.slow < one.second.recalled + kChangeAwaitsRecall;
+  });
+  return context_.store.meta().version >= kRegionsVersion &&
+         (request.implicit ? !policy.ban.enabled() : policy.regional) && !policy.exempt &&
+         !policy.blocked() && request.advance->unit > Tokens{} && given_.size() < kMost &&
+         !is_recalled && !stopped_.contains(request.ledger) &&
+         owned_.reservations().find(request.id) == nullptr;
+}
+
+base::Duration GivenAdvances::lifetime(const DecisionRequest& request,
+                                       const bucket::LimitSpec& policy, base::Duration& window_left,
+                                       Instant now) {
+  if (!policy.has_windows()) {
+    return policy.rate.time_for(policy.burst) >= bucket::kAdvancedFillMin ? bucket::kAdvanceLasts
+                                                                          : base::Duration(0);
+  }
+  const KeyHash& key = request.ledger.key;
+  const auto* const table = context_.store.counters().counting(request.ledger.limit);
+  // Another region would draw credit while this advance is unspent.
+  if (table == nullptr || owned_.counters().counter(*table, key).purse->room({}) > Tokens{}) {
+    return {};
+  }
+  window_left = owned_.counters().log().windows().wait_for(
+      table->head, table->head.logged(table->calendar_of(key)), 1, now);
+  return context_.rules.bug == Bug::kAdvanceOutlastsWindow
+             ? bucket::kAdvanceLasts
+             : std::min(bucket::kAdvanceLasts, window_left - kEndsBeforeWindow);
+}
+
+// D2: what is spent for good, and this advance.
+Tokens GivenAdvances::cover_of(const DecisionRequest& request, const bucket::LimitSpec& policy,
+                               Tokens remaining, Instant now) const {
+  if (policy.has_windows()) {
+    return request.cost;
+  }
+  const LedgerId& bucket = owned_.reservations().find(request.id)->bucket;
+  const Tokens level = std::max(remaining, owned_.level(request.ledger, now, request.key_text));
+  const Tokens of_others =
+      context_.rules.bug == Bug::kCoverIgnoresOthers
+          ? Tokens{}
+          : owned_.reservations().refundable(bucket.limit, bucket.key) - request.cost;
+  return std::max(Tokens{}, policy.burst - level - owned_.lent(bucket.key) - of_others);
+}
+
+std::optional<DecisionReply> GivenAdvances::give(NodeId from, DecisionRequest& request,
+                                                 const ConfigRecord* policy, Instant now) {
+  const DecisionReply none{.ticket = request.ticket};
+  const bucket::LimitSpec* const spec = policy != nullptr ? &policy->spec : request.implicit.get();
+  if (spec == nullptr || !may_give(request, *spec, now)) {
+    return none;
+  }
+  const Tokens unit = request.advance->unit;
+  KeyRequest take = look_at(request, unit);
+  const auto look = owned_.decide(take, now);
+  if (!look) {
+    request.cost = std::min(request.cost, unit);  // the log need not be asked for more yet
+    return std::nullopt;
+  }
+  base::Duration window_left{0};
+  const base::Duration lasts = lifetime(request, *spec, window_left, now);
+  const Tokens most = std::min({request.cost, look->remaining.scaled(1, 2),
+                                spec->burst.scaled(1, spec->has_windows() ? kQuotaParts : 2)});
+  if (look->verdict != Verdict::kAdmitted || most < unit || lasts < base::seconds(1)) {
+    return none;
+  }
+  take.cost = request.cost = Tokens::micro(most.micro() / unit.micro() * unit.micro());
+  take.peek = false;
+  take.reserve = take.advance = true;
+  take.id = request.id;
+  auto reply = owned_.decide(take, now, request.ticket);
+  if (!reply || reply->verdict != Verdict::kAdmitted) {
+    return reply ? std::optional(none) : std::nullopt;
+  }
+  COVERED("an owner gives an advance");
+  reply->ticket = request.ticket;
+  reply->own = {.rate = spec->rate, .size = spec->burst};
+  reply->window_left = window_left;
+  reply->advance = {.amount = request.cost,
+                    .cover = cover_of(request, *spec, reply->remaining, now),
+                    .lasts = lasts};
+  add({.ledger = request.ledger,
+       .id = request.id,
+       .node = from,
+       .holder = request.advance->holder,
+       .amount = request.cost,
+       .lasts = lasts},
+      now);
+  return reply;
+}
+
+bool GivenAdvances::recall(Given& given, base::Duration patience, Instant now) {
+  given.recalled = std::min(given.recalled, now.slow);
+  if (now.slow >= given.recall_again) {
+    given.recall_again = now.slow + kRecallAgain;
+    std::vector<Send>& sends = context_.work.sends;
+    const auto open = std::ranges::find_if(sends, [&](const Send& send) {
+      return send.to == given.open.node && std::holds_alternative<AdvanceRecall>(send.message);
+    });
+    Send& send = open != sends.end()
+                     ? *open
+                     : sends.emplace_back(Send{.to = given.open.node, .message = AdvanceRecall()});
+    std::get<AdvanceRecall>(send.message).keys.push_back(given.open.ledger.key);
+  }
+  return now.slow < given.recalled + patience;
+}
+
+bool GivenAdvances::holds_back(const DecisionRequest& request, Instant now) {
+  const KeyHash& key = request.ledger.key;
+  if (!has(key) || request.peek || request.only_counts || owned_.has_charged(request.ticket)) {
+    return false;
+  }
+  const auto look = owned_.decide(look_at(request, request.cost), now);
+  if (!look || look->verdict != Verdict::kRefused || look->retry_after == base::Duration::max() ||
+      look->remaining + amount_of(key) < request.cost) {
+    return false;
+  }
+  COVERED("a request waits for its key's advances");
+  bool waits = false;
+  for (const auto& [ids, given] : of_key(key)) {
+    waits = recall(given_.at(ids), kRequestAwaitsRecall, now) || waits;
+  }
+  return waits;
+}
+
+void GivenAdvances::shorten_wait(const DecisionRequest& request, DecisionReply& reply) const {
+  const KeyHash& key = request.ledger.key;
+  if (reply.verdict == Verdict::kRefused && reply.retry_after != base::Duration::max() &&
+      has(key) && of_key(key).front().second.of_quota &&
+      reply.remaining + amount_of(key) >= request.cost) {
+    reply.retry_after = std::min(reply.retry_after, bucket::kAdvanceLasts);
+  }
+}
+
+std::optional<SettlementReply> GivenAdvances::settle(SettlementRequest request, Instant now) {
+  SettlementReply reply{.ticket = request.ticket};
+  const auto given = given_.extract({request.ledger.key, request.id});
+  if (!given) {
+    // A repeated settlement needs no record: D6 keeps its request from being decided again.
+    return request.melted ? std::optional(reply) : std::nullopt;
+  }
+  // The limit may have got or lost its windows while the holder was cut off.
+  if (given.mapped().of_quota == context_.store.has_counters(request.ledger.limit) &&
+      owned_.reservations().find(request.id) != nullptr) {
+    request.melted = request.melted.value_or(Tokens{});
+    request.actual = std::min(request.actual, given.mapped().open.amount);
+    reply = owned_.settle(request, now);
+  }
+  owned_.close(request.id);
+  return reply;
+}
+
+// ---- changes ----
+
+bool GivenAdvances::wind_down(const Configure& change, Instant now) {
+  if (context_.rules.bug == Bug::kChangeBesideAdvance) {
+    return true;
+  }
+  stopped_ = changed_keys(change, context_.store);
+  bool waits = false;
+  for (auto& [ids, given] : given_) {
+    if (stopped_.contains(given.open.ledger)) {
+      COVERED("a change recalls an advance");
+      waits = (recall(given, kChangeAwaitsRecall, now) && now.slow < given.until) || waits;
+    }
+  }
+  return !waits;
+}
+
+std::optional<std::string> GivenAdvances::why_premature(const Configure& change,
+                                                        Instant now) const {
+  if ((given_.empty() && unknown_until_.empty()) ||
+      context_.rules.bug == Bug::kChangeBesideAdvance) {
+    return std::nullopt;
+  }
+  const ChangedKeys changed = changed_keys(change, context_.store);
+  base::TimePoint until = now.slow;
+  std::string reason;
+  for (const auto& [limit, ends] : unknown_until_) {
+    if (ends > until &&
+        (changed.limits.contains(limit) || changed.limits_of_keys.contains(limit))) {
+      until = ends;
+      reason = "a leader was lost, and other regions may still hold tokens of " + limit;
+    }
+  }
+  for (const auto& [ids, given] : given_) {
+    if (given.until > until && given.recalled != base::kNever &&
+        now.slow >= given.recalled + kChangeAwaitsRecall && changed.contains(given.open.ledger)) {
+      until = given.until;
+      reason = given.open.holder + " holds tokens of " + given.open.ledger.limit +
+               " and does not answer";
+    }
+  }
+  if (reason.empty() || !changed.must_wait) {
+    return std::nullopt;
+  }
+  COVERED("a change is refused while advances may be spent");
+  const auto seconds = std::chrono::ceil<std::chrono::seconds>(until - now.slow).count();
+  return reason + ": repeat this in " + std::to_string(seconds) + " s";
+}
+
+// ---- state ----
+
+void GivenAdvances::hand_over(Handover& handover, Instant now) const {
+  for (const auto& [limit, until] : unknown_until_) {
+    if (until > now.slow) {
+      handover.advances.push_back(
+          {.ledger = {.limit = limit, .key = {}}, .lasts = until - now.slow});
+    }
+  }
+  for (const auto& [ids, given] : given_) {
+    handover.advances.push_back(given.open);
+    handover.advances.back().lasts = std::max(base::Duration(0), given.until - now.slow);
+    if (const Reservation* const made = owned_.reservations().find(given.open.id)) {
+      handover.reservations.push_back(*made);
+      handover.reservations.back().since = now.slow.time_since_epoch() - made->since;
+    }
+  }
+}
+
+std::vector<OpenAdvance> GivenAdvances::list(const KeyHash& key, Instant now) const {
+  std::vector<OpenAdvance> all;
+  for (const auto& [ids, given] : of_key(key)) {
+    if (given.until > now.slow) {
+      all.push_back(given.open);
+      all.back().lasts = given.until - now.slow;
+    }
+  }
+  return all;
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,102 @@
+// The advances that a shard's leader has given, until they are settled (protocol 6.24).
+//
+// Each is also a reservation of OwnedBuckets. This class sizes them, recalls them when a request or
+// a change needs them back, and knows until when a holder may still spend.
+//
+// Threads: single-threaded (owner: ShardLeader). Limits: kMost advances; beyond, none is given.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "node/leader/changed_keys.h"
+#include "node/leader/leader_context.h"
+#include "node/owner/owned_buckets.h"
+
+namespace brigade::node {
+
+class GivenAdvances {
+ public:
+  static constexpr std::size_t kMost = 4096;
+
+  // `context` and `owned` must outlive this.
+  GivenAdvances(const LeaderContext& context, OwnedBuckets& owned, const Handover* handover,
+                Instant now);
+
+  // ---- requests; all but is_new() require authority ----
+
+  // Call once for each copy that arrives. False: it must not be decided (D6).
+  bool is_new(const DecisionRequest& request);
+  // `policy` is the key's, and null for CL.THROTTLE. Nothing: the request waits for the log, and
+  // its cost is what it waits for.
+  std::optional<DecisionReply> give(NodeId from, DecisionRequest& request,
+                                    const ConfigRecord* policy, Instant now);
+  [[nodiscard]] bool has(const KeyHash& key) const {
+    return !given_.empty() && !of_key(key).empty();
+  }
+  // Whether a client's request must wait for the key's advances, which it then recalls.
+  bool holds_back(const DecisionRequest& request, Instant now);
+  // A quota's refusal must not last until the window's end if advances may cover the cost.
+  void shorten_wait(const DecisionRequest& request, DecisionReply& reply) const;
+  // Nothing: it is about no advance.
+  std::optional<SettlementReply> settle(SettlementRequest request, Instant now);
+
+  // ---- changes (D8) ----
+
+  // Stops and recalls the advances that the change concerns. Call again until it returns true,
+  // which it does when they are back or their holders have had their time.
+  bool wind_down(const Configure& change, Instant now);
+  // Why the change cannot be made yet. Nothing: it can, or wind_down() may still succeed.
+  [[nodiscard]] std::optional<std::string> why_premature(const Configure& change,
+                                                         Instant now) const;
+  // No change waits or is under way.
+  void resume() { stopped_ = {}; }
+
+  // Requires: OwnedBuckets has listed its reservations.
+  void hand_over(Handover& handover, Instant now) const;
+  // Those that may still be spent.
+  [[nodiscard]] std::vector<OpenAdvance> list(const KeyHash& key, Instant now) const;
+
+ private:
+  struct Given {
+    OpenAdvance open;
+    base::TimePoint until;
+    bool of_quota = false;
+    base::TimePoint recalled = base::kNever;  // first
+    base::TimePoint recall_again = {};
+  };
+  using All = std::map<std::pair<KeyHash, KeyHash>, Given>;  // by key and id
+
+  [[nodiscard]] std::ranges::subrange<All::const_iterator> of_key(const KeyHash& key) const;
+  [[nodiscard]] Tokens amount_of(const KeyHash& key) const;
+  [[nodiscard]] bool may_give(const DecisionRequest& request, const bucket::LimitSpec& policy,
+                              Instant now);
+  // How long an advance of the key may last; zero: none may be given. Sets `window_left`.
+  [[nodiscard]] base::Duration lifetime(const DecisionRequest& request,
+                                        const bucket::LimitSpec& policy,
+                                        base::Duration& window_left, Instant now);
+  [[nodiscard]] Tokens cover_of(const DecisionRequest& request, const bucket::LimitSpec& policy,
+                                Tokens remaining, Instant now) const;
+  void add(OpenAdvance open, Instant now);
+  // Forgets advances that have ended, if they are old or their room is needed.
+  void make_room(Instant now);
+  // Returns whether its holder may still answer within `patience` of the first recall.
+  bool recall(Given& given, base::Duration patience, Instant now);
+
+  const LeaderContext& context_;
+  OwnedBuckets& owned_;
+  All given_;
+  std::map<std::string, base::TimePoint> unknown_until_;      // by limit, after a crash
+  std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // request, by sender
+  ChangedKeys stopped_;
+  base::TimePoint next_sweep_{};
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,63 @@
+// What a node publishes of itself through gossip.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "bucket/lease_policy.h"
+#include "node/types/rights.h"
+#include "node/types/versions.h"
+
+namespace brigade::node {
+
+// Changes rarely; part of the member record.
+struct MemberMeta {
+  std::string redis;
+  std::string http;
+  std::string envoy;
+  std::string region;
+  std::string zone;
+  std::string version;
+  std::vector<std::uint32_t> keys;  // secure::KeyId, newest first; none: it speaks in the clear
+  bool accepts_plain = false;       // talks in the clear with those who do
+  ClusterVersion cluster_version = kOldestVersion;  // the newest that its program knows
+};
+struct LeadReport {
+  ShardId shard;
+  std::uint64_t term = 0;
+};
+struct FreeReport {
+  std::uint64_t limit = 0;  // PeerTable::hash_of the ledger
+  bucket::BucketState own;
+};
+// What the load monitoring agent saw last.
+struct LoadReport {
+  double cpu = 0;  // 0..1 of the cores allowed
+  std::uint64_t memory_bytes = 0;
+  std::uint64_t memory_limit_bytes = 0;  // of the container, else of the machine; 0: unknown
+  std::uint64_t net_in_bps = 0;
+  std::uint64_t net_out_bps = 0;
+  double request_ms_p99 = 0;  // of all client protocols, and of each
+  double redis_ms_p99 = 0;
+  double http_ms_p99 = 0;
+  double queue_ms = 0;  // how long work waited for the loop, at worst
+  double offered_per_s = 0;
+  bool pressed = false;  // too busy to be given more
+};
+// Changes all the time; an opaque digest to gossip.
+struct NodeDigest {
+  LoadReport load;
+  bool draining = false;
+  bool leaving = false;           // for good: its replicas must go elsewhere
+  bool takes_hash_slots = false;  // it has --redis-cluster, and is ready
+  std::uint32_t replicas = 0;     // of shards, on this node
+  std::uint32_t leading = 0;      // how many of them lead; `leads` may be shortened
+  std::vector<LeadReport> leads;  // shards that this node leads
+  std::vector<Version> configs;   // per shard: the configuration that this node serves
+  std::vector<FreeReport> free;   // at most kMaxFreeReports, most free first
+  static constexpr std::size_t kMaxFreeReports = 8;
+};
+
+}  // namespace brigade::node
