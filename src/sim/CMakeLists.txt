@@ -67,7 +67,7 @@ brigade_room(sim_model
     model/bans.cc
     model/branches.cc
     model/key.cc
-    model/key_bans.cc model/key_bills.cc model/key_slots.cc
+    model/key_advances.cc model/key_bans.cc model/key_bills.cc model/key_slots.cc
     model/purse.cc model/range.cc
     model/request.cc
     model/terms.cc)

@@ -114,6 +114,7 @@ void World::boot(Machine& machine) {
                                     .predicts = config_.predicts,
                                     .bug = config_.bug}};
   config.key_seed = config_.key_seed;
+  config.regional_throttle = config_.regional_throttle;
   config.version = machine.version;
   config.memory_max = config_.memory_max;
   config.snapshot_every = 200;

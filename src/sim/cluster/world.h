@@ -67,6 +67,7 @@ struct WorldConfig {
   // Machines lie in turn in so many of the regions us, eu and ap, which are 70, 140 and 200 ms of
   // round trip apart.
   std::size_t regions = 1;
+  bool regional_throttle = false;
 };
 
 class Checkers;

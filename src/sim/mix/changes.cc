@@ -20,6 +20,11 @@ constexpr double kCopiedWithin = 2.5;
 // After a crash, a change may be refused until in-memory buckets are full again (G7).
 constexpr double kRefilled = 20;
 
+// In several regions, until advances have ended too (D8).
+double premature_for(const Stage& stage) {
+  return stage.conditions.has_regions ? model::kAdvanceLasts : kRefilled;
+}
+
 std::string member(const Stage& stage, std::int64_t number) {
   return "n" + std::to_string(stage.running(number).value_or(0) + 1);
 }
@@ -161,7 +166,11 @@ void Changes::declare_throttle(const Fields& step) {
     return;
   }
   stage_.follow(std::string(kThrottle));
-  const auto limit = std::make_shared<const Fields>(step);
+  Fields declared = step;
+  if (stage_.config.regional_throttle && !step.has("ban")) {
+    declared.set("regional", "");
+  }
+  const auto limit = std::make_shared<const Fields>(std::move(declared));
   stage_.each_key(std::string(kThrottle), [&](const Bucket&, model::Key& key) {
     key.begin({.edit = [limit](Settings& settings) { settings.declare(limit); }});
     key.end(Effect::kDone);
@@ -321,13 +330,15 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
             (refusal != nullptr && refusal->kind == node::Refusal::Kind::kUnavailable)) {
           // Until a shard takes the change, it has other limits than the rest.
           if (partly) {
-            stage_.trouble(kRefilled);
+            stage_.trouble(premature_for(stage_));
           }
           const Effect effect = lags ? Effect::kDone : Effect::kUnknown;
           const auto copied = [=, this] { stage_.after(kCopiedWithin, [=] { end(effect); }); };
           console_.when_calm([=, this] {
-            if (!partly && step.verb == "apply" && stage_.lists_keys) {
-              stage_.trouble(kRefilled);  // nobody was told whether a shard waits for that
+            if (!partly && step.verb == "apply" &&
+                (stage_.lists_keys || stage_.conditions.has_regions)) {
+              stage_.trouble(
+                  premature_for(stage_));  // nobody was told whether a shard waits for that
             }
             console_.when_calm(copied);
           });

@@ -41,7 +41,8 @@ model::Told told_of(const node::Decision& decision) {
                    .remaining = decision.remaining.as_double(),
                    .burst = decision.burst.as_double(),
                    .ban_left = in_seconds(decision.ban_left),
-                   .window_left = in_seconds(decision.window_left)};
+                   .window_left = in_seconds(decision.window_left),
+                   .borrowed = decision.source == node::Source::kBorrowed};
   if (decision.exempt) {
     told.outcome = "exempt";
   } else if (told.outcome.empty()) {

@@ -131,6 +131,7 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   spec.charges = limit.has("charge");
   spec.overage = Tokens::whole(limit.number("overage"));
   spec.count_all = limit.has("count_all");
+  spec.regional = limit.has("regional");
   if (limit.has("notify")) {
     spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
   }

@@ -18,7 +18,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 56> kFeatures{{
+constexpr std::array<Feature, 58> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -79,6 +79,9 @@ constexpr std::array<Feature, 56> kFeatures{{
     {"clocks", 12, true},
     {"recover", 10, true},
     {"quorum_loss", 8, true},
+    // see spread_over_regions()
+    {"regions", 0},
+    {"regional", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -93,6 +96,38 @@ const std::array<Features, 7> kThemes{{
     {"windows", "billing_days", "reserve", "hot", "changes", "crashes", "one_key"},
 }};
 
+// Any story can play in several regions, and any of its limits be regional that may be.
+void spread_over_regions(Story& story, Dice dice, Features& used) {
+  constexpr std::uint64_t kPercent = 12;
+  if (!dice.allowed.contains("regions") && !dice.chance(kPercent)) {
+    return;
+  }
+  used.emplace("regions");
+  Fields& cluster = story.front().fields;
+  cluster.set("regions", dice.pick({2, 3, 3}));
+  if (dice.chance(70)) {
+    cluster.set("regional_throttle", "");
+  }
+  bool is_regional = true;
+  bool is_old = cluster.has("version");
+  for (Step& step : story) {
+    is_old = is_old && step.verb != "upgrade";
+    if (step.verb == "cut" && !step.fields.has("from") && dice.chance(60)) {
+      step.fields.set("region", "");
+    } else if (step.verb == "apply" && step.fields.text("limit") != kThrottle && !is_old) {
+      is_regional =
+          step.at_ms == 0 || !dice.chance(is_regional ? 5 : 40) ? is_regional : !is_regional;
+      Fields regional = step.fields;
+      regional.all.erase("node");
+      regional.set("regional", "");
+      if (is_regional && spec_of(regional)) {
+        step.fields.set("regional", "");
+        used.emplace("regional");
+      }
+    }
+  }
+}
+
 class Author {
  public:
   Author(std::uint64_t seed, const DrawOptions& options)
@@ -103,7 +138,7 @@ class Author {
       dice_.allowed.merge(Features(dice_.any(kThemes)));
     }
     for (const Feature& feature : kFeatures) {
-      if (dice_.chance(themed ? feature.percent / 3 : feature.percent)) {
+      if (feature.percent > 0 && dice_.chance(themed ? feature.percent / 3 : feature.percent)) {
         dice_.allowed.emplace(feature.name);
       }
       if (feature.fault && options.calm) {
@@ -130,6 +165,8 @@ class Author {
     if (old_) {
       add("upgrade");
     }
+    spread_over_regions(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                        dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 

@@ -41,7 +41,7 @@ bool Mishaps::perform(const Step& step) {
             ? std::optional(static_cast<std::size_t>(step.fields.number("from")) % world.machines())
             : std::nullopt;
     stage_.lose_process(lasts);
-    world.cut(machine, from, time);
+    step.fields.has("region") ? world.cut_region(machine, time) : world.cut(machine, from, time);
   } else if (step.verb == "pause") {
     stage_.lose_process(lasts);
     world.pause(machine, time);

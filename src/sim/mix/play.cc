@@ -48,12 +48,17 @@ class Play {
   void run_until_idle(double from) {
     const auto busy = [&] {
       return stage_.conditions.now <= from || stage_.conditions.troubled() || operating_ ||
-             !clients_.idle() || !console_.idle();
+             !clients_.idle() || !console_.idle() || holds_advances();
     };
     while (busy() && stage_.world.run(stage_.world.now() + base::milliseconds(100))) {
       stage_.fail("all faults have ended",
                   stage_.conditions.now > from + kLongest ? "the cluster does not recover" : "");
     }
+  }
+
+  [[nodiscard]] bool holds_advances() const {
+    return std::ranges::any_of(stage_.keys,
+                               [](const auto& one) { return one.second.may_have_advances(); });
   }
 
   void tick() {

@@ -37,7 +37,10 @@ WorldConfig config_of(const Fields& cluster, node::Bug bug) {
       .bug = bug,
       .spares = spares,
       .version = static_cast<node::ClusterVersion>(cluster.number("version", node::kNewestVersion)),
-      .memory_max = static_cast<std::size_t>(cluster.number("memory_max"))};
+      .memory_max = static_cast<std::size_t>(cluster.number("memory_max")),
+      .regions =
+          static_cast<std::size_t>(std::clamp<std::int64_t>(cluster.number("regions", 1), 1, 3)),
+      .regional_throttle = cluster.has("regional_throttle")};
 }
 
 Duration duration_of(double seconds) {
@@ -53,7 +56,8 @@ Stage::Stage(const Fields& cluster, RunOptions run_options)
       conditions{.calm_from = -kBoot,
                  .memory_cap = config.memory_max > 0,
                  .old_version = config.version < node::kNewestVersion,
-                 .began_below_version_9 = config.version < node::kCustomersVersion},
+                 .began_below_version_9 = config.version < node::kCustomersVersion,
+                 .has_regions = config.regions > 1},
       wall_at_start(kFirstWall),
       start_(world.now() + duration_of(kBoot)) {
   read_clocks();

@@ -105,6 +105,10 @@ bool Balance::may_put_off_expiry() const {
   Settings next = settings_;
   next.expire(next.next_expiry());
   const Terms after = terms_of(next, key_);
+  if (settings_.limit && settings_.limit->has("regional") && conditions_->calm_from > 0 &&
+      conditions_->now < conditions_->calm_from + kAdvanceLasts) {
+    return true;  // D8
+  }
   const bool emptied = losses_ > 0 && conditions_->now < conditions_->calm_from + kInMemoryRefills;
   return emptied && (bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory)) &&
          after.has_bucket() && after.kind != Kind::kInMemory;

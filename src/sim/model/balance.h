@@ -10,6 +10,9 @@
 
 namespace brigade::sim::model {
 
+// An advance has ended, and is settled, so many seconds after it was given (D7).
+constexpr double kAdvanceLasts = 32;
+
 // What all keys share. Times are in seconds.
 struct Conditions {
   double now = 0;
@@ -23,6 +26,7 @@ struct Conditions {
   // lists what they get wrong.
   bool old_version = false;
   bool began_below_version_9 = false;
+  bool has_regions = false;  // up to 200 ms apart
 
   [[nodiscard]] bool troubled() const { return now < calm_from; }
 };

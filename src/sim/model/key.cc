@@ -15,6 +15,7 @@ constexpr std::size_t kHotRequests = 12;
 constexpr double kHotWindow = 1.5;
 // Nodes hear of a change within so long. Shares and their leases take longer to return.
 constexpr double kChangeSpreads = 0.3;
+constexpr double kFarChangeSpreads = 1.5;
 constexpr double kSharesReturn = 1;
 constexpr double kTransferLasts = 2;
 // A lost owner may not have logged the refunds of so long ago, nor lowered its marks of slots.
@@ -31,7 +32,8 @@ Key::Key(const Conditions& conditions, const std::string& name)
     : conditions_(&conditions),
       branches_(conditions, name),
       bans_(conditions),
-      change_spreads_(name.empty() ? kSharesReturn : kChangeSpreads) {}
+      change_spreads_((name.empty() ? kSharesReturn : kChangeSpreads) +
+                      (conditions.has_regions ? kFarChangeSpreads : 0)) {}
 
 double Key::in_flight() const {
   double sum = 0;
@@ -107,6 +109,7 @@ void Key::update() {
     disturb();
   }
   bans_.follow_clocks();
+  follow_advances(era);
   close_ended();
   double reserved = 0;
   for (const auto& [id, reservation] : reservations_) {
@@ -152,7 +155,7 @@ void Key::update() {
       one.room = one.actual ? one.room : std::min(one.room, lack - (reserved - one.cost));
     }
   });
-  const double under_way = in_flight();
+  const double under_way = in_flight() + (advanced_.empty() ? 0 : unsettled());
   const double slots = open_.empty() ? 0 : slots_.in_flight(now).most;
   for (auto& [id, open] : open_) {
     look(open, under_way - (open.ask.peek ? 0 : open.ask.cost), slots);
@@ -186,6 +189,9 @@ void Key::look(Open& open, double others, double slots) {
 
     note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
   });
+  // A peek recalls nothing, and a busy key is refused for a second by what its owner said.
+  note(Outlook::kHideLevel, may_have_advances());
+  note(Outlook::kLackTokens, may_have_advances() && (open.ask.peek || is_hot()));
   outlook.refill = (now - open.asked) * outlook.fastest_rate;
   note(Outlook::kLackTokens, outlook.may_be(Outlook::kCache) && now < raised_at_ + kChangeSpreads);
   outlook.most_in_flight =
@@ -200,6 +206,7 @@ void Key::ask(RequestId id, const Ask& ask) {
   const bool alone = is_quiet();
   if (!ask.peek) {
     disturb();
+    expect_advances();
     asked_at_ = marked_at_ = now;
     asked_.push_back(now);
     std::erase_if(asked_, [&](double at) { return at < now - kHotWindow; });
@@ -239,6 +246,15 @@ void Key::may_have_taken(RequestId id, const Open& open) {
 
 std::string Key::answer(RequestId id, const Told& told) {
   update();
+  if (told.borrowed && told.outcome == "admitted" && may_have_advances()) {
+    advanced_.push_back({.at = conditions_->now, .spent = open_.at(id).ask.cost});
+  }
+  if (may_be_outdated(told)) {
+    Open outdated = open_.extract(id).mapped();
+    outdated.outlook.first = std::min(outdated.outlook.first, advanced_in_);
+    may_have_taken(id, outdated);
+    return {};
+  }
   const Open open = open_.at(id);
   std::string wrong = judge(open.ask, open.outlook, told);
   wrong = wrong.empty() ? judge_ban(open, told) : wrong;

@@ -72,6 +72,7 @@ class Key {
   [[nodiscard]] bool has_just_changed() const {
     return conditions_->now < std::max(changed_at_, lent_until_) + change_spreads_;
   }
+  [[nodiscard]] bool may_have_advances() const { return conditions_->now < advances_until_; }
   // Whether its quota was ever lowered below what it may have used.
   [[nodiscard]] bool was_above_quota() const { return was_above_quota_; }
   // The earliest that is possible, by the wall clock.
@@ -139,6 +140,14 @@ class Key {
   static Range draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken);
   [[nodiscard]] std::string take(RequestId id, const Open& open, const Told& told);
   [[nodiscard]] std::string take_slot(RequestId id, const Open& open);
+  // key_advances.cc
+  void expect_advances();
+  // `before`: the era before this update.
+  void follow_advances(Era before);
+  // What an advance may still hold back of the admissions from it.
+  [[nodiscard]] double unsettled();
+  // Whether the admission may come from an advance of an earlier window, or of earlier terms.
+  [[nodiscard]] bool may_be_outdated(const Told& told) const;
   // A request is served without tokens. Returns whether its use is surely counted.
   bool count_free_use(const Open& open);
   // An admission has been answered.
@@ -160,7 +169,11 @@ class Key {
   std::map<RequestId, Reservation> reservations_;
   std::map<int, std::set<int>> reached_;  // by threshold, the windows that must have its notice
   std::deque<Moved> moved_;               // since shortly before the latest fault
-  std::deque<double> asked_;              // in the last seconds
+  std::deque<Moved> advanced_;            // admissions whose advances may not be settled
+  Era advanced_in_;  // the earliest in which an advance that is held may have been given
+  double era_began_ = -kEndless;
+  double advances_until_ = -kEndless;
+  std::deque<double> asked_;  // in the last seconds
   std::uint64_t disturbances_ = 0;
   double hot_until_ = 0;
   double changed_at_ = -kEndless;

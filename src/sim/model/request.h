@@ -30,6 +30,7 @@ struct Told {
   std::optional<double> burst = {};
   double ban_left = 0;
   double window_left = 0;
+  bool borrowed = false;                 // from a lease or an advance
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
 };
 

@@ -46,7 +46,9 @@ const bucket::LimitSpec* LossChecker::prepaid_spec(const Watched& one,
   const bucket::LimitSpec* spec = config != nullptr ? &config->spec
                                   : implicit        ? &limits_.spec(one.spec)
                                                     : nullptr;
-  if (spec == nullptr || spec->blocked() || bucket::kind_of(*spec) != bucket::LimitKind::kPrepaid) {
+  // A crash also loses the refunds of a regional key's advances.
+  if (spec == nullptr || spec->blocked() || spec->regional ||
+      bucket::kind_of(*spec) != bucket::LimitKind::kPrepaid) {
     return nullptr;
   }
   // Until the key's record has moved to this table, its tokens are out of reach but not lost (G3).

@@ -162,6 +162,9 @@ void ReservationTracker::note_leaders_reservations() {
                                                  .life = machine->life,
                                                  .term = replica->core().term().value()};
         for (const auto& [id, one] : owned->reservations().all()) {
+          if (owned->reservations().is_pinned(one)) {
+            continue;  // an advance counts when its holder spends it
+          }
           // One that was made in the moment of a handover is new to its next leader, too.
           const bool decides = owned->in_authority(now);
           const bool fresh = decides && one.since == now.slow.time_since_epoch();

@@ -9,21 +9,23 @@
 namespace brigade::sim {
 namespace {
 
-// A counter refunds nothing of an earlier window.
+// A counter refunds nothing of an earlier window. Advances count at their holders.
 Tokens refundable_at(const node::OwnedBuckets& owned, const node::TokenStore& store,
                      const node::LedgerId& bucket) {
   const std::string_view limit = node::TableId(bucket.limit).limit();
   const auto* const table = store.counters().counting(limit);
-  if (table == nullptr) {
-    return owned.reservations().refundable(bucket.limit, bucket.key);
+  const node::Reservations& all = owned.reservations();
+  const Tokens open = all.refundable(table != nullptr ? limit : bucket.limit, bucket.key);
+  if (open == Tokens{} || (table == nullptr && !all.has_pinned())) {
+    return open;
   }
+  const bucket::Counter counter =
+      table != nullptr ? owned.counters().counter(*table, bucket.key) : bucket::Counter();
   Tokens sum;
-  if (owned.reservations().refundable(limit, bucket.key) > Tokens{}) {
-    const bucket::Counter counter = owned.counters().counter(*table, bucket.key);
-    for (const auto& [id, one] : owned.reservations().all()) {
-      sum +=
-          one.bucket.key == bucket.key && counter.refunds(one.counted) ? one.refundable : Tokens{};
-    }
+  for (const auto& [id, one] : all.all()) {
+    const bool refunds = table != nullptr ? counter.refunds(one.counted) : one.bucket == bucket;
+    sum +=
+        one.bucket.key == bucket.key && refunds && !all.is_pinned(one) ? one.refundable : Tokens{};
   }
   return sum;
 }
@@ -103,6 +105,16 @@ Tokens SpendableTokens::at_owner(const Watched& one) const {
     const Tokens debt = strict ? Tokens{} : limits_.spec(one.spec).debt();
     const Tokens refundable = refundable_at(owned, store, {.limit = limit, .key = id.key});
     sum += std::max(level, -debt) + debt + std::min(refundable, std::max(Tokens{}, room));
+  }
+  return sum;
+}
+
+Tokens SpendableTokens::in_advances(const Watched& one) const {
+  Tokens sum;
+  for (const Machine* machine : scene_.machines()) {
+    if (machine->node && !machine->node->advances().empty()) {
+      sum += machine->node->advances().spendable(one.at_home.key, scene_.clock(*machine).fast);
+    }
   }
   return sum;
 }

@@ -18,13 +18,14 @@ class SpendableTokens {
 
   // A limit that changes its kind may have tokens in two places for a while.
   [[nodiscard]] Tokens all(const Watched& one) {
-    return one.strictly + at_nodes(one) + at_owner(one);
+    return one.strictly + at_nodes(one) + at_owner(one) + in_advances(one);
   }
   // In the pool, in shares, at proxies and in leases.
   [[nodiscard]] Tokens at_nodes(const Watched& one);
 
  private:
   [[nodiscard]] Tokens at_owner(const Watched& one) const;
+  [[nodiscard]] Tokens in_advances(const Watched& one) const;
   [[nodiscard]] Tokens at_proxies(const Watched& one);
   [[nodiscard]] static Tokens room_of(const Watched& one, node::NodeId holder);
   // What a node could spend of a bucket, and what is in flight between that and the ledger.

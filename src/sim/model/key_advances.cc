@@ -1,0 +1,68 @@
+// What advances change for a key of a regional limit (protocol 6.24).
+#include <algorithm>
+
+#include "sim/model/key.h"
+
+namespace brigade::sim::model {
+namespace {
+
+// A node renews a key's advance for so long after its last request.
+constexpr double kKeyStaysWarm = 60;
+
+}  // namespace
+
+void Key::expect_advances() {
+  branches_.each([&](const Balance& balance) {
+    const auto& limit = balance.settings().limit;
+    if (conditions_->has_regions && limit && limit->has("regional")) {
+      advances_until_ = conditions_->now + kKeyStaysWarm + kAdvanceLasts;
+    }
+  });
+}
+
+void Key::follow_advances(Era before) {
+  const double now = conditions_->now;
+  const bool is_new = before != branches_.latest_era();
+  era_began_ = is_new ? now : era_began_;
+  advanced_in_ = now < era_began_ + kAdvanceLasts ? advanced_in_ : branches_.latest_era();
+  // The owner counts what was spent of an advance from when it is settled (D5).
+  for (; !advanced_.empty() && advanced_.front().at + kAdvanceLasts < now; advanced_.pop_front()) {
+    branches_.each([&](Balance& balance) {
+      balance.may_lose(std::min(advanced_.front().spent, kAdvanceLasts * balance.fastest_rate()));
+    });
+  }
+  if (!may_have_advances()) {
+    return;
+  }
+  for (auto& [id, one] : reservations_) {
+    one.due = false;  // refill cuts the oldest reservation first
+  }
+  // A fault may lose an advance, and a late settlement gives no notice.
+  if (conditions_->troubled()) {
+    branches_.each([](Balance& balance) { balance.may_lose(kEndless); });
+  }
+  if (conditions_->troubled() || is_new) {
+    reached_.clear();
+  }
+}
+
+double Key::unsettled() {
+  double sum = 0;
+  for (const Moved& one : advanced_) {
+    sum += one.spent;
+  }
+  double rate = 0;
+  branches_.each([&](const Balance& balance) { rate = std::max(rate, balance.fastest_rate()); });
+  return std::min(sum, kAdvanceLasts * rate);
+}
+
+// A clock that jumps ends a window early. A block or a lower rate does not wait for a holder that
+// is cut off, or that only a crashed leader knew of.
+bool Key::may_be_outdated(const Told& told) const {
+  const double since = conditions_->now - kAdvanceLasts;
+  return told.borrowed && told.outcome == "admitted" && may_have_advances() &&
+         (era_began_ > since ||
+          (changed_at_ > since && conditions_->calm_from > std::max(0.0, since)));
+}
+
+}  // namespace brigade::sim::model
