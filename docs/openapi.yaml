@@ -1476,6 +1476,7 @@ components:
         starts_on: {$ref: "#/components/schemas/StartsOn"}
         notify_at: {type: array, maxItems: 8, items: {type: string, example: 80%}}
         count_all: {type: boolean}
+        regional: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
         hold: {type: string, default: 30s}
         ban:
@@ -2136,6 +2137,8 @@ components:
               overage: {type: number}
               previous_credit_used: {type: number}
               previous_overage: {type: number}
+              advanced: {type: number}
+              previous_advanced: {type: number}
               terms: {$ref: "#/components/schemas/PeriodTerms"}
               previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
               window: {$ref: "#/components/schemas/UsageWindow"}
@@ -2190,6 +2193,7 @@ components:
             time_zone: {type: string}
             notify_at: {type: array, items: {type: integer}, description: Percentages.}
             count_all: {type: boolean}
+            regional: {type: boolean}
             blocked: {type: boolean}
             exempt: {type: boolean}
             override: {$ref: "#/components/schemas/ExplainedOverride"}
@@ -2233,6 +2237,16 @@ components:
           properties:
             shard: {type: integer, nullable: true}
             leader: {type: string, nullable: true}
+        advances:
+          description: Of a regional limit's key. Missing if it has none.
+          type: array
+          items:
+            type: object
+            required: [holder, tokens, ends_ms]
+            properties:
+              holder: {type: string, example: ap1 in ap}
+              tokens: {type: number, description: As given. The holder may have spent some.}
+              ends_ms: {type: integer, format: int64}
         shares:
           description: Of a spread limit.
           type: array
