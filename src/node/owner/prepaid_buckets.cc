@@ -16,6 +16,12 @@ BucketTerms implicit_terms(const bucket::LimitSpec* spec) {
   return spec == nullptr ? BucketTerms{} : BucketTerms{.rate = spec->rate, .size = spec->burst};
 }
 
+// Of a table that CL.THROTTLE has made already.
+BucketTerms implicit_terms(const TokenStore& store, std::string_view limit, const KeyHash& key) {
+  const LoggedBuckets::Limit* const table = store.buckets().find(limit, key);
+  return table != nullptr && table->implicit ? table->keys.terms() : BucketTerms{};
+}
+
 }  // namespace
 
 PrepaidBuckets::PrepaidBuckets(const TokenStore& store, base::Drift drift, Bug bug, Instant now,
@@ -209,7 +215,8 @@ bool PrepaidBuckets::decide(const KeyRequest& take, const bucket::LimitSpec& spe
 }
 
 void PrepaidBuckets::refund(const LedgerId& id, Tokens amount, Instant now) {
-  const auto view = look(id.limit, id.key, {}, now);
+  const BucketTerms implicit = implicit_terms(store_, id.limit, id.key);
+  const auto view = look(id.limit, id.key, implicit, now);
   if (!view || amount <= Tokens{}) {
     return;
   }
@@ -231,10 +238,10 @@ void PrepaidBuckets::refund(const LedgerId& id, Tokens amount, Instant now) {
   }
   if (beyond_log > largest_loss(view->terms.size)) {
     COVERED("a refund goes back into a slow key's bucket");
-    wanted_.emplace(id, BucketTerms{});
+    wanted_.emplace(id, implicit);
   } else if (beyond_log >
              largest_chunk(id.limit, view->terms) + LoggedBuckets::overdraft(view->terms)) {
-    log_soon(id, {}, now);
+    log_soon(id, implicit, now);
   }
 }
 
@@ -567,7 +574,7 @@ base::TimePoint PrepaidBuckets::next_deadline(Instant now) const {
 // ---- state ----
 
 Tokens PrepaidBuckets::room(std::string_view limit, const KeyHash& key, Instant now) const {
-  const auto view = look(limit, key, {}, now);
+  const auto view = look(limit, key, implicit_terms(store_, limit, key), now);
   return view ? std::max(Tokens{}, view->terms.size - total(limit, key, *view, now)) : Tokens{};
 }
 
@@ -587,9 +594,7 @@ Tokens PrepaidBuckets::credit(const LedgerId& id, Instant now) const {
 }
 
 Tokens PrepaidBuckets::spendable(const LedgerId& id, Instant now) const {
-  const LoggedBuckets::Limit* limit = store_.buckets().find(id.limit, id.key);
-  const bool implicit = limit != nullptr && limit->implicit;
-  const auto view = look(id.limit, id.key, implicit ? limit->keys.terms() : BucketTerms{}, now);
+  const auto view = look(id.limit, id.key, implicit_terms(store_, id.limit, id.key), now);
   return view ? total(id.limit, id.key, *view, now) : Tokens{};
 }
 
