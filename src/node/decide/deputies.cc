@@ -203,9 +203,10 @@ void Deputies::on(NodeId from, const DeputyRequest& request, Instant now) {
   }
   const Ticket ticket = node_.outbox.new_ticket();
   if (Decision decision; decide(request, ticket, now, decision)) {
-    told = {.reply = reply_of(request.ticket, decision),
-            .taken = now.fast,
-            .valid_until = decision.admitted() ? decision.valid_until : base::kNever};
+    told = {
+        .reply = reply_of(request.ticket, decision),
+        .taken = now.fast,
+        .valid_until = decision.admitted() && !request.peek ? decision.valid_until : base::kNever};
     return tell(from, told);
   }
   told.reply = {.ticket = request.ticket, .state = DeputyReply::State::kWaiting};
@@ -213,9 +214,11 @@ void Deputies::on(NodeId from, const DeputyRequest& request, Instant now) {
 }
 
 void Deputies::tell(NodeId to, const Told& told) {
-  const bool ends = told.valid_until != base::kNever;
-  node_.outbox.send(to, told.reply,
-                    ends ? base::grid_before(told.valid_until, kExpiryStep) : base::kNever);
+  const bool is_rounded =
+      told.valid_until != base::kNever && told.valid_until > told.taken + 4 * kExpiryStep;
+  node_.outbox.send(
+      to, told.reply,
+      is_rounded ? base::grid_before(told.valid_until, kExpiryStep) : told.valid_until);
 }
 
 void Deputies::collect(std::vector<Answer>& answers) {
