@@ -48,8 +48,8 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			switch code := answer.code(); {
 			case code == "UNAVAILABLE":
 				node.setFailed(time.Now().Add(leftAlone))
-				if answer.moves() && len(nodes) == 1 {
-					nodes = append(nodes, node)
+				if answer.moves() && isOnlyAddress(node, nodes) {
+					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
 			case name != "" && strings.HasPrefix(string(answer), "ERR unknown option 'SLOT'"):
 				node.setOld(time.Now().Add(oldNode))
@@ -64,7 +64,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if ctx.Err() != nil { // not the node's fault
 				return nil, nil, ctx.Err()
 			}
-			node.setFailed(time.Now().Add(leftAlone))
+			if !node.isFallback || i == 0 { // the nodes before it may have left too little time for a far one
+				node.setFailed(time.Now().Add(leftAlone))
+			}
 			silent, is := told.(silence)
 			mayBeCharged = !is || silent.sent
 		}
@@ -77,6 +79,17 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 		}
 	}
 	return nil, nil, ctx.Err()
+}
+
+// isOnlyAddress is whether n is the only preferred node, or the only fallback node, and is listed once.
+func isOnlyAddress(n *node, nodes []*node) bool {
+	alike := 0
+	for _, one := range nodes {
+		if one.isFallback == n.isFallback {
+			alike++
+		}
+	}
+	return alike == 1
 }
 
 // try asks one node. The route of the limit is fetched on the way when it is due.

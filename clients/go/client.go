@@ -77,6 +77,7 @@ type Options struct {
 	Token     string      // sent as AUTH
 	TLS       *tls.Config // nil: in the clear
 	Reasons   bool        // Acquire and Peek ask why a request was refused; nodes of earlier releases reject that
+	Fallback  string      // more addresses, with commas, which are asked in this order once all other nodes have failed
 }
 
 // Request says more about what is wanted of a limit.
@@ -121,6 +122,16 @@ func NewClient(nodes string, options Options) (*Client, error) {
 	dice.Shuffle(len(c.nodes), func(i, j int) { c.nodes[i], c.nodes[j] = c.nodes[j], c.nodes[i] })
 	if len(c.nodes) > 1 {
 		c.routes = newRoutes(c.nodes)
+	}
+	if options.Fallback != "" {
+		for _, address := range strings.Split(options.Fallback, ",") {
+			node, err := newNode(address)
+			if err != nil {
+				return nil, err
+			}
+			node.isFallback = true
+			c.nodes = append(c.nodes, node)
+		}
 	}
 	return c, nil
 }
@@ -296,7 +307,7 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, er
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {
-	if routes := c.routes; routes != nil && routes.beginQuery(limit, n, time.Now()) {
+	if routes := c.routes; routes != nil && !n.isFallback && routes.beginQuery(limit, n, time.Now()) {
 		query := connection.send([]string{"CLIENT", "ROUTE", limit}, nil)
 		go func() {
 			switch reply := connection.await(context.Background(), query, patience).(type) {

@@ -13,6 +13,7 @@ const connectionsMax = 16
 
 type node struct {
 	address     string
+	isFallback  bool
 	mutex       sync.Mutex
 	failedUntil time.Time // zero: it answered last time
 	oldUntil    time.Time // its release does not know the option SLOT

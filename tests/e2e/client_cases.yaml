@@ -2,6 +2,7 @@
 
 # One call with a new key meets a fault of faulty_relay.py, or is cancelled while its answer is late. It costs 100 of 1,000 tokens.
 # `with` has more arguments of the call, and `answer` what it must return, by default no decision.
+# With `fallback`, the client prefers one node, and has the others as its fallback.
 # `left` names the limits that it asks, and the tokens that each must have in the end. "" stands for a throttle.
 faults:
   # A request that may have arrived is not sent again.
@@ -17,7 +18,9 @@ faults:
   - {fault: late, left: {once-strict: 900}}
   - {fault: late, left: {"": 900}}
   - {fault: stalled, left: {once-quota: 900}}
+  - {fault: lost, fallback: true, left: {once-strict: 900}}
   # With an id it fails over.
+  - {fault: lost, fallback: true, with: {id: order 3}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: lost, with: {id: order 1}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: uncertain, with: {id: order 2}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   # A slot or reservation that nobody heard of is given back.

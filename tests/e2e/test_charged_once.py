@@ -80,14 +80,16 @@ def call(client, limit, key, **options):
 
 
 @pytest.mark.parametrize(("client", "case"), [
-    pytest.param(name, case, id="-".join([name, case["fault"], *case["left"], *case.get("with", ())]))
+    pytest.param(name, case, id="-".join([name, case["fault"], *case["left"], *case.get("with", ()), *case.keys() & {"fallback"}]))
     for name in DRIVERS for case in CASES["faults"] if case["fault"] != "cancelled" or name in CANCELLING], indirect=["client"])
 def test_a_call_that_meets_a_fault(client, relays, nodes, case):
     kind, limits, options = case["fault"], list(case["left"]), case.get("with", {})
+    first, *others = relays.addresses
+    where = {"nodes": [first], "fallback": ",".join(others)} if case.get("fallback") else {"nodes": relays.addresses}
 
     def struck():
         """Repeats if a busy machine kept the request from being decided."""
-        client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
+        client.do("open", **where, timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
         fault, key = relays.arm("late" if kind == "cancelled" else kind), next(KEYS)
         if kind == "cancelled":
             answer = client.do("cancel", after_ms=IMPATIENT_MS, limit=limits[0], key=key, cost=COST, **options)

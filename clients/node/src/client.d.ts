@@ -8,6 +8,7 @@ export interface Options {
   routeKeys?: boolean;
   reasons?: boolean;
   overloadStatuses?: number[];
+  fallback?: string | string[];
 }
 
 export interface Decision {

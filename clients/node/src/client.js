@@ -40,14 +40,16 @@ class Client {
   // 'refuse' when no node decides. `token`: sent as AUTH. `tls`: what tls.connect() needs, such as {ca}.
   // `routeKeys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek() ask why a
   // request was refused; nodes of earlier releases reject that. `overloadStatuses`: the HTTP statuses that tell an adaptive
-  // limit of overload.
+  // limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed.
   constructor(nodes, {timeoutMs = 80, undecided = 'admit', token, tls, routeKeys = true, reasons = false,
-    overloadStatuses = OVERLOADED} = {}) {
+    overloadStatuses = OVERLOADED, fallback} = {}) {
     if (!['admit', 'refuse'].includes(undecided)) {
       throw new TypeError(`undecided: expected 'admit' or 'refuse': ${undecided}`);
     }
-    this.nodes = shuffled((Array.isArray(nodes) ? nodes : nodes.split(',')).map((address) => new Node(address)));
-    if (routeKeys && this.nodes.length > 1) this.#routes = new Routes(this.nodes);
+    const listed = (addresses) => (Array.isArray(addresses) ? addresses : addresses.split(','));
+    const preferred = shuffled(listed(nodes).map((address) => new Node(address)));
+    this.nodes = [...preferred, ...listed(fallback || []).map((address) => new Node(address, true))];
+    if (routeKeys && preferred.length > 1) this.#routes = new Routes(preferred);
     this.#reason = reasons ? ['REASON'] : [];
     this.timeoutMs = timeoutMs;
     this.overloadStatuses = [...overloadStatuses];
@@ -243,8 +245,9 @@ class Client {
       const name = request.named && node.oldUntil <= performance.now() ? randomUUID() : undefined;
       const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, name});
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
-        node.failedUntil = performance.now() + LEFT_ALONE_MS;
-        if (answer.moves && nodes.length === 1) nodes.push(node);
+        // The nodes before it may have left too little time for a far one.
+        if (!(answer instanceof Silence && node.isFallback && i > 0)) node.failedUntil = performance.now() + LEFT_ALONE_MS;
+        if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
         node.failedUntil = 0;
         return {node, answer};
@@ -284,7 +287,7 @@ class Client {
       if (!connection.isFree || waitMs > 0) connection = choose();
       begun = performance.now();
     }
-    if (this.#routes?.beginQuery(limit, node, begun)) {
+    if (!node.isFallback && this.#routes?.beginQuery(limit, node, begun)) {
       connection.ask(encode(['CLIENT', 'ROUTE', limit]), patience)
         .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
     }

@@ -192,12 +192,13 @@ class Connection {
 }
 
 class Node {
-  constructor(address) {
+  constructor(address, isFallback = false) {
     const parts = /^\s*(.+):(\d+)\s*$/.exec(address);
     if (!parts) throw new TypeError(`expected HOST:PORT, such as 10.0.0.1:7421: ${address}`);
     this.address = address.trim();
     this.host = parts[1].replace(/^\[(.*)\]$/, '$1');
     this.port = Number(parts[2]);
+    this.isFallback = isFallback;
     this.failedUntil = 0; // 0: it answered last time
     this.id = ''; // this and idExpires are kept by Routes
     this.idExpires = 0;

@@ -77,12 +77,13 @@ class Counts(typing.NamedTuple):
 
 
 class Node:
-    def __init__(self, address):
+    def __init__(self, address, is_fallback=False):
         host, colon, port = address.strip().rpartition(":")
         if not colon or not host or not port.isdigit():
             raise ValueError(f"expected HOST:PORT, such as 10.0.0.1:7421: {address!r}")
         self.address = address.strip()
         self.host, self.port = host.strip("[]"), int(port)
+        self.is_fallback = is_fallback
         self.failed_until = 0.0  # 0: it answered last time
         self.id, self.id_expires = "", 0.0  # kept by Routes
         self.old_until = 0.0  # its release does not know the option SLOT
@@ -127,16 +128,16 @@ class BaseClient:
     "refuse" when no node decides. `token`: sent as AUTH. `tls`: an ssl.SSLContext that trusts the nodes' certificates; None:
     in the clear. `route_keys`: whether a key is sent to the one of `nodes` that owns it. `reasons`: whether acquire() and peek()
     ask why a request was refused; nodes of earlier releases reject that. `overload_statuses`: the HTTP statuses that
-    tell an adaptive limit of overload."""
+    tell an adaptive limit of overload. `fallback`: more addresses, which are asked in this order once all of `nodes` have failed."""
 
     def __init__(self, nodes, *, timeout_ms=80, undecided="admit", token=None, tls=None, route_keys=True, reasons=False,
-                 overload_statuses=OVERLOADED):
+                 overload_statuses=OVERLOADED, fallback=None):
         if undecided not in ("admit", "refuse"):
             raise ValueError(f'undecided: expected "admit" or "refuse": {undecided!r}')
-        addresses = nodes.split(",") if isinstance(nodes, str) else nodes
-        self._nodes = [Node(address) for address in addresses]
-        random.shuffle(self._nodes)
-        self._routes = Routes(self._nodes) if route_keys and len(self._nodes) > 1 else None
+        preferred = [Node(address) for address in _listed(nodes)]
+        random.shuffle(preferred)
+        self._nodes = preferred + [Node(address, is_fallback=True) for address in _listed(fallback or ())]
+        self._routes = Routes(preferred) if route_keys and len(preferred) > 1 else None
         self._limits = Limits()
         self._reports = Reports()
         self._timeout = timeout_ms / 1000
@@ -344,9 +345,10 @@ class BaseClient:
             # More is the time of a program that was busy.
             left -= min(time.monotonic() - begun, ask.connecting if silent and not answer.sent else ask.answering)
             if silent or answer.code == "UNAVAILABLE":
-                node.failed_until = time.monotonic() + LEFT_ALONE
-                if not silent and answer.moves and len(nodes) == 1:
-                    nodes.append(node)
+                if not (silent and node.is_fallback and i):  # the nodes before it may have left too little time for a far one
+                    node.failed_until = time.monotonic() + LEFT_ALONE
+                if not silent and answer.moves and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
+                    nodes.insert(i + 1, node)
             elif answer.startswith("ERR unknown option 'SLOT'") and request.named and ask.words[-2] == "SLOT":
                 node.old_until = time.monotonic() + OLD_NODE
                 nodes.insert(i + 1, node)
@@ -366,7 +368,7 @@ class BaseClient:
         waiting = max(0.0, left - request.timeout)
         patience = (left - waiting) / (2 if has_next else 1)
         words = request.words + ["WAIT", int(waiting * 1000)] if request.wait else request.words
-        route = request.limit if self._routes and self._routes.begin_query(request.limit, node, now) else None
+        route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
         if not request.once:
             return Ask(node, words, patience, waiting + patience, request.wait > 0, route, batch)
         name = os.urandom(12).hex() if request.named and node.old_until <= now else None
@@ -418,6 +420,10 @@ class BaseClient:
     def _count(self, what):
         with self._counting:
             self._counts[what] += 1
+
+
+def _listed(addresses: str | typing.Iterable[str]) -> typing.Iterable[str]:
+    return addresses.split(",") if isinstance(addresses, str) else addresses
 
 
 def _optional_key(key):

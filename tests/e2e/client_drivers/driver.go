@@ -24,6 +24,7 @@ import (
 type call struct {
 	Do        string   `json:"do"`
 	Nodes     any      `json:"nodes"`
+	Fallback  string   `json:"fallback"`
 	TimeoutMs int      `json:"timeout_ms"`
 	Undecided string   `json:"undecided"`
 	Token     string   `json:"token"`
@@ -87,7 +88,7 @@ func open(c call) (any, error) {
 		}
 		nodes = strings.Join(addresses, ",")
 	}
-	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons}
+	options := brigade.Options{TimeoutMs: c.TimeoutMs, Token: c.Token, Reasons: c.Reasons, Fallback: c.Fallback}
 	if c.Undecided == "refuse" {
 		options.Undecided = brigade.Refuse
 	}

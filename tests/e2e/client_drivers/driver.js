@@ -12,8 +12,8 @@ const snake = (named) => Object.fromEntries(
   Object.entries(named).map(([name, value]) => [name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`), value]));
 
 const calls = {
-  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons}) {
-    client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, tls: ca && {ca: fs.readFileSync(ca)}});
+  open({nodes, timeout_ms: timeoutMs, undecided, token, tls_ca: ca, route_keys: routeKeys, reasons, fallback}) {
+    client = new Client(nodes, {timeoutMs, undecided, token, routeKeys, reasons, fallback, tls: ca && {ca: fs.readFileSync(ca)}});
     return {};
   },
   async acquire({limit, wait_ms: waitMs, ...options}) {

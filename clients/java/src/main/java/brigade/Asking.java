@@ -136,7 +136,9 @@ final class Asking<T> {
             node.setFailed(false);
             finish(node, told);
         } else if (!result.isDone()) { // a cancellation is not the node's fault
-            node.setFailed(true);
+            if (!node.isFallback() || at == 0) { // the nodes before it may have left too little time for a far one
+                node.setFailed(true);
+            }
             boolean mayHaveCrashed = silence.closed() && hasNext() && command.effect().parts().size() <= 1;
             if (silence.sent() && command.effect().once() && mayHaveCrashed) {
                 cluster.shareHasCrashed(command.target().limit(), node, nodes.get(at + 1), (ends - now()) / 3)
@@ -157,8 +159,8 @@ final class Asking<T> {
             next();
         } else if (failure.code().equals("UNAVAILABLE")) {
             attempt.node().setFailed(true);
-            if (failure.moves() && nodes.size() == 1) {
-                nodes.add(attempt.node());
+            if (failure.moves() && nodes.stream().filter(node -> node.isFallback() == attempt.node().isFallback()).count() == 1) {
+                nodes.add(at + 1, attempt.node());
             }
             failOver(false);
         } else if (failure.code().equals("UNCERTAIN") || failure.code().equals("TRYAGAIN")) {

@@ -31,10 +31,15 @@ final class Cluster {
     Cluster(String addresses, Options options) {
         this.options = options;
         for (String address : addresses.split(",", -1)) {
-            nodes.add(new Node(address.strip(), options));
+            nodes.add(new Node(address.strip(), false, options));
         }
         Collections.shuffle(nodes);
-        routes = options.routeKeys() && nodes.size() > 1 ? new Routes(nodes) : null;
+        routes = options.routeKeys() && nodes.size() > 1 ? new Routes(List.copyOf(nodes)) : null;
+        if (options.fallback() != null) {
+            for (String address : options.fallback().split(",", -1)) {
+                nodes.add(new Node(address.strip(), true, options));
+            }
+        }
     }
 
     Options options() {
@@ -96,7 +101,7 @@ final class Cluster {
     }
 
     void fetchRoute(Connection connection, Node node, String limit, long patience) {
-        if (routes != null && routes.beginQuery(limit, node, now())) {
+        if (routes != null && !node.isFallback() && routes.beginQuery(limit, node, now())) {
             connection.send(List.of("CLIENT", "ROUTE", Words.of(limit)), null).within(patience).thenAccept(reply -> {
                 if (reply != Connection.UNSENT && !(reply instanceof Connection.Silence)) {
                     routes.learn(limit, node, reply);

@@ -25,13 +25,14 @@ final class Node {
     private final String address;
     private final String host;
     private final int port;
+    private final boolean isFallback;
     private final Options options;
     private final List<Connection> connections = new ArrayList<>();
     private CompletableFuture<InetSocketAddress> lookup;
     private volatile long failedUntil; // 0: it answered last time
     private volatile long oldUntil;
 
-    Node(String address, Options options) {
+    Node(String address, boolean isFallback, Options options) {
         Matcher parts = ADDRESS.matcher(address);
         if (!parts.matches() || Integer.parseInt(parts.group(3)) > PORT_MAX) {
             throw new IllegalArgumentException("expected HOST:PORT, such as 10.0.0.1:7421: \"" + address + "\"");
@@ -39,11 +40,16 @@ final class Node {
         this.address = address;
         this.host = parts.group(1) != null ? parts.group(1) : parts.group(2);
         this.port = Integer.parseInt(parts.group(3));
+        this.isFallback = isFallback;
         this.options = options;
     }
 
     String address() {
         return address;
+    }
+
+    boolean isFallback() {
+        return isFallback;
     }
 
     /** Connections share a lookup, so that a name server that hangs holds one thread. */

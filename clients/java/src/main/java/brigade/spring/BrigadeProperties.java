@@ -13,7 +13,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 @ConfigurationProperties(prefix = "brigade", ignoreUnknownFields = false)
 record BrigadeProperties(List<String> nodes, Long timeoutMs, @DefaultValue("admit") Options.Undecided undecided, String token,
         String sslBundle, @DefaultValue("true") boolean routeKeys, boolean reasons, Set<Integer> overloadStatuses,
-        @DefaultValue Filter filter) {
+        @DefaultValue List<String> fallback, @DefaultValue Filter filter) {
     record Filter(@DefaultValue List<OneLimit> limits, @DefaultValue List<String> skip, @DefaultValue("true") boolean headers,
             @DefaultValue("0") List<String> proxies, @DefaultValue("32") int ipv4Prefix, @DefaultValue("64") int ipv6Prefix, int order) {
         boolean countsProxies() {
@@ -63,7 +63,7 @@ record BrigadeProperties(List<String> nodes, Long timeoutMs, @DefaultValue("admi
     Options options() {
         Options usual = Options.DEFAULT;
         return new Options(timeoutMs != null ? timeoutMs : usual.timeoutMs(), undecided, token, null, routeKeys, reasons,
-                overloadStatuses != null ? overloadStatuses : usual.overloadStatuses());
+                overloadStatuses != null ? overloadStatuses : usual.overloadStatuses(), String.join(",", fallback));
     }
 
     /** Leaves out the token. */
