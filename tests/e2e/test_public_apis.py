@@ -75,17 +75,38 @@ REFUSING = {"python": ("=60000", '=60000, undecided="refuse"'), "node": (": 6000
 
 
 @pytest.fixture(scope="module")
-def nodes() -> Iterator[list[Any]]:
+def site() -> Iterator[pathlib.Path]:
+    """A folder outside the checkout, with the installed clients. The frameworks are only linked: they have 12,000 files."""
     if not all(map(shutil.which, ("node", "go", "mvn"))) or not (LIBRARIES / "node_modules/fastify").exists():
         pytest.skip("needs node, go, mvn, and the libraries of tests/e2e/client_documents --install")
-    java_programs.build()
+    java_programs.build()  # installs the client into the Maven repository
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name).resolve()
+        assert not folder.is_relative_to(ROOT), "TMPDIR must be outside the checkout"
+        for libraries in ("python", "node_modules", "maven"):
+            (folder / libraries).mkdir()
+            for library in (LIBRARIES / libraries).iterdir():
+                if not library.name.startswith("brigade"):
+                    (folder / libraries / library.name).symlink_to(library)
+        shutil.copytree(LIBRARIES / "maven/brigade", folder / "maven/brigade")
+        shutil.copytree(ROOT / "clients/go", folder / "go")
+        subprocess.run([ROOT / "scripts/client_packages", folder], check=True)
+        subprocess.run(["/usr/bin/python3", "-m", "pip", "install", "--quiet", "--no-index", "--target", folder / "python",
+                        *folder.glob("*.whl")], check=True)
+        subprocess.run(["tar", "-xf", *folder.glob("*.tgz"), "-C", folder], check=True)  # npm would ask its registry about the frameworks
+        (folder / "package").rename(folder / "node_modules/brigade-client")
+        yield folder
+
+
+@pytest.fixture(scope="module")
+def nodes() -> Iterator[list[Any]]:
     with cluster(3, limits=LIMITS) as three:
         yield three
 
 
 @contextlib.contextmanager
-def running_example(name: str, nodes: list[Any]) -> Iterator[int]:
-    """Its port. It runs in a folder of its own, with a copy of its client package."""
+def running_example(name: str, site: pathlib.Path, nodes: list[Any]) -> Iterator[int]:
+    """Its port. It runs in a folder of its own below `site`."""
     language, file, changes = APPS[name]
     readme, (port,) = (ROOT / f"clients/{language}/README.md").read_text(), free_ports(1)
     addresses = ",".join(f"{HOST}:{node.redis[1]}" for node in nodes)
@@ -101,18 +122,17 @@ def running_example(name: str, nodes: list[Any]) -> Iterator[int]:
             text = text.replace(old, new)
         return text
 
-    with tempfile.TemporaryDirectory(dir=LIBRARIES) as folder:  # Node looks for libraries in the folders above a program
+    with tempfile.TemporaryDirectory(dir=site) as folder:  # Node looks for libraries in the folders above a program
         home = pathlib.Path(folder)
-        shutil.copytree(ROOT / f"clients/{language}", home / "node_modules/brigade-client")
-        (home / "go.mod").write_text("module shop\ngo 1.19\nrequire brigade v0.0.0\nreplace brigade => ./node_modules/brigade-client\n")
+        (home / "go.mod").write_text("module shop\ngo 1.19\nrequire brigade v0.0.0\nreplace brigade => ../go\n")
         (home / file).write_text(changed(shown[at][1]))
         if language == "java":
             java_programs.write_spring_example(home, changed)
         assert applied >= {old for old, _ in changes}
         command = re.sub("^(python3 -m |(?=uvicorn))", f"{sys.executable} -m ", command.replace("8000", str(port)))
         server = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=home, start_new_session=True, env={
-            **os.environ, "PYTHONPATH": f"{home}/node_modules/brigade-client:{LIBRARIES}/python", "GOPROXY": "off",
-            "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", **java_programs.MAVEN})
+            **os.environ, "PYTHONPATH": str(site / "python"), "NODE_PATH": "", "GOPROXY": "off",
+            "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", "MAVEN_OPTS": " ".join([f"-Dmaven.repo.local={site}/maven", *java_programs.QUICK])})
         try:
             until(lambda: server.poll() is not None or answers(port, "/health"), f"{name} is up")
             yield port
@@ -134,8 +154,8 @@ def used(node: Any, key: str) -> float:
 
 
 @pytest.mark.parametrize("name", APPS)
-def test_what_is_billed_equals_what_is_served(nodes: list[Any], name: str) -> None:
-    with running_example(name, nodes) as port, concurrent.futures.ThreadPoolExecutor(8) as pool:
+def test_what_is_billed_equals_what_is_served(site: pathlib.Path, nodes: list[Any], name: str) -> None:
+    with running_example(name, site, nodes) as port, concurrent.futures.ThreadPoolExecutor(8) as pool:
         status, headers, _ = visit(port, name)
         assert status == 200 and re.fullmatch(r'"pace";q=1000000;w=\d+, "calls";q=60;w=\d+, "busy";q=2;qu="concurrent-requests"',
                                               headers["RateLimit-Policy"])
@@ -157,9 +177,9 @@ def test_what_is_billed_equals_what_is_served(nodes: list[Any], name: str) -> No
         no_call_is_billed_twice(nodes, name, port)
 
 
-def test_spring_does_not_count_proxies_that_its_server_has_removed(nodes: list[Any], monkeypatch: Any, capfd: Any) -> None:
+def test_spring_does_not_count_proxies_that_its_server_has_removed(site: pathlib.Path, nodes: list[Any], monkeypatch: Any, capfd: Any) -> None:
     monkeypatch.setenv("STRATEGY", "native")
-    with running_example("spring", nodes) as port:
+    with running_example("spring", site, nodes) as port:
         assert not answers(port, "/health") and "would trust what visitors write" in capfd.readouterr().out
 
 
