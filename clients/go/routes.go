@@ -17,13 +17,18 @@ const (
 // routes finds the configured node that owns a key, from the nodes' replies to CLIENT ROUTE. It does no I/O.
 // A wrong route is harmless, because every node forwards a request to its owner.
 type routes struct {
-	mutex         sync.Mutex
-	nodes         []*node
-	identities    map[*node]*identity
-	byID          map[string]*node
-	limits        map[string]*limitRoute
-	leaders       []string // node ids by shard
-	leadersExpire time.Time
+	mutex      sync.Mutex
+	nodes      []*node
+	identities map[*node]*identity
+	byID       map[string]*node
+	limits     map[string]*limitRoute
+	leaders    owners // by shard
+	deputies   owners // of the region, for regional limits
+}
+
+type owners struct {
+	ids     []string
+	expires time.Time
 }
 
 type identity struct {
@@ -74,7 +79,15 @@ func (r *routes) leader(name, key string) string {
 	if key != "" {
 		place ^= high64(key, limit.seed)
 	}
-	return r.leaders[place%uint64(len(r.leaders))]
+	ids := r.ownersOf(limit).ids
+	return ids[place%uint64(len(ids))]
+}
+
+func (r *routes) ownersOf(limit *limitRoute) *owners {
+	if limit.placement == 0 {
+		return &r.deputies
+	}
+	return &r.leaders
 }
 
 // decided notes a limit. Routes are fetched only after a decision, so a mistaken name or address fails as it does without.
@@ -98,13 +111,13 @@ func (r *routes) beginQuery(name string, n *node, now time.Time) bool {
 	if limit == nil {
 		return false
 	}
-	stale := !limit.expires.After(now) || limit.hasOwner && !r.leadersExpire.After(now)
+	stale := !limit.expires.After(now) || limit.hasOwner && !r.ownersOf(limit).expires.After(now)
 	if asked.expires.After(now) && !(stale && asked.id != "") {
 		return false
 	}
 	asked.expires, limit.expires = now.Add(factsLast), now.Add(factsLast)
 	if limit.hasOwner {
-		r.leadersExpire = now.Add(leadersLast)
+		r.ownersOf(limit).expires = now.Add(leadersLast)
 	}
 	return true
 }
@@ -128,7 +141,7 @@ func (r *routes) learn(name string, n *node, reply any) {
 		r.identities[n].id = fields[0]
 		limit.seed, limit.placement, limit.hasOwner = seed, placement, fields[3] != ""
 		if limit.hasOwner {
-			r.leaders = strings.Split(fields[3], ",")
+			r.ownersOf(limit).ids = strings.Split(fields[3], ",")
 		}
 	} else {
 		r.identities[n].id, limit.expires = "", time.Time{}

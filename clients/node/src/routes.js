@@ -20,9 +20,8 @@ class Routes {
   #byId = new Map();
   /** @type {Map<string, Limit>} */
   #limits = new Map();
-  #leaders = [NO_LEADER]; // node ids by shard
-  #shards = 1n;
-  #leadersExpire = 0;
+  #leaders = {ids: [NO_LEADER], expires: 0}; // by shard
+  #deputies = {ids: [NO_LEADER], expires: 0}; // of the region, for regional limits
 
   /** @param {Node[]} nodes */
   constructor(nodes) {
@@ -50,7 +49,13 @@ class Routes {
     const limit = this.#limits.get(name);
     if (!limit?.hasOwner) return NO_LEADER;
     const hash = key.length > 0 ? high64(key, limit.seed) : 0n;
-    return hash === undefined ? NO_LEADER : this.#leaders[Number((limit.placement ^ hash) % this.#shards)];
+    const {ids} = this.#owners(limit);
+    return hash === undefined ? NO_LEADER : ids[Number((limit.placement ^ hash) % BigInt(ids.length))];
+  }
+
+  /** @param {Limit} limit */
+  #owners(limit) {
+    return limit.placement === 0n ? this.#deputies : this.#leaders;
   }
 
   /**
@@ -72,10 +77,10 @@ class Routes {
   beginQuery(name, node, now) {
     const limit = this.#limits.get(name);
     if (!limit) return false;
-    const stale = limit.expires <= now || (limit.hasOwner && this.#leadersExpire <= now);
+    const stale = limit.expires <= now || (limit.hasOwner && this.#owners(limit).expires <= now);
     if (node.idExpires > now && !(stale && node.id)) return false;
     node.idExpires = limit.expires = now + FACTS_LAST_MS;
-    if (limit.hasOwner) this.#leadersExpire = now + LEADERS_LAST_MS;
+    if (limit.hasOwner) this.#owners(limit).expires = now + LEADERS_LAST_MS;
     return true;
   }
 
@@ -94,8 +99,7 @@ class Routes {
       limit.seed = BigInt(`0x${seed}`);
       limit.placement = BigInt(`0x${placement}`);
       limit.hasOwner = leaders !== '';
-      if (limit.hasOwner) this.#leaders = leaders.split(',');
-      this.#shards = BigInt(this.#leaders.length);
+      if (limit.hasOwner) this.#owners(limit).ids = leaders.split(',');
     } else {
       node.id = '';
       limit.expires = 0;

@@ -26,7 +26,7 @@ class _Limit:
     expires: float = 0.0
     has_owner: bool = False
     seed: int = 0
-    placement: int = 0
+    placement: int = 0  # 0: the limit is regional
 
 
 class Routes:
@@ -34,8 +34,9 @@ class Routes:
         self._nodes = nodes
         self._by_id: dict[str, Node] = {}
         self._limits: dict[object, _Limit] = {}
-        self._leaders = [NO_LEADER]  # node ids by shard
-        self._leaders_expire = 0.0
+        # Both are indexed by whether a limit is regional: the node ids of the shards' leaders, then of the region's deputies.
+        self._leaders = [[NO_LEADER], [NO_LEADER]]
+        self._leaders_expire = [0.0, 0.0]
 
     def owner(self, name: object, key: bytes, now: float) -> Node | None:
         """Returns the node to ask first, or None for any. For a leader that matches no node, returns one that may be it."""
@@ -49,7 +50,7 @@ class Routes:
         limit = self._limits.get(name)
         if limit is None or not limit.has_owner or len(key) > LENGTH_MAX:
             return NO_LEADER
-        leaders = self._leaders
+        leaders = self._leaders[limit.placement == 0]
         return leaders[(limit.placement ^ (high64(key, limit.seed) if key else 0)) % len(leaders)]
 
     def decided(self, name: object) -> None:
@@ -64,12 +65,12 @@ class Routes:
         limit = self._limits.get(name)
         if limit is None:
             return False
-        stale = limit.expires <= now or (limit.has_owner and self._leaders_expire <= now)
+        stale = limit.expires <= now or (limit.has_owner and self._leaders_expire[limit.placement == 0] <= now)
         if node.id_expires > now and not (stale and node.id):
             return False
         node.id_expires = limit.expires = now + FACTS_LAST
         if limit.has_owner:
-            self._leaders_expire = now + LEADERS_LAST
+            self._leaders_expire[limit.placement == 0] = now + LEADERS_LAST
         return True
 
     def learn(self, name: object, node: Node, reply: object) -> None:
@@ -82,7 +83,7 @@ class Routes:
             node_id, seed, placement, leaders = fields[:4]
             limit.seed, limit.placement = int(seed, 16), int(placement, 16)
             if leaders:
-                self._leaders = leaders.split(",")
+                self._leaders[limit.placement == 0] = leaders.split(",")
             node.id, limit.has_owner = str(node_id), bool(leaders)
         except (ValueError, TypeError, AttributeError):
             node.id, limit.expires = "", 0.0

@@ -26,11 +26,16 @@ final class Routes {
         private long placement;
     }
 
+    private static final class Owners {
+        private String[] ids;
+        private long expires;
+    }
+
     private final List<Node> nodes;
     private final Map<Node, Identity> identities = new HashMap<>();
     private final Map<String, Route> routes = new HashMap<>();
-    private String[] leaders; // node ids by shard
-    private long leadersExpire;
+    private final Owners leaders = new Owners(); // by shard
+    private final Owners deputies = new Owners(); // of the region, for regional limits
 
     Routes(List<Node> nodes) {
         this.nodes = nodes;
@@ -44,7 +49,8 @@ final class Routes {
             return null;
         }
         long place = route.placement ^ (key.isEmpty() ? 0 : Xxh3.high(key, route.seed));
-        String leader = leaders[(int) Long.remainderUnsigned(place, leaders.length)];
+        String[] ids = owners(route).ids;
+        String leader = ids[(int) Long.remainderUnsigned(place, ids.length)];
         Node unknown = null;
         for (Node node : nodes) {
             Identity identity = identities.get(node);
@@ -56,6 +62,10 @@ final class Routes {
             }
         }
         return leader.equals(NO_LEADER) ? null : unknown;
+    }
+
+    private Owners owners(Route route) {
+        return route.placement == 0 ? deputies : leaders;
     }
 
     /** Routes are fetched only after a decision, so that a mistaken name or address fails as it does without them. */
@@ -75,14 +85,14 @@ final class Routes {
             return false;
         }
         Identity asked = identities.get(node);
-        boolean isStale = route.expires <= now || route.hasOwner && leadersExpire <= now;
+        boolean isStale = route.expires <= now || route.hasOwner && owners(route).expires <= now;
         if (asked.expires > now && !(isStale && asked.id != null)) {
             return false;
         }
         asked.expires = now + FACTS_LAST;
         route.expires = now + FACTS_LAST;
         if (route.hasOwner) {
-            leadersExpire = now + LEADERS_LAST;
+            owners(route).expires = now + LEADERS_LAST;
         }
         return true;
     }
@@ -98,7 +108,9 @@ final class Routes {
             route.seed = Long.parseUnsignedLong((String) fields.get(1), 16);
             route.placement = Long.parseUnsignedLong((String) fields.get(2), 16);
             route.hasOwner = !shards.isEmpty();
-            leaders = route.hasOwner ? shards.split(",") : leaders;
+            if (route.hasOwner) {
+                owners(route).ids = shards.split(",");
+            }
         } else {
             identities.get(node).id = null;
             route.expires = 0;
