@@ -65,6 +65,7 @@ brigade_room(node
     leader/rotation.cc
     leader/shard_backup.cc
     leader/shard_bans.cc
+    leader/shard_changes.cc
     leader/shard_counters.cc
     leader/shard_held.cc
     leader/shard_returns.cc

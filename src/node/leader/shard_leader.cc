@@ -5,8 +5,6 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
-#include "node/owner/premature_change.h"
-#include "node/store/shard_restore.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
 
@@ -481,47 +479,6 @@ void ShardLeader::flush_strict(Instant now) {
   }
 }
 
-// One after the other, since each says what is in memory here. What is under way of limits comes
-// first: chunks and windows on their way to the log, allowances, and leases of keys, beside which
-// the log's buckets would mint. A Handover that is due goes before them: changes without end would
-// put it off for ever.
-void ShardLeader::flush_changes(Instant now) {
-  while (!changes_.empty() && !owned_.change_under_way()) {
-    if (!rotating()) {
-      if (now.slow >= rotation_.due()) {
-        next_change_ = now.slow;
-        return;
-      }
-      const bool are_back = advances_.wind_down(changes_.front().second, now);
-      next_change_ = owned_.wind_down_for_change(now) && are_back &&
-                             !owned_.counters().awaits_window(changes_.front().second, now)
-                         ? base::kNever
-                         : now.slow + Rotation::kLookAgain;
-      if (next_change_ != base::kNever || owned_.ahead().in_flight() ||
-          owned_.ahead().windows().has_due()) {
-        return;
-      }
-    }
-    auto [origin, change] = std::move(changes_.front());
-    changes_.pop_front();
-    const LeadersTables tables{context_.store, owned_.in_memory(), stamp(now), now};
-    auto mistake = context_.store.mistake_in(change);
-    mistake = mistake ? mistake : why_premature(change, tables, context_.rules.bug);
-    mistake = mistake ? mistake : advances_.why_premature(change, now);
-    if (mistake) {
-      answer({.submitted = origin}, {.applied = Applied::kRefused, .reason = *std::move(mistake)},
-             now);
-      continue;
-    }
-    list_cleared_limits(context_.store.limits(), context_.store.meta().restore, change);
-    change.stamp = sessions_.stamp(now.slow);
-    propose(std::move(change), {.submitted = origin}, now);
-  }
-  if (changes_.empty() && !owned_.change_under_way()) {
-    advances_.resume();
-  }
-}
-
 void ShardLeader::flush_ahead(Instant now) {
   // What is under way when leadership moves on could not be given back any more.
   if (rotating() || now.slow >= rotation_.due()) {
@@ -534,29 +491,6 @@ void ShardLeader::flush_ahead(Instant now) {
   static const HeldRequests kNobody;
   if (auto command = owned_.ahead().flush(owned_.in_authority(now) ? held_ : kNobody, now)) {
     propose(std::move(*command), {.ahead = true}, now);
-  }
-}
-
-void ShardLeader::expire_overrides(std::int64_t wall_ms, Instant now) {
-  if (rotating()) {
-    return;
-  }
-  for (const auto& [name, one] : context_.store.overrides()) {
-    const std::int64_t expires_ms = one.rule.expires_ms;
-    if (expires_ms > 0 && expires_ms <= wall_ms) {
-      context_.work.proposals.emplace_back(
-          ClearOverride{.limit = one.limit, .node = one.node, .expires_ms = expires_ms});
-    }
-  }
-  const TokenStore& store = context_.store;
-  Configure change{.keys = store.key_limits().ended(wall_ms, store.meta().version)};
-  const LeadersTables tables{store, owned_.in_memory(), stamp(now), now};
-  std::erase_if(change.keys, [&](const KeyChange& key) {
-    const Configure one{.keys = {key}};
-    return why_premature(one, tables, context_.rules.bug) || advances_.why_premature(one, now);
-  });
-  if (!change.keys.empty() && changes_.empty() && !owned_.change_under_way()) {
-    changes_.emplace_back(std::nullopt, std::move(change));
   }
 }
 

@@ -16,7 +16,6 @@ BucketTerms implicit_terms(const bucket::LimitSpec* spec) {
   return spec == nullptr ? BucketTerms{} : BucketTerms{.rate = spec->rate, .size = spec->burst};
 }
 
-// Of a table that CL.THROTTLE has made already.
 BucketTerms implicit_terms(const TokenStore& store, std::string_view limit, const KeyHash& key) {
   const LoggedBuckets::Limit* const table = store.buckets().find(limit, key);
   return table != nullptr && table->implicit ? table->keys.terms() : BucketTerms{};
