@@ -86,6 +86,17 @@ def test_a_cut_off_region_decides_and_the_bill_is_what_was_served(world):
     assert (row["used"], row["error"], row["remaining"]) == (served, 0, row["quota"] - served)
 
 
+def test_a_key_that_cl_throttle_blocks_gets_no_advance(world):
+    (us, eu, _), _ = world
+    near, far, call = Redis(eu.redis), Redis(us.redis), ("CL.THROTTLE", "dart", "999", "1000", "60", "1")
+    until(lambda: (before := advanced(eu), near.ask(*call, lines=5)) and advanced(eu) > before, "the key has an advance")
+    far.ask(*call, "BLOCK", "60000", lines=5)
+    until(lambda: near.ask(*call, lines=5)[1] == b":1\r\n", "the advance is recalled", within=5)
+    for _ in range(12):
+        assert near.ask(*call, lines=5)[1] == b":1\r\n"
+        time.sleep(0.2)
+
+
 def test_one_region_gets_all_that_another_holds(world):
     (us, eu, _), _ = world
     served = warm(eu, "calls", "bolt")

@@ -19,6 +19,12 @@ namespace brigade::wire {
 constexpr auto last(adapt::Reason) {
   return adapt::kLastReason;
 }
+constexpr auto last(node::DeputyReply::State) {
+  return node::DeputyReply::State::kDeclined;
+}
+constexpr auto last(node::Source) {
+  return node::Source::kShadow;
+}
 constexpr auto last(adapt::Unit) {
   return adapt::Unit::kRate;
 }

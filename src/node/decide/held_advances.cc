@@ -19,7 +19,7 @@ constexpr Duration kKeyStaysWarm = base::seconds(60);
 constexpr int kLeastRequests = 10;
 
 SettlementRequest settlement_of(const DecisionRequest& request, const KeyHash& id) {
-  return {.shard = request.shard, .ledger = request.ledger, .id = id};
+  return {.shard = request.shard, .ledger = request.ledger, .id = id, .melted = Tokens{}};
 }
 
 }  // namespace
@@ -124,6 +124,13 @@ Tokens HeldAdvances::wanted(const Key& key, Instant now) {
                             key.is_quota ? Tokens{} : key.terms.rate.over(life)}));
 }
 
+// Settlements pile up while a shard cannot be reached. Those of clients must still find room.
+bool HeldAdvances::may_ask(const Key& key) const {
+  return !reservations_.is_settling(key.call_off) &&
+         reservations_.settling() + awaited_.size() + holding_ <
+             ReservationClient::kSettlementsMax / 2;
+}
+
 void HeldAdvances::send_request(Key& key, Instant now) {
   const NodeConfig& self = node_.config;
   DecisionRequest& request = key.request;
@@ -142,12 +149,14 @@ void HeldAdvances::send_request(Key& key, Instant now) {
 // The owner may have given it, or may yet.
 void HeldAdvances::cancel_request(Key& key, Instant now) {
   if (awaited_.erase(std::exchange(key.request.ticket, 0)) != 0) {
-    reservations_.call_off(settlement_of(key.request, key.request.id), false, now);
+    key.call_off =
+        reservations_.settle_unasked(settlement_of(key.request, key.request.id), false, now);
   }
 }
 
 void HeldAdvances::settle(Key& key, Instant now) {
   if (const auto held = std::exchange(key.held, std::nullopt)) {
+    --holding_;
     SettlementRequest request = settlement_of(key.request, key.held_id);
     bucket::Advance lasting = *held;
     lasting.ends = base::kNever;  // tokens whose time is over have not melted
@@ -171,6 +180,9 @@ bool HeldAdvances::on(NodeId from, const DecisionReply& reply, Instant now) {
         reply.round.number != 0 ||
         (reply.leader != from && node_.outbox.leaders().redirected(shard, from, reply.leader));
     key.ask_again = now.fast + (is_pointed ? kAdvanceRedirected : kAdvancePause);
+    if (!reply.unknown) {
+      awaited_.erase(awaited);
+    }
     cancel_request(key, now);
     return true;
   }
@@ -192,6 +204,7 @@ bool HeldAdvances::on(NodeId from, const DecisionReply& reply, Instant now) {
               .rate = key.is_quota || bug == Bug::kAdvanceNeverMelts ? Rate{} : key.terms.rate,
               .sent = sent,
               .ends = sent + std::min(grant.lasts, bucket::kAdvanceLasts)};
+  ++holding_;
   key.held_id = key.request.id;
   key.low = key.held->spendable(now.fast).scaled(1, 2);
   key.level = reply.remaining;
@@ -243,11 +256,12 @@ void HeldAdvances::step(Key& key, Instant now) {
         key.held ? std::min(key.held->falls_to(std::max(key.low, key.unit - Tokens::micro(1))),
                             key.held->sent + (key.held->ends - key.held->sent) / 2)
                  : now.fast;
-    const TimePoint asks = std::max(runs_low, key.ask_again);
-    if (now.fast >= asks && !reservations_.full()) {
+    if (now.fast >= std::max(runs_low, key.ask_again) && may_ask(key)) {
       send_request(key, now);
+    } else if (now.fast >= std::max(runs_low, key.ask_again)) {
+      key.ask_again = now.fast + kAdvancePause;
     }
-    next = key.request.ticket == 0 ? std::min(next, asks) : next;
+    next = key.request.ticket == 0 ? std::min(next, std::max(runs_low, key.ask_again)) : next;
   }
   const KeyHash hash = key.request.ledger.key;
   if (key.request.ticket != 0) {

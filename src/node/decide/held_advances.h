@@ -79,6 +79,7 @@ class HeldAdvances {
     Tokens offered = {};  // since `asked`
     TimePoint asked = {};
     TimePoint ask_again = {};  // not before
+    Ticket call_off = 0;       // of the latest request that was given up
     TimePoint used = {};
     bool is_repeated = false;  // it has had two requests
 
@@ -95,6 +96,7 @@ class HeldAdvances {
 
   void step(Key& key, Instant now);
   [[nodiscard]] static Tokens wanted(const Key& key, Instant now);
+  [[nodiscard]] bool may_ask(const Key& key) const;
   void send_request(Key& key, Instant now);
   void cancel_request(Key& key, Instant now);
   void settle(Key& key, Instant now);
@@ -105,6 +107,7 @@ class HeldAdvances {
   std::unordered_map<KeyHash, Key, base::KeyHashed> keys_;
   std::unordered_map<Ticket, KeyHash> awaited_;
   base::Schedule<KeyHash, base::KeyHashed> due_;
+  std::size_t holding_ = 0;  // keys with an advance
   std::uint64_t requests_ = 0;
   Totals totals_;
 };

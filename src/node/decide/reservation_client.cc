@@ -242,11 +242,12 @@ void ReservationClient::answer(const Requester& client, const SettleReply& reply
 
 // ---- at shards' leaders ----
 
-void ReservationClient::begin(Settlement settlement, Instant now) {
+Ticket ReservationClient::begin(Settlement settlement, Instant now) {
   const Ticket ticket = node_.outbox.new_ticket();
   settlement.request.ticket = ticket;
   settlement.pause = kFirstPause;
   ask(settlements_.emplace(ticket, std::move(settlement)).first->second, now);
+  return ticket;
 }
 
 void ReservationClient::ask(Settlement& settlement, Instant now) {
@@ -269,14 +270,14 @@ void ReservationClient::call_off(SettlementRequest request, bool counted, Instan
   settle_unasked(std::move(request), counted, now);
 }
 
-void ReservationClient::settle_unasked(SettlementRequest request, bool counted, Instant now) {
+Ticket ReservationClient::settle_unasked(SettlementRequest request, bool counted, Instant now) {
   // A leader that comes back later than this knows nothing of it any more.
-  begin({.request = std::move(request),
-         .forwarded = {},
-         .client = {},
-         .counted = counted,
-         .deadline = now.slow + Reservations::kWindow},
-        now);
+  return begin({.request = std::move(request),
+                .forwarded = {},
+                .client = {},
+                .counted = counted,
+                .deadline = now.slow + Reservations::kWindow},
+               now);
 }
 
 void ReservationClient::close(SettlementRequest request, Tokens cost, bool asked_once,

@@ -79,7 +79,9 @@ class ReservationClient {
   // answers. `counted`: as admitted, by its limit.
   void call_off(SettlementRequest request, bool counted, Instant now);
   // The same with the request's own `actual`.
-  void settle_unasked(SettlementRequest request, bool counted, Instant now);
+  Ticket settle_unasked(SettlementRequest request, bool counted, Instant now);
+  [[nodiscard]] bool is_settling(Ticket ticket) const { return settlements_.contains(ticket); }
+  [[nodiscard]] std::size_t settling() const { return settlements_.size(); }
   // It was used as it was charged: nobody will settle it, and nothing depends on the answer.
   // `asked_once`: no copy of the acquire is in flight, so the owner need not remember it.
   void close(SettlementRequest request, Tokens cost, bool asked_once, Instant now);
@@ -129,7 +131,7 @@ class ReservationClient {
                                         Instant now);
   std::optional<SettleReply> forward(const ReservationId& id, Tokens actual,
                                      bucket::Outcome outcome, Ticket ticket, Instant now);
-  void begin(Settlement settlement, Instant now);
+  Ticket begin(Settlement settlement, Instant now);
   void ask(Settlement& settlement, Instant now);
   void finish(const Settlement& settlement, const Settled& settled, Instant now);
   void answer(const Requester& client, const SettleReply& reply, Instant now);

@@ -59,12 +59,16 @@ std::ranges::subrange<GivenAdvances::All::const_iterator> GivenAdvances::of_key(
           given_.upper_bound({key, {.high = UINT64_MAX, .low = UINT64_MAX}})};
 }
 
-Tokens GivenAdvances::amount_of(const KeyHash& key) const {
-  Tokens sum;
-  for (const auto& [ids, given] : of_key(key)) {
-    sum += given.open.amount;
+bool GivenAdvances::would_fit(const DecisionRequest& request, const ConfigRecord* policy,
+                              const DecisionReply& reply, Instant now) const {
+  Tokens out;
+  for (const auto& [ids, given] : of_key(request.ledger.key)) {
+    out += given.until + kChangeAwaitsRecall > now.slow ? given.open.amount : Tokens{};
   }
-  return sum;
+  const Tokens floor =
+      policy != nullptr ? policy->spec.kept_from(request.priority, policy->spec.burst) : Tokens{};
+  return reply.verdict == Verdict::kRefused && reply.retry_after != base::Duration::max() &&
+         out > Tokens{} && reply.remaining + out >= request.cost + floor;
 }
 
 void GivenAdvances::add(OpenAdvance open, Instant now) {
@@ -83,14 +87,17 @@ void GivenAdvances::add(OpenAdvance open, Instant now) {
                  .of_quota = made != nullptr && made->counted.period != 0};
 }
 
-void GivenAdvances::make_room(Instant now) {
-  if (now.slow < next_sweep_) {
+void GivenAdvances::sweep(Instant now) {
+  if (given_.empty() || now.slow < next_sweep_) {
     return;
   }
   next_sweep_ = now.slow + base::seconds(1);
-  const base::Duration kept = given_.size() < kMost ? Reservations::kWindow : base::seconds(1);
+  const bool is_full = given_.size() >= kMost;
   std::erase_if(given_, [&](const auto& one) {
-    const bool is_over = one.second.until + kept < now.slow;
+    const Reservation* const made = owned_.reservations().find(one.second.open.id);
+    const bool is_old =
+        made == nullptr || made->since + Reservations::kWindow < now.slow.time_since_epoch();
+    const bool is_over = one.second.until + kChangeAwaitsRecall < now.slow && (is_old || is_full);
     if (is_over) {
       owned_.close(one.second.open.id);
     }
@@ -107,8 +114,7 @@ bool GivenAdvances::is_new(const DecisionRequest& request) {
 }
 
 bool GivenAdvances::may_give(const DecisionRequest& request, const bucket::LimitSpec& policy,
-                             Instant now) {
-  make_room(now);
+                             Instant now) const {
   const bool is_recalled = std::ranges::any_of(of_key(request.ledger.key), [&](const auto& one) {
     return one.second.recalled != base::kNever &&
            now.slow < one.second.recalled + kChangeAwaitsRecall;
@@ -117,6 +123,7 @@ bool GivenAdvances::may_give(const DecisionRequest& request, const bucket::Limit
          (request.implicit ? !policy.ban.enabled() : policy.regional) && !policy.exempt &&
          !policy.blocked() && request.advance->unit > Tokens{} && given_.size() < kMost &&
          !is_recalled && !stopped_.contains(request.ledger) &&
+         request.ban.finding != BanAsk::Finding::kBanned && !called_off_.contains(request.id) &&
          owned_.reservations().find(request.id) == nullptr;
 }
 
@@ -217,44 +224,59 @@ bool GivenAdvances::recall(Given& given, base::Duration patience, Instant now) {
   return now.slow < given.recalled + patience;
 }
 
-bool GivenAdvances::holds_back(const DecisionRequest& request, Instant now) {
+bool GivenAdvances::recall_all(const KeyHash& key, Instant now) {
+  bool waits = false;
+  for (const auto& [ids, given] : of_key(key)) {
+    if (given.until + kChangeAwaitsRecall > now.slow) {
+      waits = recall(given_.at(ids), kRequestAwaitsRecall, now) || waits;
+    }
+  }
+  return waits;
+}
+
+bool GivenAdvances::holds_back(const DecisionRequest& request, const ConfigRecord* policy,
+                               Instant now) {
   const KeyHash& key = request.ledger.key;
   if (!has(key) || request.peek || request.only_counts || owned_.has_charged(request.ticket)) {
     return false;
   }
   const auto look = owned_.decide(look_at(request, request.cost), now);
-  if (!look || look->verdict != Verdict::kRefused || look->retry_after == base::Duration::max() ||
-      look->remaining + amount_of(key) < request.cost) {
+  if (!look || !would_fit(request, policy, *look, now)) {
     return false;
   }
   COVERED("a request waits for its key's advances");
-  bool waits = false;
-  for (const auto& [ids, given] : of_key(key)) {
-    waits = recall(given_.at(ids), kRequestAwaitsRecall, now) || waits;
-  }
-  return waits;
+  return recall_all(key, now);
 }
 
-void GivenAdvances::shorten_wait(const DecisionRequest& request, DecisionReply& reply) const {
-  const KeyHash& key = request.ledger.key;
-  if (reply.verdict == Verdict::kRefused && reply.retry_after != base::Duration::max() &&
-      has(key) && of_key(key).front().second.of_quota &&
-      reply.remaining + amount_of(key) >= request.cost) {
+void GivenAdvances::review(const DecisionRequest& request, const ConfigRecord* policy,
+                           DecisionReply& reply, Instant now) {
+  if (!has(request.ledger.key) || request.advance) {
+    return;
+  }
+  if (reply.reason == Reason::kBanned) {
+    recall_all(request.ledger.key, now);
+  } else if (policy != nullptr && policy->spec.has_windows() &&
+             would_fit(request, policy, reply, now)) {
     reply.retry_after = std::min(reply.retry_after, bucket::kAdvanceLasts);
   }
 }
 
-std::optional<SettlementReply> GivenAdvances::settle(SettlementRequest request, Instant now) {
+SettlementReply GivenAdvances::settle(SettlementRequest request, Instant now) {
   SettlementReply reply{.ticket = request.ticket};
   const auto given = given_.extract({request.ledger.key, request.id});
   if (!given) {
-    // A repeated settlement needs no record: D6 keeps its request from being decided again.
-    return request.melted ? std::optional(reply) : std::nullopt;
+    if (called_off_.insert(request.id).second) {
+      called_off_in_order_.push_back(request.id);
+    }
+    if (called_off_.size() > kMost) {
+      called_off_.erase(called_off_in_order_.front());
+      called_off_in_order_.pop_front();
+    }
+    return reply;
   }
   // The limit may have got or lost its windows while the holder was cut off.
   if (given.mapped().of_quota == context_.store.has_counters(request.ledger.limit) &&
       owned_.reservations().find(request.id) != nullptr) {
-    request.melted = request.melted.value_or(Tokens{});
     request.actual = std::min(request.actual, given.mapped().open.amount);
     reply = owned_.settle(request, now);
   }

@@ -8,9 +8,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <ranges>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -42,11 +44,13 @@ class GivenAdvances {
     return !given_.empty() && !of_key(key).empty();
   }
   // Whether a client's request must wait for the key's advances, which it then recalls.
-  bool holds_back(const DecisionRequest& request, Instant now);
-  // A quota's refusal must not last until the window's end if advances may cover the cost.
-  void shorten_wait(const DecisionRequest& request, DecisionReply& reply) const;
-  // Nothing: it is about no advance.
-  std::optional<SettlementReply> settle(SettlementRequest request, Instant now);
+  bool holds_back(const DecisionRequest& request, const ConfigRecord* policy, Instant now);
+  // Call with every reply. A ban recalls the key's advances, and a quota's refusal does not last
+  // until the window's end if they may cover the cost.
+  void review(const DecisionRequest& request, const ConfigRecord* policy, DecisionReply& reply,
+              Instant now);
+  // Requires: `request.melted` is set.
+  SettlementReply settle(SettlementRequest request, Instant now);
 
   // ---- changes (D8) ----
 
@@ -59,6 +63,8 @@ class GivenAdvances {
   // No change waits or is under way.
   void resume() { stopped_ = {}; }
 
+  // Forgets advances that have ended, if they are old or their room is needed.
+  void sweep(Instant now);
   // Requires: OwnedBuckets has listed its reservations.
   void hand_over(Handover& handover, Instant now) const;
   // Those that may still be spent.
@@ -75,9 +81,11 @@ class GivenAdvances {
   using All = std::map<std::pair<KeyHash, KeyHash>, Given>;  // by key and id
 
   [[nodiscard]] std::ranges::subrange<All::const_iterator> of_key(const KeyHash& key) const;
-  [[nodiscard]] Tokens amount_of(const KeyHash& key) const;
+  // Whether the refused request could be admitted if the key's advances came back.
+  [[nodiscard]] bool would_fit(const DecisionRequest& request, const ConfigRecord* policy,
+                               const DecisionReply& reply, Instant now) const;
   [[nodiscard]] bool may_give(const DecisionRequest& request, const bucket::LimitSpec& policy,
-                              Instant now);
+                              Instant now) const;
   // How long an advance of the key may last; zero: none may be given. Sets `window_left`.
   [[nodiscard]] base::Duration lifetime(const DecisionRequest& request,
                                         const bucket::LimitSpec& policy,
@@ -85,8 +93,8 @@ class GivenAdvances {
   [[nodiscard]] Tokens cover_of(const DecisionRequest& request, const bucket::LimitSpec& policy,
                                 Tokens remaining, Instant now) const;
   void add(OpenAdvance open, Instant now);
-  // Forgets advances that have ended, if they are old or their room is needed.
-  void make_room(Instant now);
+  // Returns whether some holder may still answer.
+  bool recall_all(const KeyHash& key, Instant now);
   // Returns whether its holder may still answer within `patience` of the first recall.
   bool recall(Given& given, base::Duration patience, Instant now);
 
@@ -95,6 +103,9 @@ class GivenAdvances {
   All given_;
   std::map<std::string, base::TimePoint> unknown_until_;      // by limit, after a crash
   std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // request, by sender
+  // The latest ids that were settled and not listed. Their requests may still come.
+  std::set<KeyHash> called_off_;
+  std::deque<KeyHash> called_off_in_order_;
   ChangedKeys stopped_;
   base::TimePoint next_sweep_{};
 };

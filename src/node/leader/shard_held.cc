@@ -43,15 +43,13 @@ void ShardLeader::answer_after_change(Instant now) {
 
 // A request whose recall is not answered is decided when its node asks again.
 void ShardLeader::answer_after_recall(const KeyHash& key, Instant now) {
-  for (auto& [who, held] : std::exchange(held_for_recall_, {})) {
-    if (now.slow - held.since >= kHeldForRecall) {
-      continue;
-    }
-    if (held.request.ledger.key == key) {
-      decide_or_hold(who.first, std::move(held), now);
-    } else {
-      held_for_recall_.emplace(who, std::move(held));
-    }
+  HeldRequests of_key;
+  std::erase_if(held_for_recall_, [&](const auto& one) {
+    const bool is_stale = now.slow - one.second.since >= kHeldForRecall;
+    return is_stale || (one.second.request.ledger.key == key && of_key.insert(one).second);
+  });
+  for (auto& [who, held] : of_key) {
+    decide_or_hold(who.first, std::move(held), now);
   }
 }
 

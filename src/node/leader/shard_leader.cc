@@ -186,7 +186,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     }
     return true;
   }
-  if (!request.advance && advances_.holds_back(request, now)) {
+  if (!request.advance && advances_.holds_back(request, policy, now)) {
     if (held_for_recall_.size() < kHeldMax) {
       const std::pair who(from, request.ticket);
       held_for_recall_.insert_or_assign(who, std::move(held));
@@ -201,11 +201,11 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
   auto reply = request.advance ? advances_.give(from, held.request, policy, now)
                                : owned_.decide(request, now);
   if (reply) {
-    advances_.shorten_wait(request, *reply);
     // A ban that began after another copy was charged does not take that admission back.
     if (!request.advance && (!reply->again || reply->verdict != Verdict::kAdmitted)) {
       bans_.review(request, *reply, now);
     }
+    advances_.review(request, policy, *reply, now);
     reply->again = reply->again && !is_clients(request.id);  // no other request has paid for it
     closed_.note(request, *reply);
     context_.counters.decided += request.advance ? 0 : 1;
@@ -217,7 +217,7 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
 }
 
 void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
-  switch (kind_of(context_.store.limit(request.ledger.limit))) {
+  switch (kind_of(request.melted ? nullptr : context_.store.limit(request.ledger.limit))) {
     case bucket::LimitKind::kStrict:
       if (!rotating() && !strict_.full()) {
         strict_.settle(from, request, context_.store);
@@ -236,8 +236,8 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
       owned_.want(now);
       if (!rotating() && owned_.in_authority(now) &&
           !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now)) {
-        if (const auto reply = advances_.settle(request, now)) {
-          send(from, *reply);
+        if (request.melted) {
+          send(from, advances_.settle(request, now));
           return answer_after_recall(request.ledger.key, now);
         }
         send(from, owned_.settle(request, now));
@@ -440,6 +440,7 @@ void ShardLeader::begin_read(Instant now) {
   }
   if (due.owners) {
     owned_.sweep(now);
+    advances_.sweep(now);
   }
   const std::uint64_t ticket = context_.counters.next_ticket++;
   sessions_.begin_round(ticket);

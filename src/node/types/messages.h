@@ -270,7 +270,7 @@ struct SettlementRequest {
   Tokens cost;                // of a strict acquire that was not reserved, and comes to nothing
   KeyHash former_id = {};     // as in its DecisionRequest
   std::string key_text = {};  // likewise; an overdraft is charged with it
-  std::optional<Tokens> melted = {};  // of an advance that its holder has received (D5)
+  std::optional<Tokens> melted = {};  // set exactly if it is about an advance (D5)
 };
 struct SettlementReply {
   Ticket ticket = 0;
