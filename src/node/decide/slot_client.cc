@@ -83,7 +83,9 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
   }
   const auto patience = pressure_.patience(ask.ledger.key, now.slow);
   if (patience && pending.wait_until <= now.slow) {
-    pending.deadline = std::min(pending.deadline, now.slow + *patience);
+    // A grant may wait for a commit, which a refusal does not.
+    pending.deadline =
+        std::min(pending.deadline, now.slow + *patience + 3 * limits_.peers().farthest());
     pending.presumed_full = true;
   }
 }
