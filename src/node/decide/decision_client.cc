@@ -18,16 +18,14 @@ constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
 }  // namespace
 
-DecisionClient::DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
-                               ReservationClient& reservations, SlotClient& slots,
-                               const RegionMap& regions, HeldAdvances& advances)
+DecisionClient::DecisionClient(const NodeContext& node, const Parts& parts)
     : node_(node),
-      limits_(limits),
-      keys_(keys),
-      reservations_(reservations),
-      slots_(slots),
-      regions_(regions),
-      advances_(advances),
+      limits_(parts.limits),
+      keys_(parts.keys),
+      reservations_(parts.reservations),
+      slots_(parts.slots),
+      regions_(parts.regions),
+      advances_(parts.advances),
       implicit_(node.config.key_seed) {
   reservations_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
   slots_.on_overdraft(std::bind_front(&DecisionClient::charge, this));

@@ -30,10 +30,18 @@ class DecisionClient {
   static constexpr std::uint32_t kKeysWaitingMax = kPendingMax / 4;
 
   // All must outlive this.
-  DecisionClient(const NodeContext& node, LocalLimits& limits, KeyBorrower& keys,
-                 ReservationClient& reservations, SlotClient& slots, const RegionMap& regions,
-                 HeldAdvances& advances);
+  struct Parts {
+    LocalLimits& limits;
+    KeyBorrower& keys;
+    ReservationClient& reservations;
+    SlotClient& slots;
+    const RegionMap& regions;
+    HeldAdvances& advances;
+  };
 
+  DecisionClient(const NodeContext& node, const Parts& parts);
+
+  [[nodiscard]] HeldAdvances& advances() { return advances_; }
   // The node has another key seed.
   void follow_seed() { implicit_ = ThrottleLimits(node_.config.key_seed); }
 

@@ -41,13 +41,12 @@ void undo_remaining(Decision& part, const AcquireRequest& request) {
 }  // namespace
 
 MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
-                             ReservationClient& reservations, SlotClient& slots,
-                             HeldAdvances& advances, Outbox& outbox)
+                             ReservationClient& reservations, SlotClient& slots, Outbox& outbox)
     : limits_(limits),
       decisions_(decisions),
       reservations_(reservations),
       slots_(slots),
-      advances_(advances),
+      advances_(decisions.advances()),
       outbox_(outbox) {
   decisions_.on_part([this](const PendingDecision& pending, Decision decision, bool ours,
                             Instant now) { on_part(pending, std::move(decision), ours, now); });

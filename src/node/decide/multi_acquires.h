@@ -27,7 +27,7 @@ class MultiAcquires {
 
   // All must outlive this.
   MultiAcquires(LocalLimits& limits, DecisionClient& decisions, ReservationClient& reservations,
-                SlotClient& slots, HeldAdvances& advances, Outbox& outbox);
+                SlotClient& slots, Outbox& outbox);
 
   // Nothing: the answer comes later.
   std::optional<Decision> acquire(std::span<const AcquireRequest> requests, Ticket ticket,
