@@ -15,10 +15,14 @@ Address = tuple[str, int]
 
 
 async def copy(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
+    def write(data: bytes) -> None:
+        if not sink.is_closing():
+            sink.write(data)
+
     loop = asyncio.get_running_loop()
     with contextlib.suppress(OSError):
         while data := await source.read(1 << 16):
-            loop.call_later(DELAY_S, lambda data=data: sink.is_closing() or sink.write(data))  # type: ignore[misc]
+            loop.call_later(DELAY_S, write, data)
     loop.call_later(DELAY_S, sink.close)
 
 
@@ -26,7 +30,7 @@ class Datagrams(asyncio.DatagramProtocol):
     def __init__(self, received: Callable[[bytes, Address], object]) -> None:
         self.received = received
 
-    def datagram_received(self, data: bytes, addr: Address) -> None:  # type: ignore[override]
+    def datagram_received(self, data: bytes, addr: Address) -> None:
         asyncio.get_running_loop().call_later(DELAY_S, self.received, data, addr)
 
 
