@@ -144,7 +144,7 @@ TEST_CASE("a large request gets the tokens that another region holds") {
 
 TEST_CASE("requests that a priority's reserve refuses do not recall advances") {
   bucket::LimitSpec limit = regional(1000, seconds(1000));
-  limit.priorities = {{.name = "high", .reserve = 0}, {.name = "low", .reserve = 990}};
+  limit.priorities = {{.name = "high", .reserved = 0}, {.name = "low", .reserved = 990}};
   Customers cluster(limit);
   for (const auto& [region, priority] : {std::pair(1U, "high"), std::pair(2U, "low")}) {
     cluster.world.load({.machine = region,

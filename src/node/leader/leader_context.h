@@ -20,6 +20,8 @@ class Successors {
   virtual ~Successors() = default;
   // Whether the node drains or leaves, and so must not be given leadership.
   [[nodiscard]] virtual bool ineligible(base::NodeId node) const = 0;
+  // Whether some voter is in another region.
+  [[nodiscard]] virtual bool has_far_voter() const = 0;
   // Whether some other voter, up to date or not, may lead next.
   [[nodiscard]] virtual bool has_successor() const = 0;
   // The best voter that has all committed entries, or with `behind` also one that lacks some.

@@ -1,7 +1,8 @@
 // Paces a leader's read rounds. A round that a quorum confirms extends the owners' authority and
 // lets the renewals of sessions be answered (protocol 3.4, 3.9).
 //
-// Rounds overlap if the quorum is far, because authority would otherwise end between two of them.
+// Rounds overlap if voters are in other regions, because authority would otherwise end between two
+// of them.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +36,8 @@ class ReadRounds {
     return {.owners = wanted.owners && now.slow >= next(next_for_owners_),
             .sessions = wanted.sessions && now.slow >= next(next_for_sessions_)};
   }
-  void begin(const Wanted& wanted, std::uint64_t ticket, base::Instant now) {
+  void begin(const Wanted& wanted, std::uint64_t ticket, bool is_far, base::Instant now) {
+    open_max_ = is_far ? kOpenMax : 1;
     if (wanted.owners) {
       next_for_owners_ = now.slow + kOwnersEvery;
     }
@@ -67,12 +69,13 @@ class ReadRounds {
   static constexpr std::size_t kOpenMax = 6;
 
   [[nodiscard]] base::TimePoint next(base::TimePoint if_none_is_open) const {
-    return open_.empty()             ? if_none_is_open
-           : open_.size() < kOpenMax ? open_.back().started.slow + kOverlapAfter
-                                     : base::kNever;
+    return open_.empty()              ? if_none_is_open
+           : open_.size() < open_max_ ? open_.back().started.slow + kOverlapAfter
+                                      : base::kNever;
   }
 
   std::deque<Round> open_;
+  std::size_t open_max_ = 1;
   std::optional<Round> confirmed_;
   base::TimePoint next_for_owners_;
   base::TimePoint next_for_sessions_{};

@@ -444,7 +444,7 @@ void ShardLeader::begin_read(Instant now) {
   }
   const std::uint64_t ticket = context_.counters.next_ticket++;
   sessions_.begin_round(ticket);
-  rounds_.begin(due, ticket, now);
+  rounds_.begin(due, ticket, context_.successors.has_far_voter(), now);
   context_.core.step(raft::ReadIndex{.ticket = ticket}, now.slow);
 }
 

@@ -46,6 +46,12 @@ void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
   }
 }
 
+bool VoterChanges::has_far_voter() const {
+  return !far_.empty() && std::ranges::any_of(core_.membership().progress, [&](const auto& one) {
+    return far_.contains(node_of(one.first));
+  });
+}
+
 bool VoterChanges::has_successor() const {
   const auto voters = core_.membership().voters.ids();
   return std::any_of(voters.begin(), voters.end(), [&](const raft::ReplicaId id) {

@@ -39,6 +39,7 @@ class VoterChanges final : public Successors {
   [[nodiscard]] bool ineligible(base::NodeId node) const override {
     return ineligible_.contains(node);
   }
+  [[nodiscard]] bool has_far_voter() const override;
   // Some other voter, up to date or not, may lead next.
   [[nodiscard]] bool has_successor() const override;
   // Of the voters that may lead and have all committed entries, the one whose node leads the fewest
