@@ -347,10 +347,8 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
                  .banned_for = reply.banned_for,
                  .retry_after = pending.terms.reserved == 0 ? reply.retry_after : Duration::max()});
   }
-  if (const DecisionRequest& asked = pending.request; pending.regional) {
-    const bool may_fit = asked.peek && pending.terms.reserved == 0;
-    advances_.complete(asked.ledger.key, may_fit ? std::optional(asked.cost) : std::nullopt, now,
-                       decision);
+  if (pending.regional) {
+    advances_.complete(pending.request.ledger.key, now, decision);
   }
   const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
                        reply.retry_after <= pending.wait_until - now.slow;

@@ -95,19 +95,9 @@ void HeldAdvances::take(const Question& question, Instant now, Decision& out) {
   out.window_left = key.is_quota ? key.window_ends - now.fast : Duration::zero();
 }
 
-void HeldAdvances::complete(const KeyHash& key, std::optional<Tokens> peeked, Instant now,
-                            Decision& told) const {
-  if (!told.admitted() && told.verdict != Verdict::kRefused) {
-    return;
-  }
-  const Tokens held = spendable(key, now.fast);
-  if (held == Tokens{}) {
-    return;
-  }
-  told.remaining = std::min(told.burst, told.remaining + held);
-  if (peeked && told.remaining >= *peeked) {
-    told.verdict = Verdict::kAdmitted;
-    told.retry_after = {};
+void HeldAdvances::complete(const KeyHash& key, Instant now, Decision& told) const {
+  if (told.admitted() || told.verdict == Verdict::kRefused) {
+    told.remaining = std::min(told.burst, told.remaining + spendable(key, now.fast));
   }
 }
 

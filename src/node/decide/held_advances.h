@@ -49,10 +49,8 @@ class HeldAdvances {
   [[nodiscard]] bool covers(const Question& question, Instant now) const;
   // Requires: covers().
   void take(const Question& question, Instant now, Decision& out);
-  // Adds what is held here to what the key's owner has told. `peeked`: the cost of a peek that may
-  // spend all of the bucket.
-  void complete(const KeyHash& key, std::optional<Tokens> peeked, Instant now,
-                Decision& told) const;
+  // Adds what is held here to the level that the key's owner has told.
+  void complete(const KeyHash& key, Instant now, Decision& told) const;
 
   // ---- messages and turns ----
 

@@ -237,7 +237,7 @@ bool GivenAdvances::recall_all(const KeyHash& key, Instant now) {
 bool GivenAdvances::holds_back(const DecisionRequest& request, const ConfigRecord* policy,
                                Instant now) {
   const KeyHash& key = request.ledger.key;
-  if (!has(key) || request.peek || request.only_counts || owned_.has_charged(request.ticket)) {
+  if (!has(key) || request.only_counts || owned_.has_charged(request.ticket)) {
     return false;
   }
   const auto look = owned_.decide(look_at(request, request.cost), now);

@@ -189,9 +189,9 @@ void Key::look(Open& open, double others, double slots) {
 
     note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
   });
-  // A peek recalls nothing, and a busy key is refused for a second by what its owner said.
+  // A busy key is refused for a second by what its owner said.
   note(Outlook::kHideLevel, may_have_advances());
-  note(Outlook::kLackTokens, may_have_advances() && (open.ask.peek || is_hot()));
+  note(Outlook::kLackTokens, may_have_advances() && is_hot());
   outlook.refill = (now - open.asked) * outlook.fastest_rate;
   note(Outlook::kLackTokens, outlook.may_be(Outlook::kCache) && now < raised_at_ + kChangeSpreads);
   outlook.most_in_flight =
