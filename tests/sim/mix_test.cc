@@ -120,7 +120,12 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
       const mix::Story story = mix::draw(seed, {.wanted = features}).story;
       return !mix::play(story, {.bug = bug}).wrong.empty() && mix::play(story).wrong.empty();
     };
-    CHECK((shows(likely) || std::ranges::any_of(seeds(1, 1000), shows)));
+    const auto shows_instead = [&](std::uint64_t seed) {
+      const bool is_shown = shows(seed);
+      WARN_MESSAGE(!is_shown, "update the likely seed to ", seed);
+      return is_shown;
+    };
+    CHECK((shows(likely) || std::ranges::any_of(seeds(1, 1000), shows_instead)));
   }
 }
 
