@@ -72,6 +72,14 @@ TEST_CASE("a slow server lowers only its own key") {
   CHECK(with_slots(row("1 of 5 servers slow, per key", 12)).goodput > 95);
 }
 
+TEST_CASE("a slow server does not take the slots of the four beside it") {
+  const Scenario slow = row("1 of 5 servers slow, one limit", 15);
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    CHECK(run_trial(slow, Contender::kQuickSlots, seed).goodput > 75);
+  }
+}
+
 TEST_CASE("a rate does not grow while half of the requests hang and nobody reports them") {
   const Scenario stall{.name = "stall",
                        .targets = {},

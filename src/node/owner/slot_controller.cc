@@ -14,6 +14,8 @@ constexpr std::size_t kCohortsMax = 2 * kCohortsPerLifetime;
 constexpr std::int64_t kLatesPerLifetime = 3;
 // More than one, because refusals hide how many slots would have leaked.
 constexpr double kAbandonedPerLeak = 2;
+// A request is a straggler after this many allowed latencies.
+constexpr std::int64_t kStraggling = 6;
 
 }  // namespace
 
@@ -35,7 +37,7 @@ void SlotController::asked(bool admitted_at_once, base::TimePoint now) {
   adapt::Tally request;
   (admitted_at_once ? request.admitted : request.refused) = 1;
   request.in_flight_sum = counted();
-  controller_.observe(now, request);
+  observe(now, request);
 }
 
 std::vector<SlotController::Cohort>::iterator SlotController::cohort_of(base::TimePoint taken) {
@@ -115,7 +117,18 @@ void SlotController::measure(base::TimePoint taken, bucket::Outcome outcome, bas
     case bucket::Outcome::kIgnore:
       break;
   }
-  controller_.observe(now, result);
+  // The stragglers from before a cut outnumber the few new requests, and would cut again and again.
+  if (taken >= cut_at_ || now - taken <= kStraggling * controller_.status(now).allowed_latency) {
+    observe(now, result);
+  }
+}
+
+void SlotController::observe(base::TimePoint now, const adapt::Tally& tally) {
+  const double before = controller_.limit();
+  controller_.observe(now, tally);
+  if (controller_.limit() < before) {
+    cut_at_ = now;
+  }
 }
 
 bool SlotController::overtaken(base::TimePoint taken, base::Duration lifetime) const {

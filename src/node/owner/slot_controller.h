@@ -91,6 +91,7 @@ class SlotController {
     std::uint32_t open = 0;
   };
 
+  void observe(base::TimePoint now, const adapt::Tally& tally);
   // The cohort that a slot of this time is in, or end() if it is older than all.
   std::vector<Cohort>::iterator cohort_of(base::TimePoint taken);
   // Whether the service has answered in time while a slot of this time was late.
@@ -105,6 +106,7 @@ class SlotController {
   adapt::Controller controller_;
   SlotWatch& watch_;
   base::TimePoint measures_from_;
+  base::TimePoint cut_at_ = base::TimePoint::min();
   base::TimePoint answered_;                      // the last `ok` of a slot that was not overdue
   std::optional<base::TimePoint> stalled_since_;  // every slot that counts is overdue
   std::optional<base::TimePoint> scout_;          // when its slot was taken
