@@ -98,7 +98,10 @@ void RateController::report(base::TimePoint now, const Tally& tally, base::Durat
     seen.in_flight_sum = tally.admitted * in_flight_.requests() +
                          tally.refused * std::max(in_flight_.requests(), rate_ * unloaded_turn_);
     clock_ += std::min(span, kLongestSpan);
-    slots_.suspect_stall(missing_.suggest_stall());
+    // A stall that begins with this report must not let the round raise the limit either.
+    MissingReports with_this = missing_;
+    with_this.add(due, tally.outcomes() + tally.ignored, 0);
+    slots_.suspect_stall(missing_.suggest_stall() || with_this.suggest_stall());
     slots_.observe(clock_, seen, span);
   }
   follow_baseline({});

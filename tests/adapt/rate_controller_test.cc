@@ -187,15 +187,19 @@ double growth(Loop& loop, double seconds) {
 
 TEST_CASE("a rate does not grow while a part of the usual reports is missing") {
   for (const double usual : {1.0, 0.5}) {
-    CAPTURE(usual);
-    Loop loop = growing(usual);
-    loop.reported = 0.6 * usual;
-    const double before = loop.controller.limit();
-    CHECK(growth(loop, 1) <= 2);  // the round in which the stall begins may still raise it
-    loop.run(30);
-    CHECK(loop.highest <= before);
-    loop.reported = usual;
-    CHECK(growth(loop, 3) > 1.5);
+    for (int report = 0; report < 8; ++report) {  // the stall can begin anywhere in a round
+      CAPTURE(usual);
+      CAPTURE(report);
+      Loop loop = growing(usual);
+      loop.run(0.1 * report);
+      loop.reported = 0.6 * usual;
+      const double before = loop.controller.limit();
+      CHECK(growth(loop, 1) <= 1.25);
+      loop.run(30);
+      CHECK(loop.highest <= before);
+      loop.reported = usual;
+      CHECK(growth(loop, 3) > 1.5);
+    }
   }
 }
 
