@@ -266,7 +266,9 @@ Round Controller::measure() const {
 // Whether more outcomes would hardly change the decision.
 bool Controller::conclusive(const Round& round) const {
   const bool precise = round.uncertainty <= (state_.probe ? 0.05 : 0.06);
-  const bool long_enough = round.outcomes >= 50 && round.length >= 6 * round.latency;
+  // Workers stand idle during a probe, so it makes do with fewer outcomes.
+  const bool long_enough =
+      round.outcomes >= (state_.probe ? 30 : 50) && round.length >= 6 * round.latency;
   if (precise || long_enough || round.outcomes >= kPlentyOfOutcomes) {
     return true;
   }
@@ -339,7 +341,10 @@ bool Controller::probe_is_due(const Diagnosis& seen) {
 
 void Controller::continue_probe(const Round& round) {
   Probe& probe = *state_.probe;
-  switch (probe.judge(round, state_.limit <= settings_.floor, state_.baseline)) {
+  const Probe::Finding found = probe.judge(round, state_.limit <= settings_.floor, state_.baseline);
+  const double fitting = std::max(probe.best_throughput, round.throughput) *
+                         state_.baseline.allowed_latency(round, settings_);
+  switch (found) {
     case Probe::Finding::kQueueLeft:
       move_to(probe.step_down(round, state_.baseline), Reason::kProbe);
       return;
@@ -348,17 +353,16 @@ void Controller::continue_probe(const Round& round) {
       state_.probe.reset();
       return;
     case Probe::Finding::kChanged:
-      move_to(std::max(state_.peak, probe.limit_before), Reason::kBaseline);
+      // The service may have lost capacity too, and then the old limit would flood it.
+      move_to(std::min(std::max(state_.peak, probe.limit_before), 1.5 * fitting),
+              Reason::kBaseline);
       state_.steering.knee = 0;
       state_.rounds_to_probe = kRoundsAfterChanged;
       break;
-    case Probe::Finding::kConfirmed: {
-      const double fitting = std::max(probe.best_throughput, round.throughput) *
-                             state_.baseline.allowed_latency(round, settings_);
+    case Probe::Finding::kConfirmed:
       move_to(std::min(probe.limit_before, 1.2 * fitting), Reason::kProbeEnded);
       state_.rounds_to_probe = kRoundsAfterConfirmed;
       break;
-    }
   }
   state_.probe.reset();
   state_.steering.cutting = false;

@@ -20,7 +20,7 @@ bool too_troubled_to_probe(const Round& round, const Baseline& baseline) {
 }
 
 double Probe::step_down(const Round& round, const Baseline& baseline) {
-  constexpr double kStep = 0.8;
+  constexpr double kStep = 0.85;
   latency_before = round.latency;
   load_before = round.load;
   overload_before = round.overload_part;
@@ -33,20 +33,25 @@ double Probe::step_down(const Round& round, const Baseline& baseline) {
 }
 
 Probe::Finding Probe::judge(const Round& round, bool at_floor, Baseline& baseline) const {
+  const bool workers_idle = round.throughput < 0.75 * best_throughput;
   // Many errors count as usual only if their part stayed while the successes fell with the load, as
   // with one broken server out of three. Under a quota it is the successes that stay.
-  const bool errors_stayed =
-      round.throughput < 0.75 * best_throughput && round.overload_part < 1.3 * overload_before;
-  if (too_troubled_to_probe(round, baseline) || round.latency > 1.3 * latency_before ||
-      (round.overload_part >= kManyErrors + baseline.overload_part && !errors_stayed)) {
+  const bool errors_stayed = workers_idle && round.overload_part < 1.3 * overload_before;
+  const bool slower = round.latency > (1.3 + 2 * round.uncertainty) * latency_before;
+  const bool many_errors = round.overload_part >= kManyErrors + baseline.overload_part;
+  if (too_troubled_to_probe(round, baseline) || slower || (many_errors && !errors_stayed)) {
     return Finding::kDisturbed;
+  }
+  // After one step the errors may still be those of a quota, from before the probe.
+  if (many_errors && round.throughput > 0.45 * best_throughput && !at_floor) {
+    return Finding::kQueueLeft;
   }
   const double shift = std::log(round.latency / baseline.latency);
   const bool differs = std::abs(shift) > std::max(0.13, 2 * round.uncertainty);
   // With a queue, the latency falls in proportion to the load. Half of that counts as following.
   const double load_drop = std::max(0.2, std::log(load_before / round.load));
   const bool followed = std::log(latency_before / round.latency) > load_drop / 2;
-  if (differs && followed && !at_floor) {
+  if (differs && followed && !workers_idle && !at_floor) {
     baseline.latency = std::min(baseline.latency, round.latency);
     return Finding::kQueueLeft;
   }

@@ -16,7 +16,7 @@ bool too_troubled_to_probe(const Round& round, const Baseline& baseline);
 struct Probe {
   enum class Finding : std::uint8_t {
     kDisturbed,  // the service got worse meanwhile
-    kQueueLeft,  // the latency followed the load down: step down again
+    kQueueLeft,  // the latency followed the load down, or errors may yet: step down again
     kConfirmed,  // the baseline is about what it was
     kChanged,    // the service is slower than it was, or has more errors, at any load
   };

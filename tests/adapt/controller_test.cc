@@ -85,6 +85,35 @@ TEST_CASE("a probe accepts a service that has become slower at any load") {
   CHECK(loop.limit() >= 120);
 }
 
+TEST_CASE("after a probe, a service that has lost capacity does not get its old limit back") {
+  Loop loop;
+  loop.run(10);
+  loop.workers = 10;
+  loop.work = 0.2;
+  for (int step = 0; step < 200 && loop.status().reason != Reason::kBaseline; ++step) {
+    loop.run(0.1);
+  }
+  REQUIRE(loop.status().reason == Reason::kBaseline);
+  CHECK(loop.controller.limit() < 25);
+}
+
+TEST_CASE("a probe ends when workers stand idle, and a rough mean does not disturb it") {
+  const Probe probe{.best_throughput = 100, .latency_before = 0.3, .load_before = 20};
+  const auto judge = [&](double throughput, double latency, double uncertainty) {
+    Baseline baseline{.latency = 0.1, .variation = 0.5, .overload_part = 0, .evidence = {}};
+    const Round round{.outcomes = 30,
+                      .throughput = throughput,
+                      .latency = latency,
+                      .uncertainty = uncertainty,
+                      .load = throughput * latency};
+    return probe.judge(round, false, baseline);
+  };
+  CHECK(judge(95, 0.15, 0.05) == Probe::Finding::kQueueLeft);
+  CHECK(judge(60, 0.15, 0.05) == Probe::Finding::kChanged);
+  CHECK(judge(25, 0.45, 0.05) == Probe::Finding::kDisturbed);
+  CHECK(judge(25, 0.45, 0.2) == Probe::Finding::kChanged);
+}
+
 TEST_CASE("a limit that refuses nothing keeps headroom, does not probe and does not shrink") {
   Loop loop;
   loop.demand = 150;
@@ -140,6 +169,17 @@ TEST_CASE("the errors of a quota do not become usual") {
   CHECK(loop.status().probes > 5);
   CHECK(loop.controller.learned()->usual_overload_part < 0.005);
   CHECK(loop.failed_part < 0.06);
+}
+
+TEST_CASE("a probe takes a second step before many errors become usual") {
+  const Probe probe{.best_throughput = 300, .latency_before = 0.1, .overload_before = 0.4};
+  Baseline baseline{.latency = 0.1, .variation = 0.5, .overload_part = 0, .evidence = {}};
+  Round round{.outcomes = 100, .throughput = 170, .latency = 0.1, .overload_part = 0.3, .load = 24};
+  CHECK(probe.judge(round, false, baseline) == Probe::Finding::kQueueLeft);
+  CHECK(baseline.overload_part == 0);
+  round.throughput = 100;
+  CHECK(probe.judge(round, false, baseline) == Probe::Finding::kChanged);
+  CHECK(baseline.overload_part == 0.3);
 }
 
 TEST_CASE("errors that do not depend on the load become usual") {
