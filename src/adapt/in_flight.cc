@@ -7,10 +7,10 @@ namespace brigade::adapt {
 namespace {
 
 // What each mean remembers: the larger of a number of requests and a number of turns.
-constexpr double kRequestsInLatency = 20;
+constexpr double kRequestsInLatency = 10;
 constexpr double kRequestsInThroughput = 10;
 constexpr double kRequestsInPart = 300;
-constexpr double kTurnsInPart = 20;
+constexpr double kTurnsInPart = 60;  // a growing queue must not pass for missing reports
 constexpr double kMostTurnsInThroughput = 5;
 
 // Turns in which an error of the count fades. With reports missing, the count is itself a guess.

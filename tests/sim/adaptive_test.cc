@@ -57,7 +57,7 @@ TEST_CASE("without a cluster, the controllers keep most of the oracle's goodput 
     rate += run_trial(world, Contender::kQuickRate, number).goodput / oracle / kWorlds;
   }
   CHECK(slots > 0.94);
-  CHECK(rate > 0.86);
+  CHECK(rate > 0.88);
 }
 
 TEST_CASE("slots find a quota from its 429s") {
