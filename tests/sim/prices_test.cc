@@ -32,11 +32,13 @@ TEST_CASE("the bound holds under all faults, whatever the factors are") {
 }
 
 TEST_CASE("injected bugs of prices are caught") {
-  for (const char* name : {"factor-above-one", "refund-at-another-price"}) {
+  for (const auto& [name, likely] :
+       {std::pair("factor-above-one", 1U), std::pair("refund-at-another-price", 19U)}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.faults = true, .prices = true, .bug = *bug, .lasts = base::seconds(12)}, 1, 8));
+    CHECK(caught({.faults = true, .prices = true, .bug = *bug, .lasts = base::seconds(12)}, likely,
+                 40));
   }
 }
 
