@@ -96,7 +96,8 @@ void HeldAdvances::take(const Question& question, Instant now, Decision& out) {
 }
 
 void HeldAdvances::complete(const KeyHash& key, Instant now, Decision& told) const {
-  if (told.admitted() || told.verdict == Verdict::kRefused) {
+  // With credit, more than the burst can remain.
+  if ((told.admitted() || told.verdict == Verdict::kRefused) && told.remaining < told.burst) {
     told.remaining = std::min(told.burst, told.remaining + spendable(key, now.fast));
   }
 }
