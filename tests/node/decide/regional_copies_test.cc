@@ -44,8 +44,8 @@ std::int64_t level_after_late_advance(Bug bug) {
                                      .actual = Tokens::whole(3),
                                      .melted = Tokens{}};
   owner.receive(settlement);
-  owner.receive(settlement);
   owner.receive(DecisionRequests{.all = {request}});
+  owner.receive(settlement);
   return owner.level();
 }
 
