@@ -92,7 +92,10 @@ Rotation::Step Rotation::run(Instant now) {
 }
 
 Rotation::Step Rotation::handover_applied(Instant now) {
-  auto next = next_leader(false);
+  // The farthest voter never has the Handover yet. If it were skipped for that, balancing would
+  // pass the shard back and forth between the other two.
+  const bool balances = ordered_ && !context_.step_down.wanted;
+  auto next = next_leader(balances && context_.successors.has_far_voter());
   if (!next) {
     next = next_leader(true);
   }
