@@ -107,7 +107,7 @@ TEST_CASE("a customer in one region is decided there, and gets what one bucket w
 }
 
 TEST_CASE("a customer at its limit gets what one bucket would give, in one region or two") {
-  for (const std::size_t regions : {1, 2}) {
+  for (const std::size_t regions : {1U, 2U}) {
     for (const double load : {0.9, 1.2, 5.0}) {
       CAPTURE(regions);
       CAPTURE(load);

@@ -41,7 +41,7 @@ struct Regions {
 }  // namespace
 
 TEST_CASE("leadership rotates only within a region") {
-  for (const std::size_t regions : {2, 3}) {
+  for (const std::size_t regions : {2U, 3U}) {
     Regions cluster(
         {.machines = 3, .founders = 3, .shards = 1, .bms_term = seconds(3), .regions = regions},
         limit_of(100, true));
@@ -81,7 +81,7 @@ TEST_CASE("an owner whose quorum is 200 ms away never lacks authority") {
 }
 
 TEST_CASE("a job in one region gets most of a spread limit's burst") {
-  for (const std::size_t machines : {3, 6}) {
+  for (const std::size_t machines : {3U, 6U}) {
     Regions cluster({.machines = machines, .founders = machines, .regions = 3},
                     limit_of(300, false));
     for (std::size_t machine = 0; machine < machines; ++machine) {
