@@ -40,11 +40,14 @@ def numbered(form: str) -> Iterator[str]:
 
 def by_http(method: str, path: str, body: bytes, status: int) -> Request:
     def send(port: int) -> None:
-        connection = http.client.HTTPConnection(HOST, port, timeout=PATIENCE)
-        connection.request(method, path, body)
-        reply = connection.getresponse()
-        text = reply.read()
-        connection.close()
+        for _ in range(3):  # a node that the machine stalls during a decision answers 503
+            connection = http.client.HTTPConnection(HOST, port, timeout=PATIENCE)
+            connection.request(method, path, body)
+            reply = connection.getresponse()
+            text = reply.read()
+            connection.close()
+            if reply.status != http.client.SERVICE_UNAVAILABLE:
+                break
         if reply.status != status:
             raise CannotRun(f"{method} {path}: expected {status}, got {reply.status} {text[:200]!r}")
     return send

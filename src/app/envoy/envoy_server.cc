@@ -115,9 +115,9 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     }
     const std::size_t requests = conversation_->requests();
     conversation_->set_short_of_memory(server_.budget_->held() > server_.limits_.held / 2);
-    server_.decisions_.begin_batch();
+    // Not as a batch: a clock reading from before a large call is parsed can be older than the
+    // owner's authority, and the call would be charged and then fail (protocol 3.5).
     const bool goes_on = conversation_->receive(bytes, steady_now());
-    server_.decisions_.end_batch();
     std::string().swap(first_);
     if (conversation_->requests() != requests) {
       used_at_ = SteadyClock::now();
