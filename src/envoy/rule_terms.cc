@@ -38,6 +38,7 @@ bool note_terms_field(std::string_view name, const api::YamlNode& value, RuleNod
                                       : name == "overage"    ? &nodes.overage
                                       : name == "notify_at"  ? &nodes.notify_at
                                       : name == "count_all"  ? &nodes.count_all
+                                      : name == "regional"   ? &nodes.regional
                                       : name == "match_part" ? &nodes.keys.match_part
                                                              : nullptr;
   if (field != nullptr && !value.is_nothing()) {
@@ -73,6 +74,13 @@ api::Mistakes read_rule_terms(const RuleNodes& nodes, std::span<const std::strin
            reader.parsed(spec.overage, "a number of tokens", base::parse_tokens));
   of_quota("count_all", nodes.count_all, reader.flag(spec.count_all));
   of_quota("notify_at", nodes.notify_at, api::notify_at_field(reader, spec));
+  if (nodes.regional != nullptr) {
+    reader.within("regional", [&] { reader.flag(spec.regional)(*nodes.regional); });
+    if (spec.regional && open_levels.empty()) {
+      reader.fail(*nodes.regional,
+                  "regional: expected a level without a `value`: its values are the keys");
+    }
+  }
   if (nodes.keep_keys != nullptr) {
     reader.within("keep_keys", [&] { reader.flag(spec.keep_keys)(*nodes.keep_keys); });
     if (!spec.keep_keys && (open_levels.empty() || !(spec.has_windows() || spec.ban.enabled()))) {

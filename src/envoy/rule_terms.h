@@ -1,5 +1,5 @@
-// `plans`, `keys`, `match`, `ban`, `keep_keys`, `overage`, `time_zone` and `starts_on` in the
-// metadata of a rule (docs/envoy.md). They are written as in a limits file.
+// The fields in the metadata of a rule that are written as in a limits file, such as `plans`, `ban`
+// and `time_zone` (docs/envoy.md).
 #pragma once
 
 #include <span>
@@ -21,10 +21,12 @@ struct RuleNodes {
   const api::YamlNode* overage = nullptr;
   const api::YamlNode* notify_at = nullptr;
   const api::YamlNode* count_all = nullptr;
+  const api::YamlNode* regional = nullptr;
 
   [[nodiscard]] bool any() const {
     return keys.any() || start.any() || ban != nullptr || keep_keys != nullptr ||
-           overage != nullptr || notify_at != nullptr || count_all != nullptr;
+           overage != nullptr || notify_at != nullptr || count_all != nullptr ||
+           regional != nullptr;
   }
 };
 

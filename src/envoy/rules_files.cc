@@ -235,9 +235,9 @@ void read_slots(FieldReader& in, const std::string& name, const YamlNode& value,
 // `metadata` may hold anything; what is under `brigade` is ours.
 Metadata read_metadata(FieldReader& in, const YamlNode& node) {
   static const std::vector<std::string> kKnown{
-      "burst",     "charge", "window",    "in_flight", "hold",       "adapt",
-      "fairness",  "plans",  "keys",      "match",     "match_part", "time_zone",
-      "starts_on", "ban",    "keep_keys", "overage",   "notify_at",  "count_all"};
+      "burst",     "charge",  "window",    "in_flight",  "hold",      "adapt",     "fairness",
+      "plans",     "keys",    "match",     "match_part", "time_zone", "starts_on", "ban",
+      "keep_keys", "overage", "notify_at", "count_all",  "regional"};
   Metadata ours;
   if (!node.is_map()) {
     if (!node.is_nothing()) {
@@ -415,8 +415,8 @@ class RulesReader {
     }
     if (valid && said.ours.terms.any() && (rule->limit == nullptr || !rule->limit->spec)) {
       in_.fail(node,
-               "plans, keys, match, ban, keep_keys, time_zone, starts_on, overage, notify_at and "
-               "count_all: expected only beside a `rate_limit` above 0");
+               "plans, keys, match, ban, keep_keys, time_zone, starts_on, overage, notify_at, "
+               "count_all and regional: expected only beside a `rate_limit` above 0");
     }
     read_list(said.below, *rule, path);
     open_.resize(open_above);

@@ -101,10 +101,18 @@ TEST_CASE("what is wrong is told with file, line and what was expected") {
       {rule("rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {ban: {after: "
             "1}}}"),
        "a.yaml:3: ban: expected three values above 0, as in {after: 20, within: 1m, for: 15m}"},
+      {rule("value: v, rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: "
+            "{regional: true}}"),
+       "a.yaml:3: regional: expected a level without a `value`: its values are the keys"},
+      {rule("rate_limit: {unit: hour, requests_per_unit: 1}, metadata: {brigade: {regional: true, "
+            "charge: after}}"),
+       "a.yaml:3: regional: expected only without `overdraft: charge`, which needs a key's owner "
+       "to "
+       "see every request"},
       {rule("metadata: {brigade: {brust: 5}}"),
        "a.yaml:3: unknown key 'brust' here; expected one of burst, charge, window, in_flight, "
        "hold, adapt, fairness, plans, keys, match, match_part, time_zone, starts_on, ban, "
-       "keep_keys, overage, notify_at, count_all; did you mean `burst`?"}};
+       "keep_keys, overage, notify_at, count_all, regional; did you mean `burst`?"}};
   for (const auto& [text, expected] : rows) {
     CAPTURE(text);
     CHECK(error_of(text) == expected);
