@@ -1,5 +1,6 @@
 #include "cli/backup_contents.h"
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 
@@ -34,6 +35,11 @@ void BackupContents::add(const node::BackupPage& page) {
   }
   for (const node::SavedCounters& saved : page.counters) {
     buckets_ += saved.keys.size();
+    if (std::ranges::any_of(saved.keys, [](const node::KeyCounter& key) {
+          return key.counter.purse->advanced > base::Tokens{};
+        })) {
+      advanced_.insert(saved.table.limit);
+    }
     for (std::uint16_t id = 0; id < saved.table.calendars(); ++id) {
       note_windows(saved.table.limit, saved.table.logged(id));
     }
@@ -46,6 +52,10 @@ std::string BackupContents::warnings() const {
     lines += "brigade: " + printable(limit) +
              ": a leader was lost in this window or the last, so the backup may lack keys and "
              "their latest use\n";
+  }
+  for (const std::string& limit : advanced_) {
+    lines += "brigade: " + printable(limit) +
+             ": some keys have advances, which the backup counts as spent but not as use\n";
   }
   return lines;
 }

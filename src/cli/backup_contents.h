@@ -31,6 +31,7 @@ class BackupContents {
   std::uint64_t ids_ = 0;
   std::uint64_t bans_ = 0;
   std::set<std::string> inexact_;  // limits
+  std::set<std::string> advanced_;
 };
 
 }  // namespace brigade::cli

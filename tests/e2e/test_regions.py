@@ -11,13 +11,14 @@ import time
 
 import pytest
 from nodes import HOST, Node, Redis, ask, free_ports, running, until
+from test_envoy_rules import call as call_envoy
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMITS = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/regions.md").read_text(), re.DOTALL)[1]
 
 
 @contextlib.contextmanager
-def regions(names, one_way_ms):
+def regions(names, one_way_ms, *flags):
     """A node for each name, in that region, and the relay between all of them."""
     count = len(names)
     ports = free_ports(4 * count)
@@ -28,7 +29,7 @@ def regions(names, one_way_ms):
     try:
         with tempfile.TemporaryDirectory() as folder, running([
                 Node(folder, f"{name}{i + 1}", seeds, ports[i:3 * count:count], "--region", name, "--regional-throttle",
-                     "--advertise", f"{HOST}:{fronts[i]}") for i, name in enumerate(names)]) as nodes:
+                     "--advertise", f"{HOST}:{fronts[i]}", *flags) for i, name in enumerate(names)]) as nodes:
             until(lambda: nodes[0].run("limit", "apply", "-", stdin=LIMITS)[0] == 0, "the limits are applied")
             yield nodes, relay
     finally:
@@ -61,7 +62,7 @@ def bill(node, key):
     return next(row for row in node.get("/v1/usage/calls")["keys"] if row["key"] == key)
 
 
-def test_a_cut_off_region_decides_and_the_bill_is_what_was_served(world):
+def test_a_cut_off_region_decides_and_the_bill_is_what_was_served(world, tmp_path):
     (us, _, ap), relay = world
     served = warm(ap, "calls", "acme")
     warm(ap, "pace", "acme")
@@ -70,6 +71,7 @@ def test_a_cut_off_region_decides_and_the_bill_is_what_was_served(world):
           "CL.THROTTLE has an advance")
     assert "went to ap3 in ap" in us.cli("explain", "calls", "--key", "acme")
     assert bill(us, "acme")["advanced"] > 0
+    assert "calls: some keys have advances" in us.run("backup", str(tmp_path / "backup"))[2]
     relay.send_signal(signal.SIGSTOP)
     try:
         for _ in range(3):
@@ -117,6 +119,13 @@ def test_a_raise_names_the_node_that_it_waits_for_and_a_block_does_not_wait(worl
     finally:
         holder.process.send_signal(signal.SIGCONT)
     until(lambda: ask(holder, {"limit": "pace", "key": "cask"})[2].get("reason") == "blocked", "the holder refuses the key")
+
+
+def test_an_envoy_rule_is_decided_from_an_advance(tmp_path):
+    (tmp_path / "d.yaml").write_text("{domain: d, descriptors: [{key: user, rate_limit: {unit: minute, requests_per_unit: 1000}, "
+                                     "metadata: {brigade: {regional: true}}}]}")
+    with regions(("us", "eu", "ap"), 0, "--envoy", f"{HOST}:0", "--envoy-config", tmp_path) as ((us, _, _), _):
+        until(lambda: call_envoy(us, "user", "acme").get("overallCode") == "OK" and advanced(us) > 0, "an advance decides")
 
 
 def test_neighbours_share_one_advance_and_status_warns_of_two_regions():
