@@ -336,7 +336,9 @@ void SharedLimit::serve(Instant now, Actions& out) {
   }
   while (const auto next = queue_.pop_ready(available(0, now))) {
     Answer answer{.ticket = next->ticket.value(), .decision = {}};
-    (void)take(next->cost, next->priority, now, answer.decision);
+    if (!take(next->cost, next->priority, now, answer.decision)) {
+      answer.decision.verdict = Verdict::kNoRights;  // it costs nothing, and there is no session
+    }
     fill(answer.decision, next->cost, next->priority, now);
     out.answers.push_back(std::move(answer));
     refresh_floors(now);
