@@ -57,6 +57,28 @@ TEST_CASE("leadership rotates only within a region") {
   }
 }
 
+TEST_CASE("a region that comes back gets its part of the shards, and then leaders stay") {
+  for (std::size_t machine = 0; machine < 3; ++machine) {
+    CAPTURE(machine);
+    Regions cluster(
+        {.machines = 3, .founders = 3, .shards = 6, .bms_term = seconds(60), .regions = 3},
+        limit_of(100, true));
+    cluster.run({});
+    cluster.world.crash(machine);
+    cluster.run(seconds(10));
+    cluster.world.restart(machine);
+    cluster.run(seconds(40));
+    const std::uint64_t elections = cluster.world.totals().elections;
+    cluster.run(seconds(60));
+    CHECK(cluster.world.totals().elections == elections);
+    int led = 0;
+    for (std::uint32_t shard = 0; shard < 6; ++shard) {
+      led += cluster.world.leader(node::ShardId(shard)) == machine ? 1 : 0;
+    }
+    CHECK(led == 2);
+  }
+}
+
 TEST_CASE("an owner whose quorum is 200 ms away never lacks authority") {
   Regions cluster({.machines = 3, .founders = 3, .shards = 1, .regions = 3}, limit_of(100, true));
   cluster.run({});
