@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include "sim/cluster/checkers/checkers.h"
 #include "sim/cluster/world.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
@@ -60,6 +61,16 @@ struct Customers {
                 .until = begin + until});
   }
   void run(Duration until) { REQUIRE_MESSAGE(world.run(begin + until), world.broken()); }
+  void block(std::size_t machine, const std::string& key) {
+    const bucket::KeyTerms none{.rate = {.amount = {}, .period = seconds(1)}};
+    world.checkers().limits().change_key({.limit = "api", .key = key}, none);
+    world.ask(machine, node::PutOverride{
+                           .override_ = {.limit = "api", .rule = {.terms = none}, .key = key}});
+  }
+  [[nodiscard]] const node::Replica& owner() const { return *world.leading(node::ShardId(0)); }
+  [[nodiscard]] std::size_t far_machine() const {
+    return (world.leader(node::ShardId(0)).value_or(0) + 1) % 3;
+  }
   [[nodiscard]] double local() const {
     return world.totals().in_advance.as_double() / world.totals().offered.as_double();
   }
@@ -184,6 +195,59 @@ TEST_CASE("a region that is cut off decides its active keys for ten seconds") {
     CHECK((after.admitted - before.admitted).as_double() >
           0.95 * (after.offered - before.offered).as_double());
   }
+}
+
+TEST_CASE("a key whose requests cost more than its limit's own burst gets advances") {
+  Customers cluster(regional(10, seconds(60)));
+  cluster.load(1, "acme", 1, seconds(60), 20);
+  cluster.run({});
+  const Tokens burst = Tokens::whole(10'000);
+  cluster.world.change_key({.limit = "api", .key = "acme"},
+                           bucket::KeyTerms{.rate = {burst, seconds(60)}, .burst = burst});
+  cluster.run(seconds(61));
+  CHECK(cluster.local() > 0.8);
+}
+
+TEST_CASE("blocks wait for a silent holder together, and reach it when it is back") {
+  constexpr int kKeys = 8;
+  Customers cluster(quota(100'000), {.shards = 1});
+  cluster.run({});
+  const std::size_t holder = cluster.far_machine();
+  for (int key = 0; key < kKeys; ++key) {
+    cluster.load(holder, std::to_string(key), 0.5, seconds(20));
+  }
+  cluster.run(seconds(8));
+  cluster.world.cut_region(holder, seconds(4));
+  for (int key = 0; key < kKeys; ++key) {
+    cluster.block((holder + 1) % 3, std::to_string(key));
+  }
+  cluster.run(milliseconds(11'900));
+  CHECK(cluster.owner().store().key_limits().size() == kKeys);
+  cluster.run(milliseconds(13'500));
+  const Tokens admitted = cluster.world.totals().admitted;
+  cluster.run(seconds(20));
+  CHECK(cluster.world.totals().admitted == admitted);
+}
+
+TEST_CASE("a holder that was cut off still settles a quota's advance when the owner has no room") {
+  Customers cluster(quota(5000), {.shards = 1, .looks_every = 100});
+  cluster.run({});
+  const std::size_t holder = cluster.far_machine();
+  cluster.load(holder, "acme", 2, seconds(3));
+  cluster.run(seconds(4));
+  cluster.world.cut_region(holder, seconds(45));
+  cluster.run(seconds(30));
+  for (std::size_t key = 0; key < node::GivenAdvances::kMost; ++key) {
+    cluster.world.at_node((holder + 1 + key % 2) % 3, [&](node::Node& node, Instant now) {
+      (void)node.acquire({.limit = "api", .key = std::to_string(key), .cost = Tokens::whole(1)},
+                         cluster.world.new_ticket(), now);
+    });
+    cluster.run(seconds(30) + milliseconds(static_cast<std::int64_t>(key)));
+  }
+  cluster.run(seconds(100));
+  cluster.world.look({.limit = "api", .key = "acme"}, holder);
+  cluster.run(seconds(101));
+  CHECK(cluster.world.looked() == Tokens::whole(5000) - cluster.world.totals().admitted);
 }
 
 TEST_CASE("advances keep the bound through faults") {

@@ -104,15 +104,15 @@ void HeldAdvances::complete(const KeyHash& key, Instant now, Decision& told) con
 
 // ---- messages ----
 
-// Two lives of the key's demand, and what lasts one life in a full bucket.
+// Two lives of the key's demand, and what lasts one life in a full bucket. Only the owner surely
+// knows the key's burst.
 Tokens HeldAdvances::wanted(const Key& key, Instant now) {
   const Duration life = std::max(key.fill_time() / 2, base::milliseconds(1));
   const Duration since = std::clamp(now.fast - key.asked, life / 4, 2 * life);
   const Tokens most = Tokens::micro(Tokens::kMaxMicro / kLeastRequests);
-  return std::min(key.terms.size,
-                  std::max({std::min(key.unit, most).scaled(kLeastRequests, 1),
-                            std::min(key.offered, most).scaled(2 * life.count(), since.count()),
-                            key.is_quota ? Tokens{} : key.terms.rate.over(life)}));
+  return std::max({std::min(key.unit, most).scaled(kLeastRequests, 1),
+                   std::min(key.offered, most).scaled(2 * life.count(), since.count()),
+                   key.is_quota ? Tokens{} : std::min(key.terms.rate.over(life), most)});
 }
 
 // Settlements pile up while a shard cannot be reached. Those of clients must still find room.
@@ -177,10 +177,12 @@ bool HeldAdvances::on(NodeId from, const DecisionReply& reply, Instant now) {
     cancel_request(key, now);
     return true;
   }
-  awaited_.erase(awaited);
-  key.request.ticket = 0;
-  key.offered = {};
   const AdvanceGrant& grant = reply.advance;
+  if (reply.verdict == Verdict::kAdmitted && grant.amount == Tokens{}) {
+    cancel_request(key, now);  // a leader of version 9 has taken it for a client's reservation
+  }
+  awaited_.erase(std::exchange(key.request.ticket, 0));
+  key.offered = {};
   if (grant.amount == Tokens{}) {
     key.ask_again = now.fast + kAdvancePause;
     return true;

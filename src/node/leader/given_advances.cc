@@ -97,12 +97,20 @@ void GivenAdvances::sweep(Instant now) {
     const Reservation* const made = owned_.reservations().find(one.second.open.id);
     const bool is_old =
         made == nullptr || made->since + Reservations::kWindow < now.slow.time_since_epoch();
-    const bool is_over = one.second.until + kChangeAwaitsRecall < now.slow && (is_old || is_full);
+    // Only its settlement bills what was served from a quota's.
+    const bool makes_room = is_full && !one.second.of_quota;
+    const bool is_over =
+        one.second.until + kChangeAwaitsRecall < now.slow && (is_old || makes_room);
     if (is_over) {
       owned_.close(one.second.open.id);
     }
     return is_over;
   });
+  for (auto& [ids, given] : given_) {
+    if (given.recalled != base::kNever && now.slow < given.until) {
+      recall(given, {}, now);  // a block or a ban has not waited for it
+    }
+  }
 }
 
 // ---- requests ----
@@ -212,6 +220,7 @@ bool GivenAdvances::recall(Given& given, base::Duration patience, Instant now) {
   given.recalled = std::min(given.recalled, now.slow);
   if (now.slow >= given.recall_again) {
     given.recall_again = now.slow + kRecallAgain;
+    owned_.want(now);  // so that sweep() runs
     std::vector<Send>& sends = context_.work.sends;
     const auto open = std::ranges::find_if(sends, [&](const Send& send) {
       return send.to == given.open.node && std::holds_alternative<AdvanceRecall>(send.message);
@@ -286,19 +295,26 @@ SettlementReply GivenAdvances::settle(SettlementRequest request, Instant now) {
 
 // ---- changes ----
 
-bool GivenAdvances::wind_down(const Configure& change, Instant now) {
-  if (context_.rules.bug == Bug::kChangeBesideAdvance) {
-    return true;
-  }
-  stopped_ = changed_keys(change, context_.store);
+bool GivenAdvances::recall_all(const ChangedKeys& changed, Instant now) {
   bool waits = false;
   for (auto& [ids, given] : given_) {
-    if (stopped_.contains(given.open.ledger)) {
+    if (changed.contains(given.open.ledger) && context_.rules.bug != Bug::kChangeBesideAdvance) {
       COVERED("a change recalls an advance");
       waits = (recall(given, kChangeAwaitsRecall, now) && now.slow < given.until) || waits;
     }
   }
-  return !waits;
+  return waits;
+}
+
+void GivenAdvances::expect(const Configure& change, Instant now) {
+  if (!given_.empty()) {
+    recall_all(changed_keys(change, context_.store), now);
+  }
+}
+
+bool GivenAdvances::wind_down(const Configure& change, Instant now) {
+  stopped_ = changed_keys(change, context_.store);
+  return !recall_all(stopped_, now);
 }
 
 std::optional<std::string> GivenAdvances::why_premature(const Configure& change,

@@ -54,6 +54,9 @@ class GivenAdvances {
 
   // ---- changes (D8) ----
 
+  // Recalls the advances of a change that is queued, so that all such changes wait for a silent
+  // holder at the same time.
+  void expect(const Configure& change, Instant now);
   // Stops and recalls the advances that the change concerns. Call again until it returns true,
   // which it does when they are back or their holders have had their time.
   bool wind_down(const Configure& change, Instant now);
@@ -63,7 +66,7 @@ class GivenAdvances {
   // No change waits or is under way.
   void resume() { stopped_ = {}; }
 
-  // Forgets advances that have ended, if they are old or their room is needed.
+  // Forgets advances that have ended, if they are old or their room is needed. Repeats recalls.
   void sweep(Instant now);
   // Requires: OwnedBuckets has listed its reservations.
   void hand_over(Handover& handover, Instant now) const;
@@ -95,6 +98,7 @@ class GivenAdvances {
   void add(OpenAdvance open, Instant now);
   // Returns whether some holder may still answer.
   bool recall_all(const KeyHash& key, Instant now);
+  bool recall_all(const ChangedKeys& changed, Instant now);
   // Returns whether its holder may still answer within `patience` of the first recall.
   bool recall(Given& given, base::Duration patience, Instant now);
 

@@ -18,8 +18,8 @@ void ShardLeader::flush_changes(Instant now) {
         next_change_ = now.slow;
         return;
       }
-      const bool are_back = advances_.wind_down(changes_.front().second, now);
-      next_change_ = owned_.wind_down_for_change(now) && are_back &&
+      next_change_ = advances_.wind_down(changes_.front().second, now) &&
+                             owned_.wind_down_for_change(now) &&
                              !owned_.counters().awaits_window(changes_.front().second, now)
                          ? base::kNever
                          : now.slow + Rotation::kLookAgain;

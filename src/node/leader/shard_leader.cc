@@ -75,6 +75,7 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
   if (auto* configure = std::get_if<Configure>(&command)) {
     if (changes_.size() < kHeldMax) {  // else it is asked again
       accepted_.accept(submit);
+      advances_.expect(*configure, now);
       changes_.emplace_back(origin, std::move(*configure));
     }
     return;

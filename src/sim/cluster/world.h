@@ -143,6 +143,8 @@ class World {
   // A key gets terms of its own; nothing: it has its limit's again. Asked of some living machine,
   // a few times. Requires: the key is asked for.
   void change_key(const BucketProbe& of, const std::optional<bucket::KeyTerms>& terms);
+  // Asked of this machine, once.
+  void ask(std::size_t machine, const node::AdminRequest& request);
   // Its bucket is whole again: asked once.
   void reset(const BucketProbe& of);
   [[nodiscard]] const std::optional<Tokens>& looked() const { return looked_; }
@@ -243,7 +245,6 @@ class World {
   void boot_replicas(Machine& machine, Instant now);
   void meet(Machine& machine);
   void end(Machine& machine, const char* outcome);
-  void ask(std::size_t machine, const node::AdminRequest& request);
   void insist_on_removal(const std::string& name, int tries);
   void insist_on(const node::AdminRequest& request, int tries);
   void settle(Machine& machine);
