@@ -124,12 +124,13 @@ struct Machine {
   TimePoint paused_until{};
   TimePoint disk_hangs_until{};
   bool cut = false;
-  Duration late{0};               // what is sent to it takes so much longer
-  std::string outcome;            // why it never comes back; empty: it does
-  bool stopping = false;          // its process ends when it is drained
-  std::set<std::size_t> deaf_to;  // one-way partitions
-  Duration wall_ahead{0};         // of true time
-  node::WallClock wall_clock;     // what it showed last
+  Duration late{0};                               // what is sent to it takes so much longer
+  std::string outcome;                            // why it never comes back; empty: it does
+  bool stopping = false;                          // its process ends when it is drained
+  std::set<std::size_t> deaf_to;                  // one-way partitions
+  std::map<std::size_t, TimePoint> last_arrival;  // by sender, of those in other regions
+  Duration wall_ahead{0};                         // of true time
+  node::WallClock wall_clock;                     // what it showed last
   TimePoint wakes = base::kNever;
   bool committing = false;
   std::vector<node::GroupWrite> to_write;  // waits for the commit that is under way

@@ -311,7 +311,14 @@ void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act) 
   const Duration most = slow ? config_.faults.slow_max : config_.faults.delay_max;
   const Duration delay =
       config_.faults.delay_min + receiver.late + sender.distance_to(receiver) + some(most);
-  at(now_ + delay, [this, &receiver, act = std::move(act)] {
+  TimePoint arrives = now_ + delay;
+  // A far link keeps the order, as its connection does. Otherwise a flood of refused requests would
+  // overtake each other again and again, and each time costs a round trip (protocol 6.1).
+  if (!slow && sender.region != receiver.region) {
+    TimePoint& last = receiver.last_arrival[sender.number];
+    arrives = last = std::max(last, arrives);
+  }
+  at(arrives, [this, &receiver, act = std::move(act)] {
     if (!receiver.node) {
       return;
     }
