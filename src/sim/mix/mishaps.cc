@@ -112,6 +112,7 @@ void Mishaps::jump_to_midnight(const Fields& step) {
       step.has("key") && key != stage_.keys.end() ? key->second.window_ends() : model::kEndless;
   const double ends = of_key != model::kEndless ? of_key : model::window_end(limit->second, wall);
   const double jump = std::max(0.0, ends - step.seconds("in", 200) - wall);
+  stage_.conditions.wall_jumped_at = stage_.conditions.now;
   stage_.wall_at_start += jump;
   stage_.midnight_at = stage_.conditions.now + step.seconds("in", 200);
   for (auto& [bucket, saved] : stage_.saved_keys) {
@@ -122,6 +123,7 @@ void Mishaps::jump_to_midnight(const Fields& step) {
 
 void Mishaps::skew(std::size_t machine, double error) {
   stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+  stage_.conditions.wall_jumped_at = stage_.conditions.now;
   stage_.clock_errors[machine] = error;
   show_wall_clocks();
 }
@@ -147,7 +149,7 @@ void Mishaps::watch_leaders() {
       stage_.conditions.handing_over_until = conditions.now + kHandoverTakes;
     }
     if (conditions.now > led_at_[shard] + kHandoverTakes && conditions.troubled()) {
-      conditions.now < stage_.holders_lost_until ? stage_.lose_process(0) : stage_.trouble(0);
+      conditions.may_lack_holders() ? stage_.lose_process(0) : stage_.trouble(0);
     }
     if (leader == nullptr || leader->core().role() != raft::Role::kLeader ||
         leader->core().term() <= terms_[shard]) {
@@ -163,8 +165,7 @@ void Mishaps::watch_leaders() {
         if (stage_.shard_of(bucket) != shard || (keys != &stage_.keys && !stage_.restoring)) {
           continue;
         }
-        lost ? key.lose_owner(conditions.now < stage_.holders_lost_until, stage_.withheld)
-             : key.hand_over();
+        lost ? key.lose_owner(conditions.may_lack_holders(), stage_.withheld) : key.hand_over();
       }
     }
   }

@@ -145,7 +145,7 @@ void Stage::trouble(double seconds) {
 
 void Stage::lose_process(double seconds) {
   trouble(seconds);
-  holders_lost_until = conditions.calm_from;
+  conditions.holders_lost_until = conditions.calm_from;
 }
 
 void Stage::tell(const std::string& line) const {

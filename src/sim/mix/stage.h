@@ -92,9 +92,8 @@ class Stage {
   double crowd_at = -model::kEndless;
   double wall_at_start;  // Unix time
   std::map<std::size_t, double> clock_errors;
-  double holders_lost_until = 0;  // a process that holds slots may be dead or out of reach
-  bool copying = false;           // a backup or a restore is under way
-  double withheld = 0;            // the part of each burst that a recovery takes
+  bool copying = false;  // a backup or a restore is under way
+  double withheld = 0;   // the part of each burst that a recovery takes
   Outcome outcome;
 
  private:

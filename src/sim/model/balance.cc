@@ -12,6 +12,7 @@ using Kind = Terms::Kind;
 constexpr double kSlowestClock = 0.9975;
 // Shard time stands still while leadership moves, and a crash loses the last second of it.
 constexpr double kHandoverStall = 0.1;
+constexpr double kFarHandoverStall = 0.6;  // three round trips between regions (protocol 3.8)
 constexpr double kUnloggedRefill = 1.1;
 // A dead node's share returns after its session.
 constexpr double kSharesSettle = 4;
@@ -528,7 +529,8 @@ void Balance::lose_free_use(double unsure) {
 }
 
 void Balance::hand_over() {
-  may_lose(bucket_.burst > 0 ? kHandoverStall * rate_.most : 0);
+  const double stall = conditions_->has_regions ? kFarHandoverStall : kHandoverStall;
+  may_lose(bucket_.burst > 0 ? stall * rate_.most : 0);
 }
 
 void Balance::may_lose(double tokens) {
@@ -537,6 +539,14 @@ void Balance::may_lose(double tokens) {
   if (tokens == kEndless) {
     shares_moved_at_ = conditions_->now;
   }
+}
+
+void Balance::lose_advances() {
+  // Each node may hold one, and await the next. One is up to 1 % of a quota, or half a burst.
+  constexpr double kMostAdvances = 12;
+  may_lose(bucket_.quota && !conditions_->old_version && tables_.rate.most <= 0
+               ? kMostAdvances * largest_quota_ / 100
+               : kEndless);
 }
 
 void Balance::may_forget(double tokens) {

@@ -16,9 +16,11 @@ constexpr double kAdvanceLasts = 32;
 // What all keys share. Times are in seconds.
 struct Conditions {
   double now = 0;
-  Range wall;                             // what the nodes' wall clocks show
-  double calm_from = 0;                   // until then, a fault or its effects may last
-  double troubled_since = 0;              // when the latest run of faults began
+  Range wall;  // what the nodes' wall clocks show
+  double wall_jumped_at = -kEndless;
+  double calm_from = 0;           // until then, a fault or its effects may last
+  double troubled_since = 0;      // when the latest run of faults began
+  double holders_lost_until = 0;  // a holder of slots or advances may be dead or out of reach
   double handing_over_until = -kEndless;  // some leader has proposed its Handover
   bool crowded = false;                   // more keys have asked than the model follows
   bool memory_cap = false;
@@ -29,6 +31,7 @@ struct Conditions {
   bool has_regions = false;  // up to 200 ms apart
 
   [[nodiscard]] bool troubled() const { return now < calm_from; }
+  [[nodiscard]] bool may_lack_holders() const { return now < holders_lost_until; }
 };
 
 // Counts what makes earlier spending void.
@@ -105,6 +108,8 @@ class Balance {
   void lose_owner(double unsure, double withheld, bool in_use);
   // The same for the use that only `count_all` counts.
   void lose_free_use(double unsure);
+  // The advances that all nodes hold may never be settled.
+  void lose_advances();
   void hand_over();
   // The cluster has reached the version in which quotas are counters.
   void upgrade();

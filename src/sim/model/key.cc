@@ -22,6 +22,9 @@ constexpr double kTransferLasts = 2;
 constexpr double kUnlogged = 11;
 // A key that was not asked for in so long has nothing logged ahead.
 constexpr double kInUse = 6;
+// A node sends a copy of a request after so long. Below version 10 the copy of a refused one may be
+// charged (protocol 6.1).
+constexpr double kAskedAgain = 0.199;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 // The excess of a settlement is a request of its own.
 constexpr RequestId kExcess = RequestId{1} << 62U;
@@ -261,7 +264,9 @@ std::string Key::answer(RequestId id, const Told& told) {
   wrong = wrong.empty() ? judge_window(open, told) : wrong;
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
-  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off) {
+  const bool has_copy = told.outcome == "empty" && conditions_->old_version &&
+                        conditions_->has_regions && conditions_->now >= open.asked + kAskedAgain;
+  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off || has_copy) {
     open_.at(id).returned = told.outcome == "returned";
     if (open_.at(id).returned) {
       bans_.may_count(ban_rule_);  // its own limit may have refused it too
@@ -479,6 +484,7 @@ void Key::save_to(Key& saved) {
   for (const auto& [id, open] : open_) {
     present.may_have_taken(id, open);
   }
+  present.lose_advances();
   saved.branches_.widen(present.branches_);
   saved.bans_ = present.bans_;
   saved.bans_.may_end();
@@ -540,6 +546,7 @@ void Key::hand_over() {
 void Key::lose_owner(bool with_slots, double withheld) {
   const double now = conditions_->now;
   update();
+  lose_advances();
   const double unsure = in_flight() + moved_since(conditions_->troubled_since - kUnlogged).refunded;
   branches_.each([&](Balance& balance) {
     if (has_counted_all_) {

@@ -144,6 +144,7 @@ class Key {
   void expect_advances();
   // `before`: the era before this update.
   void follow_advances(Era before);
+  void lose_advances();
   // What an advance may still hold back of the admissions from it.
   [[nodiscard]] double unsettled();
   // Whether the admission may come from an advance of an earlier window, or of earlier terms.
@@ -171,7 +172,8 @@ class Key {
   std::deque<Moved> moved_;               // since shortly before the latest fault
   std::deque<Moved> advanced_;            // admissions whose advances may not be settled
   Era advanced_in_;  // the earliest in which an advance that is held may have been given
-  double era_began_ = -kEndless;
+  double window_began_ = -kEndless;
+  double advances_lost_at_ = -kEndless;
   double advances_until_ = -kEndless;
   std::deque<double> asked_;  // in the last seconds
   std::uint64_t disturbances_ = 0;

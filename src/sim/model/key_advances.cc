@@ -8,6 +8,8 @@ namespace {
 
 // A node renews a key's advance for so long after its last request.
 constexpr double kKeyStaysWarm = 60;
+// A fault that lasts may lose the next advances too, after so long.
+constexpr double kAdvancesRenew = 5;
 
 }  // namespace
 
@@ -23,8 +25,8 @@ void Key::expect_advances() {
 void Key::follow_advances(Era before) {
   const double now = conditions_->now;
   const bool is_new = before != branches_.latest_era();
-  era_began_ = is_new ? now : era_began_;
-  advanced_in_ = now < era_began_ + kAdvanceLasts ? advanced_in_ : branches_.latest_era();
+  window_began_ = before.window != branches_.latest_era().window ? now : window_began_;
+  advanced_in_ = now < window_began_ + kAdvanceLasts ? advanced_in_ : branches_.latest_era();
   // The owner counts what was spent of an advance from when it is settled (D5).
   for (; !advanced_.empty() && advanced_.front().at + kAdvanceLasts < now; advanced_.pop_front()) {
     branches_.each([&](Balance& balance) {
@@ -37,12 +39,20 @@ void Key::follow_advances(Era before) {
   for (auto& [id, one] : reservations_) {
     one.due = false;  // refill cuts the oldest reservation first
   }
-  // A fault may lose an advance, and a late settlement gives no notice.
-  if (conditions_->troubled()) {
-    branches_.each([](Balance& balance) { balance.may_lose(kEndless); });
+  if (conditions_->may_lack_holders() &&
+      (is_new || !branches_.is_certain() || now > advances_lost_at_ + kAdvancesRenew)) {
+    lose_advances();
   }
+  // A late settlement gives no notice.
   if (conditions_->troubled() || is_new) {
     reached_.clear();
+  }
+}
+
+void Key::lose_advances() {
+  if (may_have_advances()) {
+    advances_lost_at_ = conditions_->now;
+    branches_.each([](Balance& balance) { balance.lose_advances(); });
   }
 }
 
@@ -61,7 +71,7 @@ double Key::unsettled() {
 bool Key::may_be_outdated(const Told& told) const {
   const double since = conditions_->now - kAdvanceLasts;
   return told.borrowed && told.outcome == "admitted" && may_have_advances() &&
-         (era_began_ > since ||
+         (window_began_ > since ||
           (changed_at_ > since && conditions_->calm_from > std::max(0.0, since)));
 }
 
