@@ -114,6 +114,9 @@ TEST_CASE("random seeds find injected bugs, and so they are caught") {
            {"renewal-unlisted", {"slots", "renewals", "crashes", "one_key"}, 138},
            {"top-up-repeated", {"windows", "credit", "one_key"}, 5},
            {"top-up-overwritten", {"windows", "credit", "hot", "one_key"}, 1},
+           {"advance-never-melts", {"regions", "in_memory"}, 9},
+           {"change-beside-advance", {"regions", "changes", "overrides", "one_key"}, 9},
+           {"deputy-charges-twice", {"regions", "windows", "one_key"}, 49},
            {"converted-from-full", {"windows", "changes"}, 1}}) {
     CAPTURE(name);
     const auto shows = [&, &features = wanted, bug = bug_named(name).value()](std::uint64_t seed) {

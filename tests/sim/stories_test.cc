@@ -51,6 +51,9 @@ TEST_CASE("saved stories catch the injected bugs that random seeds seldom meet")
        {std::pair("repeated-ban.story", node::Bug::kEndedBanDropped),
         std::pair("renewal-after-late-report.story", node::Bug::kRenewalOutlastsMark),
         std::pair("calendar-change-before-crash.story", node::Bug::kChangeTimeLost),
+        std::pair("rush-after-an-advance.story", node::Bug::kMeltedRefunded),
+        std::pair("advance-beside-a-refund.story", node::Bug::kCoverIgnoresOthers),
+        std::pair("advance-before-midnight.story", node::Bug::kAdvanceOutlastsWindow),
         std::pair("overage-before-a-crash.story", node::Bug::kCreditAnsweredEarly)}) {
     const std::string file = name;
     const std::string wrong = mix::play(story_in(kStories / file), {.bug = bug}).wrong;

@@ -96,6 +96,34 @@ const std::array<Features, 7> kThemes{{
     {"windows", "billing_days", "reserve", "hot", "changes", "crashes", "one_key"},
 }};
 
+// A key gets an advance in one region, perhaps beside a refund. Later two regions empty it at once,
+// which alone shows whether advance and bucket add up to more than the burst.
+void add_rush(Story& story, const Step& apply, Dice& dice) {
+  const std::int64_t burst = model::Amounts(apply.fields.text("terms")).burst;
+  const std::int64_t cost =
+      std::max<std::int64_t>(1, burst / (apply.fields.has("window") ? 100 : 20));
+  const std::int64_t node = dice.between(0, 4);
+  const std::string key = dice.pick({"bob", "t-dan"});
+  std::int64_t at_ms = apply.at_ms + dice.between(1500, 9000);
+  const auto ask = [&](std::int64_t at_node, std::int64_t each, std::int64_t times) -> Fields& {
+    const auto later = std::ranges::upper_bound(story, at_ms, {}, &Step::at_ms);
+    Fields& fields = story.insert(later, Step{.at_ms = at_ms, .verb = "ask"})->fields;
+    fields.all = {{"limit", apply.fields.text("limit")}, {"key", key}};
+    fields.set("node", at_node);
+    fields.set("cost", each);
+    fields.set("times", times);
+    return fields;
+  };
+  if (dice.chance(40)) {
+    ask(node + 1, burst * 2 / 5, 1).all.insert({{"used", "0"}, {"after", "600"}});
+    at_ms += 300;
+  }
+  ask(node, cost, 1);
+  at_ms += dice.pick({1500, 3200, 4000});
+  ask(node, cost, 10);
+  ask(node + 1, std::max(cost, burst / 20), 20);
+}
+
 // Any story can play in several regions, and any of its limits be regional that may be.
 void spread_over_regions(Story& story, Dice dice, Features& used) {
   constexpr std::uint64_t kPercent = 12;
@@ -108,6 +136,7 @@ void spread_over_regions(Story& story, Dice dice, Features& used) {
   if (dice.chance(70)) {
     cluster.set("regional_throttle", "");
   }
+  std::optional<Step> first;  // regional limit
   bool is_regional = true;
   bool is_old = cluster.has("version");
   for (Step& step : story) {
@@ -123,8 +152,12 @@ void spread_over_regions(Story& story, Dice dice, Features& used) {
       if (is_regional && spec_of(regional)) {
         step.fields.set("regional", "");
         used.emplace("regional");
+        first = first.value_or(step);
       }
     }
+  }
+  if (first && dice.chance(60)) {
+    add_rush(story, *first, dice);
   }
 }
 

@@ -174,6 +174,7 @@ class Key {
   Era advanced_in_;  // the earliest in which an advance that is held may have been given
   double window_began_ = -kEndless;
   double advances_lost_at_ = -kEndless;
+  double advances_from_ = -kEndless;
   double advances_until_ = -kEndless;
   std::deque<double> asked_;  // in the last seconds
   std::uint64_t disturbances_ = 0;

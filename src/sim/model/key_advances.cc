@@ -17,6 +17,7 @@ void Key::expect_advances() {
   branches_.each([&](const Balance& balance) {
     const auto& limit = balance.settings().limit;
     if (conditions_->has_regions && limit && limit->has("regional")) {
+      advances_from_ = may_have_advances() ? advances_from_ : conditions_->now;
       advances_until_ = conditions_->now + kKeyStaysWarm + kAdvanceLasts;
     }
   });
@@ -71,7 +72,8 @@ double Key::unsettled() {
 bool Key::may_be_outdated(const Told& told) const {
   const double since = conditions_->now - kAdvanceLasts;
   return told.borrowed && told.outcome == "admitted" && may_have_advances() &&
-         (window_began_ > since ||
+         ((window_began_ > since &&
+           conditions_->wall_jumped_at >= std::max(since, advances_from_)) ||
           (changed_at_ > since && conditions_->calm_from > std::max(0.0, since)));
 }
 
