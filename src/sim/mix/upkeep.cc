@@ -65,10 +65,20 @@ bool Upkeep::perform(const Step& step, const Done& done) {
       stage_.lose_process(0);
       world.destroy(machine);
       world.remove(machine);
-      await("a dead node is removed", [&world, machine] { return world.forgotten(machine); }, done);
+      await("a dead node is removed", [this, machine] { return is_replaced(machine); }, done);
     });
   }
   return true;
+}
+
+// What an operator verifies before another machine may be lost (docs/recovery.md).
+bool Upkeep::is_replaced(std::size_t machine) const {
+  for (std::uint32_t shard = 0; shard < stage_.config.shards; ++shard) {
+    if (std::ranges::count(stage_.world.voters(node::ShardId(shard)), machine) > 0) {
+      return false;
+    }
+  }
+  return stage_.world.forgotten(machine);
 }
 
 void Upkeep::drain(std::size_t machine, double lasts, const Done& done) {

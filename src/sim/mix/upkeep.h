@@ -35,6 +35,7 @@ class Upkeep {
   void recover_shard(std::uint32_t shard, const Fields& step, int tries, const Done& done);
   void drain(std::size_t machine, double lasts, const Done& done);
   void upgrade(std::size_t machine, const Done& done);
+  [[nodiscard]] bool is_replaced(std::size_t machine) const;
   // Calls `done` when `holds`. The cluster counts as troubled until then.
   void await(const char* what, const std::function<bool()>& holds, const Done& done, int looks = 0);
   [[nodiscard]] std::vector<std::size_t> members() const;
