@@ -61,6 +61,28 @@ TEST_CASE("saved stories catch the injected bugs that random seeds seldom meet")
   }
 }
 
+TEST_CASE("requests are decided while leaders move back to a region that was cut off") {
+  std::string text = R"(
+    0 cluster regions=3 nodes=6 shards=8 rotate=60000 seed=3 disk=12
+    0 apply limit=a per=key regional terms=100/m,100
+    0 apply limit=b per=key regional terms=,400 window=month
+    2000 cut node=2 region for=5000)";
+  for (const std::string key : {"ann", "bob", "t-cat", "t-dan", "10.0.0.1", "5:t-eve"}) {
+    for (const char* limit : {" limit=a", " limit=b"}) {
+      text.append("\n7000 ask around cost=4 every=130 times=100 key=").append(key).append(limit);
+    }
+  }
+  int moves = 0;
+  const auto read = [&](const std::string& line) {
+    if (std::stod(line) > 9000) {
+      moves += line.find(" leads shard ") != std::string::npos ? 1 : 0;
+      CHECK_MESSAGE(line.find("unavailable") == std::string::npos, line);
+    }
+  };
+  CHECK(mix::play(story_of(text), {.trace = read}).wrong == "");
+  CHECK(moves > 0);
+}
+
 TEST_CASE("without faults and refill, the model knows every level exactly") {
   const mix::Outcome outcome = mix::play(story_of(R"(
     0 cluster shards=2 rotate=2500

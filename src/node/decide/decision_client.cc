@@ -279,10 +279,21 @@ void DecisionClient::ask_at(PendingDecision& pending, TimePoint at) {
   due_.set(pending.request.ticket, std::min(at, pending.deadline));
 }
 
+// A handover between regions takes most of a request's patience, and the next leader may yet need a
+// recall and a commit.
+void DecisionClient::await_new_leader(PendingDecision& pending, Instant now) const {
+  if (!pending.presumed_full && !pending.terms.never) {
+    pending.deadline = std::max(
+        pending.deadline,
+        std::min(now.slow + 5 * limits_.peers().farthest(), pending.begun + 2 * kPendingPatience));
+  }
+}
+
 void DecisionClient::new_leader(ShardId shard, Instant now) {
   for (auto& [ticket, pending] : pending_) {
     if (pending.request.shard == shard &&
         (pending.wait_until < now.slow || pending.request.slot.wanted)) {
+      await_new_leader(pending, now);
       ask_at(pending, std::min(pending.retry_at, std::max(now.slow, pending.look_again)));
     }
   }
@@ -304,6 +315,9 @@ void DecisionClient::ask_again(PendingDecision& pending, NodeId from, const Deci
                        node_.outbox.leaders().redirected(pending.request.shard, from, reply.leader);
   // One hint is followed at once; hints that lead nowhere must not chase each other.
   const bool at_once = pointed && !pending.pointed;
+  if (pointed) {
+    await_new_leader(pending, now);
+  }
   pending.pointed = at_once;
   ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
 }

@@ -108,6 +108,7 @@ class DecisionClient {
   bool begin(PendingDecision&& pending, Instant now);
   std::optional<Decision> begin_part(const Question& question, const PartId& part, Instant now);
   void ask(PendingDecision& pending, Instant now);
+  void await_new_leader(PendingDecision& pending, Instant now) const;
   void ask_at(PendingDecision& pending, TimePoint at);
   // `closed`: a leader has refused the request's round, so it charges no copy.
   void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,

@@ -12,7 +12,7 @@ namespace {
 
 constexpr Duration kDeputyAskedAgain = base::milliseconds(100);
 constexpr Duration kDeputySilent = base::milliseconds(300);
-// A deputy gives its key's owner up after a second.
+// A deputy gives its key's owner up after a second, or after two if the owner changes.
 constexpr Duration kDeputyAwaited = base::milliseconds(1300);
 constexpr Duration kSenderKept = std::chrono::minutes(10);
 // Replies whose tokens end within one such step share a message.
@@ -134,7 +134,8 @@ void Deputies::run(Instant now) {
     if (!passed.is_heard && now.slow >= passed.since + kDeputySilent) {
       regions_.fell_silent(passed.deputy, now.slow);
     }
-    if (now.slow < passed.since + kDeputyAwaited) {
+    if (now.slow <
+        passed.since + kDeputyAwaited + (passed.is_heard ? kPendingPatience : Duration(0))) {
       send(passed, now);
       continue;
     }

@@ -461,7 +461,9 @@ void World::answered(Machine& machine, const node::Answer& answer) {
   const Bucket bucket{.limit = asked.limit, .key = asked.key};
   last_decision_ = answer.decision;
   ++totals_.answers;
-  totals_.no_rights += answer.decision.verdict == node::Verdict::kNoRights ? 1 : 0;
+  const node::Verdict verdict = answer.decision.verdict;
+  totals_.no_rights +=
+      verdict == node::Verdict::kNoRights || verdict == node::Verdict::kUncertain ? 1 : 0;
   if (answer.decision.admitted() || answer.decision.overdraft) {
     checkers_->losses().answered(bucket, answer.ticket);
   }
