@@ -22,8 +22,8 @@ constexpr double kTransferLasts = 2;
 constexpr double kUnlogged = 11;
 // A key that was not asked for in so long has nothing logged ahead.
 constexpr double kInUse = 6;
-// A node sends a copy of a request after so long. Below version 10 the copy of a refused one may be
-// charged (protocol 6.1).
+// A node sends a copy of a request after so long. Below version 10 the copy may be charged, if the
+// request was refused or its limit's kind changes (protocol 6.1).
 constexpr double kAskedAgain = 0.199;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
 // The excess of a settlement is a request of its own.
@@ -264,9 +264,13 @@ std::string Key::answer(RequestId id, const Told& told) {
   wrong = wrong.empty() ? judge_window(open, told) : wrong;
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
-  const bool has_copy = told.outcome == "empty" && conditions_->old_version &&
-                        conditions_->has_regions && conditions_->now >= open.asked + kAskedAgain;
-  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off || has_copy) {
+  const bool has_copy = conditions_->old_version && conditions_->has_regions &&
+                        conditions_->now >= open.asked + kAskedAgain && !open.ask.peek;
+  if (has_copy && told.outcome == "admitted" && open.outlook.may_be(Outlook::kChange)) {
+    may_have_taken(id, open);
+  }
+  if (told.outcome == "unavailable" || told.outcome == "returned" || called_off ||
+      (has_copy && told.outcome == "empty")) {
     open_.at(id).returned = told.outcome == "returned";
     if (open_.at(id).returned) {
       bans_.may_count(ban_rule_);  // its own limit may have refused it too
