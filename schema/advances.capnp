@@ -38,6 +38,7 @@ struct DeputyRequest {
   maxBurst @8 :Int64;
   count @9 :Int64;
   periodS @10 :Int64;
+  repeated @11 :Bool;
 }
 
 struct DeputyReply {

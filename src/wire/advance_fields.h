@@ -63,6 +63,7 @@ void put(EncodeOptions /*options*/, Builder to, const node::DeputyRequest& reque
   to.setMaxBurst(request.max_burst);
   to.setCount(request.count);
   to.setPeriodS(request.period_s);
+  to.setRepeated(request.repeated);
 }
 template <class Reader>
 void get(Reader from, node::DeputyRequest& request, Checks& checks) {
@@ -76,7 +77,8 @@ void get(Reader from, node::DeputyRequest& request, Checks& checks) {
              .peek = from.getPeek(),
              .max_burst = from.getMaxBurst(),
              .count = from.getCount(),
-             .period_s = from.getPeriodS()};
+             .period_s = from.getPeriodS(),
+             .repeated = from.getRepeated()};
 }
 
 template <class Builder>

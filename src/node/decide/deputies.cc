@@ -14,6 +14,8 @@ constexpr Duration kDeputyAskedAgain = base::milliseconds(100);
 constexpr Duration kDeputySilent = base::milliseconds(300);
 // A deputy gives its key's owner up after a second, or after two if the owner changes.
 constexpr Duration kDeputyAwaited = base::milliseconds(1300);
+// Longer than a request is repeated, and than a copy of it is under way.
+constexpr Duration kJustStarted = base::seconds(10);
 constexpr Duration kSenderKept = std::chrono::minutes(10);
 // Replies whose tokens end within one such step share a message.
 constexpr Duration kExpiryStep = base::milliseconds(10);
@@ -107,6 +109,7 @@ void Deputies::send(Passed& passed, Instant now) {
   passed.request.oldest = passed_.begin()->first;
   due_.set(passed.request.ticket, now.slow + kDeputyAskedAgain);
   node_.outbox.send(passed.deputy, passed.request);
+  passed.request.repeated = true;
 }
 
 void Deputies::on(NodeId from, const DeputyReply& reply, Instant now) {
@@ -129,6 +132,7 @@ void Deputies::on(NodeId from, const DeputyReply& reply, Instant now) {
 }
 
 void Deputies::run(Instant now) {
+  started_ = std::min(started_, now.slow);
   while (const auto ticket = due_.pop(now.slow)) {
     Passed& passed = passed_.at(*ticket);
     if (!passed.is_heard && now.slow >= passed.since + kDeputySilent) {
@@ -193,6 +197,11 @@ void Deputies::on(NodeId from, const DeputyRequest& request, Instant now) {
     if (now.fast > told.taken && now.fast < told.valid_until) {
       told.valid_until = base::kNever;
     }
+    return tell(from, told);
+  }
+  if (request.repeated && !request.peek && now.slow - kJustStarted < started_ && !repeats) {
+    COVERED("a deputy's earlier process may have decided a request");
+    told.reply = {.ticket = request.ticket, .verdict = Verdict::kUncertain};
     return tell(from, told);
   }
   // This node may not have heard of a change yet, or the other one.

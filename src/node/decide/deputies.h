@@ -80,6 +80,7 @@ class Deputies {
   RegionMap& regions_;
   LocalLimits& limits_;
   DecisionClient& decisions_;
+  TimePoint started_ = base::kNever;
   std::map<std::uint64_t, Passed> passed_;  // by ticket
   base::Schedule<std::uint64_t> due_;
   std::unordered_map<std::uint64_t, Sender> senders_;

@@ -48,6 +48,7 @@ struct DeputyRequest {
   std::int64_t max_burst = 0;
   std::int64_t count = 1;
   std::int64_t period_s = 1;
+  bool repeated = false;  // this is not its first copy
 };
 // The fields of the deputy's Decision.
 struct DeputyReply {
