@@ -460,6 +460,8 @@ void Balance::refunded(double amount, double unused, bool billed, Era first, Era
     // Protocol 4.4: refill that overflows can displace a refund before it pays what the key owes.
     const double owed = bucket_.kind == Kind::kSlow && !bucket_.quota ? hidden_ : 0;
     spent_.add(0, std::min({amount, owed, crash_cost(bucket_)}) - amount);
+    // It may have filled the bucket before a later request, and then some refill overflowed.
+    spent_.most = bucket_.quota ? spent_.most : std::max(spent_.most, lacks_);
     debt_.add(0, conditions_->old_version || !billed ? 0 : -amount);
   }
   if (first.window == era_.window) {
