@@ -102,6 +102,8 @@ def test_the_page_runs_from_signup_to_the_export(tmp_path: pathlib.Path, monkeyp
             assert used[1] >= sum(begun > MIDNIGHT + CLOCK_LAG for begun, _ in times) > 0
             assert [before[key][name] for name in ("period_ends", "error")] == ["2027-02-01T00:00:00Z", "0"]
         clock.set("2027-02-17T12:00:00")
+        # Each shard's leader dates a change of the calendar by its own clock.
+        until(lambda: clock.now() > unix_time("2027-02-17T12:00:00") + CLOCK_LAG + 1, "every node has read the clock")
         for node in nodes:
             until(lambda node=node: "acme" in node.run("usage", "calls", "--period", "previous", "--csv")[1], "Acme's month has ended")
         follow(second_export, nodes, tmp_path)
