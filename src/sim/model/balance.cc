@@ -398,7 +398,8 @@ void Balance::reset() {
   may_lose(losses_ > 0 && conditions_->old_version ? kEndless : 0);
 }
 
-void Balance::spend(Range taken, Era asked, double refilled, double since_lowering) {
+void Balance::spend(Range taken, Era asked, double asked_at, double refilled,
+                    double since_lowering) {
   // Nodes spend from larger shares until a lowering has reached them all (protocol 4.2).
   const bool shrinks = may_be_before(shrunk_at_ + kSharesShrink);
   const double least = asked == era_ && !shrinks ? std::max(0.0, taken.least - refilled) : 0;
@@ -411,7 +412,8 @@ void Balance::spend(Range taken, Era asked, double refilled, double since_loweri
   if (taken.most > 0) {
     shares_moved_at_ = conditions_->now;
   }
-  if (taken.least > 0 && terms_.has_bucket()) {
+  // A request from before a change may have left its record in the table of the old terms.
+  if (taken.least > 0 && terms_.has_bucket() && changed_at_ <= asked_at) {
     lags_ = false;
     rate_ = Range::of(terms_.rate);
   }

@@ -90,7 +90,8 @@ class Balance {
   // A request from era `asked` has taken between `least` and `most`. Of the least, refill may
   // have made up `refilled` already. If the burst was lowered meanwhile, the bucket has gained
   // `since_lowering` however much the request took before.
-  void spend(Range taken, Era asked, double refilled = 0, double since_lowering = 0);
+  void spend(Range taken, Era asked, double asked_at, double refilled = 0,
+             double since_lowering = 0);
   void count(Range use, Era asked);
   // The part of a charge that was beyond what was left.
   void overdraw(Range debt, Era asked);

@@ -236,7 +236,8 @@ Range Key::draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Ran
 void Key::may_have_taken(RequestId id, const Open& open) {
   const Range cost{0, open.ask.cost};
   branches_.each([&](Balance& balance) {
-    balance.spend(draw(balance, open.outlook, open.outlook.drawn(cost), cost), open.outlook.first);
+    balance.spend(draw(balance, open.outlook, open.outlook.drawn(cost), cost), open.outlook.first,
+                  open.asked);
     balance.may_lose(open.outlook.priced && cost.most > 0 ? kEndless : 0);
     balance.count(cost, open.outlook.first);
     balance.overdraw({0, open.ask.charge ? cost.most : 0}, open.outlook.first);
@@ -331,7 +332,7 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     const double least = balance.may_have_counted(open.asked) ? 0 : sure;
     lacks = std::min(lacks, counts ? terms.burst - balance.left().most + least - refilled : 0);
     balance.spend(draw(balance, outlook, drawn, {least, outlook.burst.most > 0 ? cost : 0}),
-                  outlook.first, refilled,
+                  outlook.first, open.asked, refilled,
                   outlook.burst.least < outlook.burst.most ? outlook.refill : 0);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
@@ -375,7 +376,7 @@ void Key::charge(const Open& open, double taken, bool billed, Era counted) {
   branches_.each([&](Balance& balance) {
     balance.spend(
         draw(balance, outlook, drawn, {balance.may_have_counted(open.asked) ? 0 : sure, taken}),
-        outlook.first, outlook.refill, outlook.refill);
+        outlook.first, open.asked, outlook.refill, outlook.refill);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({in_full ? cost : sure, cost}, counted);
     balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
