@@ -11,6 +11,13 @@ namespace {
 // What no leader has known for so long is spent.
 constexpr Duration kLostAfter = std::chrono::minutes(2);
 
+// Whether the answer to its request may still wait for the log (C1).
+bool may_be_withheld(const node::OwnedBuckets& owned, const node::Reservation& one) {
+  const node::UnloggedCounters* const unlogged = owned.counters().log().find(one.bucket.limit);
+  return unlogged != nullptr && unlogged->waiting > 0 &&
+         unlogged->keys().find(one.bucket.key) != nullptr;
+}
+
 }  // namespace
 
 void ReservationTracker::asked(const Machine& machine, node::Ticket ticket,
@@ -144,13 +151,14 @@ std::uint64_t ReservationTracker::reservations_now() {
 void ReservationTracker::update() {
   note_together();
   note_kept_here();
-  if (const std::uint64_t seen = reservations_now(); seen != reservations_seen_) {
+  if (const std::uint64_t seen = reservations_now(); seen != reservations_seen_ || has_withheld_) {
     reservations_seen_ = seen;
     note_leaders_reservations();
   }
 }
 
 void ReservationTracker::note_leaders_reservations() {
+  has_withheld_ = false;
   for (auto& [id, one] : kept_) {
     one.known = false;
   }
@@ -169,6 +177,12 @@ void ReservationTracker::note_leaders_reservations() {
           const bool decides = owned->in_authority(now);
           const bool fresh = decides && one.since == now.slow.time_since_epoch();
           note_reservation(reservation_owner, one, fresh, decides);
+          if (const auto kept = kept_.find(id);
+              decides && kept != kept_.end() && kept->second.known) {
+            bool& is_withheld = kept->second.is_withheld;
+            is_withheld = is_withheld && may_be_withheld(*owned, one);
+            has_withheld_ = has_withheld_ || is_withheld;
+          }
         }
       }
     }
@@ -182,7 +196,7 @@ void ReservationTracker::note_leaders_reservations() {
     Kept& one = it->second;
     VirtualQueue& queue = admissions_.queue(one.bucket);
     if (!one.known) {
-      queue.set(one.entry, one.reserved);
+      queue.set(one.entry, one.cost_if_lost());
     }
     one.seen = one.known ? scene_.now() : one.seen;
     const bool lost = scene_.now() - one.seen > kLostAfter;
@@ -214,7 +228,8 @@ void ReservationTracker::note_reservation(const ReservationOwner& reservation_ow
   }
   if (known == kept_.end() || again) {
     if (known != kept_.end()) {  // another leader charged it before: that stays spent
-      admissions_.queue(known->second.bucket).set(known->second.entry, known->second.reserved);
+      admissions_.queue(known->second.bucket)
+          .set(known->second.entry, known->second.cost_if_lost());
       admissions_.queue(known->second.bucket).close(known->second.entry);
     }
     // What is in the log was decided when it was stamped.
@@ -225,6 +240,7 @@ void ReservationTracker::note_reservation(const ReservationOwner& reservation_ow
                                   Kept{.bucket = bucket,
                                        .entry = admissions_.queue(bucket).open(taken, one.reserved),
                                        .reserved = one.reserved,
+                                       .is_withheld = !logged,
                                        .seen = scene_.now()})
                 .first;
   }

@@ -67,7 +67,11 @@ class ReservationTracker {
     ReservationOwner reservation_owner;
     bool known = false;  // by somebody in authority, in this event
     bool settled = false;
+    bool is_withheld = false;  // its answer waited for the log when its leader last had authority
     TimePoint seen;
+
+    // If a withheld one is logged after all, it counts among the tokens lost with its leader.
+    [[nodiscard]] Tokens cost_if_lost() const { return is_withheld ? Tokens{} : reserved; }
   };
   // A reservation in a bucket of a machine: which, in which of its lives, by sequence.
   using Here = std::tuple<std::size_t, std::uint64_t, std::uint64_t>;
@@ -99,6 +103,7 @@ class ReservationTracker {
   std::set<node::KeyHash> ever_seen_;   // also those made just as their leader handed over
   std::map<Here, LocalReservation> kept_here_;
   std::uint64_t reservations_seen_ = 0;
+  bool has_withheld_ = false;  // an answer's release changes no reservation
 };
 
 }  // namespace brigade::sim
