@@ -38,6 +38,7 @@ class CounterLog {
   [[nodiscard]] CounterWindows& windows() { return windows_; }
   [[nodiscard]] const CounterWindows& windows() const { return windows_; }
   [[nodiscard]] WithheldReplies& replies() { return replies_; }
+  [[nodiscard]] const WithheldReplies& replies() const { return replies_; }
   [[nodiscard]] std::size_t keys() const;
 
   // ---- what is to be logged ----

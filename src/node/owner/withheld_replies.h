@@ -23,6 +23,7 @@ class WithheldReplies {
   };
 
   [[nodiscard]] std::size_t size() const { return waiting_.size(); }
+  [[nodiscard]] bool holds(Ticket ticket) const { return waiting_.contains(ticket); }
   // The request's spend is not logged yet.
   void expect(Ticket ticket) { waiting_.try_emplace(ticket); }
   // Keeps the reply if its spend is not logged yet. One reply answers all copies of a request.

@@ -11,11 +11,16 @@ namespace {
 // What no leader has known for so long is spent.
 constexpr Duration kLostAfter = std::chrono::minutes(2);
 
-// Whether the answer to its request may still wait for the log (C1).
-bool may_be_withheld(const node::OwnedBuckets& owned, const node::Reservation& one) {
-  const node::UnloggedCounters* const unlogged = owned.counters().log().find(one.bucket.limit);
-  return unlogged != nullptr && unlogged->waiting > 0 &&
-         unlogged->keys().find(one.bucket.key) != nullptr;
+// The request of a new reservation, if its answer waits for the log. Otherwise 0.
+node::Ticket withheld_request(const node::Replica& leader, const node::Reservation& made) {
+  node::WithheldReplies copy = leader.owned()->counters().log().replies();
+  copy.release_all();
+  for (const node::WithheldReplies::Reply& one : copy.take_released()) {
+    if (one.since.time_since_epoch() == made.since && one.reply.remaining == made.remaining) {
+      return one.reply.ticket;
+    }
+  }
+  return 0;
 }
 
 }  // namespace
@@ -168,6 +173,7 @@ void ReservationTracker::note_leaders_reservations() {
       if (const node::OwnedBuckets* owned = replica == nullptr ? nullptr : replica->owned()) {
         const ReservationOwner reservation_owner{.machine = machine->number,
                                                  .life = machine->life,
+                                                 .replica = replica,
                                                  .term = replica->core().term().value()};
         for (const auto& [id, one] : owned->reservations().all()) {
           if (owned->reservations().is_pinned(one)) {
@@ -177,12 +183,9 @@ void ReservationTracker::note_leaders_reservations() {
           const bool decides = owned->in_authority(now);
           const bool fresh = decides && one.since == now.slow.time_since_epoch();
           note_reservation(reservation_owner, one, fresh, decides);
-          if (const auto kept = kept_.find(id);
-              decides && kept != kept_.end() && kept->second.known) {
-            bool& is_withheld = kept->second.is_withheld;
-            is_withheld = is_withheld && may_be_withheld(*owned, one);
-            has_withheld_ = has_withheld_ || is_withheld;
-          }
+        }
+        if (owned->in_authority(now)) {
+          note_withheld(reservation_owner, owned->counters().log().replies());
         }
       }
     }
@@ -204,6 +207,16 @@ void ReservationTracker::note_leaders_reservations() {
       queue.close(one.entry);
     }
     it = lost ? kept_.erase(it) : std::next(it);
+  }
+}
+
+void ReservationTracker::note_withheld(const ReservationOwner& reservation_owner,
+                                       const node::WithheldReplies& replies) {
+  for (auto& [id, one] : kept_) {
+    if (one.withheld != 0 && one.reservation_owner == reservation_owner) {
+      one.withheld = replies.holds(one.withheld) ? one.withheld : 0;
+      has_withheld_ = has_withheld_ || one.withheld != 0;
+    }
   }
 }
 
@@ -236,12 +249,13 @@ void ReservationTracker::note_reservation(const ReservationOwner& reservation_ow
     const node::LedgerId id{.limit = bucket.limit, .key = one.bucket.key};
     const TimePoint taken = logged ? view_.stamped(id, one.since) : scene_.now();
     known = kept_
-                .insert_or_assign(one.id,
-                                  Kept{.bucket = bucket,
-                                       .entry = admissions_.queue(bucket).open(taken, one.reserved),
-                                       .reserved = one.reserved,
-                                       .is_withheld = !logged,
-                                       .seen = scene_.now()})
+                .insert_or_assign(
+                    one.id,
+                    Kept{.bucket = bucket,
+                         .entry = admissions_.queue(bucket).open(taken, one.reserved),
+                         .reserved = one.reserved,
+                         .withheld = logged ? 0 : withheld_request(*reservation_owner.replica, one),
+                         .seen = scene_.now()})
                 .first;
   }
   Kept& kept = known->second;

@@ -56,6 +56,7 @@ class ReservationTracker {
   struct ReservationOwner {
     std::size_t machine = 0;
     std::uint64_t life = 0;
+    const node::Replica* replica = nullptr;
     std::uint64_t term = 0;
     friend bool operator==(const ReservationOwner&, const ReservationOwner&) = default;
   };
@@ -67,11 +68,12 @@ class ReservationTracker {
     ReservationOwner reservation_owner;
     bool known = false;  // by somebody in authority, in this event
     bool settled = false;
-    bool is_withheld = false;  // its answer waited for the log when its leader last had authority
+    // Its request, if the answer waited for the log (C1) when its leader last had authority.
+    node::Ticket withheld = 0;
     TimePoint seen;
 
     // If a withheld one is logged after all, it counts among the tokens lost with its leader.
-    [[nodiscard]] Tokens cost_if_lost() const { return is_withheld ? Tokens{} : reserved; }
+    [[nodiscard]] Tokens cost_if_lost() const { return withheld != 0 ? Tokens{} : reserved; }
   };
   // A reservation in a bucket of a machine: which, in which of its lives, by sequence.
   using Here = std::tuple<std::size_t, std::uint64_t, std::uint64_t>;
@@ -91,6 +93,8 @@ class ReservationTracker {
   void note_leaders_reservations();
   void note_reservation(const ReservationOwner& reservation_owner, const node::Reservation& one,
                         bool fresh, bool counts);
+  void note_withheld(const ReservationOwner& reservation_owner,
+                     const node::WithheldReplies& replies);
   void note_together();
   void note_kept_here();
 
