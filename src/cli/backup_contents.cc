@@ -36,7 +36,8 @@ void BackupContents::add(const node::BackupPage& page) {
   for (const node::SavedCounters& saved : page.counters) {
     buckets_ += saved.keys.size();
     if (std::ranges::any_of(saved.keys, [](const node::KeyCounter& key) {
-          return key.counter.purse->advanced > base::Tokens{};
+          return key.counter.purse->advanced + key.counter.purse->previous_advanced >
+                 base::Tokens{};
         })) {
       advanced_.insert(saved.table.limit);
     }
