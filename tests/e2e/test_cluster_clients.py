@@ -51,6 +51,8 @@ func main() {
 """
 JAVA = """
     public static void main(String[] arguments) throws Exception {
+        // Jedis's threads would keep a program alive that could not connect.
+        Thread.currentThread().setUncaughtExceptionHandler((thread, e) -> { e.printStackTrace(); System.exit(1); });
         var limiter = new NAME();
         for (int number = 0; ; number++) {
             try { System.out.println(limiter.admits("" + number)); } catch (RuntimeException e) { System.out.println(e); }

@@ -27,6 +27,8 @@ def follow(text: str, nodes: list[Any], folder: pathlib.Path) -> None:
     for (kind, shown, *wanted), node in zip(parts(text), itertools.cycle(nodes)):
         if kind == "$":
             command = shown.replace("localhost:7422", node.http).replace("brigade", BRIGADE, 1)
+            if "notices.cursor" in command:  # it fails while a shard is between leaders
+                command = f"until rm -f notices.cursor && told=$({command}); do sleep 0.1; done; echo \"$told\""
             done = subprocess.run(["bash", "-c", command], cwd=folder, env={**os.environ, "BRIGADE_NODE": node.http},
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
             listed = "".join(line for line in done.stdout.splitlines(keepends=True) if '"customer' not in line)

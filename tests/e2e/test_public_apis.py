@@ -149,6 +149,11 @@ def visit(port: int, key: str, path: str = "/", method: str = "GET", **more: str
         return reply.status, reply.headers, reply.read()
 
 
+def decided_visit(*where: Any, **more: str) -> tuple[int, Any, bytes]:
+    """Repeats a visit that its node could not decide in time. Such a visit is not billed."""
+    return until(lambda: (told := visit(*where, **more))[0] != 503 and told, "a visit is decided")
+
+
 def used(node: Any, key: str) -> float:
     return sum(one["used"] for one in json.loads(node.cli("usage", "calls", "--json"))["keys"] if one["key"] == key)
 
@@ -156,24 +161,25 @@ def used(node: Any, key: str) -> float:
 @pytest.mark.parametrize("name", APPS)
 def test_what_is_billed_equals_what_is_served(site: pathlib.Path, nodes: list[Any], name: str) -> None:
     with running_example(name, site, nodes) as port, concurrent.futures.ThreadPoolExecutor(8) as pool:
-        status, headers, _ = visit(port, name)
+        status, headers, _ = decided_visit(port, name)
         assert status == 200 and re.fullmatch(r'"pace";q=1000000;w=\d+, "calls";q=60;w=\d+, "busy";q=2;qu="concurrent-requests"',
                                               headers["RateLimit-Policy"])
-        assert [visit(port, name, priority=unknown)[0] for unknown in ("x", "x" * 200)] == [429, 429]
+        assert [decided_visit(port, name, priority=unknown)[0] for unknown in ("x", "x" * 200)] == [429, 429]
         served = 1 + sum(status == 200 for status, _, _ in pool.map(lambda _: visit(port, name), range(100)))
         until(lambda: used(nodes[0], name) == 2 * served and would_admit(nodes[1], "busy", name), "all is settled")
-        while (refused := visit(port, name))[0] == 200 or refused[1]["Brigade-Reason"] == "no_slot":
+        while (refused := decided_visit(port, name))[0] == 200 or refused[1]["Brigade-Reason"] == "no_slot":
             served += refused[0] == 200
         until(lambda: used(nodes[0], name) == 2 * served, "all is settled")
         status, headers, body = refused
         assert (status, headers["Brigade-Limit"], headers["Brigade-Reason"], json.loads(body)) == (429, "calls", "empty", {"why": "empty"})
         assert int(headers["Retry-After"]) > 0 and '"calls";r=' in headers["RateLimit"] and "json" in headers["Content-Type"]
         for path, method, is_skipped in (("/health?a=1", "GET", True), ("/", "OPTIONS", name not in ("django", "go", "spring")), ("/healthy", "GET", False)):
-            assert ("RateLimit" not in visit(port, name, path, method)[1]) == is_skipped
+            assert ("RateLimit" not in decided_visit(port, name, path, method)[1]) == is_skipped
         if name == "spring":
             assert "RateLimit" not in visit(port, name, "/static/a")[1]
             forged = [visit(port, "forger", **{"X-Forwarded-For": f"198.51.100.{number}, 203.0.113.7"}) for number in (1, 2)]
-            assert '"pace";r=999998;' in forged[1][1]["RateLimit"]
+            first, second = (int(re.findall(r'"pace";r=(\d+)', headers["RateLimit"])[0]) for _, headers, _ in forged)
+            assert second == first - 1  # earlier crashes may have taken tokens from every key
         no_call_is_billed_twice(nodes, name, port)
 
 

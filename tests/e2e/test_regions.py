@@ -13,6 +13,8 @@ import pytest
 from nodes import HOST, Node, Redis, ask, free_ports, running, until
 from test_envoy_rules import call as call_envoy
 
+pytestmark = pytest.mark.alone  # a relay that stalls causes an election, which loses advances
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMITS = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/regions.md").read_text(), re.DOTALL)[1]
 
