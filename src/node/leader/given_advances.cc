@@ -324,6 +324,9 @@ std::optional<std::string> GivenAdvances::why_premature(const Configure& change,
     return std::nullopt;
   }
   const ChangedKeys changed = changed_keys(change, context_.store);
+  if (!changed.must_wait) {
+    return std::nullopt;
+  }
   base::TimePoint until = now.slow;
   std::string reason;
   for (const auto& [limit, ends] : unknown_until_) {
@@ -333,7 +336,11 @@ std::optional<std::string> GivenAdvances::why_premature(const Configure& change,
       reason = "a leader was lost, and other regions may still hold tokens of " + limit;
     }
   }
-  for (const auto& [ids, given] : given_) {
+  // Each override that has ended is asked about by itself, and thousands may end at once.
+  const bool is_one_key = changed.limits.empty() && changed.keys.size() == 1;
+  for (const auto& [ids, given] : is_one_key
+                                      ? of_key(*changed.keys.begin())
+                                      : std::ranges::subrange(given_.begin(), given_.end())) {
     if (given.until > until && given.recalled != base::kNever &&
         now.slow >= given.recalled + kChangeAwaitsRecall && changed.contains(given.open.ledger)) {
       until = given.until;
@@ -341,7 +348,7 @@ std::optional<std::string> GivenAdvances::why_premature(const Configure& change,
                " and does not answer";
     }
   }
-  if (reason.empty() || !changed.must_wait) {
+  if (reason.empty()) {
     return std::nullopt;
   }
   COVERED("a change is refused while advances may be spent");
