@@ -24,6 +24,7 @@ struct OpenAdvance {
   holder @4 :Text;
   amount @5 :Int64;
   lasts @6 :Int64;
+  recalled @7 :Bool;
 }
 
 struct DeputyRequest {

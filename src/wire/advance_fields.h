@@ -39,6 +39,7 @@ void put(EncodeOptions options, Builder to, const node::OpenAdvance& open) {
   to.setHolder(text(open.holder));
   to.setAmount(open.amount.micro());
   to.setLasts(open.lasts.count());
+  to.setRecalled(open.is_recalled);
 }
 template <class Reader>
 void get(Reader from, node::OpenAdvance& open, Checks& checks) {
@@ -48,6 +49,7 @@ void get(Reader from, node::OpenAdvance& open, Checks& checks) {
   open.holder = to_text(from.getHolder());
   open.amount = checks.held(from.getAmount());
   open.lasts = checks.span(from.getLasts());
+  open.is_recalled = from.getRecalled();
 }
 
 template <class Builder>

@@ -229,6 +229,27 @@ TEST_CASE("blocks wait for a silent holder together, and reach it when it is bac
   CHECK(cluster.world.totals().admitted == admitted);
 }
 
+TEST_CASE("a block reaches a holder that was cut off during a handover") {
+  Customers cluster(quota(100'000), {.shards = 1});
+  cluster.run({});
+  const std::size_t holder = cluster.far_machine();
+  const std::size_t owner = (holder + 2) % 3;
+  cluster.load(holder, "acme", 50, milliseconds(1500));  // for a large advance
+  cluster.load(holder, "acme", 2, seconds(25));
+  cluster.run(seconds(2));
+  cluster.world.cut_region(holder, seconds(10));
+  cluster.block(owner, "acme");
+  cluster.run(seconds(6));
+  REQUIRE(cluster.owner().store().key_limits().size() == 1);
+  cluster.world.drain(owner, false);
+  cluster.run(milliseconds(11'900));
+  REQUIRE(cluster.world.leader(node::ShardId(0)) == (holder + 1) % 3);
+  cluster.run(seconds(15));
+  const Tokens admitted = cluster.world.totals().admitted;
+  cluster.run(seconds(25));
+  CHECK(cluster.world.totals().admitted == admitted);
+}
+
 TEST_CASE("a holder that was cut off still settles a quota's advance when the owner has no room") {
   Customers cluster(quota(5000), {.shards = 1, .looks_every = 100});
   cluster.run({});

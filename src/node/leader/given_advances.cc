@@ -82,9 +82,14 @@ void GivenAdvances::add(OpenAdvance open, Instant now) {
     owned_.pin(open.id);
   }
   const std::pair ids(open.ledger.key, open.id);
+  if (open.is_recalled) {
+    owned_.want(now);  // so that sweep() runs
+  }
+  const base::TimePoint recalled = open.is_recalled ? now.slow : base::kNever;
   given_[ids] = {.open = std::move(open),
                  .until = until,
-                 .of_quota = made != nullptr && made->counted.period != 0};
+                 .of_quota = made != nullptr && made->counted.period != 0,
+                 .recalled = recalled};
 }
 
 void GivenAdvances::sweep(Instant now) {
@@ -368,6 +373,7 @@ void GivenAdvances::hand_over(Handover& handover, Instant now) const {
   for (const auto& [ids, given] : given_) {
     handover.advances.push_back(given.open);
     handover.advances.back().lasts = std::max(base::Duration(0), given.until - now.slow);
+    handover.advances.back().is_recalled = given.recalled != base::kNever;
     if (const Reservation* const made = owned_.reservations().find(given.open.id)) {
       handover.reservations.push_back(*made);
       handover.reservations.back().since = now.slow.time_since_epoch() - made->since;

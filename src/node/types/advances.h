@@ -28,7 +28,8 @@ struct OpenAdvance {
   base::NodeId node;  // zero: it stands for all that a crashed leader may have given of the limit
   std::string holder;
   Tokens amount;
-  Duration lasts{0};  // from now
+  Duration lasts{0};         // from now
+  bool is_recalled = false;  // set only in a Handover: the next leader goes on recalling it
 };
 // Asks a node to settle its advances of these keys. It is repeated until the node has.
 struct AdvanceRecall {
