@@ -274,8 +274,10 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
     reply.retry_after = base::Duration::max();
     return answer(Verdict::kRefused);
   }
-  // Only counters know overage, and a limit that was spread gets them when its shares are back.
-  if (awaiting_shares_.contains(take.limit.text) || spec->overage > Tokens{}) {
+  // Only counters know overage, and the credit in the table that a former quota has left. A limit
+  // that was spread gets them when its shares are back.
+  if (awaiting_shares_.contains(take.limit.text) || spec->overage > Tokens{} ||
+      (spec->has_windows() && store_.counters().find(TableId(spec->name).limit()) != nullptr)) {
     COVERED("a limit of few tokens waits until its parts are back");
     return answer(Verdict::kNoRights);
   }

@@ -148,7 +148,8 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   }
   const LoggedBuckets::Limit* known = shard.buckets.find(spec.name, id.key);
   const auto most_keys = static_cast<std::size_t>(spec.max_keys);
-  if (known == nullptr || shard.ledgers.outstanding(spec) || spec.overage > Tokens{}) {
+  if (known == nullptr || shard.ledgers.outstanding(spec) || spec.overage > Tokens{} ||
+      (spec.has_windows() && shard.counters.find(TableId(spec.name).limit()) != nullptr)) {
     return {.applied = Applied::kNotYet};
   }
   const Tokens level = strict_level(shard, id, spec.debt());
