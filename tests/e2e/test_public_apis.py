@@ -150,7 +150,7 @@ def visit(port: int, key: str, path: str = "/", method: str = "GET", **more: str
 
 
 def decided_visit(*where: Any, **more: str) -> tuple[int, Any, bytes]:
-    """Repeats a visit that its node could not decide in time. Such a visit is not billed."""
+    """Repeats a visit that its node could not decide in time."""
     return until(lambda: (told := visit(*where, **more))[0] != 503 and told, "a visit is decided")
 
 
