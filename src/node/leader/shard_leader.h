@@ -161,6 +161,8 @@ class ShardLeader {
   [[nodiscard]] bool outlasts_its_id(const DecisionRequest& request, Instant now) const;
   // Returns whether this is a late or repeated copy, which it has answered if need be.
   bool sends_back(NodeId from, const ProposeRequest& submit);
+  // Whether a copy from the same round of this request waits here.
+  [[nodiscard]] bool holds_round_of(NodeId from, const DecisionRequest& request) const;
   // Tells the sender to ask again in a new round.
   void send_round_back(NodeId from, const DecisionRequest& request);
   // These return false if the request must wait in held_.

@@ -27,7 +27,7 @@ bool ShardLeader::sends_back(NodeId from, const ProposeRequest& submit) {
 }
 
 // Only a copy that arrives is compared with the closed rounds. Refusals of other requests must not
-// send back one that is held here.
+// send back one that is held here, nor its next copy: its node would ignore the held one's refusal.
 void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
   if (closed_.awaits_log(request.ticket)) {
     return;  // the answer to the earlier copy will do
@@ -35,10 +35,20 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
   if (request.advance && !advances_.is_new(request)) {
     return;
   }
-  if (closed_.is_closed(request)) {
+  if (closed_.is_closed(request) && !holds_round_of(from, request)) {
     return send_round_back(from, request);
   }
   decide_or_hold(from, {.request = request, .since = now.slow}, now);
+}
+
+bool ShardLeader::holds_round_of(NodeId from, const DecisionRequest& request) const {
+  const auto holds = [&](const HeldRequests& all) {
+    const auto held = all.find({from, request.ticket});
+    return held != all.end() && held->second.request.round.number == request.round.number;
+  };
+  // The queue for slots can refuse a request while a copy of it is held.
+  return !request.slot.wanted && (holds(held_) || holds(held_for_change_) ||
+                                  holds(held_for_recall_) || holds(held_for_counters_));
 }
 
 void ShardLeader::send_round_back(NodeId from, const DecisionRequest& request) {
