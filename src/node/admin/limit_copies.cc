@@ -33,9 +33,9 @@ void LimitCopies::run(Instant now) {
     if (const auto same = same_.find(shard); same != same_.end() && same->second == current) {
       continue;
     }
-    Configure copy = missing(shard, replica->store());
+    auto [copy, is_whole] = missing(shard, replica->store(), *replica->stamp(now));
     if (copy.limits.empty() && copy.dropped.empty()) {
-      same_[shard] = current;
+      same_[shard] = is_whole ? current : Compared();
       continue;
     }
     COVERED("a shard copies limits that nobody told it of");
@@ -48,8 +48,10 @@ void LimitCopies::run(Instant now) {
 }
 
 // Both tables are in the order of the names: one walk compares them.
-Configure LimitCopies::missing(ShardId shard, const TokenStore& store) const {
+LimitCopies::Missing LimitCopies::missing(ShardId shard, const TokenStore& store,
+                                          ShardTime now) const {
   Configure copy;
+  bool is_whole = true;
   auto known = store.limits().begin();
   const auto end = store.limits().end();
   const auto pass_deleted = [&] {
@@ -69,6 +71,8 @@ Configure LimitCopies::missing(ShardId shard, const TokenStore& store) const {
       older = known->second.version < decided.version &&
               (known->second.spec != decided.spec || decided.spent_by_all);
       ++known;
+    } else if (store.has_just_deleted(name, now)) {
+      older = is_whole = false;
     }
     if (older && copy.limits.size() < kCopiedMax && !store.is_home(name)) {
       copy.limits.push_back(decided.spec);
@@ -89,7 +93,7 @@ Configure LimitCopies::missing(ShardId shard, const TokenStore& store) const {
     copy.versions.clear();
     copy.buckets.clear();
   }
-  return copy;
+  return {.copy = std::move(copy), .is_whole = is_whole};
 }
 
 }  // namespace brigade::node

@@ -33,8 +33,12 @@ class LimitCopies {
     std::vector<Version> decided;  // by shard, as this node serves them
     friend bool operator==(const Compared&, const Compared&) = default;
   };
+  struct Missing {
+    Configure copy;
+    bool is_whole = true;  // false: it leaves out a limit that the shard has just deleted
+  };
   // What the shard lacks of what others have decided; kCopiedMax limits at most.
-  [[nodiscard]] Configure missing(ShardId shard, const TokenStore& store) const;
+  [[nodiscard]] Missing missing(ShardId shard, const TokenStore& store, ShardTime now) const;
 
   NodeContext node_;
   const Sessions& sessions_;

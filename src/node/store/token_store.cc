@@ -125,6 +125,14 @@ Outcome TokenStore::apply_one(std::uint64_t index, const ChangeShares& command) 
 
 // ---- limits and overrides ----
 
+void TokenStore::note_deletions(const std::vector<std::string>& limits) {
+  constexpr base::Duration kNodesHearWithin = base::seconds(2);
+  std::erase_if(deleted_until_, [&](const auto& one) { return one.second <= meta_.stamp; });
+  for (const std::string& limit : limits) {
+    deleted_until_[limit] = meta_.stamp + kNodesHearWithin;
+  }
+}
+
 Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   advance(command.stamp);
   if (auto mistake = mistake_in(command)) {
@@ -137,6 +145,7 @@ Outcome TokenStore::apply_one(std::uint64_t index, const Configure& command) {
   LimitTransitions transitions(meta_, catalog_, overrides_, ledgers_, buckets_, counters_, strict_,
                                bug_);
   Outcome outcome = transitions.apply(index, command);
+  note_deletions(command.dropped);
   if (command.keys.size() == 1 && resets_blocked_key(command.keys.front())) {
     // Also a repeated entry says so: the answer to the first may be lost.
     outcome.applied = Applied::kRefused;

@@ -68,6 +68,12 @@ class TokenStore {
 
   [[nodiscard]] const MetaRecord& meta() const { return meta_; }
   [[nodiscard]] const ConfigsByName& limits() const { return catalog_.limits(); }
+  // Whether this replica has applied a deletion of the limit so lately that nodes may not have
+  // heard of it from its home shard. It is not stored, so only proposals may depend on it.
+  [[nodiscard]] bool has_just_deleted(const std::string& limit, ShardTime now) const {
+    const auto found = deleted_until_.find(limit);
+    return found != deleted_until_.end() && now < found->second;
+  }
   // Also of a key with terms of its own, by its policy's name.
   [[nodiscard]] const ConfigRecord* limit(std::string_view name) const {
     return catalog_.limit(name);
@@ -189,6 +195,7 @@ class TokenStore {
   // Sweeps before a command that can add so many keys.
   void sweep_buckets(std::size_t spends);
   void sweep(const SweepPace::Budget& budget);
+  void note_deletions(const std::vector<std::string>& limits);
   void begin_bans(const std::vector<BanRecord>& begun);
   // Call before the command's resets are remembered. Returns whether a ban was lifted.
   bool lift_bans_reset_by(const Configure& command);
@@ -220,6 +227,7 @@ class TokenStore {
   BanTable bans_;
   NodeTable nodes_;
   PendingWrites writes_;  // of meta_
+  std::map<std::string, ShardTime> deleted_until_;
 };
 
 }  // namespace brigade::node

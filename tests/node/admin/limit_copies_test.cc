@@ -44,6 +44,22 @@ TEST_CASE("shards copy what the shard of a limit's name has decided") {
   CHECK(cluster.having("users", 20) == 0);
 }
 
+TEST_CASE("a shard that has deleted a limit waits before it copies one that its node serves") {
+  Cluster cluster;
+  cluster.declare({keyed_limit("users", 10)});
+  cluster.run(3000);
+  const ShardId other((ShardMap::home_of("users", kShards).value() + 1) % kShards);
+  cluster.node().received(
+      kSelf,
+      ProposeRequest{
+          .shard = other, .ticket = 1'000'000, .command = Configure{.dropped = {"users"}}},
+      cluster.now());
+  cluster.run(1900);
+  CHECK(cluster.having("users", 10) == kShards - 1);
+  cluster.run(3000);
+  CHECK(cluster.having("users", 10) == kShards);
+}
+
 TEST_CASE("without copies they stay different") {
   Cluster cluster(Bug::kCopiesForgotten);
   cluster.decide("users", {.limits = {keyed_limit("users", 10)}});
