@@ -1,4 +1,5 @@
 // When a shard's leader proposes a change of limits or keys (protocol 4.5, 4.11 and 6.24).
+#include <algorithm>
 #include <utility>
 
 #include "node/leader/shard_leader.h"
@@ -66,7 +67,9 @@ void ShardLeader::expire_overrides(std::int64_t wall_ms, Instant now) {
     const Configure one{.keys = {key}};
     return why_premature(one, tables, context_.rules.bug) || advances_.why_premature(one, now);
   });
-  if (!change.keys.empty() && changes_.empty() && !owned_.change_under_way()) {
+  // It may wait behind other changes, since it removes only what has ended.
+  const auto is_ours = [](const auto& queued) { return !queued.first; };
+  if (!change.keys.empty() && std::ranges::none_of(changes_, is_ours)) {
     changes_.emplace_back(std::nullopt, std::move(change));
   }
 }
