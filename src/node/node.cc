@@ -48,7 +48,7 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
                          .reservations = reservations_,
                          .take = std::bind_front(&Node::take, this)}),
       replica_host_(context_, replicas_, codec),
-      lifecycle_(context_, replica_host_, sessions_, limits_, decisions_),
+      lifecycle_(context_, replica_host_, sessions_, limits_, decisions_, regions_),
       history_(context_, limits_, wall_clock_),
       admin_(
           context_, sessions_, limits_, lifecycle_,
@@ -459,12 +459,13 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
 }
 
 TimePoint Node::next_deadline(Instant now) const {
-  return std::min(
-      {replica_host_.next_deadline(lifecycle_.phase(), now), key_borrower_.next_deadline(),
-       sessions_.next_deadline(), quotas_.next_deadline(), limits_.next_deadline(),
-       decisions_.next_deadline(), reservations_.next_deadline(), slots_.next_deadline(),
-       multi_acquires_.next_deadline(now), admin_.next_deadline(now), priced_.next_deadline(),
-       reporter_.next_deadline(), advances_.next_deadline(), deputies_.next_deadline()});
+  return std::min({replica_host_.next_deadline(lifecycle_.phase(), now),
+                   key_borrower_.next_deadline(), sessions_.next_deadline(),
+                   quotas_.next_deadline(), limits_.next_deadline(), decisions_.next_deadline(),
+                   reservations_.next_deadline(), slots_.next_deadline(),
+                   multi_acquires_.next_deadline(now), admin_.next_deadline(now),
+                   priced_.next_deadline(), reporter_.next_deadline(), advances_.next_deadline(),
+                   deputies_.next_deadline(), lifecycle_.next_deadline()});
 }
 
 // ---- state ----

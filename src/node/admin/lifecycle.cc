@@ -5,6 +5,13 @@
 #include <utility>
 
 namespace brigade::node {
+namespace {
+
+// Nodes that stop at the same time need their shards for so long to settle their advances: for a
+// message between regions, a round of authority and a commit.
+constexpr Duration kAdvancesSettle = base::seconds(1);
+
+}  // namespace
 
 // ---- drain ----
 
@@ -13,6 +20,12 @@ void Lifecycle::drain(bool for_good) {
   if (!std::exchange(draining_, true)) {
     limits_.set_draining(true);
   }
+}
+
+bool Lifecycle::may_have_advances() const {
+  const auto is_regional = [](const auto& one) { return one.second.spec.regional; };
+  return regions_.is_active() &&
+         (node_.config.regional_throttle || std::ranges::any_of(limits_.configs(), is_regional));
 }
 
 // A leader that moves on takes no command any more: what it owes to its own shard goes first.
@@ -30,6 +43,13 @@ void Lifecycle::run(Instant now) {
     if (!limits_.lends(ShardId(i)) || node_.config.rules.bug == Bug::kReturnedAroundLeases) {
       sessions_.of(ShardId(i)).end_and_return(now);
     }
+  }
+  if (has_just_stopped()) {
+    lingers_until_ = now.slow + (may_have_advances() ? kAdvancesSettle : Duration::zero());
+  }
+  lingers_ = lingers_until_ != base::kNever && now.slow < lingers_until_;
+  if (lingers_) {
+    return;
   }
   for (auto& [shard, replica] : node_.replicas) {
     if (sessions_.of(shard).clear() || node_.config.rules.bug == Bug::kReturnedOnce) {
@@ -58,7 +78,7 @@ std::optional<Refusal> Lifecycle::end_drain(Instant now) {
 
 bool Lifecycle::drained() const {
   const auto& sessions = sessions_.all();
-  return draining_ && decisions_.holds_nothing() &&
+  return draining_ && !has_just_stopped() && !lingers_ && decisions_.holds_nothing() &&
          std::all_of(sessions.begin(), sessions.end(),
                      [](const SessionClient& one) { return one.clear(); }) &&
          std::all_of(node_.replicas.begin(), node_.replicas.end(),

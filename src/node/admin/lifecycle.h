@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 
+#include "node/cluster/region_map.h"
 #include "node/cluster/replica_host.h"
 #include "node/decide/decision_client.h"
 
@@ -20,8 +21,13 @@ class Lifecycle {
  public:
   // All must outlive this.
   Lifecycle(const NodeContext& node, ReplicaHost& host, Sessions& sessions, LocalLimits& limits,
-            const DecisionClient& decisions)
-      : node_(node), host_(host), sessions_(sessions), limits_(limits), decisions_(decisions) {}
+            const DecisionClient& decisions, const RegionMap& regions)
+      : node_(node),
+        host_(host),
+        sessions_(sessions),
+        limits_(limits),
+        decisions_(decisions),
+        regions_(regions) {}
 
   // Until the end of the process if `for_good`.
   void drain(bool for_good);
@@ -42,6 +48,7 @@ class Lifecycle {
   void on(NodeId from, const ProposeReply& reply);
   void run(Instant now);
   void run_placement(Instant now);
+  [[nodiscard]] TimePoint next_deadline() const { return lingers_ ? lingers_until_ : base::kNever; }
 
   [[nodiscard]] ReplicaHost& host() const { return host_; }
   [[nodiscard]] bool draining() const { return draining_; }
@@ -62,18 +69,27 @@ class Lifecycle {
  private:
   [[nodiscard]] bool emptied() const;
   void deregister();
+  // The process is to end, and run() has not seen that yet.
+  [[nodiscard]] bool has_just_stopped() const {
+    return for_good_ && !leaving_ && lingers_until_ == base::kNever;
+  }
+  [[nodiscard]] bool may_have_advances() const;
 
   NodeContext node_;
   ReplicaHost& host_;
   Sessions& sessions_;
   LocalLimits& limits_;
   const DecisionClient& decisions_;
+  const RegionMap& regions_;
   bool draining_ = false;
   bool for_good_ = false;
   bool leaving_ = false;                     // and replicas go elsewhere
   std::map<ShardId, Ticket> deregistering_;  // last words to shards, under way
   std::set<ShardId> deregistered_;           // shards that have them on record
   bool removed_ = false;
+  // A node that stops goes on leading and voting until then.
+  TimePoint lingers_until_ = base::kNever;
+  bool lingers_ = false;
 };
 
 }  // namespace brigade::node
