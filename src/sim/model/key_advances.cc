@@ -57,6 +57,16 @@ void Key::lose_advances() {
   }
 }
 
+// A request that overlaps a restore may have brought an advance of the restored key.
+void Key::restore_advances() {
+  for (const auto& [id, open] : open_) {
+    if (!open.ask.peek && open.asked < conditions_->holders_lost_until) {
+      expect_advances();
+      return lose_advances();
+    }
+  }
+}
+
 double Key::unsettled() {
   double sum = 0;
   for (const Moved& one : advanced_) {
