@@ -10,6 +10,9 @@ namespace {
 
 constexpr double kStopTakes = 3;
 constexpr double kHandoverTakes = 0.1;
+// A window has not begun if the clock is set back before its leader has logged it.
+constexpr double kWindowIsLogged = 0.05;
+constexpr double kFarWindowIsLogged = 0.7;
 
 }  // namespace
 
@@ -51,9 +54,7 @@ bool Mishaps::perform(const Step& step) {
   } else if (step.verb == "weather") {
     begin_weather(step.fields);
   } else if (step.verb == "skew") {
-    stage_.trouble(lasts);
-    skew(machine, step.fields.seconds("by"));
-    stage_.after(lasts, [this, machine] { skew(machine, 0); });
+    begin_skew(machine, step.fields.seconds("by"), lasts);
   } else if (step.verb == "midnight") {
     jump_to_midnight(step.fields);
   } else {
@@ -119,6 +120,20 @@ void Mishaps::jump_to_midnight(const Fields& step) {
     saved.age(jump);
   }
   show_wall_clocks();
+}
+
+// The model takes a window as begun once all clocks show it, so none falls behind until it is
+// logged.
+void Mishaps::begin_skew(std::size_t machine, double error, double lasts) {
+  const model::Conditions& conditions = stage_.conditions;
+  const double since = conditions.now - stage_.midnight_at;
+  const double logged = conditions.has_regions ? kFarWindowIsLogged : kWindowIsLogged;
+  if (error < 0 && since >= 0 && since < logged) {
+    return stage_.after(logged, [=, this] { begin_skew(machine, error, lasts); });
+  }
+  stage_.trouble(lasts);
+  skew(machine, error);
+  stage_.after(lasts, [this, machine] { skew(machine, 0); });
 }
 
 void Mishaps::skew(std::size_t machine, double error) {

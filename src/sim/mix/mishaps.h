@@ -26,6 +26,7 @@ class Mishaps {
   void stop(std::size_t machine, double lasts);
   void begin_weather(const Fields& step);
   void jump_to_midnight(const Fields& step);
+  void begin_skew(std::size_t machine, double error, double lasts);
   void skew(std::size_t machine, double error);
 
   Stage& stage_;
