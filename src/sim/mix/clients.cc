@@ -22,6 +22,17 @@ double in_seconds(Duration time) {
   return std::chrono::duration<double>(time).count();
 }
 
+// Without an allowance, each idle key keeps a sliver of credit, which the next change lists. A
+// strict key keeps a record of what it may be refunded, which a change may delete.
+bool change_may_touch_all_keys(const Fields& limit) {
+  constexpr double kLeastBurstWithAllowance = 200;
+  return std::ranges::any_of(model::tables_of(limit), [](const model::Terms& table) {
+    using Kind = model::Terms::Kind;
+    return !table.quota && (table.kind == Kind::kStrict ||
+                            (table.kind == Kind::kSlow && table.burst < kLeastBurstWithAllowance));
+  });
+}
+
 std::string name_of(const Bucket& bucket) {
   return bucket.limit + (bucket.key.empty() ? "" : "/" + bucket.key);
 }
@@ -164,12 +175,15 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
 void Clients::crowd(const Fields& step) {
   const std::string limit = step.text("limit");
   stage_.conditions.crowded = true;
-  stage_.crowd_at = stage_.conditions.now;
+  stage_.crowd_at = std::max(stage_.crowd_at, stage_.conditions.now);
   for (std::int64_t sent = 0; sent < step.number("keys"); sent += kCrowdAtOnce) {
     const std::int64_t count = std::min(kCrowdAtOnce, step.number("keys") - sent);
     later(static_cast<double>(sent) / 5000, [this, limit, count] {
       if (!stage_.limits.contains(limit) || !stage_.limits.at(limit).has("per")) {
         return;  // as tenants, they would spend from a bucket that the model follows
+      }
+      if (change_may_touch_all_keys(stage_.limits.at(limit))) {
+        stage_.crowd_at = model::kEndless;
       }
       stage_.world.at_node(stage_.running(0).value_or(0), [&](node::Node& node, Instant now) {
         for (std::int64_t i = 0; i < count; ++i) {
