@@ -242,8 +242,10 @@ void OwnedBuckets::forget_ended_reservations() {
     // Those in the table of a removed group move with their keys.
     const ConfigRecord* config =
         store_.limit(TableId(name).is_of_group() ? TableId(name).limit() : name);
-    return config == nullptr ? !name.starts_with(bucket::kImplicitNames)
-                             : !bucket::is_owned(bucket::kind_of(config->spec));
+    // A restore also replaces the buckets of CL.THROTTLE.
+    return config == nullptr
+               ? store_.meta().restore.unfinished() || !name.starts_with(bucket::kImplicitNames)
+               : !bucket::is_owned(bucket::kind_of(config->spec));
   });
 }
 
