@@ -265,8 +265,10 @@ std::string Key::answer(RequestId id, const Told& told) {
   wrong = wrong.empty() ? judge_window(open, told) : wrong;
   // While no leader answers, a node may refuse a slot by itself and call the request off.
   const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
-  const bool has_copy = conditions_->old_version && conditions_->has_regions &&
-                        conditions_->now >= open.asked + kAskedAgain && !open.ask.peek;
+  const bool was_repeated =
+      conditions_->has_regions && conditions_->now >= open.asked + kAskedAgain;
+  const bool has_copy = conditions_->old_version && !open.ask.peek &&
+                        (was_repeated || open.outlook.may_be(Outlook::kTrouble));
   if (has_copy && told.outcome == "admitted" && open.outlook.may_be(Outlook::kChange)) {
     may_have_taken(id, open);
   }
