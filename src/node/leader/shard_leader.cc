@@ -45,6 +45,9 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
       began_(stamp(now)),
       held_(std::move(held)) {
   follow_calendar(clock, now);
+  if (clock.known()) {
+    expire_overrides(clock.ms_at(now), now);  // a short term may see no reading of the clock
+  }
   answer_held(now);
 }
 
