@@ -70,6 +70,12 @@ void LimitTables::move_bucket(const KeyHash& key, const bucket::LimitSpec& from,
     const bool was_idle = buckets_.version() >= kKeptRecordsVersion && mints_nothing(from);
     terms.bucket = {.rate = was_idle ? draining_rate(buckets_, from.name, key) : from.rate,
                     .size = {}};
+    // Later keys share this table, and must not drain at the first one's own rate.
+    const LoggedBuckets::Limit* const of_limit = buckets_.find(limit_, key);
+    if (buckets_.version() >= kKeptRecordsVersion && !TableId(to).is_of_key() &&
+        of_limit != nullptr && of_limit->keys.terms().rate > Rate{}) {
+      terms.bucket.rate = of_limit->keys.terms().rate;
+    }
   }
   if (buckets_.find(to.name, key) == nullptr) {
     buckets_.declare(to.name, terms, now_);
