@@ -136,11 +136,12 @@ class ExplainCommand final : public SurveyingCommand {
     if (!answer) {
       return std::nullopt;
     }
-    const bool first = !bucket_;
     peek_ = 0;
     bucket_ = std::move(answer);
-    if (first && bucket_->why() == Reason::kBanned) {
+    if (peek_has_cost_ && bucket_->why() == Reason::kBanned) {
       start_peek({}, now);  // without a cost, the wait is only the ban's
+    } else if (!peek_has_cost_ && bucket_->why() == Reason::kNone) {
+      start_peek(Tokens::whole(1), now);  // the ban has just ended, and the bucket may be empty
     } else {
       start_survey(now);
     }
@@ -163,6 +164,7 @@ class ExplainCommand final : public SurveyingCommand {
 
   void start_peek(Tokens cost, Instant now) {
     peek_ = context_.peeks.start({.limit = request_.limit, .key = request_.key, .cost = cost}, now);
+    peek_has_cost_ = cost > Tokens{};
     timer_.wake_at = now.slow;
   }
 
@@ -325,8 +327,9 @@ class ExplainCommand final : public SurveyingCommand {
   Ticket ticket_ = 0;
   WallClock clock_;
   std::optional<bucket::LimitSpec> spec_;  // as it was at the start; none for CL.THROTTLE
-  Ticket peek_ = 0;                        // not 0 while a peek is awaited
-  std::optional<Decision> bucket_;         // what a request would be told
+  bool peek_has_cost_ = false;
+  Ticket peek_ = 0;                 // not 0 while a peek is awaited
+  std::optional<Decision> bucket_;  // what a request would be told
 };
 
 }  // namespace
