@@ -110,6 +110,9 @@ bool Balance::may_put_off_expiry() const {
       conditions_->now < conditions_->calm_from + kAdvanceLasts) {
     return true;  // D8
   }
+  if (conditions_->now < changed_at_ + kExpiryLag) {
+    return true;  // an override that was refused for long may be set after its end
+  }
   const bool emptied = losses_ > 0 && conditions_->now < conditions_->calm_from + kInMemoryRefills;
   return emptied && (bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory)) &&
          after.has_bucket() && after.kind != Kind::kInMemory;
@@ -257,8 +260,8 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   }
   rate_ = lags_ ? rate_ : Range::none();
   rate_.widen(lags_ ? tables_.rate : Range::none());
-  if (conditions_->old_version && !from.has_bucket() && !terms_.has_bucket() && terms_.own_terms) {
-    rate_.widen(Range::of(0));  // protocol 6.19
+  if (conditions_->old_version && !terms_.has_bucket()) {
+    drain_as_before_version_10(from);
   }
   if (terms_.has_bucket()) {
     rate_.widen(Range::of(terms_.rate));
@@ -279,6 +282,16 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     // A key without a record takes along what a crash took from any table of its limit.
     may_lose(crash_cost(terms_));
     may_inherit_emptiness();
+  }
+}
+
+// Protocol 6.19, for a key that is blocked or exempt.
+void Balance::drain_as_before_version_10(const Terms& from) {
+  if (!from.has_bucket() && terms_.own_terms) {
+    rate_.widen(Range::of(0));
+  }
+  if (from.own_terms && terms_.grouped && !bucket_.quota) {
+    may_forget(kEndless);
   }
 }
 

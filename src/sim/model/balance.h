@@ -12,6 +12,8 @@ namespace brigade::sim::model {
 
 // An advance has ended, and is settled, so many seconds after it was given (D7).
 constexpr double kAdvanceLasts = 32;
+// An override ends "to within about a second".
+constexpr double kExpiryLag = 1.5;
 
 // What all keys share. Times are in seconds.
 struct Conditions {
@@ -124,6 +126,7 @@ class Balance {
  private:
   [[nodiscard]] bool misses_windows() const;
   void follow_calendar(const Settings& before, double wall, double in_flight);
+  void drain_as_before_version_10(const Terms& from);
   void follow_quota(const Terms& from);
   void note_quota();
   // So much use of this window, and of the one before, may not have been logged.

@@ -4,12 +4,6 @@
 #include <utility>
 
 namespace brigade::sim::model {
-namespace {
-
-// An override ends "to within about a second".
-constexpr double kExpiryLag = 1.5;
-
-}  // namespace
 
 Branches::Branches(const Conditions& conditions, const std::string& key)
     : conditions_(&conditions), all_{{Balance(conditions, key)}}, at_(conditions.now) {}

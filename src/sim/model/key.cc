@@ -264,7 +264,8 @@ std::string Key::answer(RequestId id, const Told& told) {
   wrong = wrong.empty() ? judge_ban(open, told) : wrong;
   wrong = wrong.empty() ? judge_window(open, told) : wrong;
   // While no leader answers, a node may refuse a slot by itself and call the request off.
-  const bool called_off = told.outcome == "no_slot" && open.outlook.may_be(Outlook::kTrouble);
+  const bool called_off = told.outcome == "no_slot" && (open.outlook.may_be(Outlook::kTrouble) ||
+                                                        open.outlook.may_be(Outlook::kAbsent));
   const bool was_repeated =
       conditions_->has_regions && conditions_->now >= open.asked + kAskedAgain;
   const bool has_copy = conditions_->old_version && !open.ask.peek &&
