@@ -517,7 +517,7 @@ void Key::restore(const Key& saved) {
   if (std::ranges::any_of(open_, [&](const auto& one) { return one.second.asked <= lost_at_; })) {
     branches_.each([&](Balance& balance) { balance.lose_owner(in_flight(), 0, true); });
   }
-  restore_advances();
+  restore_requests();
   changed_at_ = lost_at_ = conditions_->now;
   has_place_ = false;
   // A restore refills by a timed override until then, also if that has ended.

@@ -145,7 +145,7 @@ class Key {
   // `before`: the era before this update.
   void follow_advances(Era before);
   void lose_advances();
-  void restore_advances();
+  void restore_requests();
   // What an advance may still hold back of the admissions from it.
   [[nodiscard]] double unsettled();
   // Whether the admission may come from an advance of an earlier window, or of earlier terms.

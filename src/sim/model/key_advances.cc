@@ -30,8 +30,12 @@ void Key::follow_advances(Era before) {
   advanced_in_ = now < window_began_ + kAdvanceLasts ? advanced_in_ : branches_.latest_era();
   // The owner counts what was spent of an advance from when it is settled (D5).
   for (; !advanced_.empty() && advanced_.front().at + kAdvanceLasts < now; advanced_.pop_front()) {
+    const Moved& oldest = advanced_.front();
     branches_.each([&](Balance& balance) {
-      balance.may_lose(std::min(advanced_.front().spent, kAdvanceLasts * balance.fastest_rate()));
+      const double refilled = changed_at_ > oldest.at && !balance.terms().quota
+                                  ? kEndless
+                                  : kAdvanceLasts * balance.fastest_rate();
+      balance.may_lose(std::min(oldest.spent, refilled));
     });
   }
   if (!may_have_advances()) {
@@ -57,13 +61,18 @@ void Key::lose_advances() {
   }
 }
 
-// A request that overlaps a restore may have brought an advance of the restored key.
-void Key::restore_advances() {
-  for (const auto& [id, open] : open_) {
-    if (!open.ask.peek && open.asked < conditions_->holders_lost_until) {
-      expect_advances();
-      return lose_advances();
-    }
+// A request that overlaps a restore may have counted in any window of the restored key, and may
+// have brought an advance of it.
+void Key::restore_requests() {
+  bool may_lack_holder = false;
+  for (auto& [id, open] : open_) {
+    open.outlook.first.window = -1;
+    may_lack_holder =
+        may_lack_holder || (!open.ask.peek && open.asked < conditions_->holders_lost_until);
+  }
+  if (may_lack_holder) {
+    expect_advances();
+    lose_advances();
   }
 }
 

@@ -34,7 +34,7 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::str
   // The node that was asked words a refusal by its own copy of the limit, or repeats an earlier
   // one.
   if (outlook.may_be(Outlook::kChange) && reason != "too_many_keys" &&
-      (!outlook.is_surely_limited() || outlook.may_be(Outlook::kCache) ||
+      (!outlook.is_surely_limited() || outlook.may_be(Outlook::kCache) || outlook.priced ||
        (has_bucket && ask.cost > outlook.burst.least))) {
     return {};
   }
