@@ -10,6 +10,8 @@ namespace {
 // Nodes that stop at the same time need their shards for so long to settle their advances: for a
 // message between regions, a round of authority and a commit.
 constexpr Duration kAdvancesSettle = base::seconds(1);
+// Their leaders then need them for the last Handovers.
+constexpr Duration kHandoverCommits = base::milliseconds(500);
 
 }  // namespace
 
@@ -45,12 +47,15 @@ void Lifecycle::run(Instant now) {
     }
   }
   if (has_just_stopped()) {
-    lingers_until_ = now.slow + (may_have_advances() ? kAdvancesSettle : Duration::zero());
+    const bool lingers = may_have_advances();
+    steps_down_at_ = lingers ? now.slow + kAdvancesSettle : now.slow;
+    ends_at_ = lingers ? steps_down_at_ + kHandoverCommits : now.slow;
   }
-  lingers_ = lingers_until_ != base::kNever && now.slow < lingers_until_;
-  if (lingers_) {
+  if (steps_down_at_ != base::kNever && now.slow < steps_down_at_) {
+    lingers_until_ = steps_down_at_;
     return;
   }
+  lingers_until_ = now.slow < ends_at_ ? ends_at_ : base::kNever;
   for (auto& [shard, replica] : node_.replicas) {
     if (sessions_.of(shard).clear() || node_.config.rules.bug == Bug::kReturnedOnce) {
       replica->begin_step_down(for_good_ && !leaving_, now);
@@ -78,7 +83,8 @@ std::optional<Refusal> Lifecycle::end_drain(Instant now) {
 
 bool Lifecycle::drained() const {
   const auto& sessions = sessions_.all();
-  return draining_ && !has_just_stopped() && !lingers_ && decisions_.holds_nothing() &&
+  return draining_ && !has_just_stopped() && lingers_until_ == base::kNever &&
+         decisions_.holds_nothing() &&
          std::all_of(sessions.begin(), sessions.end(),
                      [](const SessionClient& one) { return one.clear(); }) &&
          std::all_of(node_.replicas.begin(), node_.replicas.end(),

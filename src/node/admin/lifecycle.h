@@ -48,7 +48,7 @@ class Lifecycle {
   void on(NodeId from, const ProposeReply& reply);
   void run(Instant now);
   void run_placement(Instant now);
-  [[nodiscard]] TimePoint next_deadline() const { return lingers_ ? lingers_until_ : base::kNever; }
+  [[nodiscard]] TimePoint next_deadline() const { return lingers_until_; }
 
   [[nodiscard]] ReplicaHost& host() const { return host_; }
   [[nodiscard]] bool draining() const { return draining_; }
@@ -71,7 +71,7 @@ class Lifecycle {
   void deregister();
   // The process is to end, and run() has not seen that yet.
   [[nodiscard]] bool has_just_stopped() const {
-    return for_good_ && !leaving_ && lingers_until_ == base::kNever;
+    return for_good_ && !leaving_ && steps_down_at_ == base::kNever;
   }
   [[nodiscard]] bool may_have_advances() const;
 
@@ -87,9 +87,10 @@ class Lifecycle {
   std::map<ShardId, Ticket> deregistering_;  // last words to shards, under way
   std::set<ShardId> deregistered_;           // shards that have them on record
   bool removed_ = false;
-  // A node that stops goes on leading and voting until then.
-  TimePoint lingers_until_ = base::kNever;
-  bool lingers_ = false;
+  // A node that stops goes on leading until the first of these, and voting until the second.
+  TimePoint steps_down_at_ = base::kNever;
+  TimePoint ends_at_ = base::kNever;
+  TimePoint lingers_until_ = base::kNever;  // the next of them that is still to come
 };
 
 }  // namespace brigade::node
