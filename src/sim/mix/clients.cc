@@ -264,6 +264,8 @@ void Clients::decided(const Call& call, const node::Decision& decision) {
   for (std::size_t i = 0; i < call.parts.size(); ++i) {
     const node::Decision& own = i < decision.each.size() ? decision.each[i] : decision;
     model::Told told = told_of(own);
+    told.nearly_waited = call.step.has("wait") && own.why() == node::Reason::kEmpty &&
+                         in_seconds(own.retry_after) <= call.step.seconds("wait");
     if (call.parts.size() > 1 && !decision.admitted() &&
         (i >= decision.each.size() || own.had_enough())) {
       told = {.outcome = "returned"};

@@ -57,8 +57,8 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
   if (ask.peek || !(lacking || told.outcome == "too_costly" || told.outcome == "banned")) {
     return {};
   }
-  const bool surely = lacking && !unsettled && !told.shadow && !conditions_->memory_cap &&
-                      open.asked > conditions_->handing_over_until &&
+  const bool surely = lacking && !unsettled && !told.shadow && !told.nearly_waited &&
+                      !conditions_->memory_cap && open.asked > conditions_->handing_over_until &&
                       conditions_->now > lost_at_ + kRefills + std::max(0.0, hold_.most);
   bans_.may_count(ban_rule_, surely);
   std::string wrong;

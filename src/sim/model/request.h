@@ -31,6 +31,7 @@ struct Told {
   double ban_left = 0;
   double window_left = 0;
   bool borrowed = false;                 // from a lease or an advance
+  bool nearly_waited = false;            // its owner may have expected it to wait
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
 };
 
