@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/coverage.h"
 
 namespace brigade::node {
@@ -84,7 +85,7 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
   multi.decisions.resize(requests.size());
   multi.accounts.resize(requests.size());
   multi.tickets.resize(requests.size());
-  multi.begun = now.slow;
+  multi.begun = multi.borrows_from = now.slow;
   return std::nullopt;
 }
 
@@ -100,24 +101,62 @@ std::optional<std::size_t> MultiAcquires::find_hopeless(Acquire& multi) {
   return std::nullopt;
 }
 
-bool MultiAcquires::take_locals(Acquire& multi, Instant now, std::size_t& short_at) {
-  for (std::size_t at = 0; at < multi.local.size(); ++at) {
-    const std::size_t i = multi.local[at];
-    SharedLimit* const limit = limits_.bucket(multi.ledgers[i]);
-    Decision decision{.verdict = Verdict::kNoRights};
-    const bool again = at < multi.offered;
-    const auto status = limit == nullptr ? SharedLimit::Status::kDecided
-                                         : limit->acquire(multi.requests[i], now, decision, again);
-    multi.offered = std::max(multi.offered, at + 1);
-    multi.decisions[i] = decision;
-    if (status == SharedLimit::Status::kShort || !decision.admitted()) {
-      short_at = i;
-      give_back(multi, now);
-      return false;
+AcquireRequest MultiAcquires::with_earlier(const Acquire& multi, std::size_t at) {
+  AcquireRequest sum = multi.requests[at];
+  for (const AcquireRequest& earlier : std::span(multi.requests).first(at)) {
+    if (earlier.limit == sum.limit && !earlier.peek) {
+      sum.cost = std::min(sum.cost + earlier.cost, Tokens::micro(Tokens::kMaxMicro));
     }
-    multi.accounts[i] = limit->share().account();
   }
-  return true;
+  return sum;
+}
+
+std::optional<std::size_t> MultiAcquires::find_short(Acquire& multi, Instant now) {
+  for (const std::size_t i : multi.local) {
+    SharedLimit* const limit = limits_.bucket(multi.ledgers[i]);
+    const AcquireRequest request = with_earlier(multi, i);
+    if (limit == nullptr || limit->is_short(request, now)) {
+      const bool admitted = take_local(multi, i, request, now);
+      BRIGADE_CHECK(!admitted);
+      return i;
+    }
+  }
+  return std::nullopt;
+}
+
+bool MultiAcquires::can_undo_locals(const Acquire& multi) const {
+  return std::ranges::all_of(multi.local, [&](std::size_t i) {
+    return limits_.bucket(multi.ledgers[i])->can_undo(with_earlier(multi, i));
+  });
+}
+
+std::optional<std::size_t> MultiAcquires::take_locals(Acquire& multi, Instant now) {
+  for (const std::size_t i : multi.local) {
+    if (!take_local(multi, i, multi.requests[i], now)) {
+      give_back_locals(multi);
+      return i;
+    }
+  }
+  // While the others are asked for, minting goes on: what is kept for a give-back must not come on
+  // top of it.
+  for (const std::size_t i : multi.local) {
+    if (multi.requests[i].reserve || !multi.remote.empty()) {
+      multi.decisions[i].reservation =
+          reservations_.reserve(multi.ledgers[i], multi.decisions[i], multi.requests[i].cost, now);
+    }
+  }
+  return std::nullopt;
+}
+
+bool MultiAcquires::take_local(Acquire& multi, std::size_t at, const AcquireRequest& request,
+                               Instant now) {
+  Decision& decision = multi.decisions[at] = {.verdict = Verdict::kNoRights};
+  if (SharedLimit* const limit = limits_.bucket(multi.ledgers[at])) {
+    limit->acquire(request, now, decision, multi.offered[at]);
+    multi.offered.set(at);
+    multi.accounts[at] = decision.admitted() ? limit->share().account() : Account{};
+  }
+  return decision.admitted();
 }
 
 void MultiAcquires::settle_here(Acquire& multi, std::size_t at, Tokens actual) {
@@ -125,7 +164,7 @@ void MultiAcquires::settle_here(Acquire& multi, std::size_t at, Tokens actual) {
                             actual);
 }
 
-void MultiAcquires::give_back(Acquire& multi, Instant now) {
+void MultiAcquires::give_back_locals(Acquire& multi) {
   for (const std::size_t i : multi.local) {
     if (multi.decisions[i].reservation.sequence != 0) {
       settle_here(multi, i, Tokens{});
@@ -135,6 +174,10 @@ void MultiAcquires::give_back(Acquire& multi, Instant now) {
     }
     multi.accounts[i] = Account{};
   }
+}
+
+void MultiAcquires::give_back(Acquire& multi, Instant now) {
+  give_back_locals(multi);
   for (const Acquire::Part& part : multi.parts) {
     if (part.ours) {
       COVERED("an acquire of several limits gives back what it took elsewhere");
@@ -254,49 +297,53 @@ Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
 }
 
 std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, Instant now) {
-  std::size_t short_at = 0;
-  if (!take_locals(multi, now, short_at)) {
-    const AcquireRequest& request = multi.requests[short_at];
-    if (auto refusal = limits_.refusal(limits_.find(request.limit), request)) {
-      COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
-      multi.decisions[short_at] = {.verdict = *refusal};
-      return refuse(ticket, multi, short_at, now);
-    }
-    const Decision& decision = multi.decisions[short_at];
-    SharedLimit* const limit = limits_.bucket(multi.ledgers[short_at]);
-    if (limit == nullptr || decision.verdict == Verdict::kNever) {
-      return refuse(ticket, multi, short_at, now);
-    }
-    // As long as it would wait alone.
-    const TimePoint until = multi.begun + std::max(request.wait, limits_.peers().loan_wait());
-    const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
-                         limit->minted_after(request) <= multi.begun + request.wait - now.slow;
-    if (now.slow >= until || !hopeful) {
-      limit->share().totals().refused += request.cost;
-      return refuse(ticket, multi, short_at, now);
-    }
-    limit->wish(request, until);
-    return std::nullopt;
+  const bool has_asked = multi.next > 0 || !multi.advanced.empty();
+  auto short_at = find_short(multi, now);
+  multi.locals_due = !short_at && !has_asked && !multi.remote.empty() && !can_undo_locals(multi);
+  if (!short_at && !multi.locals_due) {
+    short_at = take_locals(multi, now);
   }
-  // While the others are asked for, minting goes on: what is kept for a give-back must not come on
-  // top of it.
-  for (const std::size_t i : multi.local) {
-    if (multi.requests[i].reserve || !multi.remote.empty()) {
-      multi.decisions[i].reservation =
-          reservations_.reserve(multi.ledgers[i], multi.decisions[i], multi.requests[i].cost, now);
-    }
+  if (short_at) {
+    return wait_or_refuse(ticket, multi, *short_at, now);
   }
-  find_advanced(multi, now);
-  plan_asking(multi, now);
+  if (!has_asked) {
+    find_advanced(multi, now);
+    plan_asking(multi, now);
+  }
   multi.asking = true;
   multi.taken = now.fast;
   return ask_next(ticket, multi, now);
 }
 
+std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& multi, std::size_t at,
+                                                      Instant now) {
+  const AcquireRequest request = with_earlier(multi, at);
+  SharedLimit* const limit = limits_.bucket(multi.ledgers[at]);
+  if (auto refusal = limits_.refusal(limits_.find(request.limit), request)) {
+    COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
+    multi.decisions[at] = {.verdict = *refusal};
+  } else if (limit != nullptr && multi.decisions[at].verdict != Verdict::kNever) {
+    // As long as it would wait alone.
+    const Duration loan_wait = limits_.peers().loan_wait();
+    const TimePoint until = std::max(multi.begun + request.wait, multi.borrows_from + loan_wait);
+    const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
+                         limit->minted_after(request) <= multi.begun + request.wait - now.slow;
+    if (now.slow < until && hopeful) {
+      // A wish outlasts its request, and other nodes lack what is borrowed for it.
+      limit->wish(request, std::min(until, now.slow + loan_wait));
+      return std::nullopt;
+    }
+    limit->share().totals().refused += request.cost;
+  }
+  give_back(multi, now);
+  return refuse(ticket, multi, at, now);
+}
+
 std::vector<ReservationId> MultiAcquires::keeping(Ticket ticket) const {
   std::vector<ReservationId> kept;
   const auto found = acquires_.find(ticket);
-  if (found != acquires_.end() && found->second.asking && !found->second.refused_by) {
+  if (found != acquires_.end() && found->second.asking && !found->second.locals_due &&
+      !found->second.refused_by) {
     for (const Decision& one : found->second.decisions) {
       kept.push_back(one.reservation);
     }
@@ -377,6 +424,12 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
         give_back(multi, now);
         return refuse(ticket, multi, at, now);
       }
+    }
+    if (multi.in_flight == 0 && multi.locals_due) {
+      COVERED("borrowed tokens are taken after the other limits have admitted");
+      multi.asking = false;
+      multi.borrows_from = now.slow;
+      return advance(ticket, multi, now);
     }
   } while (multi.in_flight == 0 && !take_advanced(multi, now));
   return multi.in_flight == 0 ? std::optional(admit(multi, now)) : std::nullopt;
@@ -494,8 +547,8 @@ void MultiAcquires::run(Instant now) {
   for (auto it = acquires_.begin(); it != acquires_.end();) {
     Acquire& multi = it->second;
     const bool timed_out = now.slow >= multi.answer_by;
+    prove(multi, now);
     if (!timed_out && (multi.asking || multi.refused_by)) {
-      prove(multi, now);
       ++it;
       continue;
     }

@@ -4,11 +4,12 @@
 // an owner follow, each as a reservation. They are asked at once, so each owner node gets one
 // message. If any refuses, the reservations are called off, and the limits that were not asked are
 // queried to report the longest wait. Parts that advances cover are taken last, so that nothing has
-// to go back to an advance.
+// to go back to an advance. So are borrowed tokens that would not fit into this node's bucket.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -48,8 +49,9 @@ class MultiAcquires {
     std::vector<std::size_t> local;
     std::vector<std::size_t> remote;    // with an owner, in the order of asking
     std::vector<std::size_t> advanced;  // moved out of `remote`: advances here cover them
-    bool asking = false;                // locals are taken, remotes being asked
-    std::size_t offered = 0;            // so many of the locals were asked, and count as demand
+    bool asking = false;                // remotes are being asked
+    bool locals_due = false;            // meanwhile: the locals are not taken yet
+    std::bitset<kLimitsMax> offered;    // by request: it was asked here, and counts as demand
     std::size_t next = 0;               // position in `remote` of the first that was not asked
     std::size_t one_by_one = 0;         // so many at the start of `remote` are asked one at a time
     std::vector<Account> accounts;      // by request: where it was charged
@@ -65,14 +67,26 @@ class MultiAcquires {
     std::optional<std::size_t> refused_by;  // the first part that refused
     TimePoint answer_by = base::kNever;     // after that, silent owners are left out
     TimePoint begun;
-    TimePoint taken;  // fast line: when tokens were last taken on this node
+    TimePoint borrows_from;  // when it came to the locals
+    TimePoint taken;         // fast line: when tokens were last taken on this node
   };
 
   // Why it is no request that can be decided; nullopt: it is one.
   std::optional<Decision> begin(std::span<const AcquireRequest> requests, Acquire& multi,
                                 Instant now);
   std::optional<Decision> advance(Ticket ticket, Acquire& multi, Instant now);
-  bool take_locals(Acquire& multi, Instant now, std::size_t& short_at);
+  // Part `at`, with the costs of the earlier parts of the same spread limit.
+  [[nodiscard]] static AcquireRequest with_earlier(const Acquire& multi, std::size_t at);
+  // Takes nothing. The first spread limit that lacks tokens gets its refusal.
+  std::optional<std::size_t> find_short(Acquire& multi, Instant now);
+  [[nodiscard]] bool can_undo_locals(const Acquire& multi) const;
+  // Takes all or none. Returns the part that refused.
+  std::optional<std::size_t> take_locals(Acquire& multi, Instant now);
+  bool take_local(Acquire& multi, std::size_t at, const AcquireRequest& request, Instant now);
+  // Nullopt: it waits for the tokens of part `at`, or for replies to its looks.
+  std::optional<Decision> wait_or_refuse(Ticket ticket, Acquire& multi, std::size_t at,
+                                         Instant now);
+  void give_back_locals(Acquire& multi);
   void give_back(Acquire& multi, Instant now);
   // A clock that was read after the take, and before its rights ended, proves it.
   static void prove(Acquire& multi, Instant now);

@@ -111,11 +111,10 @@ void ShareBucket::undo(Account account, Tokens cost) {
 
 void ShareBucket::reserve(std::uint64_t sequence, Tokens cost) {
   cut_refundable();
-  const Tokens room = bucket_.room() - reservations_.refundable({}, {});
   reservations_.add({.id = {.high = 0, .low = sequence},
                      .bucket = {},
                      .reserved = cost,
-                     .refundable = std::clamp(room, Tokens{}, cost)});
+                     .refundable = std::clamp(room_for_refunds(), Tokens{}, cost)});
 }
 
 std::optional<SettleReply> ShareBucket::settle(std::uint64_t sequence, Tokens actual) {

@@ -78,6 +78,9 @@ class ShareBucket {
 
   // ---- reservations (protocol 6.11), by the sequence of their ids ----
 
+  [[nodiscard]] Tokens room_for_refunds() const {
+    return bucket_.room() - reservations_.refundable({}, {});
+  }
   // What was just taken may come back, as far as there is room for it.
   void reserve(std::uint64_t sequence, Tokens cost);
   // Nullopt: it is not known here.

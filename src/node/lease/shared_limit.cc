@@ -278,6 +278,19 @@ void SharedLimit::wish(const AcquireRequest& request, TimePoint until) {
   wake();
 }
 
+bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
+  share_.mint(now);
+  held_.expire(now.fast);
+  return !config_.spec.shadow &&
+         ((!queue_.empty() && !request.peek) ||
+          available(config_.spec.class_of(request.priority), now) < request.cost);
+}
+
+bool SharedLimit::can_undo(const AcquireRequest& request) const {
+  return held_.empty() || request.peek ||
+         std::min(request.cost, held_.available(0)) <= share_.room_for_refunds();
+}
+
 void SharedLimit::undo(const Decision& decision, Account account, Tokens cost) {
   if (decision.source == Source::kShadow) {
     return;

@@ -34,6 +34,10 @@ class SharedLimit {
   // waiting is pointless or the queue is full; `out` then is its refusal.
   bool park(const AcquireRequest& request, Ticket ticket, const PeerTable& peers, Instant now,
             Decision& out);
+  // True: acquire() would not admit it now.
+  [[nodiscard]] bool is_short(const AcquireRequest& request, Instant now);
+  // False: it may be paid from leases, and this node's bucket has no room for so much.
+  [[nodiscard]] bool can_undo(const AcquireRequest& request) const;
   // Gives back what an admitted request took, into the same account (all-or-nothing acquires).
   void undo(const Decision& decision, Account account, Tokens cost);
   bool cancel(Ticket ticket);

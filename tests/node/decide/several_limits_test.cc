@@ -21,6 +21,14 @@ TEST_CASE("several limits are taken all or not at all") {
   CHECK(alone.remaining("a") >= before);  // what was taken came back
 }
 
+TEST_CASE("the costs of a spread limit that is named twice add up") {
+  Alone alone;
+  alone.declare({limit("a", 100)});
+  CHECK(alone.acquire_all({of("a", 60), of("a", 60)}).verdict == Verdict::kNever);
+  CHECK(alone.acquire_all({of("a", 60), of("a", 40)}).admitted());
+  CHECK(alone.remaining("a") < Tokens::whole(10));
+}
+
 TEST_CASE("several limits wait no longer than each of them would alone") {
   Alone alone;
   bucket::LimitSpec patient = limit("patient", 100);
