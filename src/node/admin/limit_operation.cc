@@ -357,6 +357,7 @@ bool LimitOperation::propose_entries() {
       return false;
     }
     entry.proposed = true;
+    entry.refused.clear();  // this attempt may commit without a reply
     node_.outbox.propose(shard, entry.ticket, entry.command);
     for (const bucket::LimitSpec& limit : entry.command.limits) {
       patterns += limit.match.list().size();

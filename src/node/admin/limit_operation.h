@@ -59,7 +59,7 @@ class LimitOperation : public AdminCommand {
   struct Entry {
     Configure command;
     Ticket ticket = 0;
-    std::string refused = {};  // why its shard did not take it the last time
+    std::string refused = {};  // why its shard did not take the latest attempt
     bool proposed = false;     // since the last pause
   };
 
