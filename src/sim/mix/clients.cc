@@ -44,6 +44,32 @@ std::string describe(const model::Ask& ask, const Bucket& bucket, const model::T
          model::to_text(ask.cost) + " of " + name_of(bucket) + " was told " + told.outcome;
 }
 
+// No answer tells the level of a spread limit, so its shares are added up, with their leases.
+std::string missing_from_shares(Stage& stage, const Bucket& bucket, const model::Outlook& outlook) {
+  using model::Outlook;
+  if (!outlook.is_surely_limited() || !outlook.may_be(Outlook::kHideLevel) || outlook.priced ||
+      outlook.may_be(Outlook::kChange) || outlook.may_be(Outlook::kTrouble)) {
+    return {};
+  }
+  Tokens level;
+  Tokens size;
+  for (std::size_t i = 0; i < stage.world.machines(); ++i) {
+    const Machine& machine = stage.world.machine(i);
+    if (const auto* limit =
+            machine.node ? machine.node->bucket({.limit = bucket.limit, .key = {}}) : nullptr) {
+      level +=
+          limit->share().level_at(machine.clock(stage.world.now())) + limit->share().given().out();
+      size += limit->share().bucket().size();
+    }
+  }
+  const double in_transit = outlook.burst.most - size.as_double();
+  const double slack = 1 + outlook.burst.most / 50;  // a moving share is not refilled
+  return level.as_double() + in_transit + slack >= outlook.left.least
+             ? ""
+             : "its shares hold " + model::to_text(level.as_double()) + ", expected " +
+                   model::to_text(outlook.left);
+}
+
 }  // namespace
 
 model::Told told_of(const node::Decision& decision) {
@@ -306,6 +332,9 @@ void Clients::judge(const Call& call, const Part& part, const model::Told& told)
   }
   if (call.owed && told.outcome == "empty" && key.disturbances() == call.disturbances) {
     stage_.fail(subject, "it had waited as told, and nobody else had spent");
+  }
+  if (call.ask.peek && part.bucket.key.empty()) {
+    stage_.fail(subject, missing_from_shares(stage_, part.bucket, key.outlook(part.request)));
   }
   stage_.fail(subject, key.answer(part.request, told));
 }
