@@ -104,7 +104,7 @@ std::optional<std::size_t> MultiAcquires::find_hopeless(Acquire& multi) {
 AcquireRequest MultiAcquires::with_earlier(const Acquire& multi, std::size_t at) {
   AcquireRequest sum = multi.requests[at];
   for (const AcquireRequest& earlier : std::span(multi.requests).first(at)) {
-    if (earlier.limit == sum.limit && !earlier.peek) {
+    if (earlier.limit == sum.limit && !earlier.peek && sum.cost > Tokens{}) {
       sum.cost = std::min(sum.cost + earlier.cost, Tokens::micro(Tokens::kMaxMicro));
     }
   }
@@ -243,7 +243,8 @@ std::optional<Decision> MultiAcquires::refuse(Ticket ticket, Acquire& multi, std
   for (std::size_t i = 0; i < multi.decisions.size(); ++i) {
     if (multi.decisions[i].admitted()) {
       undo_remaining(multi.decisions[i], multi.requests[i]);
-    } else if (i != at && multi.tickets[i] == 0) {
+    } else if (i != at && multi.tickets[i] == 0 &&
+               (!multi.locals_due || multi.ledgers[i].limit.empty())) {
       look_at(ticket, multi, i, now);
     }
   }
@@ -300,7 +301,13 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
   const bool has_asked = multi.next > 0 || !multi.advanced.empty();
   auto short_at = find_short(multi, now);
   multi.locals_due = !short_at && !has_asked && !multi.remote.empty() && !can_undo_locals(multi);
-  if (!short_at && !multi.locals_due) {
+  if (multi.locals_due) {
+    // If an owner refuses, these had enough, whatever has become of their leases by then.
+    for (const std::size_t i : multi.local) {
+      look_at(ticket, multi, i, now);
+      multi.decisions[i].verdict = Verdict::kRefused;
+    }
+  } else if (!short_at) {
     short_at = take_locals(multi, now);
   }
   if (short_at) {
@@ -323,11 +330,14 @@ std::optional<Decision> MultiAcquires::wait_or_refuse(Ticket ticket, Acquire& mu
     COVERED("an acquire of several limits waits while its node drains, or a limit is deleted");
     multi.decisions[at] = {.verdict = *refusal};
   } else if (limit != nullptr && multi.decisions[at].verdict != Verdict::kNever) {
-    // As long as it would wait alone.
+    // As long as it would wait alone, but not while the `hold` of a slot runs.
     const Duration loan_wait = limits_.peers().loan_wait();
-    const TimePoint until = std::max(multi.begun + request.wait, multi.borrows_from + loan_wait);
+    const bool holds_slot = std::ranges::any_of(
+        multi.decisions, [](const Decision& one) { return one.reservation.is_slot(); });
+    const TimePoint patience = multi.begun + (holds_slot ? Duration::zero() : request.wait);
+    const TimePoint until = std::max(patience, multi.borrows_from + loan_wait);
     const bool hopeful = limit->hopeful(request, limits_.peers(), now) ||
-                         limit->minted_after(request) <= multi.begun + request.wait - now.slow;
+                         limit->minted_after(request) <= patience - now.slow;
     if (now.slow < until && hopeful) {
       // A wish outlasts its request, and other nodes lack what is borrowed for it.
       limit->wish(request, std::min(until, now.slow + loan_wait));

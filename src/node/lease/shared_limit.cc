@@ -282,7 +282,7 @@ bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
   share_.mint(now);
   held_.expire(now.fast);
   return !config_.spec.shadow &&
-         ((!queue_.empty() && !request.peek) ||
+         ((!queue_.empty() && !request.peek) || (!share_.valid(now) && held_.empty()) ||
           available(config_.spec.class_of(request.priority), now) < request.cost);
 }
 
