@@ -83,6 +83,34 @@ TEST_CASE("requests are decided while leaders move back to a region that was cut
   CHECK(moves > 0);
 }
 
+void check_nothing_is_refused(std::string_view story) {
+  const auto read = [](const std::string& line) {
+    CHECK_MESSAGE(line.find("told empty") == std::string::npos, line);
+  };
+  CHECK(mix::play(story_of(story), {.trace = read}).wrong == "");
+}
+
+TEST_CASE("a node that leases a key admits all of its burst") {
+  for (const std::string node : {"0", "1"}) {
+    const std::string ask = " ask limit=a node=" + node;
+    const std::string cluster = "0 cluster nodes=3 shards=1 rotate=60000\n0 apply limit=a per=key ";
+    check_nothing_is_refused(cluster + "terms=20/s,100\n2000" + ask + " every=0 times=60\n2001" +
+                             ask + " every=0 times=40");
+    check_nothing_is_refused(cluster + "terms=200/s,1000\n2000" + ask + " every=40 times=50\n3500" +
+                             ask + " cost=300\n3550" + ask + " cost=500");
+  }
+}
+
+TEST_CASE("a busy key keeps its burst however far away its owner is") {
+  check_nothing_is_refused(R"(
+    0 cluster regions=3 nodes=3 shards=1 rotate=60000
+    0 apply limit=a per=key terms=200/s,100
+    2000 ask limit=a node=0 every=6 times=400
+    4400 ask limit=a node=0 cost=40
+    6000 ask limit=a node=1 every=6 times=400
+    8400 ask limit=a node=1 cost=40)");
+}
+
 TEST_CASE("without faults and refill, the model knows every level exactly") {
   const mix::Outcome outcome = mix::play(story_of(R"(
     0 cluster shards=2 rotate=2500

@@ -56,6 +56,7 @@ bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant no
   }
   PendingDecision pending = pending_for(question, now);
   pending.client = ticket;
+  pending.may_use_leases = LocalDecisions::may_use_leases(question);
   if (begin(std::move(pending), now)) {
     return false;
   }
@@ -364,6 +365,10 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   if (pending.regional) {
     advances_.complete(pending.request.ledger.key, now, decision);
   }
+  if (pending.may_use_leases && pending.unanswered == 0 && decision.verdict == Verdict::kRefused &&
+      decision.why() == Reason::kEmpty && use_leases(pending, decision, now)) {
+    return;
+  }
   const bool in_time = reply.verdict == Verdict::kRefused && pending.wait_until > now.slow &&
                        reply.retry_after <= pending.wait_until - now.slow;
   if (in_time && may_wait(pending)) {
@@ -379,6 +384,31 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
     settle_doubt(pending, decision, now, reply.round.number != 0);
   }
   finish(reply.ticket, std::move(decision), !(reply.again && pending.clients_id), now);
+}
+
+// The tokens that the owner lacks may be in this node's leases.
+bool DecisionClient::use_leases(PendingDecision& pending, const Decision& refusal, Instant now) {
+  const DecisionRequest& request = pending.request;
+  if (const auto paid = keys_.pay(request.ledger.key, request.cost, now)) {
+    COVERED("a request that its owner refused is paid from a lease");
+    finish(request.ticket,
+           {.verdict = Verdict::kAdmitted,
+            .source = Source::kBorrowed,
+            .remaining = paid->remaining,
+            .burst = refusal.burst,
+            .rate = refusal.rate,
+            .valid_until = paid->valid_until},
+           true, now);
+    return true;
+  }
+  if (!keys_.give_back(request.ledger.key, request.cost - refusal.remaining, now)) {
+    return false;
+  }
+  COVERED("leases go back to their owner for a large cost");
+  pending.may_use_leases = false;
+  pending.end_round();
+  ask_at(pending, now.slow + base::milliseconds(1));
+  return true;
 }
 
 bool DecisionClient::may_wait(PendingDecision& pending) {

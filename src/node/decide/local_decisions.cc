@@ -65,15 +65,21 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
   return true;
 }
 
+// A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
+// may come back to a bucket must have been taken from it.
+bool LocalDecisions::may_use_leases(const Question& question) {
+  const bucket::LimitSpec& spec = question.spec;
+  const AcquireRequest& request = question.request;
+  return bucket::is_owned(bucket::kind_of(spec)) && !spec.has_windows() && !spec.has_slots() &&
+         request.cost > Tokens{} && !request.peek && !request.reserve && !request.charge &&
+         request.cost <= spec.burst && spec.reserved(request.priority) == 0;
+}
+
 bool LocalDecisions::decide_from_leases(const Question& question, Instant now, Decision& out) {
-  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
-  // A class that leaves a part of the bucket alone can be judged only where the bucket is; and what
-  // may come back to a bucket must have been taken from it.
-  if (!bucket::is_owned(bucket::kind_of(spec)) || spec.has_windows() || spec.has_slots() ||
-      request.cost <= Tokens{} || request.peek || request.reserve || request.charge ||
-      request.cost > spec.burst || spec.reserved(request.priority) != 0) {
+  if (!may_use_leases(question)) {
     return false;
   }
+  const auto& [spec, keys, request, implicit, never, patience, ban] = question;
   const KeyHash key = keys.hash(request.key);
   const auto decided = keys_.decide({.spec = spec,
                                      .key = key,
@@ -82,7 +88,8 @@ bool LocalDecisions::decide_from_leases(const Question& question, Instant now, D
                                      .may_be_refused = request.wait == Duration::zero(),
                                      .implicit = implicit != nullptr,
                                      .text = request.key,
-                                     .regional = regions_.is_regional(spec, implicit != nullptr)},
+                                     .regional = regions_.is_regional(spec, implicit != nullptr),
+                                     .may_be_far = regions_.is_active()},
                                     now);
   if (!decided) {
     return false;

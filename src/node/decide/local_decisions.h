@@ -27,6 +27,7 @@ class LocalDecisions {
   bool decide_as_owner(const Question& question, Instant now, Decision& out,
                        SettlementRequest* kept = nullptr);
   bool decide_from_leases(const Question& question, Instant now, Decision& out);
+  [[nodiscard]] static bool may_use_leases(const Question& question);
   void run_keys(Instant now);
 
  private:

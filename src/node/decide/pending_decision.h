@@ -28,6 +28,7 @@ struct PendingDecision {
   bool pointed = false;          // asked where the last answer pointed to
   bool waits = false;            // counted among those that wait for its limit
   bool regional = false;         // advances may hold some of its key's tokens
+  bool may_use_leases = false;   // if its owner refuses it
   std::string key;               // as the client wrote it
   DecisionTerms terms;
   std::size_t part = 0;                                 // its position in `multi`
@@ -50,7 +51,7 @@ struct PendingDecision {
     deadline = until;
     wait_until = begun;
     unanswered = 0;
-    waits = presumed_full = false;
+    waits = presumed_full = may_use_leases = false;
   }
   // A copy is about to be sent to the leader of `term`. It begins the attempt `next` if no earlier
   // one can be charged, and a round with the same number if the last one is over.

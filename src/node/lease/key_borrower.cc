@@ -15,11 +15,16 @@ namespace {
 constexpr Duration kReturnBefore = base::milliseconds(25);
 // Leases that end so soon do not count when there is to be enough.
 constexpr Duration kRenewBefore = base::milliseconds(60);
+// Leaders that answer later lend nothing: the tokens of an answer after kPatience are lost.
+constexpr Duration kNear = KeyBorrower::kPatience * 4 / 5;
 
 }  // namespace
 
-bool KeyBorrower::may_be_leased(const bucket::LimitSpec& spec) const {
-  return spec.per_key && spec.lend.enabled && !spec.charges &&
+// `round_trip`: of the last request that its leader answered, or zero.
+bool KeyBorrower::may_be_leased(const KeyDemand& demand, Duration round_trip) const {
+  const bucket::LimitSpec& spec = demand.spec;
+  const bool is_near = !demand.may_be_far || (round_trip > Duration::zero() && round_trip < kNear);
+  return is_near && !demand.regional && spec.per_key && spec.lend.enabled && !spec.charges &&
          bucket::kind_of(spec) == bucket::LimitKind::kInMemory &&
          (!spec.ban.enabled() || bug_ == Bug::kBannedKeyLent);
 }
@@ -39,7 +44,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(const KeyDemand& demand,
 std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDemand& demand,
                                                         Instant now) {
   const Tokens cost = demand.cost;
-  key.leased = !demand.regional && may_be_leased(demand.spec);  // the limit may have changed
+  key.leased = may_be_leased(demand, key.level_took);  // the limit may have changed
   if (!demand.spec.match.empty() && key.text.empty()) {
     key.text = demand.text.substr(0, bucket::kKeyMax);
   }
@@ -59,9 +64,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
     look_again(std::max(now.slow, key.ask_again));
   }
   if (has >= cost) {
-    const auto paid = key.held.spend(cost, 0);
-    return Decided{
-        .taken = true, .remaining = has - cost, .valid_until = paid.until, .own = key.own};
+    return spend(key, cost);
   }
   const base::Rate rate = key.own.size > Tokens{} ? key.own.rate : demand.spec.rate;
   const Duration believed = demand.regional ? kBelievedFromAfar : kBelieved;
@@ -79,6 +82,35 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   // The refusal goes by the most that the key can have, the wait by the least that its leader has.
   const Tokens least = key.level + rate.over(std::max(Duration::zero(), ago - key.level_took));
   return Decided{.remaining = most, .retry_after = rate.time_for(cost - least), .own = key.own};
+}
+
+KeyBorrower::Decided KeyBorrower::spend(Key& key, Tokens cost) {
+  const auto paid = key.held.spend(cost, 0);
+  return {
+      .taken = true, .remaining = key.held.available(0), .valid_until = paid.until, .own = key.own};
+}
+
+std::optional<KeyBorrower::Decided> KeyBorrower::pay(const KeyHash& key, Tokens cost, Instant now) {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) {
+    return std::nullopt;
+  }
+  found->second.held.expire(now.fast);
+  return found->second.held.available(0) >= cost ? std::optional(spend(found->second, cost))
+                                                 : std::nullopt;
+}
+
+bool KeyBorrower::give_back(const KeyHash& key, Tokens lacks, Instant now) {
+  const auto found = keys_.find(key);
+  if (found == keys_.end() || found->second.held.empty() ||
+      found->second.held.available(0) < lacks) {
+    return false;
+  }
+  found->second.held.give_up();
+  found->second.ask_again = now.slow + kPauseMax;
+  look_again(now.slow);
+  doubt(key);
+  return true;
 }
 
 void KeyBorrower::heard(const KeyHash& key, const OwnerReport& word) {
@@ -132,7 +164,7 @@ void KeyBorrower::add(const KeyDemand& demand, Instant now) {
       .shard = demand.shard,
       .implicit =
           demand.implicit ? std::make_shared<const bucket::LimitSpec>(demand.spec) : nullptr,
-      .leased = may_be_leased(demand.spec),
+      .leased = may_be_leased(demand, {}),
       .held = bucket::HeldLeases(lease_bug(bug_)),
       .level = {},
       .ask_again = now.slow,
@@ -192,16 +224,16 @@ bool KeyBorrower::step(Key& key, Instant now, std::vector<Request>& requests,
     return key.asked != 0;  // what comes goes back
   }
   look_again(key.used + kIdle);
-  if (!key.leased) {
-    return true;
-  }
-  key.want = wanted(key, now.slow);
   Tokens has;
   for (const bucket::HeldLeases::Lease& lease : key.held.leases()) {
     const Duration left = lease.until - now.fast;
     has += left > kRenewBefore ? lease.left : Tokens{};
     look_again(now.slow + left - (left > kRenewBefore ? kRenewBefore : kReturnBefore));
   }
+  if (!key.leased) {
+    return true;
+  }
+  key.want = wanted(key, now.slow);
   if (is_little(key, has) && key.asked == 0) {
     if (now.slow >= key.ask_again) {
       ask(key, key.want - has, now, requests);

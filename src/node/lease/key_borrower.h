@@ -47,6 +47,7 @@ struct KeyDemand {
   bool implicit = false;       // CL.THROTTLE's
   std::string_view text = {};  // the key as its client wrote it
   bool regional = false;       // it has advances in place of leases
+  bool may_be_far = false;     // the cluster has several regions
 };
 
 class KeyBorrower {
@@ -89,6 +90,10 @@ class KeyBorrower {
     Duration retry_after{0};  // with `banned_for`: for this cost, whatever its class
   };
   void heard(const KeyHash& key, const OwnerReport& word);
+  // The leader has refused a cost. Nothing: this node's leases do not cover it either.
+  std::optional<Decided> pay(const KeyHash& key, Tokens cost, Instant now);
+  // Gives back the key's leases in this turn, if they are at least what its leader lacks.
+  bool give_back(const KeyHash& key, Tokens lacks, Instant now);
   // Tokens may have come back to this key, or to any: their limits changed.
   void doubt(const KeyHash& key);
   void doubt_all();
@@ -144,7 +149,8 @@ class KeyBorrower {
   using Keys = std::unordered_map<KeyHash, Key, base::KeyHashed>;
 
   std::optional<Decided> decide(Key& key, const KeyDemand& demand, Instant now);
-  [[nodiscard]] bool may_be_leased(const bucket::LimitSpec& spec) const;
+  static Decided spend(Key& key, Tokens cost);
+  [[nodiscard]] bool may_be_leased(const KeyDemand& demand, Duration round_trip) const;
   void add(const KeyDemand& demand, Instant now);
   // False when nothing is left to do for the key.
   bool step(Key& key, Instant now, std::vector<Request>& requests, std::vector<Send>& returns);

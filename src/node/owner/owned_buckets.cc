@@ -457,7 +457,9 @@ LeaseReply OwnedBuckets::lend(NodeId holder, const LeaseRequest& request, Instan
   const bool waits = changing(spec->name, id.key) || must_move(config, id.key, now) ||
                      (change_under_way() && guarded_.contains(request.ledger.limit));
   const base::Duration lasts = std::min(bucket::kLeaseLasts, nested(until() - now.fast, drift_));
-  return in_memory_.lend(holder, request, id, *spec, waits ? base::Duration::zero() : lasts, now);
+  // A short lease may be over when it arrives, and its holder would at once ask for the next.
+  const bool lends = !waits && lasts >= bucket::kLeaseLasts / 2;
+  return in_memory_.lend(holder, request, id, *spec, lends ? lasts : base::Duration::zero(), now);
 }
 
 // ---- state ----
