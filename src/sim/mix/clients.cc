@@ -281,7 +281,12 @@ void Clients::decided(const Call& call, const node::Decision& decision) {
   const bool expired =
       decision.admitted() &&
       stage_.world.machine(call.machine).clock(stage_.world.now()).fast >= decision.valid_until;
-  const bool may_act_yet = call.tries > 1 && whole.outcome != "admitted";
+  // An id that was counted in shadow is told that it is admitted when it is repeated.
+  const Part& first = call.parts.front();
+  const bool may_act_yet =
+      call.tries > 1 &&
+      (whole.outcome != "admitted" ||
+       stage_.keys.at(first.bucket).outlook(first.request).may_be(model::Outlook::kShadow));
   if (call.overlaps_restore || stage_.restoring || expired || may_act_yet ||
       (whole.outcome == "unavailable" && !call.id.empty())) {
     undecided(call);

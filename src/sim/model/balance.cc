@@ -287,7 +287,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
 
 // Protocol 6.19, for a key that is blocked or exempt.
 void Balance::drain_as_before_version_10(const Terms& from) {
-  if (!from.has_bucket() && terms_.own_terms) {
+  if (!from.has_bucket() && (terms_.own_terms || from.own_terms)) {
     rate_.widen(Range::of(0));
   }
   if (from.own_terms && terms_.grouped && !bucket_.quota) {
