@@ -18,6 +18,8 @@ constexpr Duration kServedPatience = base::seconds(5);
 // applies each repetition.
 constexpr Duration kFirstRepeat = base::milliseconds(300);
 constexpr Duration kLongestRepeat = base::milliseconds(1200);
+// A refused entry is not tried again if its next refusal could come too late to be reported.
+constexpr Duration kRefusalTakes = base::milliseconds(600);
 constexpr Duration kRedirectPause = base::milliseconds(30);
 // Nodes that disagree about a leader make news of one with each redirect.
 constexpr Duration kNewLeaderPause = base::milliseconds(5);
@@ -347,10 +349,10 @@ void LimitOperation::give_up_entries() {
   }
 }
 
-bool LimitOperation::propose_entries() {
+bool LimitOperation::propose_entries(Instant now) {
   std::size_t patterns = 0;
   for (auto& [shard, entry] : entries_) {
-    if (entry.proposed) {
+    if (entry.proposed || (!entry.refused.empty() && now.slow + kRefusalTakes > timer_.deadline)) {
       continue;
     }
     if (patterns >= kPatternsPerTurn) {
@@ -374,7 +376,7 @@ bool LimitOperation::await_entries(Instant now) {
     give_up_entries();
   }
   if (!entries_.empty()) {
-    if (!propose_entries()) {
+    if (!propose_entries(now)) {
       timer_.wake_at = now.slow + kProposeRestAfter;
       return false;
     }

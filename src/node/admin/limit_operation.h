@@ -64,7 +64,7 @@ class LimitOperation : public AdminCommand {
   };
 
   // Returns false if some are left for the next turn.
-  bool propose_entries();
+  bool propose_entries(Instant now);
 
   // Each: true if the step is over and the next one may be looked at.
   bool await_entries(Instant now);
