@@ -402,8 +402,8 @@ void Node::settle(Instant now, Actions& out) {
   priced_.run(now);
   reporter_.run(now);
   limits_.run(now, out);
+  decisions_.run_keys(now);  // leases go back before the requests that need their tokens
   decisions_.run(now);
-  decisions_.run_keys(now);
   advances_.run(now);
   deputies_.run(now);
   multi_acquires_.run(now);
@@ -448,7 +448,7 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
     }
   }
   outbox_.flush(out);
-  deputies_.collect(out.answers);
+  deputies_.collect(out.answers, now);
   std::ranges::move(outbox_.take_sends(), std::back_inserter(out.sends));
   priced_.finish(out.answers, now);
   history_.note(out.answers, now);

@@ -204,7 +204,7 @@ std::string DecisionMetrics::text(const std::vector<SampledFamily>& sampled) con
              "Requests to /v1/check that got no decision; by default the visitor is let through.");
   out.sample({}, static_cast<double>(undecided_));
   out.family("brigade_forwarded_decisions_total", "counter",
-             "Requests for one limit that this node forwarded to the owner of their bucket.");
+             "Requests for one limit that the owner of their bucket decided for this node.");
   out.sample({}, static_cast<double>(forwarded_));
   std::size_t dropped = 0;
   for (const SampledFamily& family : sampled) {

@@ -56,7 +56,7 @@ bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant no
   }
   PendingDecision pending = pending_for(question, now);
   pending.client = ticket;
-  pending.may_use_leases = LocalDecisions::may_use_leases(question);
+  pending.may_use_leases = LocalDecisions::may_use_leases(question) && !question.spec.ban.enabled();
   if (begin(std::move(pending), now)) {
     return false;
   }
@@ -407,7 +407,7 @@ bool DecisionClient::use_leases(PendingDecision& pending, const Decision& refusa
   COVERED("leases go back to their owner for a large cost");
   pending.may_use_leases = false;
   pending.end_round();
-  ask_at(pending, now.slow + base::milliseconds(1));
+  ask_at(pending, now.slow + base::milliseconds(3));  // the leases must arrive first
   return true;
 }
 

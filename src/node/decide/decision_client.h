@@ -118,9 +118,9 @@ class DecisionClient {
   void count_free_use(PendingDecision&& pending, Decision told, Instant now);
   // Who waits is refused: this node drains.
   void end_waits(Instant now);
-  // Counts it; false: as many of its limit wait as may.
   // False: the owner's refusal stands.
   bool use_leases(PendingDecision& pending, const Decision& refusal, Instant now);
+  // Counts it; false: as many of its limit wait as may.
   bool may_wait(PendingDecision& pending);
   // After a reply that is not a decision.
   void ask_again(PendingDecision& pending, NodeId from, const DecisionReply& reply, Instant now);

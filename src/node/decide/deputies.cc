@@ -231,7 +231,7 @@ void Deputies::tell(NodeId to, const Told& told) {
       is_rounded ? base::grid_before(told.valid_until, kExpiryStep) : told.valid_until);
 }
 
-void Deputies::collect(std::vector<Answer>& answers) {
+void Deputies::collect(std::vector<Answer>& answers, Instant now) {
   if (deciding_.empty()) {
     return;
   }
@@ -241,7 +241,11 @@ void Deputies::collect(std::vector<Answer>& answers) {
       return false;
     }
     const auto& [from, sender, ticket] = deciding.mapped();
-    const Told told{.reply = reply_of(ticket, answer.decision)};
+    const Decision& decision = answer.decision;
+    const bool is_leased = decision.admitted() && decision.source == Source::kBorrowed;
+    const Told told{.reply = reply_of(ticket, decision),
+                    .taken = now.fast,
+                    .valid_until = is_leased ? decision.valid_until : base::kNever};
     senders_[sender].told[ticket] = told;
     tell(from, told);
     return true;

@@ -39,7 +39,7 @@ class Deputies {
     }
   }
   // Takes out the answers that are for other nodes, and sends them.
-  void collect(std::vector<Answer>& answers);
+  void collect(std::vector<Answer>& answers, Instant now);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline() const { return due_.next(); }
 

@@ -28,7 +28,7 @@ struct PendingDecision {
   bool pointed = false;          // asked where the last answer pointed to
   bool waits = false;            // counted among those that wait for its limit
   bool regional = false;         // advances may hold some of its key's tokens
-  bool may_use_leases = false;   // if its owner refuses it
+  bool may_use_leases = false;   // if its owner refuses it, and counts that towards no ban
   std::string key;               // as the client wrote it
   DecisionTerms terms;
   std::size_t part = 0;                                 // its position in `multi`

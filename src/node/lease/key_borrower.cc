@@ -15,7 +15,7 @@ namespace {
 constexpr Duration kReturnBefore = base::milliseconds(25);
 // Leases that end so soon do not count when there is to be enough.
 constexpr Duration kRenewBefore = base::milliseconds(60);
-// Leaders that answer later lend nothing: the tokens of an answer after kPatience are lost.
+// No lease is requested from a slower leader: the tokens of an answer after kPatience are lost.
 constexpr Duration kNear = KeyBorrower::kPatience * 4 / 5;
 
 }  // namespace
@@ -107,7 +107,7 @@ bool KeyBorrower::give_back(const KeyHash& key, Tokens lacks, Instant now) {
     return false;
   }
   found->second.held.give_up();
-  found->second.ask_again = now.slow + kPauseMax;
+  found->second.returns_until = now.slow + kPauseMax;
   look_again(now.slow);
   doubt(key);
   return true;
@@ -214,7 +214,7 @@ bool KeyBorrower::step(Key& key, Instant now, std::vector<Request>& requests,
     pause(key, now.slow);
   }
   const bool idle = now.slow - key.used >= kIdle;
-  key.held.give_up(idle ? base::kNever : now.fast + kReturnBefore);
+  key.held.give_up(idle || now.slow < key.returns_until ? base::kNever : now.fast + kReturnBefore);
   for (auto& [giver, reports] : key.held.take_urgent()) {
     returns.push_back(
         {.to = giver, .message = LeaseReturn{.ledger = key.id, .reports = std::move(reports)}});
@@ -230,7 +230,7 @@ bool KeyBorrower::step(Key& key, Instant now, std::vector<Request>& requests,
     has += left > kRenewBefore ? lease.left : Tokens{};
     look_again(now.slow + left - (left > kRenewBefore ? kRenewBefore : kReturnBefore));
   }
-  if (!key.leased) {
+  if (!key.leased || now.slow < key.returns_until) {
     return true;
   }
   key.want = wanted(key, now.slow);

@@ -90,7 +90,7 @@ class KeyBorrower {
     Duration retry_after{0};  // with `banned_for`: for this cost, whatever its class
   };
   void heard(const KeyHash& key, const OwnerReport& word);
-  // The leader has refused a cost. Nothing: this node's leases do not cover it either.
+  // Spends a cost that the leader has refused. Nothing: the leases do not cover it either.
   std::optional<Decided> pay(const KeyHash& key, Tokens cost, Instant now);
   // Gives back the key's leases in this turn, if they are at least what its leader lacks.
   bool give_back(const KeyHash& key, Tokens lacks, Instant now);
@@ -126,7 +126,7 @@ class KeyBorrower {
     std::string text = {};  // only if its limit has patterns
     ShardId shard;
     std::shared_ptr<const bucket::LimitSpec> implicit;
-    bool leased = true;  // its limit lends
+    bool leased = true;  // its limit lends, and its leader is near
     bucket::HeldLeases held;
     Tokens level;                           // at its leader
     TimePoint level_at = TimePoint::min();  // fast line
@@ -138,7 +138,8 @@ class KeyBorrower {
     NodeId giver;             // of the latest lease
     std::uint64_t asked = 0;  // the request that is not answered yet; zero: none
     Instant asked_at;
-    TimePoint ask_again;  // slow line: not before
+    TimePoint ask_again;                         // slow line: not before
+    TimePoint returns_until = TimePoint::min();  // slow line: its leader needs all tokens
     Duration pause = kPauseMin;
     Tokens want;  // should have so much; half of it is too little
     bucket::DemandMeter demand;

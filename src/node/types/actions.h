@@ -28,20 +28,26 @@ struct Send {
   base::TimePoint expires = base::kNever;
 };
 
-// Adds to a message to the same node that is void at the same time, or begins one.
+// Adds to a message to the same node that is void at the same time, or begins one. It overtakes no
+// lease: a request or a refusal may depend on where its tokens are.
 template <class One>
 void send_in_batch(std::vector<Send>& sends, NodeId to, One one,
                    base::TimePoint expires = base::kNever) {
   constexpr std::ptrdiff_t kLookedAt = 64;
-  const auto open = std::find_if(
-      sends.end() - std::min(kLookedAt, std::ssize(sends)), sends.end(), [&](const Send& send) {
-        const auto* batch = std::get_if<Batch<One>>(&send.message);
-        return batch != nullptr && send.to == to && send.expires == expires &&
-               batch->all.size() < Batch<One>::kMost;
-      });
+  const auto end = sends.rbegin() + std::min(kLookedAt, std::ssize(sends));
+  const auto moves_tokens = [](const Send& send) {
+    return std::holds_alternative<LeaseReply>(send.message) ||
+           std::holds_alternative<LeaseReturn>(send.message);
+  };
+  const auto last = std::find_if(sends.rbegin(), end, [&](const Send& send) {
+    const auto* batch = std::get_if<Batch<One>>(&send.message);
+    return send.to == to &&
+           (batch != nullptr ? send.expires == expires && batch->all.size() < Batch<One>::kMost
+                             : moves_tokens(send));
+  });
   Send& send =
-      open != sends.end()
-          ? *open
+      last != end && !moves_tokens(*last)
+          ? *last
           : sends.emplace_back(Send{.to = to, .message = Batch<One>(), .expires = expires});
   std::get<Batch<One>>(send.message).all.push_back(std::move(one));
 }
