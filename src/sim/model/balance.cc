@@ -510,6 +510,7 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     used_.most += unsure;
     previous_.most += unsure;
     may_lose(unsure + kAllowancePart * bucket_.burst);
+    debt_.most += terms_.charges ? unsure : 0;  // a charge in flight may be counted twice
     if (largest_quota_ > bucket_.burst || !terms_.has_bucket()) {
       may_omit(part, part);
     }
