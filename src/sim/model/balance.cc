@@ -534,8 +534,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     }
     const double allowance =
         std::max(kAllowanceRefill * bucket_.rate, kAllowancePart * bucket_.burst);
-    may_lose(in_memory ? kEndless
-                       : std::min(crash_cost(bucket_), in_use || lags_ ? kEndless : allowance));
+    // Protocol 6.3: a chunk's advance is a second of refill also beside a full allowance.
+    const double unused = std::min(crash_cost(bucket_), allowance);
+    const double used = std::max(crash_cost(bucket_), unused + (bucket_.quota ? 0 : bucket_.rate));
+    may_lose(in_memory ? kEndless : in_use || lags_ ? used : unused);
   }
   may_lose(bucket_.burst > 0 ? kUnloggedRefill * rate_.most : 0);
 }
