@@ -35,6 +35,26 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
   return ended->keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : Tokens{};
 }
 
+// What one key takes along of that. Under a blocked or exempt group, it may come from any table.
+Tokens passing_lack(const KeyChange& change, const LeadersTables& tables) {
+  const TokenStore& store = tables.store;
+  const auto lack_in = [&](const std::string& table) {
+    const Tokens lack = passing_lack(table, true, tables);
+    const auto level = tables.memory.level({.limit = table, .key = change.id.key}, tables.now);
+    const ConfigRecord* const policy = store.limit(table);
+    return level && policy != nullptr ? std::min(lack, policy->spec.burst - *level) : lack;
+  };
+  const std::string own = store.bucket_of(change.id, change.key).limit;
+  const ConfigRecord* const policy = store.limit(own);
+  Tokens largest = lack_in(own);
+  if (policy != nullptr && !spends_tokens(policy->spec) && !TableId(own).is_of_key()) {
+    for (const std::string& table : store.buckets().tables_of(change.id.limit)) {
+      largest = std::max(largest, lack_in(table));
+    }
+  }
+  return largest;
+}
+
 // A quota withholds the same part of itself until its window ends (protocol 6.18).
 bool converts_large_loss(const bucket::LimitSpec& after, const LeadersTables& tables) {
   const TokenStore& store = tables.store;
@@ -87,11 +107,7 @@ bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit
   if (change.act == KeyChange::Act::kReset) {
     return false;
   }
-  const LedgerId bucket = tables.store.bucket_of(change.id, change.key);
-  Tokens lack = passing_lack(bucket.limit, true, tables);
-  if (const auto level = tables.memory.level(bucket, tables.now); level && lack > Tokens{}) {
-    lack = std::min(lack, tables.store.limit(bucket.limit)->spec.burst - *level);
-  }
+  const Tokens lack = passing_lack(change, tables);
   if (lack <= Tokens{}) {
     return false;
   }

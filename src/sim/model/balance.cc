@@ -113,8 +113,9 @@ bool Balance::may_put_off_expiry() const {
   if (conditions_->now < changed_at_ + kExpiryLag) {
     return true;  // an override that was refused for long may be set after its end
   }
+  const bool strays = lags_ || (terms_.grouped && !terms_.has_bucket());
   const bool emptied = losses_ > 0 && conditions_->now < conditions_->calm_from + kInMemoryRefills;
-  return emptied && (bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory)) &&
+  return emptied && (bucket_.kind == Kind::kInMemory || (strays && tables_.in_memory)) &&
          after.has_bucket() && after.kind != Kind::kInMemory;
 }
 
