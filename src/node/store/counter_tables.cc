@@ -151,9 +151,12 @@ void CounterTables::begin_window(std::string_view limit, const BegunWindow& wind
     return;
   }
   changed(*table);
+  const ShardTime last_began = one.since;
   const int passed = one.begin(head.window, window.number, now);
   one.previous_open = passed == 0 ? one.previous_open : head.allowance_open && passed == 1;
-  head.epoch_since = passed > 1 ? now : head.epoch_since;
+  // What was taken two windows ago is in no bill that a refund could lower.
+  head.epoch_since =
+      passed == 0 ? head.epoch_since : std::max(head.epoch_since, passed > 1 ? now : last_began);
   if (passed > 0 && window.calendar == 0) {
     table->places.clear();
     start_tidying(*table);
