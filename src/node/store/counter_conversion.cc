@@ -160,12 +160,17 @@ std::int64_t CounterConversion::latest_window(const std::string& limit) const {
 // The lowest default level of the tables that keys share, rounded up.
 int CounterConversion::lost_parts(const std::string& limit, std::int64_t window) const {
   constexpr int kParts = bucket::CounterAge::kParts;
+  const bucket::Window kind = counters_.find(limit)->head.window;
   base::Wide parts = 0;
   for (const std::string& name : buckets_.tables_of(limit)) {
     const OldTable& table = *buckets_.find(TableId(name));
     const ConfigRecord* const policy = catalog_.limit(name);
-    const Tokens size =
+    Tokens size =
         std::max(table.keys.terms().size, policy != nullptr ? policy->spec.burst : Tokens{});
+    if (policy != nullptr && policy->spec.blocked() && table.keys.terms().size == Tokens{}) {
+      // Its burst says nothing of the quota that follows. Its table drains at the last rate.
+      size = std::max(size, table.keys.terms().rate.over(bucket::usual_length(kind)));
+    }
     const bucket::Spent fresh = table.keys.fresh(base::TimePoint(now_));
     if (size > Tokens{} && !is_behind(table, window) && !is_passing(table)) {
       const auto lack = static_cast<base::Wide>((fresh.spent + fresh.owed).micro());

@@ -54,7 +54,8 @@ struct CounterTableRecord {
   // Those of keys with a billing day or zone. One without keys stays until another takes its place.
   std::vector<LoggedCalendar> of_keys = {};
   bool allowance_open = false;  // any key may have spent one part of its quota unlogged
-  // When the epoch began, when a key was last reset, and when one last changed its calendar.
+  // When the epoch or else the previous window began, when a key was last reset, and when one last
+  // changed its calendar.
   ShardTime epoch_since{0};
   ShardTime reset_at{0};
   ShardTime moved_at{0};
