@@ -118,7 +118,8 @@ void World::boot(Machine& machine) {
   config.version = machine.version;
   config.memory_max = config_.memory_max;
   config.snapshot_every = 200;
-  config.snapshot_part = 700;  // so that every snapshot takes several
+  // Every snapshot takes several parts, except where each of them costs a long round trip.
+  config.snapshot_part = config_.regions > 1 ? 16'000 : 700;
   config.replace_after = config_.replace_after;
   config.check_every = config_.check_every;
   config.held_slots = std::exchange(machine.held_slots, std::nullopt);
