@@ -523,6 +523,7 @@ void Key::restore(const Key& saved) {
   // A restore refills by a timed override until then, also if that has ended.
   branches_.each([&](Balance& balance) {
     balance.may_forget(saved.expires_ ? kEndless : 0);
+    balance.may_lose(saved.expires_ ? conditions_->now * balance.fastest_rate() : 0);
     balance.may_inherit_emptiness();
   });
   for (auto& [id, one] : reservations_) {
