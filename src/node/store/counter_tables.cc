@@ -297,7 +297,19 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
   const Table* const table = counter.noticed != 0 ? counting(limit) : nullptr;
   const bool repeats = bug_ == Bug::kNoticeRepeated;
   const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
-  put(limit, key, counter, text);
+  // A threshold may have been removed since the owner counted. It gives its notice if it returns.
+  std::uint16_t noticed = std::min(before, counter.noticed);
+  for (std::size_t i = 0; table != nullptr && i < table->head.notify_at.size(); ++i) {
+    const std::uint16_t percent = table->head.notify_at[i];
+    noticed = percent <= counter.noticed ? std::max(noticed, percent) : noticed;
+  }
+  if (table != nullptr && noticed < counter.noticed) {
+    bucket::Counter unnoticed = counter;
+    unnoticed.noticed = noticed;
+    put(limit, key, unnoticed, text);
+  } else {
+    put(limit, key, counter, text);
+  }
   const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
   if (entry == nullptr) {
     return;
