@@ -61,7 +61,7 @@ std::optional<KeyBorrower::Decided> KeyBorrower::decide(Key& key, const KeyDeman
   }
   const Tokens has = key.held.available(0);
   if (key.leased && is_little(key, has - cost)) {
-    look_again(std::max(now.slow, key.ask_again));
+    look_again(std::max({now.slow, key.ask_again, key.returns_until}));
   }
   if (has >= cost) {
     return spend(key, cost);
