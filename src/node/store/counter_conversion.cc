@@ -158,7 +158,8 @@ std::int64_t CounterConversion::latest_window(const std::string& limit) const {
 }
 
 // The lowest default level of the tables that keys share, rounded up.
-int CounterConversion::lost_parts(const std::string& limit, std::int64_t window) const {
+int CounterConversion::lost_parts(const std::string& limit, std::int64_t window,
+                                  bool was_quota) const {
   constexpr int kParts = bucket::CounterAge::kParts;
   const bucket::Window kind = counters_.find(limit)->head.window;
   base::Wide parts = 0;
@@ -167,14 +168,18 @@ int CounterConversion::lost_parts(const std::string& limit, std::int64_t window)
     const ConfigRecord* const policy = catalog_.limit(name);
     Tokens size =
         std::max(table.keys.terms().size, policy != nullptr ? policy->spec.burst : Tokens{});
-    if (policy != nullptr && policy->spec.blocked() && table.keys.terms().size == Tokens{}) {
+    const bool drains =
+        policy != nullptr && policy->spec.blocked() && table.keys.terms().size == Tokens{};
+    if (drains) {
       // Its burst says nothing of the quota that follows. Its table drains at the last rate.
       size = std::max(size, table.keys.terms().rate.over(bucket::usual_length(kind)));
     }
     const bucket::Spent fresh = table.keys.fresh(base::TimePoint(now_));
     if (size > Tokens{} && !is_behind(table, window) && !is_passing(table)) {
       const auto lack = static_cast<base::Wide>((fresh.spent + fresh.owed).micro());
-      parts = std::max(parts, (lack * kParts + size.micro() - 1) / size.micro());
+      const base::Wide lost = (lack * kParts + size.micro() - 1) / size.micro();
+      // Only a quota's rate tells its size.
+      parts = std::max(parts, drains && !was_quota ? std::min<base::Wide>(lost, 1) : lost);
     }
   }
   return static_cast<int>(std::min<base::Wide>(parts, base::Wide{2} * kParts));
@@ -191,7 +196,8 @@ void CounterConversion::begin(const bucket::LimitSpec* before, const bucket::Lim
   const UsageTables::Table* const usage = buckets_.usage().find(limit);
   counters_.edit(limit, [&](CounterTableRecord& head) {
     const std::int64_t present = was_quota ? head.own.present.number : 0;
-    const auto lost = static_cast<std::uint16_t>(spec.per_key ? lost_parts(limit, present) : 0);
+    const auto lost =
+        static_cast<std::uint16_t>(spec.per_key ? lost_parts(limit, present, was_quota) : 0);
     head.own.withhold(lost);
     head.source = {
         .age = {.period = head.own.age.period, .epoch = head.own.age.epoch, .lost = lost},

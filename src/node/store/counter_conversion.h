@@ -43,7 +43,7 @@ class CounterConversion {
 
  private:
   [[nodiscard]] std::int64_t latest_window(const std::string& limit) const;
-  [[nodiscard]] int lost_parts(const std::string& limit, std::int64_t window) const;
+  [[nodiscard]] int lost_parts(const std::string& limit, std::int64_t window, bool was_quota) const;
 
   CounterTables& counters_;
   LoggedBuckets& buckets_;

@@ -4,5 +4,5 @@
 4424 ask key=5:t-eve limit=b cost=3 every=2 times=30
 6768 crash leader=4
 8000 apply limit=b per=key terms=blocked
-15166 apply limit=b per=key terms=blocked window=day
-15566 apply limit=b per=key terms=,100 window=day
+15166 apply limit=b per=key terms=blocked window=hour
+15566 apply limit=b per=key terms=,100 window=hour
