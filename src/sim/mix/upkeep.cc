@@ -218,6 +218,11 @@ void Upkeep::recover(const Fields& step, const Done& done) {
 void Upkeep::recover_shard(std::uint32_t shard, const Fields& step, int tries, const Done& done) {
   constexpr double kNoticedAfter = 6;
   stage_.lose_process(tries == 0 ? kNoticedAfter : 0);
+  // A leader that was paused may not know yet that its voters are lost.
+  const std::vector<std::size_t> voters = stage_.world.voters(node::ShardId(shard));
+  const auto runs = [&](std::size_t voter) {
+    return static_cast<bool>(stage_.world.machine(voter).node);
+  };
   if (shard == stage_.config.shards) {
     done();
   } else if (tries > kLooksMax / 10) {
@@ -225,7 +230,7 @@ void Upkeep::recover_shard(std::uint32_t shard, const Fields& step, int tries, c
   } else if (tries == 0) {
     stage_.after(shard == 0 ? kNoticedAfter : 0,
                  [=, this] { recover_shard(shard, step, 1, done); });
-  } else if (stage_.world.leader(node::ShardId(shard))) {
+  } else if (2 * static_cast<std::size_t>(std::ranges::count_if(voters, runs)) > voters.size()) {
     recover_shard(shard + 1, step, 0, done);
   } else {
     const node::RecoverShard request{.shard = node::ShardId(shard),
