@@ -209,8 +209,11 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
     debt_.most += shelved_;
   }
   counted_ = next == nullptr ? counted_ : next->has("window") && !conditions_->old_version;
+  // A key's own calendar begins by the leader's clock, also if it equals that of its limit.
+  const bool gets_own = before.start.all.empty() && !settings_.start.all.empty();
   if (next != nullptr &&
-      !(had && same_calendar(calendar_of(before, key_), calendar_of(settings_, key_)))) {
+      !(had && !gets_own &&
+        same_calendar(calendar_of(before, key_), calendar_of(settings_, key_)))) {
     window_ends_ = next->has("window") ? window_end(calendar_of(settings_, key_), wall) : kEndless;
     // Before version 9, a calendar's first window cancels what a lowering hides.
     forgets_hidden_ = conditions_->old_version;
@@ -351,6 +354,10 @@ void Balance::convert(const Terms& from, double in_flight) {
     const bool fills_soon = bucket_.burst <= kFillsSoon * bucket_.rate;
     const double kept = fills_soon ? 0 : std::min(burst, bucket_.burst) / tables_.largest;
     may_forget(withheld_ * std::max(bucket_.depth(), tables_.largest) * (1 - kept));
+  }
+  // Protocol 4.11: a key at a recovery's default level has no record to take to another group.
+  if (!terms_.quota && !bucket_.quota && lags_) {
+    may_forget(withheld_ * bucket_.depth());
   }
   // Protocol 6.19: a nearly empty key can regain its chunk.
   const double chunk = std::max(crash_cost(bucket_), bucket_.rate);
