@@ -297,19 +297,14 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
   const Table* const table = counter.noticed != 0 ? counting(limit) : nullptr;
   const bool repeats = bug_ == Bug::kNoticeRepeated;
   const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
-  // A threshold may have been removed since the owner counted. It gives its notice if it returns.
-  std::uint16_t noticed = std::min(before, counter.noticed);
-  for (std::size_t i = 0; table != nullptr && i < table->head.notify_at.size(); ++i) {
-    const std::uint16_t percent = table->head.notify_at[i];
-    noticed = percent <= counter.noticed ? std::max(noticed, percent) : noticed;
+  // A threshold that was removed since the owner counted gives its notice if it returns.
+  std::optional<bucket::Counter> lower;
+  if (table != nullptr && counter.noticed > before) {
+    const auto& at = table->head.notify_at;
+    const auto above = std::ranges::upper_bound(at, counter.noticed);
+    lower.emplace(counter).noticed = above == at.begin() ? before : std::max(before, *(above - 1));
   }
-  if (table != nullptr && noticed < counter.noticed) {
-    bucket::Counter unnoticed = counter;
-    unnoticed.noticed = noticed;
-    put(limit, key, unnoticed, text);
-  } else {
-    put(limit, key, counter, text);
-  }
+  put(limit, key, lower ? *lower : counter, text);
   const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
   if (entry == nullptr) {
     return;
