@@ -356,7 +356,7 @@ void Balance::convert(const Terms& from, double in_flight) {
     may_forget(withheld_ * std::max(bucket_.depth(), tables_.largest) * (1 - kept));
   }
   // Protocol 4.11: a key at a recovery's default level has no record to take to another group.
-  if (!terms_.quota && !bucket_.quota && lags_) {
+  if (!terms_.quota && !bucket_.quota && tables_.several) {
     may_forget(withheld_ * bucket_.depth());
   }
   // Protocol 6.19: a nearly empty key can regain its chunk.
