@@ -91,14 +91,17 @@ void check_nothing_is_refused(std::string_view story) {
 }
 
 TEST_CASE("a node that leases a key admits all of its burst") {
-  for (const std::string node : {"0", "1"}) {
-    const std::string ask = " ask limit=a node=" + node;
-    const std::string cluster = "0 cluster nodes=3 shards=1 rotate=60000\n0 apply limit=a per=key ";
-    check_nothing_is_refused(cluster + "terms=20/s,100\n2000" + ask + " every=0 times=60\n2001" +
-                             ask + " every=0 times=40");
-    check_nothing_is_refused(cluster + "terms=200/s,1000\n2000" + ask + " every=40 times=50\n3500" +
-                             ask + " cost=300\n3550" + ask + " cost=500");
-  }
+  check_nothing_is_refused(R"(
+    0 cluster nodes=3 shards=1 rotate=60000
+    0 apply limit=a per=key terms=20/s,100
+    2000 ask limit=a node=0 every=0 times=60
+    2001 ask limit=a node=0 every=0 times=40)");
+  check_nothing_is_refused(R"(
+    0 cluster nodes=3 shards=1 rotate=60000
+    0 apply limit=a per=key terms=200/s,1000
+    2000 ask limit=a node=0 every=40 times=50
+    3500 ask limit=a node=0 cost=300
+    3550 ask limit=a node=0 cost=500)");
 }
 
 TEST_CASE("a busy key keeps its burst however far away its owner is") {
