@@ -249,7 +249,12 @@ std::optional<Assignment> QuotaShare::assign(ProxyId id, bool prolongs, Instant 
                          (near(has.rate, next.rate) || (!shrinks && near(next.rate, has.rate))) &&
                          (near(has.size, next.size) || (!shrinks && near(next.size, has.size)));
   if (as_before) {
-    next = has;
+    // A report is answered anyway, so a proxy that refuses requests gets even a small raise.
+    // Such raises leave half of the spare rate, or noisy demand would use it all up.
+    const bool raises =
+        prolongs && demand_of(proxy) > has.rate && next.rate > has.rate &&
+        all_.rate + next.rate - has.rate <= share_.rate().scaled(1000 - kSpareBusy / 2, 1000);
+    next = {.rate = raises ? next.rate : has.rate, .size = has.size};
   }
   const Rate told = Rate::nano_per_second(next.rate.derated(rules_.drift).nano_per_second() /
                                           kToldGrain * kToldGrain);

@@ -71,6 +71,42 @@ TEST_CASE("what a proxy has is told again with its reports, and only then") {
   CHECK(one.report(1, 300) == given);
 }
 
+TEST_CASE("a proxy that refuses requests gets a small raise with its next report") {
+  Fixture one;
+  const auto given = one.report(1, 0, 1, 0);
+  REQUIRE(given);
+  one.told(110, 100);
+  CHECK_FALSE(one.quota.assign(1, false, one.now()));
+  one.pass(5);
+  CHECK(one.report(1, 400) == given);
+  one.pass(5);
+  const auto raised = one.report(1, 480, 500);
+  REQUIRE(raised);
+  CHECK(raised->rate > Rate::per_second(104));
+  CHECK(raised->size == given->size);
+}
+
+TEST_CASE("small raises under noisy demand leave a part for the next proxy") {
+  Fixture one;
+  const auto report_both = [&](std::int64_t first, std::int64_t second) {
+    one.pass(5);
+    one.report(1, 1, first);
+    one.report(2, 1, second);
+  };
+  for (int round = 0; round < 8; ++round) {
+    report_both(1000, 1000);
+  }
+  for (int round = 0; round < 4; ++round) {
+    report_both(1100, 1000);
+    report_both(1100, 1000);
+    report_both(1000, 1100);
+    report_both(1000, 1100);
+  }
+  const auto next = one.report(3, 0, 1, 0);
+  REQUIRE(next);
+  CHECK(next->rate > Rate::per_second(1));
+}
+
 TEST_CASE("what is taken from one proxy is there for others when its time is over") {
   Fixture one;
   const auto first = one.report(1, 0, 1, 0);
