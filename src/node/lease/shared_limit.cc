@@ -52,6 +52,10 @@ Tokens SharedLimit::available(std::size_t index, Instant now) const {
   return std::max(Tokens{}, own) + held_.available(lease_reserve_of(index));
 }
 
+bool SharedLimit::covers(Tokens cost, std::size_t index, Instant now) const {
+  return (share_.valid(now) || !held_.empty()) && available(index, now) >= cost;
+}
+
 void SharedLimit::fill(Decision& out, Tokens cost, std::size_t index, Instant now) const {
   out.remaining = available(0, now);
   out.burst = config_.spec.burst;
@@ -157,7 +161,7 @@ bool SharedLimit::take(Tokens cost, std::size_t index, Instant now, Decision& ou
 }
 
 bool SharedLimit::take_with_leases(Tokens cost, std::size_t index, Instant now, Decision& out) {
-  if (available(index, now) < cost) {
+  if (!covers(cost, index, now)) {
     return false;
   }
   out.source = Source::kLocal;
@@ -193,8 +197,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     return Status::kDecided;
   }
   if (request.peek) {
-    const bool enough =
-        available(index, now) >= request.cost && (share_.valid(now) || !held_.empty());
+    const bool enough = covers(request.cost, index, now);
     out.verdict = enough              ? Verdict::kAdmitted
                   : share_.valid(now) ? Verdict::kRefused
                                       : Verdict::kNoRights;
@@ -282,8 +285,8 @@ bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
   share_.mint(now);
   held_.expire(now.fast);
   return !config_.spec.shadow &&
-         ((!queue_.empty() && !request.peek) || (!share_.valid(now) && held_.empty()) ||
-          available(config_.spec.class_of(request.priority), now) < request.cost);
+         ((!queue_.empty() && !request.peek) ||
+          !covers(request.cost, config_.spec.class_of(request.priority), now));
 }
 
 bool SharedLimit::can_undo(const AcquireRequest& request) const {

@@ -123,6 +123,7 @@ class SharedLimit {
   }
   // What this class can spend: above its floor in the bucket, and of leases.
   [[nodiscard]] Tokens available(std::size_t index, Instant now) const;
+  [[nodiscard]] bool covers(Tokens cost, std::size_t index, Instant now) const;
   // Counts a request, whatever becomes of it.
   void wanted(const AcquireRequest& request, Instant now);
   // What acquire() makes of it, enforced or not.
