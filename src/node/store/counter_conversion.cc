@@ -168,9 +168,8 @@ int CounterConversion::lost_parts(const std::string& limit, std::int64_t window,
     const ConfigRecord* const policy = catalog_.limit(name);
     Tokens size =
         std::max(table.keys.terms().size, policy != nullptr ? policy->spec.burst : Tokens{});
-    const bool drains =
-        policy != nullptr && policy->spec.blocked() && table.keys.terms().size == Tokens{};
-    if (drains) {
+    const bool drains = table.keys.terms().size == Tokens{};
+    if (drains && policy != nullptr && policy->spec.blocked()) {
       // Its burst says nothing of the quota that follows. Its table drains at the last rate.
       size = std::max(size, table.keys.terms().rate.over(bucket::usual_length(kind)));
     }
