@@ -40,6 +40,9 @@ enum class History : std::uint8_t {
   kLowered,       // before the crash, from a far larger burst that one key had spent
   kLoweredAfter,  // between the crash and the change, to 100 tokens that fill in 20 s
   kShrunkAfter,   // likewise, to 100 tokens that fill in a second
+  kSlowed,        // likewise, to 1000 tokens that fill in 50 s
+  kBlocked,       // between the crash and the change
+  kSlowedAndBlocked,
 };
 
 Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
@@ -65,6 +68,10 @@ Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSp
   }
   declare(before);
   site.ask({.limit = "api", .key = "known"}, Tokens::whole(10));
+  for (int key = 0; after.has_windows() && key < 300; ++key) {
+    site.ask({.limit = "api", .key = std::to_string(key)}, Tokens::whole(1));  // opens an allowance
+    site.run(base::milliseconds(2));
+  }
   site.run(base::seconds(1));
   site.world().crash_leader(node::ShardId(0));
   site.run(base::seconds(3));
@@ -74,6 +81,14 @@ Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSp
   }
   if (history == History::kLoweredAfter || history == History::kShrunkAfter) {
     declare(filling_in(base::seconds(history == History::kLoweredAfter ? 20 : 1), 100));
+  }
+  if (history == History::kSlowed || history == History::kSlowedAndBlocked) {
+    declare(filling_in(base::seconds(50), 1000));
+  }
+  if (history == History::kBlocked || history == History::kSlowedAndBlocked) {
+    bucket::LimitSpec blocked = filling_in(kDay, 1);
+    blocked.set_rate({.amount = {}, .period = kDay});
+    declare(blocked);
   }
   declare(after);
   const Duration took = site.now() - began;
@@ -133,6 +148,28 @@ TEST_CASE("after a crash, a lowering does not make keys owe what the crash took 
       CHECK(change_after_crash(fast, slow, node::Bug::kNone, history).served);
       CHECK_FALSE(change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, history).served);
     }
+  }
+}
+
+TEST_CASE("after a crash, a table that fills in a minute passes no emptiness on to a daily one") {
+  const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
+  const bucket::LimitSpec slow = filling_in(kDay, 1000);
+  for (const History history : {History::kSlowed, History::kSlowedAndBlocked}) {
+    CAPTURE(history);
+    CHECK(change_after_crash(fast, slow, node::Bug::kNone, history).served);
+    CHECK_FALSE(change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, history).served);
+  }
+}
+
+TEST_CASE("what a crash cost a large limit is no large part of the quota that follows its end") {
+  bucket::LimitSpec quota = filling_in(kDay, 1000);
+  quota.window = bucket::Window::kMonth;
+  quota.set_quota(Tokens::whole(1000));
+  bucket::LimitSpec large = filling_in(kDay, 1000);
+  large.burst = Tokens::whole(100'000);
+  for (const History history : {History::kBlocked, History::kDeleted}) {
+    CAPTURE(history);
+    CHECK(change_after_crash(large, quota, node::Bug::kNone, history).served);
   }
 }
 

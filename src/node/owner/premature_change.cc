@@ -13,8 +13,23 @@
 namespace brigade::node {
 namespace {
 
-// An in-memory table is full after this time, even from the deepest debt.
-constexpr base::Duration kRefilledWithin = base::seconds(20);
+bool is_refilled_soon(Tokens lack, Rate rate) {
+  return rate.time_for(lack) <= LimitTables::kShortLoss;
+}
+
+// What keys without a record lack in a logged table, if it will soon have refilled that.
+Tokens short_lack(const LoggedBuckets::Limit& table, ShardTime stamp) {
+  const bucket::Spent fresh = table.keys.fresh(base::TimePoint(stamp));
+  const Tokens lack = fresh.spent + fresh.owed;
+  return is_refilled_soon(lack, table.keys.terms().rate) ? lack : Tokens{};
+}
+
+// The same for a slow table, if it is more than a crash may cost. Such a table has got the default
+// level of an in-memory one.
+Tokens large_short_lack(const LoggedBuckets::Limit& table, ShardTime stamp) {
+  const Tokens lack = short_lack(table, stamp);
+  return !is_passing(table) && lack > largest_loss(table.keys.terms().size) ? lack : Tokens{};
+}
 
 // What keys without a record lack in a table that will soon have refilled it.
 Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables& tables) {
@@ -23,16 +38,15 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
     const bucket::KeyBuckets& keys = held->second.keys;
     const bucket::Spent fresh = keys.fresh(tables.now.slow);
     const Tokens lack = fresh.spent + fresh.owed;
-    return keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : fresh.spent;
+    return is_refilled_soon(lack, keys.terms().rate) ? lack : fresh.spent;
   }
-  // The table of a deleted or blocked limit drains in the log, at its last rate.
-  const auto* ended = tables.store.buckets().find(TableId(table, per_key));
-  if (ended == nullptr || ended->keys.terms().size > Tokens{}) {
+  const auto* logged = tables.store.buckets().find(TableId(table, per_key));
+  if (logged == nullptr) {
     return {};
   }
-  const bucket::Spent fresh = ended->keys.fresh(base::TimePoint(tables.stamp));
-  const Tokens lack = fresh.spent + fresh.owed;
-  return ended->keys.terms().rate.time_for(lack) <= kRefilledWithin ? lack : Tokens{};
+  // The table of a deleted or blocked limit has no size, and drains in the log at its last rate.
+  return logged->keys.terms().size > Tokens{} ? large_short_lack(*logged, tables.stamp)
+                                              : short_lack(*logged, tables.stamp);
 }
 
 // What one key takes along of that. Under a blocked or exempt group, it may come from any table.
@@ -59,11 +73,7 @@ Tokens passing_lack(const KeyChange& change, const LeadersTables& tables) {
 bool converts_large_loss(const bucket::LimitSpec& after, const LeadersTables& tables) {
   const TokenStore& store = tables.store;
   const auto lacks_much = [&](const std::string& table) {
-    const LoggedBuckets::Limit& logged = *store.buckets().find(TableId(table));
-    const bucket::BucketTerms& terms = logged.keys.terms();
-    const Tokens lack = logged.keys.fresh(base::TimePoint(tables.stamp)).spent;
-    return !is_passing(logged) && lack > largest_loss(terms.size) &&
-           terms.rate.time_for(lack) <= LimitTables::kShortLoss;
+    return large_short_lack(*store.buckets().find(TableId(table)), tables.stamp) > Tokens{};
   };
   return after.has_windows() && after.per_key && store.meta().version >= kCountersVersion &&
          std::ranges::any_of(store.buckets().tables_of(after.name), lacks_much);
@@ -89,11 +99,9 @@ bool passes_on_long_loss(const bucket::LimitSpec& after, const LeadersTables& ta
     const ConfigRecord* const former = store.limit(policy.name);
     const bool inherits = plan.adds_keys_to(former != nullptr ? &former->spec : nullptr);
     const Tokens lack = inherits ? largest : lack_of(policy.name);
-    // What does not fit into the bucket is owed, and the next change must be able to wait for it.
-    const bool owes = lack > policy.burst + policy.debt();
     // A blocked quota drains nothing.
     return (spends_tokens(policy) || (policy.has_windows() && policy.blocked())) &&
-           policy.steady_rate().time_for(lack) > (owes ? kRefilledWithin : LimitTables::kShortLoss);
+           !is_refilled_soon(lack, policy.steady_rate());
   };
   KeyGroups groups;
   groups.put({.spec = after, .version = {}});
@@ -120,14 +128,13 @@ bool passes_on_long_loss(const KeyChange& change, const bucket::LimitSpec& limit
   }
   const auto terms = terms_of(next, limit);
   const bucket::LimitSpec policy = terms ? bucket::policy_for(*terms, limit) : limit;
-  return spends_tokens(policy) && policy.steady_rate().time_for(lack) > LimitTables::kShortLoss;
+  return spends_tokens(policy) && !is_refilled_soon(lack, policy.steady_rate());
 }
 
 std::string not_yet(const std::string& limit, const TokenStore& store) {
   COVERED("a change waits until in-memory buckets have refilled");
   return limit + " has just got a new leader in shard " + std::to_string(store.shard().value()) +
-         ", and cannot change until its in-memory buckets have refilled: " +
-         std::string(Outcome::kPasses);
+         ", and cannot change until its buckets have refilled: " + std::string(Outcome::kPasses);
 }
 
 }  // namespace

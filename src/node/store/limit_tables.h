@@ -27,8 +27,9 @@ namespace brigade::node {
 
 class LimitTables {
  public:
-  // A default level is carried to a table that refills it within this time (G7).
-  static constexpr base::Duration kShortLoss = base::seconds(60);
+  // A default level is carried to a table that refills it within this time (G7). An
+  // in-memory table is full by then, even from the deepest debt.
+  static constexpr base::Duration kShortLoss = base::seconds(20);
 
   struct Parts {
     const LimitCatalog& catalog;

@@ -24,7 +24,6 @@ constexpr double kCrashPart = 0.05;
 constexpr double kAllowancePart = 0.005;
 constexpr double kAllowanceRefill = 10;
 constexpr double kInMemoryRefills = 20;
-constexpr double kCarriedRefill = 60;
 constexpr double kFillsSoon = 11;
 constexpr double kHoursTold = 3 * 3600;
 
@@ -338,7 +337,7 @@ void Balance::upgrade() {
 
 void Balance::may_inherit_emptiness() {
   const bool emptied = conditions_->now < lost_at_ + kInMemoryRefills && tables_.in_memory;
-  may_lose(emptied ? std::min(bucket_.depth(), kCarriedRefill * bucket_.rate) : 0);
+  may_lose(emptied ? std::min(bucket_.depth(), kInMemoryRefills * bucket_.rate) : 0);
 }
 
 // "The new burst, less what was spent."
