@@ -43,6 +43,7 @@ enum class History : std::uint8_t {
   kSlowed,        // likewise, to 1000 tokens that fill in 50 s
   kBlocked,       // between the crash and the change
   kSlowedAndBlocked,
+  kStrict,  // between the crash and the change, with the same terms
 };
 
 Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSpec& after,
@@ -84,6 +85,11 @@ Result change_after_crash(const bucket::LimitSpec& before, const bucket::LimitSp
   }
   if (history == History::kSlowed || history == History::kSlowedAndBlocked) {
     declare(filling_in(base::seconds(50), 1000));
+  }
+  if (history == History::kStrict) {
+    bucket::LimitSpec strict = before;
+    strict.mode = bucket::Mode::kStrict;
+    declare(strict);
   }
   if (history == History::kBlocked || history == History::kSlowedAndBlocked) {
     bucket::LimitSpec blocked = filling_in(kDay, 1);
@@ -151,10 +157,10 @@ TEST_CASE("after a crash, a lowering does not make keys owe what the crash took 
   }
 }
 
-TEST_CASE("after a crash, a table that fills in a minute passes no emptiness on to a daily one") {
+TEST_CASE("after a crash, emptiness does not reach a daily table by way of another table") {
   const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
   const bucket::LimitSpec slow = filling_in(kDay, 1000);
-  for (const History history : {History::kSlowed, History::kSlowedAndBlocked}) {
+  for (const History history : {History::kSlowed, History::kSlowedAndBlocked, History::kStrict}) {
     CAPTURE(history);
     CHECK(change_after_crash(fast, slow, node::Bug::kNone, history).served);
     CHECK_FALSE(change_after_crash(fast, slow, node::Bug::kDefaultLevelSpread, history).served);

@@ -13,22 +13,20 @@
 namespace brigade::node {
 namespace {
 
+// The longest refill of a level from an in-memory table, with the allowance of another crash.
+constexpr base::Duration kInheritedLoss = LimitTables::kShortLoss + base::seconds(10);
+// A limit gets no window while a large loss is refilled within this time, also after a recovery.
+constexpr base::Duration kWindowWaits = base::seconds(60);
+
 bool is_refilled_soon(Tokens lack, Rate rate) {
   return rate.time_for(lack) <= LimitTables::kShortLoss;
 }
 
-// What keys without a record lack in a logged table, if it will soon have refilled that.
-Tokens short_lack(const LoggedBuckets::Limit& table, ShardTime stamp) {
+// What keys without a record lack in a logged table, if it refills that within this time.
+Tokens short_lack(const LoggedBuckets::Limit& table, ShardTime stamp, base::Duration within) {
   const bucket::Spent fresh = table.keys.fresh(base::TimePoint(stamp));
   const Tokens lack = fresh.spent + fresh.owed;
-  return is_refilled_soon(lack, table.keys.terms().rate) ? lack : Tokens{};
-}
-
-// The same for a slow table, if it is more than a crash may cost. Such a table has got the default
-// level of an in-memory one.
-Tokens large_short_lack(const LoggedBuckets::Limit& table, ShardTime stamp) {
-  const Tokens lack = short_lack(table, stamp);
-  return !is_passing(table) && lack > largest_loss(table.keys.terms().size) ? lack : Tokens{};
+  return table.keys.terms().rate.time_for(lack) <= within ? lack : Tokens{};
 }
 
 // What keys without a record lack in a table that will soon have refilled it.
@@ -44,9 +42,14 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
   if (logged == nullptr) {
     return {};
   }
-  // The table of a deleted or blocked limit has no size, and drains in the log at its last rate.
-  return logged->keys.terms().size > Tokens{} ? large_short_lack(*logged, tables.stamp)
-                                              : short_lack(*logged, tables.stamp);
+  const Tokens size = logged->keys.terms().size;
+  if (size == Tokens{}) {
+    // The table of a deleted or blocked limit drains in the log, at its last rate.
+    return short_lack(*logged, tables.stamp, LimitTables::kShortLoss);
+  }
+  // A logged table that lacks more than a crash may cost has got an in-memory table's level.
+  const Tokens lack = short_lack(*logged, tables.stamp, kInheritedLoss);
+  return lack > largest_loss(size) ? lack : Tokens{};
 }
 
 // What one key takes along of that. Under a blocked or exempt group, it may come from any table.
@@ -73,7 +76,9 @@ Tokens passing_lack(const KeyChange& change, const LeadersTables& tables) {
 bool converts_large_loss(const bucket::LimitSpec& after, const LeadersTables& tables) {
   const TokenStore& store = tables.store;
   const auto lacks_much = [&](const std::string& table) {
-    return large_short_lack(*store.buckets().find(TableId(table)), tables.stamp) > Tokens{};
+    const LoggedBuckets::Limit& logged = *store.buckets().find(TableId(table));
+    return !is_passing(logged) &&
+           short_lack(logged, tables.stamp, kWindowWaits) > largest_loss(logged.keys.terms().size);
   };
   return after.has_windows() && after.per_key && store.meta().version >= kCountersVersion &&
          std::ranges::any_of(store.buckets().tables_of(after.name), lacks_much);
