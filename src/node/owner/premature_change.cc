@@ -42,14 +42,11 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
   if (logged == nullptr) {
     return {};
   }
+  // A logged table that lacks more than a crash may cost has got an in-memory table's level. That
+  // of a deleted or blocked limit has no size, and drains at its last rate.
   const Tokens size = logged->keys.terms().size;
-  if (size == Tokens{}) {
-    // The table of a deleted or blocked limit drains in the log, at its last rate.
-    return short_lack(*logged, tables.stamp, LimitTables::kShortLoss);
-  }
-  // A logged table that lacks more than a crash may cost has got an in-memory table's level.
   const Tokens lack = short_lack(*logged, tables.stamp, kInheritedLoss);
-  return lack > largest_loss(size) ? lack : Tokens{};
+  return size == Tokens{} || lack > largest_loss(size) ? lack : Tokens{};
 }
 
 // What one key takes along of that. Under a blocked or exempt group, it may come from any table.
