@@ -197,10 +197,9 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     return Status::kDecided;
   }
   if (request.peek) {
-    const bool enough = covers(request.cost, index, now);
-    out.verdict = enough              ? Verdict::kAdmitted
-                  : share_.valid(now) ? Verdict::kRefused
-                                      : Verdict::kNoRights;
+    out.verdict = covers(request.cost, index, now) ? Verdict::kAdmitted
+                  : share_.valid(now)              ? Verdict::kRefused
+                                                   : Verdict::kNoRights;
     fill(out, request.cost, index, now);
     return Status::kDecided;
   }
