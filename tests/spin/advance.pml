@@ -285,7 +285,8 @@ active [CHANGES] proctype operator() {
   od
 }
 
-/* One token of refill. In a bucket that is nearly full, it comes out of the oldest reservation (protocol 6.11). */
+/* One token of refill. In a bucket that is nearly full, it comes out of the oldest reservation (protocol 6.11).
+   Nodes take it from clients before advances. A client that settles just before the refill stands for that here. */
 inline refill() {
   reference++;
   if

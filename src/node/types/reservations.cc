@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "bucket/advance.h"
 #include "node/types/table_id.h"
 
 namespace brigade::node {
@@ -93,6 +94,20 @@ bool Reservations::repeat(const KeyHash& id, std::uint64_t holder) {
   return own;
 }
 
+// Advances come last, because a holder cannot spend what has melted, and gets that refunded. But
+// one that had ended before the other reservation was made has probably lost its holder.
+std::set<Reservations::Age>::const_iterator Reservations::next_to_cut(const Open& open) const {
+  const auto oldest = open.oldest_first.begin();
+  if (!has_pinned()) {
+    return oldest;
+  }
+  const auto other =
+      std::ranges::find_if(open.oldest_first, [&](const Age& age) { return ages_.contains(age); });
+  return other != open.oldest_first.end() && other->first <= oldest->first + bucket::kAdvanceLasts
+             ? other
+             : oldest;
+}
+
 void Reservations::cut(std::string_view limit, const KeyHash& key, Tokens room) {
   const auto found = open_.find(View(limit, key));
   if (found == open_.end() || bug_ == Bug::kRefundUncapped) {
@@ -102,13 +117,14 @@ void Reservations::cut(std::string_view limit, const KeyHash& key, Tokens room) 
   room = std::max(Tokens{}, room);
   while (open.refundable > room) {
     COVERED("minting eats into a reservation");
-    Reservation& oldest = by_id_.at(open.oldest_first.begin()->second);
+    const auto age = next_to_cut(open);
+    Reservation& oldest = by_id_.at(age->second);
     const Tokens part = std::min(oldest.refundable, open.refundable - room);
     oldest.refundable -= part;
     open.refundable -= part;
     note(oldest);
     if (oldest.refundable == Tokens{}) {
-      open.oldest_first.erase(open.oldest_first.begin());
+      open.oldest_first.erase(age);
     }
   }
   if (open.oldest_first.empty()) {

@@ -2,8 +2,8 @@
 // much each may still give back, and what was answered when it was settled.
 //
 // Rule (protocol 6.11): level + refundable <= size of the bucket at all times, so what is minted
-// eats into what is refundable, the oldest reservation first. Between two touches of a bucket its
-// level only rises: who owns the bucket calls cut() before each touch, and that is exact.
+// eats into what is refundable, the oldest reservation first and advances last. Between two touches
+// of a bucket its level only rises: its owner calls cut() before each touch, and that is exact.
 //
 // Threads: single-threaded (owner: OwnedBuckets or TokenStore). Limits: `most` reservations,
 // settled ones included, and kWindow; the oldest is forgotten, which means spent.
@@ -158,6 +158,7 @@ class Reservations {
     Tokens refundable;
   };
 
+  [[nodiscard]] std::set<Age>::const_iterator next_to_cut(const Open& open) const;
   void close(Reservation& reservation);
   void note(const Reservation& reservation, bool dropped = false);
 

@@ -154,4 +154,17 @@ TEST_CASE("what cannot be is told from what can") {
   CHECK_FALSE(consistent({.reserved = whole(1), .refundable = whole(2)}));
 }
 
+TEST_CASE("refill reduces an advance last, unless it had ended before the other reservation") {
+  for (const bool had_ended : {false, true}) {
+    CAPTURE(had_ended);
+    Book book;
+    book.reserve(1, 10);
+    book.all.pin(id(1));
+    book.reserve(2, 5, had_ended ? 31'000 : 29'000);
+    book.room(8);
+    CHECK(book.settle(1, 0).back == whole(had_ended ? 3 : 8));
+    CHECK(book.settle(2, 0).back == whole(had_ended ? 5 : 0));
+  }
+}
+
 }  // namespace brigade::node::reservations_test
