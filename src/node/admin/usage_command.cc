@@ -182,10 +182,14 @@ class WindowUsageCommand final : public AdminCommand {
   std::optional<AdminReply> result(Instant now) override {
     if (waiting_.empty()) {
       std::vector<UsageReply> replies = std::exchange(replies_, {});
+      const std::int64_t asked_in = view_.window.number;
       if (auto refusal = check(replies)) {
         return *std::move(refusal);
       }
-      if (request_.top == 0) {
+      if (view_.window.number != asked_in) {
+        // A shard that answered before the window's end may have counted more since.
+        ask_all(cursor_->from, now);
+      } else if (request_.top == 0) {
         add_to_page(replies, now);
       } else {
         for (UsageReply& reply : replies) {

@@ -98,9 +98,9 @@ std::string Key::listed(RequestId id, const UsageRow& row) {
     return "its window ends at " + to_text(*row.window_ends) + ", expected " +
            to_text(outlook.window_ends);
   }
-  // A listing puts together pages that were read at different moments. It carries those of an
-  // earlier window forward, without what was spent after they were read.
-  return outlook.may_be(Outlook::kChange) || !same_window
+  // A listing puts together pages that were read at different moments. One of those may lie in a
+  // window that the clock has jumped over.
+  return outlook.may_be(Outlook::kChange) || outlook.last.window > outlook.first.window + 1
              ? ""
              : judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
 }
