@@ -86,6 +86,7 @@ void Balance::widen(const Balance& other) {
   forgets_hidden_ = forgets_hidden_ || other.forgets_hidden_;
   changed_at_ = std::max(changed_at_, other.changed_at_);
   parts_ = std::max(parts_, other.parts_);
+  limits_parts_ = std::max(limits_parts_, other.limits_parts_);
   omitted_ = std::max(omitted_, other.omitted_);
   omitted_before_ = std::max(omitted_before_, other.omitted_before_);
   largest_quota_ = std::max(largest_quota_, other.largest_quota_);
@@ -172,6 +173,9 @@ void Balance::begin_window() {
   purse_.begin_window();
   ++era_.window;
   losses_ = 0;
+  const bool has_own = !settings_.start.all.empty() ||
+                       (settings_.limit && settings_.limit->has("keys_start." + key_));
+  limits_parts_ = has_own ? limits_parts_ + parts_ : 0;
   parts_ = 0;
   omitted_before_ = std::exchange(omitted_, 0);
   withheld_ = 0;
@@ -206,6 +210,7 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
   } else if (next != nullptr && next->has("window") && !had) {
     may_lose(shelved_);
     debt_.most += shelved_;
+    parts_ += std::exchange(limits_parts_, 0);  // the key may have lost its own calendar meanwhile
   }
   counted_ = next == nullptr ? counted_ : next->has("window") && !conditions_->old_version;
   // A key's own calendar begins by the leader's clock, also if it equals that of its limit.

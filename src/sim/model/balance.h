@@ -175,6 +175,7 @@ class Balance {
   double largest_quota_ = 0;  // that it has had
   double shelved_ = 0;        // the most that it had spent when its limit lost its windows
   double parts_ = 0;          // the most that crashes withhold of any quota in this window
+  double limits_parts_ = 0;   // the same before, if its limit's window may outlast its own
   double omitted_ = 0;        // the most of its use that they may have lost
   double omitted_before_ = 0;
 
