@@ -274,7 +274,7 @@ std::string Key::answer(RequestId id, const Told& told) {
     may_have_taken(id, open);
   }
   if (told.outcome == "unavailable" || told.outcome == "returned" || called_off ||
-      (has_copy && (told.outcome == "empty" || told.outcome == "blocked"))) {
+      (has_copy && told.outcome != "admitted" && told.outcome != "exempt")) {
     open_.at(id).returned = told.outcome == "returned";
     if (open_.at(id).returned) {
       bans_.may_count(ban_rule_);  // its own limit may have refused it too
