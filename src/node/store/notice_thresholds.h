@@ -22,11 +22,14 @@ namespace brigade::node {
 [[nodiscard]] inline base::Tokens quota_reached(const bucket::Counter& counter,
                                                 base::Tokens earlier, std::uint16_t percent) {
   constexpr base::Wide kWhole = 100;  // percent
-  const auto has_reached = [&](base::Tokens quota) {
-    return quota > base::Tokens{} &&
-           kWhole * counter.used.micro() >= base::Wide{percent} * quota.micro();
+  // A refusal gives the notices up to 100 % from this part on.
+  constexpr base::Wide kNearlyAll = 90;
+  const auto has_used = [&](base::Wide part, base::Tokens quota) {
+    return quota > base::Tokens{} && kWhole * counter.used.micro() >= part * quota.micro();
   };
-  return !has_reached(counter.quota) && has_reached(earlier) ? earlier : counter.quota;
+  const bool is_of_present = has_used(percent, counter.quota) ||
+                             (percent <= kWhole && has_used(kNearlyAll, counter.quota));
+  return !is_of_present && has_used(percent, earlier) ? earlier : counter.quota;
 }
 
 }  // namespace brigade::node
