@@ -99,8 +99,10 @@ std::string Key::listed(RequestId id, const UsageRow& row) {
            to_text(outlook.window_ends);
   }
   // A listing puts together pages that were read at different moments. One of those may lie in a
-  // window that the clock has jumped over.
-  return outlook.may_be(Outlook::kChange) || outlook.last.window > outlook.first.window + 1
+  // window that the clock has jumped over. A leader that comes after a window's end deducts its
+  // predecessor's loss in that window, and may answer before it has logged the next.
+  return outlook.may_be(Outlook::kChange) || outlook.last.window > outlook.first.window + 1 ||
+                 (!same_window && outlook.may_be(Outlook::kTrouble))
              ? ""
              : judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
 }
