@@ -541,11 +541,10 @@ void Key::hand_over() {
   disturb();
   // A new leader keeps the marks of slots for as long as if they had just been raised.
   marked_at_ = conditions_->now < marked_at_ + kUnlogged ? conditions_->now : marked_at_;
-  for (auto& [id, open] : open_) {
-    open.outlook.new_leader = true;
-  }
-  // A close is not retried, and what it leaves open takes the room of older refunds
-  // (protocol 6.10).
+  std::ranges::for_each(open_, [](auto& one) { one.second.outlook.new_leader = true; });
+  const double since = conditions_->troubled() ? conditions_->troubled_since : conditions_->now;
+  slots_.may_pause(since, conditions_->now);  // S7
+  // A close is not retried, and what it leaves open takes the room of older refunds (6.10).
   for (auto& [id, one] : reservations_) {
     one.due = one.due && conditions_->now > closed_at_ + kChangeSpreads;
   }

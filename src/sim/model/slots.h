@@ -35,6 +35,12 @@ class Slots {
       until.least = 0;
     }
   }
+  // Those that may have been open at `from` may last longer by the time until `to`.
+  void may_pause(double from, double to) {
+    for (auto& [id, until] : open_) {
+      until.most += until.most > from ? to - from : 0;
+    }
+  }
   // Any number may count as taken until then.
   void block(double until) { blocked_until_ = std::max(blocked_until_, until); }
 
