@@ -39,7 +39,14 @@ void Checkers::asks_for(const Bucket& bucket) {
 
 void Checkers::sent(const Machine& from, const node::Send& send) {
   leases_.sent(from.id, send);
+  const bool replies = std::holds_alternative<node::DecisionReplies>(send.message);
+  if (replies) {
+    usage_.update();
+  }
   decisions_.sent(from.id, send);
+  if (replies) {
+    usage_.update(&from);
+  }
 }
 
 void Checkers::crashed(const Machine& machine) {

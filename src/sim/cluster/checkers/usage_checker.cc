@@ -30,12 +30,12 @@ Tokens most_taken(const std::map<std::int64_t, UsageChecker::Amounts>& windows,
 
 }  // namespace
 
-std::int64_t UsageChecker::window_of(const Bucket& bucket) const {
+std::int64_t UsageChecker::window_of(const Bucket& bucket, const Machine* owner) const {
   const node::KeySpace keys(bucket.limit);
   const node::KeyHash key = keys.hash(bucket.key);
   std::int64_t window = 0;
   for (const Machine* machine : scene_.machines()) {
-    if (!machine->node) {
+    if (!machine->node || (owner != nullptr && machine != owner)) {
       continue;
     }
     const auto replica = machine->node->replicas().find(keys.home(key, scene_.shards()));
@@ -69,15 +69,15 @@ Tokens UsageChecker::withheld(const Bucket& bucket) const {
 
 void UsageChecker::undecided(const Bucket& bucket, Tokens cost) {
   if (counted_.contains(bucket)) {
-    taken_[bucket][window_of(bucket)].undecided += cost;
+    taken_[bucket][window_of(bucket, nullptr)].undecided += cost;
   }
 }
 
-void UsageChecker::update() {
+void UsageChecker::update(const Machine* owner) {
   for (auto& [bucket, counted] : counted_) {
     if (const Tokens all = admissions_.taken(bucket); all != counted.answered) {
       const Tokens repeated = admissions_.repeated(bucket);
-      Amounts& amounts = taken_[bucket][window_of(bucket)];
+      Amounts& amounts = taken_[bucket][window_of(bucket, owner)];
       amounts.answered += all - std::exchange(counted.answered, all);
       amounts.repeated += repeated - std::exchange(counted.repeated, repeated);
     }

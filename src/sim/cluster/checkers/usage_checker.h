@@ -27,8 +27,9 @@ class UsageChecker {
   void watch(const Bucket& bucket) { counted_.try_emplace(bucket); }
   // A request got no decision that its client could use.
   void undecided(const Bucket& bucket, Tokens cost);
-  // Call after every event.
-  void update();
+  // Call after every event. Also call it around an owner's replies, and name the owner afterwards:
+  // a leader that was paused may answer for a window that its successor has ended.
+  void update(const Machine* owner = nullptr);
   [[nodiscard]] const Taken& taken() const { return taken_; }
   // `before` is taken() as it was when the listing was asked for. Requires: it has all keys.
   void check(const node::UsageView& view, const Taken& before);
@@ -40,8 +41,8 @@ class UsageChecker {
     Tokens error;
   };
 
-  // The latest window that any replica has applied. A leader that decides has applied it, too.
-  [[nodiscard]] std::int64_t window_of(const Bucket& bucket) const;
+  // The latest window that the owner has applied; without an owner, that any replica has.
+  [[nodiscard]] std::int64_t window_of(const Bucket& bucket, const Machine* owner) const;
   // The most that leaders have counted for requests whose answers wait for the log.
   [[nodiscard]] Tokens withheld(const Bucket& bucket) const;
   void check(const Bucket& bucket, const Listed& listed, const Taken& before);
