@@ -149,6 +149,12 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
+  // A notice names the quota of the logged counter, so the log must have the one that was reached.
+  if (!is_covered && before != nullptr && before->counter.quota != next.quota &&
+      table.head.up_to_date(before->counter).noticed > logged.noticed) {
+    log_.log_soon(unlogged, take.key, now);
+    return false;
+  }
   if (logged.is_blank() && before == nullptr) {
     claim_memory(table, take.key, take.text, false);
   }

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "node/store/key_limits.h"
-#include "node/store/notice_thresholds.h"
 #include "node/store/usage_tables.h"
 
 namespace brigade::node {
@@ -296,13 +295,14 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
                           const bucket::Counter& counter, std::string_view text,
                           std::int64_t wall_ms) {
   const Table* const table = counter.noticed != 0 ? counting(limit) : nullptr;
-  const bucket::Counter earlier = table != nullptr ? table->stored(key) : bucket::Counter();
-  const std::uint16_t before = bug_ != Bug::kNoticeRepeated ? earlier.noticed : 0;
+  const bool repeats = bug_ == Bug::kNoticeRepeated;
+  const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
   // A threshold that was removed since the owner counted gives its notice if it returns.
   std::optional<bucket::Counter> lower;
   if (table != nullptr && counter.noticed > before) {
-    lower.emplace(counter).noticed =
-        std::max(before, highest_declared(table->head.notify_at, counter.noticed));
+    const auto& at = table->head.notify_at;
+    const auto above = std::ranges::upper_bound(at, counter.noticed);
+    lower.emplace(counter).noticed = above == at.begin() ? before : std::max(before, *(above - 1));
   }
   put(limit, key, lower ? *lower : counter, text);
   const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
@@ -319,7 +319,7 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
                     .key = std::string(head.keeps_keys ? entry->text.view() : ""),
                     .percent = percent,
                     .used = entry->counter.used,
-                    .quota = quota_reached(entry->counter, earlier.quota, percent),
+                    .quota = entry->counter.quota,
                     .window = head.window,
                     .start = calendar.start,
                     .window_number = calendar.present.number});
