@@ -149,8 +149,9 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
-  // A notice names the quota of the logged counter, so the log must have the one that was reached.
-  if (!is_covered && before != nullptr && before->counter.quota != next.quota &&
+  // A notice names the use and quota of the logged counter, so that is logged before they change.
+  if (!is_covered && before != nullptr &&
+      (before->counter.quota != next.quota || before->counter.epoch != next.epoch) &&
       table.head.up_to_date(before->counter).noticed > logged.noticed) {
     log_.log_soon(unlogged, take.key, now);
     return false;

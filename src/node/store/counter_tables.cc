@@ -297,12 +297,13 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
   const Table* const table = counter.noticed != 0 ? counting(limit) : nullptr;
   const bool repeats = bug_ == Bug::kNoticeRepeated;
   const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
-  // A threshold that was removed since the owner counted gives its notice if it returns.
+  // If the threshold was removed or the use voided since the count, a later one gives the notice.
   std::optional<bucket::Counter> lower;
   if (table != nullptr && counter.noticed > before) {
     const auto& at = table->head.notify_at;
     const auto above = std::ranges::upper_bound(at, counter.noticed);
-    lower.emplace(counter).noticed = above == at.begin() ? before : std::max(before, *(above - 1));
+    const bool is_void = above == at.begin() || counter.quota == base::Tokens{};
+    lower.emplace(counter).noticed = is_void ? before : std::max(before, *(above - 1));
   }
   put(limit, key, lower ? *lower : counter, text);
   const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
@@ -318,8 +319,8 @@ void CounterTables::count(std::string_view limit, const KeyHash& key,
                     .id = {.limit = head.limit, .key = key},
                     .key = std::string(head.keeps_keys ? entry->text.view() : ""),
                     .percent = percent,
-                    .used = entry->counter.used,
-                    .quota = entry->counter.quota,
+                    .used = counter.used,
+                    .quota = counter.quota,
                     .window = head.window,
                     .start = calendar.start,
                     .window_number = calendar.present.number});

@@ -84,30 +84,38 @@ TEST_CASE("a quota that becomes strict decides from all that its owner had count
   CHECK(left_after_turning_strict(Bug::kStrictBesideCounters) == 1999);
 }
 
-TEST_CASE("a notice names the quota that was reached, also if that is raised at once") {
+TEST_CASE("a notice names the use and quota that reached it, also if the limit changes at once") {
   Quota quota;
-  quota.spec.notify_at = {100};
+  quota.spec.notify_at = {50};
   quota.declare({quota.spec});
   quota.slow_disk(base::milliseconds(30));
-  // Her counter waits behind these for several entries, so the raise is logged before it.
+  // Her counter waits behind these for several entries, so the change is logged before it.
   for (Ticket ticket = 10'000; ticket < 18'000; ++ticket) {
     const std::string key = "crowd-" + std::to_string(ticket);
     (void)quota.node().acquire(of_key("api", key.c_str(), 1), ticket, quota.now());
   }
-  const auto all = quota.node().acquire(of_key("api", "ann", 2000), 1001, quota.now());
+  const auto half = quota.node().acquire(of_key("api", "ann", 1000), 1001, quota.now());
   quota.run(5);
-  quota.spec.set_quota(Tokens::whole(2200));
-  const Configure raise{.limits = {quota.spec}};
-  quota.node().received(NodeId(7), ProposeRequest{.ticket = 1, .command = raise}, quota.now());
-  quota.run(5);
-  const auto more = quota.node().acquire(of_key("api", "ann", 1), 1002, quota.now());
-  CHECK(quota.decided(all, 1001).admitted());
-  CHECK(quota.decided(more, 1002).remaining == Tokens::whole(199));
+  const auto propose = [&](Ticket ticket, const Configure& change) {
+    quota.node().received(NodeId(7), ProposeRequest{.ticket = ticket, .command = change},
+                          quota.now());
+    quota.run(65);
+  };
+  SUBCASE("a higher quota") {
+    quota.spec.set_quota(Tokens::whole(2200));
+  }
+  SUBCASE("deleted and declared again") {
+    propose(1, {.dropped = {"api"}});
+  }
+  propose(2, {.limits = {quota.spec}});
+  REQUIRE(quota.logged("ann") == 0);
+  CHECK(quota.ask("ann", 1).remaining == quota.spec.burst - Tokens::whole(1001));
+  CHECK(quota.decided(half, 1001).admitted());
   const auto notices =
       quota.node().replicas().at(ShardId(0))->store().counters().notices().read(0, 9);
   REQUIRE(notices.size() == 1);
-  CHECK(notices.front().used == Tokens::whole(2000));
-  CHECK(notices.front().quota == Tokens::whole(2000));
+  CHECK(notices.front().used.floor() == 1000);
+  CHECK(notices.front().quota.floor() == 2000);
 }
 
 TEST_CASE("the excess of a reservation whose id was repeated is billed once") {
