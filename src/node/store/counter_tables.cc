@@ -294,16 +294,16 @@ void CounterTables::put(std::string_view limit, const KeyCounter& whole) {
 void CounterTables::count(std::string_view limit, const KeyHash& key,
                           const bucket::Counter& counter, std::string_view text,
                           std::int64_t wall_ms) {
-  const Table* const table = counter.noticed != 0 ? counting(limit) : nullptr;
+  const Table* const table = counter.noticed != 0 ? find(limit) : nullptr;
   const bool repeats = bug_ == Bug::kNoticeRepeated;
   const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
   // If the threshold was removed or the use voided since the count, a later one gives the notice.
   std::optional<bucket::Counter> lower;
   if (table != nullptr && counter.noticed > before) {
     const auto& at = table->head.notify_at;
-    const auto above = std::ranges::upper_bound(at, counter.noticed);
-    const bool is_void = above == at.begin() || counter.quota == base::Tokens{};
-    lower.emplace(counter).noticed = is_void ? before : std::max(before, *(above - 1));
+    const bool is_void = !table->head.counting || counter.quota == base::Tokens{};
+    const auto above = std::ranges::upper_bound(at, is_void ? 0 : counter.noticed);
+    lower.emplace(counter).noticed = above == at.begin() ? before : std::max(before, *(above - 1));
   }
   put(limit, key, lower ? *lower : counter, text);
   const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;

@@ -107,9 +107,15 @@ TEST_CASE("a notice names the use and quota that reached it, also if the limit c
   SUBCASE("deleted and declared again") {
     propose(1, {.dropped = {"api"}});
   }
+  SUBCASE("logged while it is deleted: she reaches the threshold again") {
+    propose(1, {.dropped = {"api"}});
+    quota.run(500);
+    quota.declare({quota.spec});
+  }
   propose(2, {.limits = {quota.spec}});
   REQUIRE(quota.logged("ann") == 0);
   CHECK(quota.ask("ann", 1).remaining == quota.spec.burst - Tokens::whole(1001));
+  CHECK(quota.ask("ann", 999).admitted());
   CHECK(quota.decided(half, 1001).admitted());
   const auto notices =
       quota.node().replicas().at(ShardId(0))->store().counters().notices().read(0, 9);
