@@ -56,7 +56,13 @@ Tokens passing_lack(const KeyChange& change, const LeadersTables& tables) {
     const Tokens lack = passing_lack(table, true, tables);
     const auto level = tables.memory.level({.limit = table, .key = change.id.key}, tables.now);
     const ConfigRecord* const policy = store.limit(table);
-    return level && policy != nullptr ? std::min(lack, policy->spec.burst - *level) : lack;
+    if (!level || policy == nullptr) {
+      return lack;
+    }
+    // A full bucket may still owe what G5 has carried to it from a larger one.
+    const bucket::KeyBuckets& keys = tables.memory.tables().find(table)->second.keys;
+    const Tokens owed = keys.spent(change.id.key, tables.now.slow).owed;
+    return std::min(lack, policy->spec.burst - *level + owed);
   };
   const std::string own = store.bucket_of(change.id, change.key).limit;
   const ConfigRecord* const policy = store.limit(own);
