@@ -154,9 +154,9 @@ void OwnedBuckets::follow_key(const LedgerId& id, const ChangedKey& changed, Ins
   }
   const std::string& text = changed.text;
   const LedgerId next = store_.bucket_of(id, text);
-  // The reset of a blocked key is refused.
+  // A reset is refused without a rate: for a blocked key, and an exempt one of a blocked limit.
   if (!TableId(changed.former).is_of_key() && takes_no_keys(next.limit) &&
-      !(changed.is_reset && store_.limit(next.limit)->spec.exempt)) {
+      (!changed.is_reset || mints_nothing(store_.limit(next.limit)->spec))) {
     return;  // its bucket stays where it is
   }
   if (changed.former != next.limit) {
