@@ -15,6 +15,8 @@ namespace {
 
 // The longest refill of a level from an in-memory table, with the allowance of another crash.
 constexpr base::Duration kInheritedLoss = LimitTables::kShortLoss + base::seconds(10);
+// An owner refills a little more slowly than the log, because its clock may drift.
+constexpr base::Duration kOwnersShortLoss = LimitTables::kShortLoss + base::seconds(1);
 // A limit gets no window while a large loss is refilled within this time, also after a recovery.
 constexpr base::Duration kWindowWaits = base::seconds(60);
 
@@ -36,7 +38,7 @@ Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables&
     const bucket::KeyBuckets& keys = held->second.keys;
     const bucket::Spent fresh = keys.fresh(tables.now.slow);
     const Tokens lack = fresh.spent + fresh.owed;
-    return is_refilled_soon(lack, keys.terms().rate) ? lack : fresh.spent;
+    return keys.terms().rate.time_for(lack) <= kOwnersShortLoss ? lack : fresh.spent;
   }
   const auto* logged = tables.store.buckets().find(TableId(table, per_key));
   if (logged == nullptr) {
