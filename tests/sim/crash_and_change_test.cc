@@ -198,6 +198,42 @@ TEST_CASE("after a crash, a slow override waits until the key's in-memory bucket
   CHECK(served);
 }
 
+TEST_CASE("after a second crash, a slow override waits for what the first one left owed") {
+  for (const bool charges : {false, true}) {
+    CAPTURE(charges);
+    const wire::StoreCodec codec;
+    bool served = false;
+    BackupSite site({.machines = 5, .founders = 5, .shards = 1}, codec, TimePoint{},
+                    [&](const BackupChecker::Request&, const node::Decision& decision) {
+                      served = decision.admitted();
+                    });
+    const auto command = [&](const auto& request) {
+      bool done = false;
+      for (int tries = 0; tries < 20 && !done; ++tries) {
+        done = std::holds_alternative<node::Done>(site.call(request));
+      }
+      REQUIRE(done);
+    };
+    const bucket::LimitSpec small = filling_in(base::seconds(10), 50);
+    const bucket::KeyTerms large = node::filling(100, base::seconds(5));
+    site.run(base::seconds(3));
+    command(node::PutLimits{.limits = {node::matching(small, {{"t-", large}})}});
+    site.world().crash_leader(node::ShardId(0));
+    command(node::PutLimits{.limits = {small}});
+    bucket::LimitSpec lowered = filling_in(base::seconds(10), 25);
+    lowered.charges = charges;
+    command(node::PutLimits{.limits = {lowered}});
+    site.world().crash_leader(node::ShardId(0));
+    site.run(base::seconds(4));
+    const node::OverrideRule slow{.terms = node::filling(100, base::seconds(50))};
+    command(node::PutOverride{{.limit = "api", .rule = slow, .key = "new"}});
+    site.run(base::seconds(21));
+    site.ask({.limit = "api", .key = "new"}, Tokens::whole(100));
+    site.run(base::seconds(1));
+    CHECK(served);
+  }
+}
+
 TEST_CASE("after a crash, what one key owes does not empty the daily buckets of a new pattern") {
   const bucket::LimitSpec fast = filling_in(base::seconds(8), 1000);
   const bucket::KeyTerms daily = node::filling(1000, kDay);

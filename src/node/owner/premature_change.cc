@@ -15,8 +15,9 @@ namespace {
 
 // The longest refill of a level from an in-memory table, with the allowance of another crash.
 constexpr base::Duration kInheritedLoss = LimitTables::kShortLoss + base::seconds(10);
-// An owner refills a little more slowly than the log, because its clock may drift.
-constexpr base::Duration kOwnersShortLoss = LimitTables::kShortLoss + base::seconds(1);
+// The same in an in-memory table, where another crash takes a burst and a debt. Its owner refills a
+// little more slowly than the log, because its clock may drift.
+constexpr base::Duration kOwnersInheritedLoss = 2 * LimitTables::kShortLoss + base::seconds(1);
 // A limit gets no window while a large loss is refilled within this time, also after a recovery.
 constexpr base::Duration kWindowWaits = base::seconds(60);
 
@@ -34,11 +35,11 @@ Tokens short_lack(const LoggedBuckets::Limit& table, ShardTime stamp, base::Dura
 // What keys without a record lack in a table that will soon have refilled it.
 Tokens passing_lack(const std::string& table, bool per_key, const LeadersTables& tables) {
   if (const auto held = tables.memory.tables().find(table); held != tables.memory.tables().end()) {
-    // Below cluster version 10, what they owe (protocol 4.4) may take days to refill.
+    // What they owe (protocol 4.4) may take days to refill, as after a deep lowering.
     const bucket::KeyBuckets& keys = held->second.keys;
     const bucket::Spent fresh = keys.fresh(tables.now.slow);
     const Tokens lack = fresh.spent + fresh.owed;
-    return keys.terms().rate.time_for(lack) <= kOwnersShortLoss ? lack : fresh.spent;
+    return keys.terms().rate.time_for(lack) <= kOwnersInheritedLoss ? lack : fresh.spent;
   }
   const auto* logged = tables.store.buckets().find(TableId(table, per_key));
   if (logged == nullptr) {
