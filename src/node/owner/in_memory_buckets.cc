@@ -26,6 +26,14 @@ bool is_in_memory(const bucket::LimitSpec& spec) {
   return bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
 }
 
+// The log has given the key a place, so it gets one also beyond `max_keys`.
+void place(bucket::KeyBuckets& keys, const bucket::LimitSpec& spec, const KeyHash& key,
+           const bucket::Spent& spent, Instant now) {
+  keys.allow(SIZE_MAX);
+  keys.set(key, spent, now.slow);
+  keys.allow(static_cast<std::size_t>(spec.max_keys));
+}
+
 }  // namespace
 
 InMemoryBuckets::InMemoryBuckets(const TokenStore& store, const OwnerTerm& term,
@@ -383,10 +391,8 @@ void InMemoryBuckets::follow_key(const LedgerId& bucket, Instant now) {
   const LoggedBuckets::Limit* known = logged_table(bucket);
   if (table != tables_.end() && known != nullptr) {
     const base::TimePoint shards_now(clock_.stamp(now));
-    bucket::KeyBuckets& keys = table->second.keys;
-    keys.allow(SIZE_MAX);  // the log has given the key a place
-    keys.set(bucket.key, known->keys.spent(bucket.key, shards_now), now.slow);
-    keys.allow(static_cast<std::size_t>(table->second.spec.max_keys));
+    place(table->second.keys, table->second.spec, bucket.key,
+          known->keys.spent(bucket.key, shards_now), now);
   }
 }
 
@@ -398,7 +404,7 @@ void InMemoryBuckets::follow_move(const KeyMove& move, Instant now) {
   if (table != tables_.end() && known != nullptr && known->keys.contains(key)) {
     const bucket::Spent moved = known->keys.spent(key, base::TimePoint(clock_.stamp(now)));
     bucket::KeyBuckets& keys = table->second.keys;
-    keys.set(key, worse_of(moved, keys.spent(key, now.slow)), now.slow);
+    place(keys, table->second.spec, key, worse_of(moved, keys.spent(key, now.slow)), now);
   }
 }
 
