@@ -157,7 +157,7 @@ void Balance::pass(double seconds, double in_flight) {
 
 void Balance::begin_window() {
   // What a share lacks counts against the window in which it comes back (protocol 4.6).
-  const bool shares_out = may_be_before(unspread_at_ + kSharesSettle);
+  const bool shares_out = key_.empty() && may_be_before(unspread_at_ + kSharesSettle);
   // Protocol 6.19: a record that has yet to move may lie in a table without windows.
   const bool strays = conditions_->old_version && lags_ && tables_.rate.most > 0;
   const double missed = misses_windows() || shares_out || strays ? spent_.most : 0;
@@ -244,6 +244,9 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   }
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
     may_forget(kEndless);
+  }
+  if (!key_.empty() && terms_of({.limit = before.limit}, "").kind == Kind::kSpread) {
+    unspread_at_ = conditions_->now;
   }
   const bool regrouped = before.limit != next.limit && (from.grouped || terms_.grouped);
   lags_ = (lags_ || regrouped || !from.has_bucket() || !terms_.has_bucket()) && bucket_.burst > 0;

@@ -63,6 +63,10 @@ class Balance {
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
   // Tokens of a spread limit may be on loan, or on their way between nodes.
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
+  // A quota that was spread gets its counters when the shares are back (protocol 6.18).
+  [[nodiscard]] bool awaits_counters() const {
+    return bucket_.quota && conditions_->now < unspread_at_ + 1;
+  }
   // A quota was lowered below what the key may have used.
   [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
   // A request from then may have been counted by a quota that the limit has lost since.
@@ -188,7 +192,7 @@ class Balance {
   double slowed_at_ = -kEndless;     // when its rate was last lowered while it was spread
   double shares_rate_ = 0;           // the rate before that
   double uncounted_at_ = -kEndless;  // when its limit last lost its windows
-  double unspread_at_ = -kEndless;   // when it last stopped being spread
+  double unspread_at_ = -kEndless;   // when its limit last stopped being spread
 };
 
 }  // namespace brigade::sim::model

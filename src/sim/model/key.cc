@@ -188,6 +188,7 @@ void Key::look(Open& open, double others, double slots) {
     const bool few = limit && limit->has("max_keys") &&
                      (conditions_->crowded || limit->number("max_keys") < kFollowedKeys);
     note(Outlook::kLackRoom, (few || conditions_->memory_cap) && !placed);
+    note(Outlook::kChange, balance.awaits_counters());
     note(Outlook::kHideLevel | Outlook::kLackTokens, is_hot() && terms.kind == Kind::kInMemory);
 
     note(Outlook::kCache, is_hot() && terms.kind != Kind::kStrict);
