@@ -128,7 +128,8 @@ void InMemoryBuckets::sweep(Instant now) {
     it = it == tables_.end() ? tables_.begin() : it;
     Table& table = it->second;
     std::size_t most = kSweptKeys * (tables_.size() / kSweptLimits + 1);
-    table.keys.sweep(table.swept, most, now.slow, forgets());
+    const auto dropped = table.keys.sweep(table.swept, most, now.slow, forgets());
+    lender_.keep_lent(it->first, table.keys, dropped, now.slow);
     const bool over = table.implicit && table.keys.as_new(now.slow);
     it = over ? tables_.erase(it) : std::next(it);
   }
@@ -155,7 +156,8 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
   auto outcome = attempt();
   if (outcome.verdict == bucket::KeyBuckets::Verdict::kTooManyKeys) {
     std::size_t most = kSweptWhenFull;
-    keys.sweep(table.swept, most, now.slow, forgets());
+    const auto dropped = keys.sweep(table.swept, most, now.slow, forgets());
+    lender_.keep_lent(take.limit, keys, dropped, now.slow);
     outcome = attempt();
   }
   const bool below = take.charge || (bug_ == Bug::kAdmittedInDebt && spec.charges && !take.peek);
