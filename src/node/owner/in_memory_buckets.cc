@@ -419,6 +419,7 @@ void InMemoryBuckets::forget_key(const LedgerId& bucket) {
 void InMemoryBuckets::reload(const std::string& limit, Instant now) {
   if (const auto table = tables_.find(limit); table != tables_.end()) {
     table->second.keys = logged(table->second.spec, true, now);
+    table->second.keys.allow(static_cast<std::size_t>(table->second.spec.max_keys));
   }
 }
 

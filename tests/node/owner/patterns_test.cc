@@ -321,13 +321,16 @@ TEST_CASE("a pattern sets a key's slots, and an exempt key takes none") {
 }
 
 TEST_CASE("max_keys counts the keys of each group") {
-  Shop shop;
-  bucket::LimitSpec spec = kSlow.limit({{"10.0.0.0/8", kSlow.terms(100)}});
-  spec.max_keys = 1;
-  shop.declare({spec});
-  CHECK(shop.ask(50).admitted());
-  CHECK(shop.ask(50, "10.0.0.2").verdict == Verdict::kTooManyKeys);
-  CHECK(shop.ask(50, "bob").admitted());
+  for (const Kind& kind : kKinds) {
+    CAPTURE(kind.name);
+    Shop shop;
+    bucket::LimitSpec spec = kind.limit({{"10.0.0.0/8", kind.terms(100)}});
+    spec.max_keys = 1;
+    shop.declare({spec});
+    CHECK(shop.ask(50).admitted());
+    CHECK(shop.ask(50, "10.0.0.2").verdict == Verdict::kTooManyKeys);
+    CHECK(shop.ask(50, "bob").admitted());
+  }
 }
 
 TEST_CASE("an owner asks again for a key that comes without its text") {
