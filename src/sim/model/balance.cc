@@ -291,7 +291,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
       (tables_.several || from.own_terms != terms_.own_terms || from.kind != terms_.kind ||
        !from.has_bucket())) {
     // A key without a record takes along what a crash took from any table of its limit.
-    const bool was_idle = !from.has_bucket() && terms_.own_terms;
+    const bool was_idle = !from.has_bucket() && terms_.own_terms && terms_.kind != Kind::kStrict;
     may_lose(std::max(crash_cost(terms_), was_idle ? kCrashPart * tables_.largest : 0));
     may_inherit_emptiness();
   }

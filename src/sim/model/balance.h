@@ -63,9 +63,9 @@ class Balance {
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
   // Tokens of a spread limit may be on loan, or on their way between nodes.
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
-  // A quota that was spread gets its counters when the shares are back (protocol 6.18).
+  // Overage needs counters, which a spread limit gets when its shares are back (protocol 6.18).
   [[nodiscard]] bool awaits_counters() const {
-    return bucket_.quota && conditions_->now < unspread_at_ + 1;
+    return terms_.overage > 0 && conditions_->now < unspread_at_ + 1;
   }
   // A quota was lowered below what the key may have used.
   [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
