@@ -363,7 +363,8 @@ std::vector<KeyHash> KeyBuckets::change(const BucketTerms& terms, TimePoint now,
 }
 
 std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoint now,
-                                       Forget forget) {
+                                       Forget forget,
+                                       const std::function<bool(const KeyHash&)>& in_use) {
   const Meter meter = meter_at(now);
   const Spent fresh = spent(base_.fresh, meter);
   std::vector<KeyHash> dropped;
@@ -378,7 +379,7 @@ std::vector<KeyHash> KeyBuckets::sweep(KeyHash& from, std::size_t& most, TimePoi
       const Balance own{.full_at = bucket.full_at, .owed = owed_by(owed_, key)};
       const bool kept = own.owed < 0 ? meter.whole < own.full_at - own.owed
                                      : own.owed > 0 && forget == Forget::kEqualUnlessOwed;
-      if (!kept && may_forget(spent(own, meter), fresh, forget)) {
+      if (!kept && may_forget(spent(own, meter), fresh, forget) && !(in_use && in_use(key))) {
         dropped.push_back(key);
       }
     }

@@ -22,6 +22,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -171,8 +172,10 @@ class KeyBuckets {
   void allow(std::size_t max_keys) { max_keys_ = max_keys; }
   // Drops keys that need no bucket of their own. Looks at no more than `most` from `from` on, and
   // counts that down; `from` is where to go on, zero at the end. Returns the dropped.
+  // It keeps each key of which `in_use` says so.
   std::vector<KeyHash> sweep(KeyHash& from, std::size_t& most, TimePoint now,
-                             Forget forget = Forget::kEqual);
+                             Forget forget = Forget::kEqual,
+                             const std::function<bool(const KeyHash&)>& in_use = {});
   // How much must be minted before the key is full and may be dropped. Zero if it is absent.
   [[nodiscard]] Tokens kept_for(const KeyHash& key, TimePoint now) const;
   // No sweep drops this full key until `minted` more was minted, or its balance changes.

@@ -26,6 +26,11 @@ bool is_in_memory(const bucket::LimitSpec& spec) {
   return bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
 }
 
+// A lent key's bucket looks full until it is cut.
+auto is_lent_by(const KeyLender& lender) {
+  return [&lender](const KeyHash& key) { return lender.out(key) > Tokens{}; };
+}
+
 // The log has given the key a place, so it gets one also beyond `max_keys`.
 void place(bucket::KeyBuckets& keys, const bucket::LimitSpec& spec, const KeyHash& key,
            const bucket::Spent& spent, Instant now) {
@@ -128,8 +133,7 @@ void InMemoryBuckets::sweep(Instant now) {
     it = it == tables_.end() ? tables_.begin() : it;
     Table& table = it->second;
     std::size_t most = kSweptKeys * (tables_.size() / kSweptLimits + 1);
-    const auto dropped = table.keys.sweep(table.swept, most, now.slow, forgets());
-    lender_.keep_lent(it->first, table.keys, dropped, now.slow);
+    table.keys.sweep(table.swept, most, now.slow, forgets(), is_lent_by(lender_));
     const bool over = table.implicit && table.keys.as_new(now.slow);
     it = over ? tables_.erase(it) : std::next(it);
   }
@@ -156,8 +160,7 @@ void InMemoryBuckets::decide(Table& table, const bucket::LimitSpec& spec, const 
   auto outcome = attempt();
   if (outcome.verdict == bucket::KeyBuckets::Verdict::kTooManyKeys) {
     std::size_t most = kSweptWhenFull;
-    const auto dropped = keys.sweep(table.swept, most, now.slow, forgets());
-    lender_.keep_lent(take.limit, keys, dropped, now.slow);
+    keys.sweep(table.swept, most, now.slow, forgets(), is_lent_by(lender_));
     outcome = attempt();
   }
   const bool below = take.charge || (bug_ == Bug::kAdmittedInDebt && spec.charges && !take.peek);

@@ -59,15 +59,6 @@ std::vector<LedgerId> KeyLender::ended(TimePoint now) const {
   return due;
 }
 
-void KeyLender::keep_lent(std::string_view table, bucket::KeyBuckets& keys,
-                          const std::vector<KeyHash>& dropped, TimePoint now) const {
-  for (const KeyHash& key : dropped) {
-    if (const auto lent = keys_.find(key); lent != keys_.end() && lent->second.limit == table) {
-      keys.cut(key, ceiling(key, keys.terms().size), now);
-    }
-  }
-}
-
 bool KeyLender::stopped(const KeyHash& key, TimePoint now) const {
   if (now < all_stopped_until_) {
     return true;

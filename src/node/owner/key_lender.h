@@ -67,11 +67,6 @@ class KeyLender {
   // Keys of which a lease has ended: to be touched.
   [[nodiscard]] std::vector<LedgerId> ended(TimePoint now) const;
 
-  // Gives a record back to each key that a sweep has dropped although it has leases from this
-  // table.
-  void keep_lent(std::string_view table, bucket::KeyBuckets& keys,
-                 const std::vector<KeyHash>& dropped, TimePoint now) const;
-
   // Lends nothing of this key, or of any, until then (slow line).
   void stop(const KeyHash& key, TimePoint until);
   void stop_all(TimePoint until) { all_stopped_until_ = until; }

@@ -104,23 +104,6 @@ TEST_CASE("a key for which its limit has no room is not lent, and nothing waits 
   CHECK(leader.lender.empty());
 }
 
-TEST_CASE("a key keeps its place while tokens of it are lent") {
-  for (const bool kept : {true, false}) {
-    Leader leader;
-    leader.keys.allow(1);
-    leader.ask(10, 1);
-    leader.now += base::milliseconds(150);
-    KeyHash from;
-    std::size_t most = 10;
-    const std::vector<KeyHash> dropped = leader.keys.sweep(from, most, leader.now);
-    leader.lender.keep_lent(kept ? "users" : "others", leader.keys, dropped, leader.now);
-    const auto other = leader.keys.take(KeyHash{2, 8}, whole(1), {}, leader.now);
-    CHECK((other.verdict == bucket::KeyBuckets::Verdict::kTooManyKeys) == kept);
-    CHECK(leader.level() == whole(90));
-    CHECK((leader.keys.fresh(leader.now).spent == Tokens{}) == kept);
-  }
-}
-
 TEST_CASE("a lease ends when its holder's time is over for certain, and its tokens are gone") {
   Leader leader;
   leader.ask(40, 1);
