@@ -383,7 +383,7 @@ void Key::charge(const Open& open, double taken, bool billed, Era counted) {
         outlook.first, open.asked, outlook.refill, outlook.refill);
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({in_full ? cost : sure, cost}, counted);
-    balance.overdraw({std::max(0.0, sure - std::max(0.0, outlook.left.most)),
+    balance.overdraw({std::max(0.0, sure - std::max(refunds_near(open), outlook.left.most)),
                       std::max(0.0, taken - std::max(0.0, outlook.left.least))},
                      outlook.first);
   });

@@ -132,6 +132,7 @@ class Key {
   [[nodiscard]] double in_flight() const;
   [[nodiscard]] bool is_hot() const;
   [[nodiscard]] Moved moved_since(double time) const;
+  [[nodiscard]] double refunds_near(const Open& open) const;
   void look(Open& open, double others, double slots);
   void disturb();
   void close_ended();

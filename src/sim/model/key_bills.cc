@@ -107,4 +107,13 @@ std::string Key::listed(RequestId id, const UsageRow& row) {
              : judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
 }
 
+// Settlements that overlap a charge may reach the owner after it, and cancel so much of its debt.
+double Key::refunds_near(const Open& open) const {
+  double sum = moved_since(open.asked).refunded;
+  for (const auto& [id, one] : reservations_) {
+    sum += std::max(0.0, one.cost - one.actual.value_or(one.cost));
+  }
+  return sum;
+}
+
 }  // namespace brigade::sim::model
