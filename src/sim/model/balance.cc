@@ -67,12 +67,7 @@ void Balance::widen(const Balance& other) {
   rate_.widen(other.rate_);
   lags_ = lags_ || other.lags_;
   idle_ = idle_ || other.idle_;
-  tables_.rate.widen(other.tables_.rate);
-  tables_.smallest = std::min(tables_.smallest, other.tables_.smallest);
-  tables_.largest = std::max(tables_.largest, other.tables_.largest);
-  tables_.several = tables_.several || other.tables_.several;
-  tables_.charges = tables_.charges || other.tables_.charges;
-  tables_.in_memory = tables_.in_memory || other.tables_.in_memory;
+  tables_.widen(other.tables_);
   debt_.widen(other.debt_);
   used_.widen(other.used_);
   purse_.widen(other.purse_);
@@ -251,18 +246,13 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   const bool regrouped = before.limit != next.limit && (from.grouped || terms_.grouped);
   lags_ = (lags_ || regrouped || !from.has_bucket() || !terms_.has_bucket()) && bucket_.burst > 0;
   if (next.limit) {
-    const std::vector<Terms> tables = tables_of(*next.limit);
-    // The table of a limit that has only slots may have no rate to drain at.
-    tables_.rate.widen(next.limit->has("terms") ? Range::none() : Range::of(0));
-    tables_.largest = std::max(tables_.largest, terms_.burst);
-    tables_.several = tables_.several || tables.size() > 1 || terms_.grouped;
-    tables_.charges = tables_.charges || next.limit->has("charge");
-    for (const Terms& table : tables) {
-      tables_.rate.widen(Range::of(table.rate));
-      tables_.smallest = std::min(tables_.smallest, table.burst);
-      tables_.largest = std::max(tables_.largest, table.burst);
-      tables_.in_memory = tables_.in_memory || table.kind == Kind::kInMemory;
-    }
+    tables_.add(*next.limit, terms_);
+  }
+  tables_.windows = tables_.windows || (before.limit && before.limit->has("window"));
+  // Protocol 4.9: without a rate of the limit, the key drains at that of whichever key came first.
+  if (tables_.empty() && from.has_bucket() && !terms_.has_bucket() && !bucket_.quota) {
+    tables_.rate.widen(Range::of(0));
+    may_forget(kEndless);
   }
   // A record that has yet to move may lie in the smallest table, and refill there.
   debt_.least = terms_.has_bucket() ? debt_.least : 0;
@@ -291,7 +281,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
       (tables_.several || from.own_terms != terms_.own_terms || from.kind != terms_.kind ||
        !from.has_bucket())) {
     // A key without a record takes along what a crash took from any table of its limit.
-    const bool was_idle = !from.has_bucket() && terms_.own_terms && terms_.kind != Kind::kStrict;
+    const bool was_idle = !from.has_bucket() && terms_.own_terms && tables_.shared;
     may_lose(std::max(crash_cost(terms_), was_idle ? kCrashPart * tables_.largest : 0));
     may_inherit_emptiness();
   }

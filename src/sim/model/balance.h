@@ -6,6 +6,7 @@
 #include <string>
 
 #include "sim/model/purse.h"
+#include "sim/model/tables.h"
 #include "sim/model/terms.h"
 
 namespace brigade::sim::model {
@@ -63,9 +64,10 @@ class Balance {
   [[nodiscard]] double fastest_rate() const { return std::max(0.0, rate_.most); }
   // Tokens of a spread limit may be on loan, or on their way between nodes.
   [[nodiscard]] bool shares_move() const { return conditions_->now < shares_moved_at_ + 1; }
-  // Overage needs counters, which a spread limit gets when its shares are back (protocol 6.18).
+  // A quota that was spread may need counters, and gets them when its shares are back (6.18).
   [[nodiscard]] bool awaits_counters() const {
-    return terms_.overage > 0 && conditions_->now < unspread_at_ + 1;
+    return terms_.quota && (terms_.overage > 0 || tables_.windows) &&
+           conditions_->now < unspread_at_ + 1;
   }
   // A quota was lowered below what the key may have used.
   [[nodiscard]] bool is_above_quota() const { return bucket_.quota && hidden_ > 0; }
@@ -155,14 +157,7 @@ class Balance {
   Range rate_ = Range::none();
   // Its record may still be in the table of other terms, and refill at their rate (protocol 4.11).
   bool lags_ = false;
-  struct {
-    Range rate = Range::none();
-    double smallest = kEndless;
-    double largest = 0;
-    bool in_memory = false;
-    bool several = false;
-    bool charges = false;
-  } tables_;            // all that its limit has had
+  Tables tables_;
   Range debt_;          // what counts against the next window
   double carried_ = 0;  // the most that counts against this one, before counters
   Range used_;
