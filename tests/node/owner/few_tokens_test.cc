@@ -115,13 +115,16 @@ TEST_CASE("a key keeps its place at max_keys while tokens of it are lent") {
   Leader leader(15);
   bucket::LimitSpec spec = mails(1000, 1000);
   spec.per_key = true;
-  spec.max_keys = 1;
+  spec.max_keys = 2;
   leader.configure(spec, 0);
   const KeyHash busy = KeySpace(kLimit).hash("busy");
   const LeaseRequest request{.ledger = {.limit = kLimit, .key = busy},
                              .number = 1,
                              .wants = {.want = whole(20), .least = whole(1), .unit = whole(1)}};
-  leader.owner->confirmed(at(1000), at(1000));
+  REQUIRE(leader.take(1000, 1000, KeySpace(kLimit).hash("drained")).verdict == Verdict::kAdmitted);
+  REQUIRE(leader.take(1, 1000, busy).verdict == Verdict::kAdmitted);
+  spec.max_keys = 1;
+  leader.configure(spec, 1000);
   REQUIRE(leader.owner->lend(NodeId(2), request, at(1000)).amount == whole(20));
   leader.owner->sweep(at(1050));
   const DecisionReply other = leader.take(1, 1050, KeySpace(kLimit).hash("new"));
