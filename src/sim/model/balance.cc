@@ -250,7 +250,8 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   }
   tables_.windows = tables_.windows || (before.limit && before.limit->has("window"));
   // Protocol 4.9: without a rate of the limit, the key drains at that of whichever key came first.
-  if (tables_.empty() && from.has_bucket() && !terms_.has_bucket() && !bucket_.quota) {
+  const bool leaves_own = from.own_terms && !terms_.own_terms;
+  if (leaves_own && tables_.lacks_own && !terms_.has_bucket() && !bucket_.quota) {
     tables_.rate.widen(Range::of(0));
     may_forget(kEndless);
   }

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "sim/model/purse.h"
+#include "sim/model/range.h"
 #include "sim/model/terms.h"
 
 namespace brigade::sim::model {
@@ -13,13 +13,12 @@ struct Tables {
   Range rate = Range::none();
   double smallest = kEndless;
   double largest = 0;
+  bool lacks_own = false;  // its latest terms give no bucket, so its own table may be gone
   bool in_memory = false;
   bool shared = false;   // not strict
   bool windows = false;  // before its present declaration
   bool several = false;
   bool charges = false;
-
-  [[nodiscard]] bool empty() const { return smallest == kEndless; }
 
   // `own`: the key's terms under this limit.
   void add(const Fields& limit, const Terms& own) {
@@ -29,12 +28,13 @@ struct Tables {
     largest = std::max(largest, own.burst);
     several = several || tables.size() > 1 || own.grouped;
     charges = charges || limit.has("charge");
+    lacks_own = Amounts(limit.text("terms")).burst == 0;
+    shared = shared || !limit.has("strict");
     for (const Terms& table : tables) {
       rate.widen(Range::of(table.rate));
       smallest = std::min(smallest, table.burst);
       largest = std::max(largest, table.burst);
       in_memory = in_memory || table.kind == Terms::Kind::kInMemory;
-      shared = shared || table.kind != Terms::Kind::kStrict;
     }
   }
 
@@ -42,6 +42,7 @@ struct Tables {
     rate.widen(other.rate);
     smallest = std::min(smallest, other.smallest);
     largest = std::max(largest, other.largest);
+    lacks_own = lacks_own || other.lacks_own;
     in_memory = in_memory || other.in_memory;
     shared = shared || other.shared;
     windows = windows || other.windows;
