@@ -8,6 +8,8 @@ namespace {
 
 // After a crash, the refusals of in-memory buckets do not count until those can be full again.
 constexpr double kRefills = 21;
+// A jump of the clock may end a ban, and so its count, before the answer that tells of it arrives.
+constexpr double kAnswered = 1;
 
 }  // namespace
 
@@ -59,6 +61,7 @@ std::string Key::judge_ban(const Open& open, const Told& told) {
   }
   const bool surely = lacking && !unsettled && !told.shadow && !told.nearly_waited &&
                       !conditions_->memory_cap && open.asked > conditions_->handing_over_until &&
+                      conditions_->now > conditions_->wall_jumped_at + kAnswered &&
                       conditions_->now > lost_at_ + kRefills + std::max(0.0, hold_.most);
   bans_.may_count(ban_rule_, surely);
   std::string wrong;
