@@ -101,6 +101,18 @@ void Bans::may_end() {
   length_ = {0, length_.most > 0 ? kEndless : 0};  // an older record may come back
 }
 
+void Bans::may_be_lifted() {
+  may_end();
+  lifting_since_ = conditions_->now;
+}
+
+// A refusal beside the command may have come after it, and begun a ban that stays.
+void Bans::lifted() {
+  if (possible_.empty() || possible_.back() < lifting_since_) {
+    possible_until_ = std::min(possible_until_, conditions_->now + kCached);
+  }
+}
+
 void Bans::lose_owner() {
   clear_count();
   if (!committed_) {

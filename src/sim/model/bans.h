@@ -43,7 +43,8 @@ class Bans {
   void may_end();
   // A leader was lost, with the counts, and with a ban that began in its last moments.
   void lose_owner();
-  void lifted() { possible_until_ = std::min(possible_until_, conditions_->now + kCached); }
+  void may_be_lifted();
+  void lifted();
 
   // `more`: refusals that may be under way.
   [[nodiscard]] bool may_hold(const BanRule& rule, double asked, double more) const;
@@ -64,6 +65,7 @@ class Bans {
   double possible_until_ = -kEndless;
   double sure_until_ = 0;  // wall clock
   double told_at_ = 0;
+  double lifting_since_ = 0;
   bool committed_ = false;
   Range length_;               // of the ban that the next one repeats; 0: none
   Range kept_until_;           // wall clock

@@ -474,7 +474,7 @@ void Key::begin(const Command& command) {
     slots_.may_all_end();
   }
   if (command.lifts_ban || command.may_end_ban) {
-    bans_.may_end();
+    bans_.may_be_lifted();
   }
   update();
 }
