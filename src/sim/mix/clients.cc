@@ -158,7 +158,7 @@ void Clients::send(Call call) {
   call.machine = *machine;
   call.life = stage_.life_of(*machine);
   call.sent = stage_.conditions.now;
-  call.overlaps_restore = call.overlaps_restore || stage_.restoring;
+  call.overlaps_restore = call.overlaps_restore || stage_.conditions.restoring;
   const node::Ticket ticket = stage_.world.new_ticket();
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const std::optional<node::Decision> decision = send_to(node, call, ticket, now);
@@ -238,7 +238,7 @@ void Clients::look_after_calls() {
   const double now = stage_.conditions.now;
   std::vector<node::Ticket> over;
   for (auto& [ticket, call] : calls_) {
-    call.overlaps_restore = call.overlaps_restore || stage_.restoring;
+    call.overlaps_restore = call.overlaps_restore || stage_.conditions.restoring;
     if (stage_.life_of(call.machine) != call.life ||
         now > call.sent + call.step.seconds("patience", kPatienceMs)) {
       over.push_back(ticket);
@@ -287,7 +287,7 @@ void Clients::decided(const Call& call, const node::Decision& decision) {
       call.tries > 1 &&
       (whole.outcome != "admitted" ||
        stage_.keys.at(first.bucket).outlook(first.request).may_be(model::Outlook::kShadow));
-  if (call.overlaps_restore || stage_.restoring || expired || may_act_yet ||
+  if (call.overlaps_restore || stage_.conditions.restoring || expired || may_act_yet ||
       (whole.outcome == "unavailable" && !call.id.empty())) {
     undecided(call);
     return;
@@ -403,7 +403,7 @@ void Clients::send(Settlement settlement) {
 void Clients::settled(const Settlement& settlement, const std::optional<node::SettleReply>& reply) {
   const Part& part = settlement.part;
   if (settlement.request.renews) {
-    const bool is_told = reply && !stage_.restoring &&
+    const bool is_told = reply && !stage_.conditions.restoring &&
                          (reply->verdict == node::SettleVerdict::kSettled ||
                           reply->verdict == node::SettleVerdict::kUnknown);
     const auto confirmed =
@@ -419,7 +419,7 @@ void Clients::settled(const Settlement& settlement, const std::optional<node::Se
   const std::string subject = "a request of " + name_of(part.bucket) + " was settled with " +
                               model::to_text(settlement.request.actual->as_double());
   std::optional<model::Settlement> confirmed;
-  if (reply && reply->verdict == node::SettleVerdict::kSettled && !stage_.restoring) {
+  if (reply && reply->verdict == node::SettleVerdict::kSettled && !stage_.conditions.restoring) {
     confirmed = {.refunded = reply->refunded.as_double(),
                  .overdraft = reply->overdraft.as_double()};
   }

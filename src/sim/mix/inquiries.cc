@@ -38,7 +38,7 @@ model::Told told_by(const node::Explanation& explained) {
 
 void Inquiries::explain(const Fields& step) {
   const auto limit = stage_.limits.find(step.text("limit"));
-  if (limit == stage_.limits.end() || limit->first == kThrottle || stage_.restoring) {
+  if (limit == stage_.limits.end() || limit->first == kThrottle || stage_.conditions.restoring) {
     return;
   }
   const Bucket bucket{.limit = limit->first,
@@ -56,7 +56,8 @@ void Inquiries::explain(const Fields& step) {
         const auto* explained = std::get_if<node::Explanation>(&reply);
         // It puts together what several nodes know, and those hear of a change one by one.
         const model::Outlook& outlook = key.outlook(request);
-        if (explained == nullptr || stage_.restoring || outlook.may_be(model::Outlook::kChange)) {
+        if (explained == nullptr || stage_.conditions.restoring ||
+            outlook.may_be(model::Outlook::kChange)) {
           key.give_up(request);
           return;
         }
@@ -78,7 +79,7 @@ void Inquiries::usage(const Fields& step) {
       std::make_shared<Listing>(Listing{.limit = limit->first,
                                         .request = next_request_++,
                                         .machine = step.number("node"),
-                                        .judged = !stage_.restoring,
+                                        .judged = !stage_.conditions.restoring,
                                         .old_version = stage_.conditions.old_version});
   stage_.each_key(listing->limit, [&](const Bucket&, model::Key& key) {
     key.ask(listing->request, {.cost = 0, .peek = true});
@@ -91,7 +92,8 @@ void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::st
       .limit = listing->limit, .cursor = cursor, .wall_ms = console_.wall_ms()};
   console_.call(listing->machine, request, [this, listing](const node::AdminReply& reply) {
     const auto* page = std::get_if<node::UsageView>(&reply);
-    if (page == nullptr || page->source != node::UsageView::Source::kWindows || stage_.restoring) {
+    if (page == nullptr || page->source != node::UsageView::Source::kWindows ||
+        stage_.conditions.restoring) {
       listing->judged = false;
       judge(*listing);
       return;

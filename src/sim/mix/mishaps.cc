@@ -177,7 +177,8 @@ void Mishaps::watch_leaders() {
                 std::to_string(number) + (lost ? " after a loss" : ""));
     for (auto* keys : {&stage_.keys, &stage_.saved_keys}) {
       for (auto& [bucket, key] : *keys) {
-        if (stage_.shard_of(bucket) != shard || (keys != &stage_.keys && !stage_.restoring)) {
+        if (stage_.shard_of(bucket) != shard ||
+            (keys != &stage_.keys && !stage_.conditions.restoring)) {
           continue;
         }
         lost ? key.lose_owner(conditions.may_lack_holders(), stage_.withheld) : key.hand_over();

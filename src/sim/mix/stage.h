@@ -81,7 +81,6 @@ class Stage {
   std::map<Bucket, model::Key> keys;
   std::map<Bucket, model::Key> saved_keys;            // as the latest backup has them
   std::map<std::string, Fields, std::less<>> limits;  // as the operator last declared them
-  bool restoring = false;                             // no answer is judged meanwhile
   bool shares_by_hand = false;  // some limit has had a node override or a transfer
   // Some limit has slots or in-memory keys, of which one entry may list 32,768.
   bool lists_keys = false;

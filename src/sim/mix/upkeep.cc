@@ -123,7 +123,8 @@ void Upkeep::back_up(const Done& done) {
 
 void Upkeep::follow_backup() {
   for (auto& [bucket, saved] : stage_.saved_keys) {
-    stage_.copying && !stage_.restoring ? stage_.keys.at(bucket).save_to(saved) : saved.update();
+    stage_.copying && !stage_.conditions.restoring ? stage_.keys.at(bucket).save_to(saved)
+                                                   : saved.update();
   }
 }
 
@@ -140,7 +141,7 @@ void Upkeep::read_page(const std::string& cursor, const Done& done) {
 }
 
 void Upkeep::restore(const Done& done) {
-  stage_.restoring = stage_.copying = stage_.repeats_windows = true;
+  stage_.conditions.restoring = stage_.copying = stage_.repeats_windows = true;
   stage_.trouble(0);
   restore_step(0, RestoreStep::kBegin, 0, [=, this] {
     stage_.trouble(0);
@@ -154,7 +155,7 @@ void Upkeep::restore(const Done& done) {
       for (const auto& [name, limit] : saved_limits_) {
         stage_.limits[name] = limit;
       }
-      stage_.restoring = stage_.copying = false;
+      stage_.conditions.restoring = stage_.copying = false;
       done();
     });
   });

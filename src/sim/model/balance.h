@@ -27,6 +27,7 @@ struct Conditions {
   double handing_over_until = -kEndless;  // some leader has proposed its Handover
   bool crowded = false;                   // more keys have asked than the model follows
   bool memory_cap = false;
+  bool restoring = false;  // no answer is judged meanwhile
   // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
   // lists what they get wrong.
   bool old_version = false;

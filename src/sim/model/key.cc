@@ -75,10 +75,10 @@ void Key::disturb() {
 
 // A request whose client has heard the last of it acts no more after a while.
 void Key::close_ended() {
-  const double now = conditions_->now;
   for (auto it = open_.begin(); it != open_.end();) {
     const auto& [id, open] = *it;
-    if (!open.ended || now < std::max(*open.ended, conditions_->calm_from) + kLingers) {
+    if (!open.ended || conditions_->restoring ||
+        conditions_->now < std::max(*open.ended, conditions_->calm_from) + kLingers) {
       ++it;
       continue;
     }
