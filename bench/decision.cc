@@ -165,10 +165,14 @@ void answer_commands(api::RedisSession& session, const std::string& commands, in
 struct Contender {
   const char* name;
   std::function<void(int)> run;
-  // Its keys may be forgotten on a slow machine, and the table grows again when they return. So a
-  // slice's allocations count only if most decisions made one.
-  bool has_many_keys = false;
+  // A slice's allocations count only if there are more than this.
+  std::uint64_t spare_allocations = 0;
 };
+
+// On a slow machine, visitors are forgotten, and the table grows again when they return.
+constexpr std::uint64_t kSpareForVisitors = kSlice / 2;
+// After a stall, a slow key may need a log entry. Asking for it allocates, once between two turns.
+constexpr std::uint64_t kSpareForLogEntry = 8;
 
 // On a busy machine, a shard's authority can end between two turns. The node then gets its turns
 // until the request is admitted, which is too rare to move a median.
@@ -198,7 +202,7 @@ void add_visits(std::vector<Contender>& contenders, bench::SoloNode& solo, host:
         }
       }
     };
-    contenders.push_back({name, run, true});
+    contenders.push_back({name, run, kSpareForVisitors});
   };
   add("addresses", "addresses", Visitors::kFew);
   add("ranges", "ranges", Visitors::kFew);
@@ -238,7 +242,7 @@ void measure(const std::vector<Contender>& contenders, int rounds, int times,
         contender.run(kSlice);
         lasted += seconds_now() - begun;
         const std::uint64_t more = bench::allocations() - before;
-        allocated += contender.has_many_keys && more < kSlice / 2 ? 0 : more;
+        allocated += more > contender.spare_allocations ? more : 0;
       }
       taken[contender.name].push_back(lasted * 1e9 / slices / kSlice);
     }
@@ -327,7 +331,7 @@ int run(int argc, char** argv) {
       {"acquire", acquires(shared, shared)},
       {"keyed", acquires(keyed, keyed)},
       {"in_turn", acquires(keyed, other)},
-      {"slow", acquires(slow, slow)},
+      {"slow", acquires(slow, slow), kSpareForLogEntry},
       {"throttle",
        [&](int n) {
          decide(clock, n,
