@@ -175,6 +175,7 @@ void Key::look(Open& open, double others, double slots) {
 
   note(Outlook::kTrouble, conditions_->troubled());
   note(Outlook::kChange, has_just_changed());
+  open.slot_may_end |= branches_.command() != nullptr && branches_.command()->may_end_slots;
   branches_.each([&](const Balance& balance) { outlook.add_pots(balance, others); });
   if (open.ended) {
     return;  // no answer is left to judge
@@ -372,7 +373,6 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
 void Key::charge(const Open& open, double taken, bool billed, Era counted) {
   const Outlook& outlook = open.outlook;
   const double cost = open.ask.cost;
-
   const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken : 0;
   const bool in_full = billed && !conditions_->old_version && outlook.is_surely_limited() &&
                        !outlook.may_be(Outlook::kChange);

@@ -109,6 +109,7 @@ class Key {
     bool alone = true;                 // nothing else was under way meanwhile
     std::optional<double> ended = {};  // its client knows no more of it, but it may still act
     bool returned = false;             // its tokens are given back, unless a fault prevents that
+    bool slot_may_end = false;         // it has met a change that ends slots
   };
   struct Reservation {
     double cost = 0;

@@ -13,10 +13,8 @@ constexpr double kRenewalLasts = 3.5;
 
 std::string Key::take_slot(RequestId id, const Open& open) {
   const double now = conditions_->now;
-  const Command* const command = branches_.command();
-  const bool sure = open.outlook.slots.least > 0 &&
-                    !(command != nullptr && command->may_end_slots) &&
-                    (command != nullptr || changed_at_ < open.asked);
+  const bool sure = open.outlook.slots.least > 0 && !open.slot_may_end &&
+                    (branches_.command() != nullptr || changed_at_ < open.asked);
   slots_.take(id, {sure ? open.asked + hold_.least : 0,
                    std::max(now, conditions_->calm_from) + hold_.most * 1.01 + kSlotsEndLate});
   const double taken = slots_.in_flight(now).least;
