@@ -155,7 +155,8 @@ Changes::Change Changes::remove(const std::string& limit) {
   return {.request = node::DeleteLimit{.name = limit},
           .command = {.edit = [](Settings& settings) { settings.declare(nullptr); },
                       .lifts_ban = true,
-                      .may_end_slots = true}};
+                      .may_end_slots = true,
+                      .deletes = true}};
 }
 
 // Its first declaration holds for the whole story, since other numbers are another limit.

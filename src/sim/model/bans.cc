@@ -107,8 +107,8 @@ void Bans::may_be_lifted() {
 }
 
 // A refusal beside the command may have come after it, and begun a ban that stays.
-void Bans::lifted() {
-  if (possible_.empty() || possible_.back() < lifting_since_) {
+void Bans::lifted(bool is_deleted) {
+  if (is_deleted || possible_.empty() || possible_.back() < lifting_since_) {
     possible_until_ = std::min(possible_until_, conditions_->now + kCached);
   }
 }

@@ -44,7 +44,7 @@ class Bans {
   // A leader was lost, with the counts, and with a ban that began in its last moments.
   void lose_owner();
   void may_be_lifted();
-  void lifted();
+  void lifted(bool is_deleted);
 
   // `more`: refusals that may be under way.
   [[nodiscard]] bool may_hold(const BanRule& rule, double asked, double more) const;

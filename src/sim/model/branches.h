@@ -20,6 +20,7 @@ struct Command {
   bool lifts_ban = false;
   bool may_end_ban = false;
   bool may_end_slots = false;
+  bool deletes = false;
 };
 enum class Effect : std::uint8_t { kDone, kNone, kUnknown };
 

@@ -482,7 +482,7 @@ void Key::begin(const Command& command) {
 void Key::end(Effect effect) {
   update();
   if (branches_.command()->lifts_ban && effect == Effect::kDone && open_.empty()) {
-    bans_.lifted();
+    bans_.lifted(branches_.command()->deletes);
   }
   branches_.end(effect);
 }
