@@ -29,7 +29,7 @@ def row_3(options):
               for name in ("in_turn", "slow", "command")]
     lines += [less(3, f"acquire, {count} addresses: with 10,000 ranges, beside a limit without", figures[f"{many}ranges"], figures[f"{many}addresses"], "ns", 1.3)
               for count, many in (("1,024", ""), ("131,072", "many_"))]
-    lines.append(Line(3, "allocations in all of these", allocated, None, "", float(allocated), "0", allocated == 0))
+    lines.append(Line(3, "allocations beyond those allowed", allocated, None, "", float(allocated), "0", allocated == 0))
     return lines
 
 
