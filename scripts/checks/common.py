@@ -7,8 +7,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("src", "tests", "bench", "fuzz")
-# For each check that compiles: scripts/check is for people who wait. scripts/test gives it more.
-SECONDS = float(os.environ.get("CHECK_SECONDS", 15))
+LAST_RELEASE = "2118c8b"
 
 
 def sources(suffixes=(".h", ".cc"), folders=FOLDERS, root=ROOT):
@@ -26,13 +25,17 @@ def git(*words):
 
 
 def changed(*patterns):
-    """Files that match and changed since CHECK_BASE, else since the merge base with origin/main, else in the last 20 commits;
-    None when git does not know."""
-    base = os.environ.get("CHECK_BASE") or git("merge-base", "HEAD", "origin/main")
-    if not base or base == git("rev-parse", "HEAD"):
-        base = "HEAD~20"
-    names = git("diff", "--name-only", "--diff-filter=d", base, "--", *patterns)
-    return None if names is None else names.split()
+    """Files that match and changed since the commit CHECK_BASE, else since the last release; None when git does not know."""
+    names = git("diff", "--name-only", "--diff-filter=d", os.environ.get("CHECK_BASE") or LAST_RELEASE, "--", *patterns)
+    if names is None or git("rev-parse", "--show-toplevel") != str(ROOT):
+        return None
+    return names.splitlines() + git("ls-files", "--others", "--exclude-standard", "--", *patterns).splitlines()
+
+
+def only_changed(names):
+    """Those of the files that changed. All of them with --all, or when git does not know."""
+    known = None if os.environ.get("CHECK_ALL") or "--all" in sys.argv else changed()
+    return names if known is None else sorted(set(names) & set(known))
 
 
 def report(rule, violations):

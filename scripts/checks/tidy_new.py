@@ -1,5 +1,5 @@
-"""Runs clang-tidy on every new C++ file, however long that takes. Most of that time goes into the standard library's headers, so
-the new files of a room are checked as one unit, and small rooms share one.
+"""Runs clang-tidy on the new C++ files that changed since the last release, or with --all on every new one. Most of its time goes
+into the standard library's headers, so the files of a room are checked as one unit, and small rooms share one.
 Needs no build. Results are cached by the contents of the files and of the project headers that they include."""
 
 import concurrent.futures
@@ -8,27 +8,27 @@ import os
 import re
 from pathlib import Path
 
-from common import ROOT, report
+from common import ROOT, only_changed, report
 from linters import CACHE, ToolError, output_of, run
 from new_files import new_files
 
 TOOL = "clang-tidy-19"
-GENERATED = CACHE / "generated"
-RESULTS = CACHE / "tidy"
-UNITS = CACHE / "units"
+GENERATED = "build/checks/generated"  # relative, so that a result serves every clone
+UNITS = ROOT / "build/checks/units"
+RESULTS = CACHE / "compiled"
 SMALL_ROOM = 10  # files
 # The build's include paths and definitions, for all targets together.
-FLAGS = ["-xc++", "-std=c++20", "-Isrc", "-I.", "-isystem", str(GENERATED),
+FLAGS = ["-xc++", "-std=c++20", "-Isrc", "-I.", "-isystem", GENERATED,
          "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION", "-DFMT_HEADER_ONLY=1", "-DSPDLOG_FMT_EXTERNAL",
          '-DBRIGADE_VERSION="0"', '-DBRIGADE_PROCESSOR="any"', '-DOLD_DIRECTORIES="."', '-DBRIGADE_ZONEINFO="."',
-         '-DBRIGADE_STORIES="."', "-Wno-pragma-once-outside-header"]
+         "-Wno-pragma-once-outside-header"]
 CAPNP = re.compile(rb"#\s*include\s+<(capnp|kj)/")
 INCLUDE = re.compile(rb'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
 FINDING = re.compile(r"(?:(\S+):\d+:\d+: )?(?:fatal error|error|warning): ")
 
 
 def generate_schema_headers() -> None:
-    GENERATED.mkdir(parents=True, exist_ok=True)
+    (ROOT / GENERATED).mkdir(parents=True, exist_ok=True)
     if schemas := sorted(path.relative_to(ROOT) for path in ROOT.glob("schema/**/*.capnp")):
         output_of("capnp", "compile", f"-oc++:{GENERATED}", *schemas)
 
@@ -38,11 +38,16 @@ def inputs(source: Path) -> list[Path]:
     found = [source]
     for path in found:
         for name in INCLUDE.findall(path.read_bytes()):
-            candidates = (folder / name.decode() for folder in (path.parent, ROOT / "src", ROOT, GENERATED))
+            candidates = (folder / name.decode() for folder in (path.parent, ROOT / "src", ROOT, ROOT / GENERATED))
             header = next((one.resolve() for one in candidates if one.is_file()), None)
             if header and header not in found:
                 found.append(header)
     return found
+
+
+def result_file(*key: object) -> Path:
+    RESULTS.mkdir(parents=True, exist_ok=True)
+    return RESULTS / hashlib.sha256(repr(key).encode()).hexdigest()
 
 
 def tidy(name: str, version: str) -> list[str]:
@@ -50,12 +55,11 @@ def tidy(name: str, version: str) -> list[str]:
     command = [TOOL, "--quiet", "--config-file=.clang-tidy", "--header-filter=.*", name, "--", *FLAGS]
     if any(CAPNP.search(text) for text in contents):
         command += ["-include", "cmake/kj_for_clang.h"]
-    digest = hashlib.sha256(repr((version, command, (ROOT / ".clang-tidy").read_text(), contents)).encode())
-    result = RESULTS / digest.hexdigest()
+    result = result_file(version, command, (ROOT / ".clang-tidy").read_text(), contents)
     if result.exists():
         return result.read_text().splitlines()
     done = run(*command)
-    lines = [line for line in done.stdout.splitlines() if FINDING.match(line)]
+    lines = [line.removeprefix(f"{ROOT}/") for line in done.stdout.splitlines() if FINDING.match(line)]
     if done.returncode not in (0, 1) or (done.returncode and not lines):
         raise ToolError(f"{TOOL} failed on {name} with exit code {done.returncode}:\n{done.stdout}")
     # A compile error may come from a missing library, which can be installed without changing any input.
@@ -103,22 +107,20 @@ def counts(line: str, names: list[str]) -> bool:
     return os.path.relpath(ROOT / place[1], ROOT) in names
 
 
-def violations() -> list[str]:
-    names = new_files("c++")
+def violations(names: list[str]) -> list[str]:
     if not names:
         return []
     try:
         version = output_of(TOOL, "--version")
         generate_schema_headers()
-        RESULTS.mkdir(parents=True, exist_ok=True)
         UNITS.mkdir(exist_ok=True)
         with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
             jobs = [pool.submit(tidy_together, unit, version) for unit in units_of(names)]
             results = [job.result() for job in jobs]
     except ToolError as error:
         return [str(error)]
-    return sorted({line.removeprefix(f"{ROOT}/").removeprefix("./") for lines in results for line in lines if counts(line, names)})
+    return sorted({line.removeprefix("./") for lines in results for line in lines if counts(line, names)})
 
 
 if __name__ == "__main__":
-    report("tidy_new", violations())
+    report("tidy_new", violations(only_changed(new_files("c++"))))
