@@ -1,8 +1,10 @@
-# One program and nothing else; scripts/image lays out what is copied here.
+# One program and the public TLS roots; scripts/image lays out what is copied here.
 FROM scratch
 ARG TARGETARCH
 COPY ${TARGETARCH}/ /
+COPY roots.crt /etc/ssl/certs/ca-certificates.crt
 COPY --chown=65532:65532 data /data
+ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
 USER 65532:65532
 VOLUME /data
 EXPOSE 7420 7420/udp 7421 7422

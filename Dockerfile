@@ -1,0 +1,22 @@
+# Builds the image from source: docs/install.md. deploy/Dockerfile makes the same image from a finished release.
+ARG BASE=debian:12
+FROM ${BASE} AS build
+WORKDIR /brigade
+COPY scripts scripts
+RUN scripts/setup && scripts/install ca-certificates
+COPY . .
+RUN cmake --preset dist && cmake --build --preset dist && cmake --install build/dist --strip --prefix /out \
+    && mkdir /out/data && cat /usr/share/ca-certificates/mozilla/*.crt >/out/roots.crt
+
+FROM scratch
+COPY --from=build /out/bin/brigade /out/share/doc/brigade/LICENSE /out/share/doc/brigade/THIRD_PARTY /
+COPY --from=build /out/roots.crt /etc/ssl/certs/ca-certificates.crt
+COPY --from=build --chown=65532:65532 /out/data /data
+ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
+USER 65532:65532
+VOLUME /data
+EXPOSE 7420 7420/udp 7421 7422
+HEALTHCHECK --interval=10s --timeout=3s --start-period=30s CMD ["/brigade", "health"]
+ENTRYPOINT ["/brigade"]
+# A cluster of one, open to whoever reaches the container. A real one: docs/install.md.
+CMD ["node", "--data", "/data", "--redis", "0.0.0.0:7421", "--http", "0.0.0.0:7422", "--insecure"]
