@@ -12,6 +12,9 @@ def violations():
     if not program.exists():
         skipped("linkage", "build/release/brigade is not built")
         return []
+    if "SHARED_jemalloc:" in program.with_name("CMakeCache.txt").read_text():
+        skipped("linkage", "the program is built with shared libraries")
+        return []
     listing = subprocess.run(["readelf", "-d", str(program)], capture_output=True, text=True)
     needed = re.findall(r"\(NEEDED\).*\[(.+)\]", listing.stdout)
     return [f"brigade needs {name} of the machine" for name in needed if not ALLOWED.match(name)]

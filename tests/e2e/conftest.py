@@ -1,12 +1,7 @@
-"""Fixtures for the pytest files of this folder (docs/internals/testing.md), and their results as scripts/test counts them."""
+"""Fixtures for the pytest files of this folder (docs/internals/testing.md)."""
 
 import pytest
 from nodes import cluster
-from termination import SIGNALS
-
-
-def pytest_configure(config):
-    config.addinivalue_line("markers", "alone: needs the processors or fixed ports to itself")
 
 
 @pytest.fixture(scope="session")
@@ -14,32 +9,3 @@ def shared_nodes():
     """Three nodes for tests that harm none. Each test uses limit names of its own."""
     with cluster(3) as nodes:
         yield nodes
-
-
-def pytest_exception_interact(node, call):
-    """After a signal, pytest would take the exit for a failure, and go on with the next test."""
-    if call.excinfo.errisinstance(SystemExit) and call.excinfo.value.code in [128 + number for number in SIGNALS]:
-        node.session.shouldstop = "stopped by a signal"
-
-
-def pytest_sessionfinish(session, exitstatus):
-    """A file may be skipped as a whole, or have only tests that run alone. One without any test fails."""
-    stats = session.config.pluginmanager.get_plugin("terminalreporter").stats
-    left_out = stats.keys() & {"skipped", "deselected"}
-    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and left_out and not session.config.option.collectonly:
-        session.exitstatus = pytest.ExitCode.OK
-
-
-def pytest_terminal_summary(terminalreporter):
-    """Each test counts once, also if its fixture fails afterwards. An expected failure counts as skipped."""
-    def reports(*outcomes):
-        return [report for outcome in outcomes for report in terminalreporter.stats.get(outcome, ())]
-
-    failed = {report.nodeid for report in reports("failed", "error")}
-    ran = failed | {report.nodeid for report in reports("passed", "xpassed")}
-    lines = {f"SKIPPED: {report.nodeid}: {report.longrepr[2].removeprefix('Skipped: ')}" for report in reports("skipped")}
-    lines |= {f"SKIPPED: {report.nodeid}: expected to fail" for report in reports("xfailed")}
-    for report in reports("passed", ""):  # pytest hides what skip_part() prints in a test that passes
-        lines |= {line for line in report.capstdout.splitlines() if line.startswith("SKIPPED: ")}
-    for line in [*sorted(lines), f"pytest: {len(failed)} tests failed out of {len(ran)}"]:
-        terminalreporter.write_line(line)

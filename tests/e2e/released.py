@@ -81,6 +81,7 @@ def empty_root(image, machine, emulator=None):
         (root / "etc/hosts").write_text("127.0.0.1 node.in.hosts\n")
         (root / "etc/resolv.conf").write_text(f"nameserver {Names.address}\n")
         node = nodes.Node(folder, "image", "", nodes.free_ports(3))
+        node.real_clock = True
         command = re.search(r'^CMD \["(.*)"\]$', (image / "Dockerfile").read_text(), re.M).group(1).split('", "')
         for door, port in node.ports.items():
             command = [re.sub(r"^0\.0\.0\.0:742[12]$", f"127.0.0.1:{port}", word) if before == f"--{door}" else word
@@ -205,20 +206,18 @@ def containers(image):
     return None
 
 
-def main():
+def main(machine=platform.machine()):
     subprocess.run(["sha256sum", "--quiet", "--check", "SHA256SUMS"], cwd=PACKAGES, check=True)
     image = ROOT / "build/image"
-    if os.geteuid() == 0:
+    native = machine == platform.machine()
+    emulator = None if native else shutil.which(f"qemu-{machine}-static")
+    if os.geteuid() != 0:
+        skip_part(f"the program for {machine} in an empty root", "it takes root")
+    elif not native and not emulator:
+        skip_part(f"the program for {machine}", "qemu-user-static is not installed")
+    else:
         Names()
-    for machine, processor in PROCESSORS.items():
-        emulator = None if machine == platform.machine() else shutil.which(f"qemu-{machine}-static")
-        if os.geteuid() != 0:
-            skip_part(f"the program for {processor} in an empty root", "it takes root")
-        elif not (image / processor).exists():
-            skip_part(f"the program for {processor}", "no release was built for it")
-        elif machine != platform.machine() and not emulator:
-            skip_part(f"the program for {processor}", "qemu-user-static is not installed")
-        else:
-            empty_root(image, machine, emulator)
-    containers(image)
-    on_debian()
+        empty_root(image, machine, emulator)
+    if native:
+        containers(image)
+        on_debian()

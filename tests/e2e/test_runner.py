@@ -1,9 +1,7 @@
-"""Which stages scripts/test runs, in which order, and how it counts pytest files. It runs from a copy, in which every
-program that it calls only notes its command line."""
+"""Which stages scripts/test runs, and how it counts them. It runs from a copy, in which setup and cmake only note their calls."""
 
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 
@@ -11,10 +9,6 @@ import pytest
 from nodes import PATIENCE, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-CALLED = ("bin/cmake", "bin/ctest", "bin/traefik", "build/release/brigade-sim", "bench/run", "tests/compat/check",
-          "tests/spin/check",
-          *(f"scripts/{name}" for name in ("setup", "install", "check", "attack", "workload", "demo")),
-          *(f"tests/e2e/{name}" for name in ("client_packages", "client_documents", "chart", "readme", "docs")))
 NOTES_ITS_CALL = """#!/bin/sh
 echo "${0##*/} $*" >>"$CALLS"
 [ "${0##*/} $*" != "$FAILS" ]
@@ -35,29 +29,40 @@ def test_fails_afterwards(bad_end): pass
 def test_lacks_a_program(): skip_test("no Envoy")
 @pytest.mark.parametrize("number", [1, 2])
 def test_skipped(number): pytest.skip("the same reason")
-@pytest.mark.alone
-def test_by_itself(): pass
 """
+PIECES = """
+default = [{name = "last", run = "note last", alone = true},
+           {name = "built", run = "note built", build = "release one"},
+           {name = "static", run = "note static", needs = "lint"}]
+other = [{name = "spin", run = "note spin", needs = "spin"}]
+"""
+PYTEST_FILE = 'default = [{files = "test_new.py"}]'
+RELEASED_STAGES = """static asan unit binaries short_simulation simulations sockets transcripts compat e2e attack demo bench
+asan_simulations tidy spin docs tests/e2e/docs test_runner test_runner.py tests/e2e/test_runner tests/e2e/test_runner.py"""
 
 
 class Copy:
     def __init__(self, folder):
         self.folder = folder
-        for name in CALLED:
+        for name in ("bin/cmake", "bin/note", "scripts/setup"):
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(NOTES_ITS_CALL)
             (folder / name).chmod(0o755)
-        for name in ("scripts/test", "scripts/stages.sh",
-                     *(f"tests/e2e/{name}.py" for name in ("conftest", "nodes", "skips", "termination"))):
-            shutil.copy(ROOT / name, folder / name)
-        (folder / "build/libraries/python").mkdir(parents=True)
+        shutil.copytree(ROOT / "scripts", folder / "scripts", dirs_exist_ok=True, ignore=shutil.ignore_patterns("setup"))
+        for path in ("tests/e2e", "build"):
+            (folder / path).mkdir(parents=True)
+        for name in ("conftest", "e2e/skips", "e2e/termination"):
+            shutil.copy(ROOT / f"tests/{name}.py", folder / f"tests/{name}.py")
+        self.write(PIECES)
 
-    def add(self, name, text):
-        (self.folder / f"tests/e2e/{name}.py").write_text(text)
+    def write(self, pieces, test=""):
+        (self.folder / "tests/pieces.toml").write_text(pieces)
+        (self.folder / "tests/e2e/test_new.py").write_text(test)
 
     def start(self, *words, fails=""):
-        environment = {**os.environ, "PATH": f"{self.folder}/bin:{os.environ['PATH']}", "CALLS": str(self.folder / "calls"),
-                       "FAILS": fails, "BRIGADE_TRACES": ""}
+        calls = self.folder / "build/calls"
+        calls.write_text("")
+        environment = {**os.environ, "PATH": f"{self.folder}/bin:{os.environ['PATH']}", "CALLS": str(calls), "FAILS": fails}
         return subprocess.Popen([self.folder / "scripts/test", *words], env=environment, stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT, text=True)
 
@@ -70,11 +75,7 @@ class Copy:
             process.terminate()
 
     def calls(self):
-        return (self.folder / "calls").read_text().splitlines()
-
-    def first_calls(self, *beginnings):
-        """Returns the position of the first call that begins with each, or None."""
-        return [next((i for i, call in enumerate(self.calls()) if call.startswith(one)), None) for one in beginnings]
+        return (self.folder / "build/calls").read_text().splitlines()
 
 
 @pytest.fixture
@@ -82,62 +83,75 @@ def copy(tmp_path):
     return Copy(tmp_path)
 
 
-@pytest.mark.parametrize("words", [["nosuch"], ["static", "nosuch"], ["--quick", "static"], ["nodes"], ["static asan"]])
-def test_an_unknown_name_lists_the_stages_and_runs_none(copy, words):
-    copy.add("test_new", "")
+def test_released_names_choose_stages():
+    for name in [*RELEASED_STAGES.split(), "--quick", "--full"]:
+        assert subprocess.check_output([ROOT / "scripts/test", "--list", name]).strip()
+
+
+@pytest.mark.parametrize("words", [["nosuch"], ["static", "nosuch"], ["--full", "static"], ["static spin"]])
+def test_a_wrong_name_runs_nothing(copy, words):
     said, code = copy.run(*words)
-    assert code == 2 and {"static", "compat", "docs", "test_new"} <= set(" ".join(said[1:]).split())
-    assert not (copy.folder / "calls").exists()
+    assert (code, copy.calls()) == (2, [])
+    assert "--full" in words or "default: built last static" in said
 
 
-def test_a_whole_run_has_the_cheap_stages_first_and_goes_on_after_a_failure(copy):
-    copy.add("test_new", "def test_one(): pass")
-    said, code = copy.run(fails="check layers sizes names citations new_files lint formatting")
-    order = copy.first_calls("setup", "check layers", "ctest --test-dir build/asan", "cmake --build --preset release", "check purity",
-                             "docs", "attack", "demo", "run --smoke", "check tidy_new headers")
-    assert None not in order and order == sorted(order)
-    rules = re.search(r"^rules=\((.*)\)$", (ROOT / "scripts/check").read_text(), re.MULTILINE)[1].split()
-    assert set(rules) <= {word for call in copy.calls() if call.startswith("check ") for word in call.split()}
-    assert any("ok    e2e: test_new.py" in line for line in said)
-    assert code == 1 and said[-1].endswith(" passed, 1 failed, 1 skipped")
+def test_the_default_goes_on_after_a_failure(copy):
+    said, code = copy.run(fails="note static")
+    assert (said[-1], code) == ("4 passed, 1 failed, 0 skipped", 1)
+    assert copy.calls() == ["setup build lint", "note static", "cmake --preset release", "cmake --build --preset release -t one",
+                            "note built", "note last"]
 
 
-def test_quick_builds_once_and_starts_no_node(copy):
-    said, code = copy.run("--quick")
-    assert (said[-1], code) == ("8 passed, 0 failed, 0 skipped", 0)
-    assert None not in copy.first_calls("check layers", "ctest --test-dir build/release", "brigade-sim")
-    assert copy.first_calls("cmake --preset asan", "docs", "client_documents") == [None] * 3
+def test_a_stage_installs_only_what_it_needs(copy):
+    assert copy.run("spin")[1] == 0 and copy.calls() == ["setup spin", "note spin"]
+    assert copy.run("--needs") == (["build lint"], 0) and copy.calls() == []
 
 
-def test_spin_installs_its_tool_and_builds_nothing(copy):
-    said, code = copy.run("spin")
-    assert (said[-1], code) == ("3 passed, 0 failed, 0 skipped", 0)
-    assert copy.calls() == ["setup --test", "install spin", "check "]
+def test_a_failed_build_ends_its_piece(copy):
+    assert copy.run("--full", fails="cmake --preset release")[1] == 1
+    assert [call for call in copy.calls() if call.startswith("note")] == ["note static", "note spin"]
 
 
-def test_a_failed_build_ends_the_run(copy):
-    said, code = copy.run("static", "tests/e2e/docs", fails="cmake --preset release")
-    assert (said[-1], code) == ("2 passed, 1 failed, 0 skipped", 1)
-    assert copy.first_calls("docs") == [None]
+def test_full_goes_on_where_it_stopped_until_a_file_changes(copy):
+    assert copy.run("--full", fails="note spin")[1] == 1
+    copy.write(PIECES, "changed")
+    assert copy.run("--full", fails="note spin")[1] == 1 and "note static" in copy.calls()
+    assert copy.run("--full")[1] == 0 and copy.calls() == ["setup spin", "note spin"]
+    assert copy.run("--full")[1] == 0 and "note static" in copy.calls()
+
+
+def test_stages_run_beside_each_other(copy):
+    os.mkfifo(copy.folder / "pipe")
+    copy.write('default = [{name = "one", run = "timeout 60 cat pipe"}, {name = "two", run = "timeout 60 tee pipe"}]')
+    assert copy.run()[0][-1] == "2 passed, 0 failed, 0 skipped"
+
+
+def test_strict_fails_on_skips_that_are_not_listed(copy):
+    copy.write("""default = [{name = "one", run = "echo SKIPPED: listed; echo SKIPPED: new"}, {name = "two", run = "exit 77"}]
+                  skips = {"one: listed" = "A reason."}""")
+    assert copy.run()[0][-1] == "1 passed, 0 failed, 3 skipped"
+    said, code = copy.run("--strict")
+    assert (said[-1], code) == ("1 passed, 2 failed, 1 skipped", 1)
 
 
 # Setup and the build are two of those that pass.
 @pytest.mark.parametrize(("text", "counted"), [
-    (MIXED, "4 passed, 3 failed, 4 skipped"),
-    ("import pytest\npytestmark = pytest.mark.alone\ndef test_one(): pass", "3 passed, 0 failed, 0 skipped"),
-    ("import skips\nskips.skip_test('it cannot run alone')", "2 passed, 0 failed, 1 skipped"),
-    ("import nosuch  # alone", "2 passed, 1 failed, 0 skipped"),
+    (MIXED, "3 passed, 3 failed, 4 skipped"),
+    ("import skips\nskips.skip_test('it cannot run')", "2 passed, 0 failed, 1 skipped"),
+    ("import nosuch", "2 passed, 1 failed, 0 skipped"),
     ("", "2 passed, 1 failed, 0 skipped"),
-], ids=["mixed", "all alone", "all skipped", "broken", "empty"])
+], ids=["mixed", "all skipped", "broken", "empty"])
 def test_each_test_of_a_pytest_file_counts_once(copy, text, counted):
-    copy.add("test_new", text)
+    copy.write(PYTEST_FILE, text)
     said, code = copy.run("test_new")
     assert (said[-1], code) == (counted, 0 if " 0 failed" in counted else 1)
-    assert any("test_new.py, alone" in line for line in said) == ("mark.alone" in text)
 
 
-def test_no_test_begins_after_a_signal(copy):
-    copy.add("test_new", "import time\ndef test_one(): open('first', 'w'); time.sleep(600)\ndef test_two(): open('second', 'w')")
+def test_a_signal_ends_all_processes_and_no_test_begins(copy):
+    copy.write(PYTEST_FILE, """import subprocess, termination, time
+termination.stop_cleanly_at_signals()
+def test_one(): subprocess.Popen("exec flock held sh -c 'touch first; sleep 600'", shell=True); time.sleep(600)
+def test_two(): open('second', 'w')""")
     process = copy.start("test_new")
     try:
         until((copy.folder / "first").exists, "the first test runs")
@@ -145,3 +159,4 @@ def test_no_test_begins_after_a_signal(copy):
         process.terminate()
         process.communicate(timeout=PATIENCE)
     assert process.returncode == 143 and not (copy.folder / "second").exists()
+    subprocess.run(["flock", copy.folder / "held", "true"], check=True, timeout=PATIENCE)

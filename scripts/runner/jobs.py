@@ -1,0 +1,88 @@
+"""Runs stages as processes, several at once."""
+
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from manifest import ROOT, Stage
+
+LOGS = Path("build/test-logs")
+# End-to-end tests wait most of the time.
+AT_ONCE = min(12, 3 * len(os.sched_getaffinity(0)))
+# Only for hangs, so that the other stages still get their turn.
+TEST_SECONDS, OTHER_SECONDS = 20 * 60, 90 * 60
+CLEANUP_SECONDS = 60
+
+
+def with_descendants(pid: int) -> list[int]:
+    found = [pid]
+    with contextlib.suppress(OSError):  # it may end meanwhile
+        for children in Path(f"/proc/{pid}/task").glob("*/children"):
+            found += [one for child in children.read_text().split() for one in with_descendants(int(child))]
+    return found
+
+
+class Job:
+    def __init__(self, stage: Stage) -> None:
+        self.stage = stage
+        self.log = LOGS / (re.sub(r"\W+", "_", stage.name) + ".log")
+        self.seconds = self.cpu_seconds = 0.0
+        self.stopped = False
+        self._begun = time.monotonic()
+        self._deadline = self._begun + (TEST_SECONDS if stage.file else OTHER_SECONDS)
+        LOGS.mkdir(parents=True, exist_ok=True)
+        with self.log.open("wb") as log:
+            self.process = subprocess.Popen(["bash", "-eo", "pipefail", "-c", stage.run], cwd=ROOT, stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log)
+
+    def stop(self) -> None:
+        """Asks its processes to end. The second call kills them."""
+        for pid in with_descendants(self.process.pid):
+            with contextlib.suppress(OSError):
+                os.kill(pid, signal.SIGKILL if self.stopped else signal.SIGTERM)
+        self.stopped, self._deadline = True, time.monotonic() + CLEANUP_SECONDS
+
+    def has_ended(self) -> bool:
+        if self.process.returncode is None:
+            pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+            if pid:
+                self.process.returncode = os.waitstatus_to_exitcode(status)
+                self.seconds, self.cpu_seconds = time.monotonic() - self._begun, usage.ru_utime + usage.ru_stime
+            elif time.monotonic() > self._deadline:
+                self.stop()
+        return self.process.returncode is not None
+
+
+class Jobs:
+    """After a signal, it stops every stage that runs, and then ends the program."""
+
+    def __init__(self) -> None:
+        self._signals: list[int] = []
+        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, lambda caught, _: self._signals.append(caught))
+
+    def run(self, stages: list[Stage], at_once: int = AT_ONCE) -> Iterator[Job]:
+        """Starts the stages in order, and yields each job when it has ended."""
+        waiting = list(stages)
+        running: list[Job] = []
+        try:
+            while waiting or running:
+                time.sleep(0.05)
+                if self._signals:
+                    raise SystemExit(128 + self._signals[0])
+                for job in [job for job in running if job.has_ended()]:
+                    running.remove(job)
+                    yield job
+                if waiting and len(running) < at_once:
+                    running.append(Job(waiting.pop(0)))
+        finally:
+            for job in running:
+                if not job.has_ended():
+                    job.stop()
+            while running := [job for job in running if not job.has_ended()]:
+                time.sleep(0.05)
