@@ -1,5 +1,5 @@
 // What happens in one run of the mixed world, as text that can be saved and run again. Each line is
-// a step: its time in milliseconds, a verb, and fields. docs/internals/testing.md lists the verbs.
+// a step: its time in milliseconds, a verb, and fields. docs/internals/simulator.md has the verbs.
 //
 //   0 cluster nodes=3 shards=2
 //   0 apply limit=a per=key window=day terms=,100
