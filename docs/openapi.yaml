@@ -1584,7 +1584,7 @@ components:
 
     # ---- overrides ----
     KeyOverrideRequest:
-      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`; `starts_on` and `time_zone` may stand alone or beside any terms. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed.
+      description: Send `rate` and `burst`, or `block`; or `in_flight`; or both. Or send only `plan`, or only `exempt`. For a calendar quota, send `burst` without `rate`; `starts_on` and `time_zone` may stand alone or beside any terms. Send at most one of `for_ms` and `expires_ms`. Without `layer`, the terms choose their layer, and those above it are removed. The node also accepts a KeyOverride that it has returned, and ignores the fields that only replies have.
       type: object
       additionalProperties: false
       required: [reason]

@@ -9,6 +9,7 @@
 
 #include "api/config/limits_file.h"
 #include "api/http/json_fields.h"
+#include "api/http/json_limits.h"
 #include "api/http/json_views.h"
 #include "base/value_text.h"
 #include "node/types/key_layers.h"
@@ -150,6 +151,53 @@ void read_share(JsonFields& fields, node::OverrideRule& rule) {
   }
 }
 
+// Lets a client write back the override that it has read. A subject other than the URL's stays,
+// and is refused. So is an attempt to choose the window.
+void drop_reply_fields(nlohmann::json& body, const Pair& pair, bucket::Window window) {
+  const auto drop_if_equal = [&](const char* field, const std::string& text) {
+    if (body.contains(field) && (body[field].is_null() || body[field] == text)) {
+      body.erase(field);
+    }
+  };
+  drop_if_equal("limit", pair.limit);
+  drop_if_equal("node", pair.node);
+  drop_if_equal("key", pair.key);
+  drop_if_equal("window", window_text(window));
+  if (body.contains("layers")) {
+    body.erase("window");  // it may be a copy from another limit
+  }
+  for (const char* field : {"layers", "removed", "plan_missing", "warnings"}) {
+    body.erase(field);
+  }
+}
+
+// How many `layers` the body has, if its `layer` only repeats the highest of them. Otherwise 0.
+std::size_t echoed_layers(const nlohmann::json& body) {
+  const auto layers = body.find("layers");
+  const bool echoes = layers != body.end() && layers->is_array() && !layers->empty() &&
+                      body.contains("layer") && layers->front().contains("layer") &&
+                      layers->front()["layer"] == body["layer"];
+  return echoes ? layers->size() : 0;
+}
+
+// An echoed layer is not the client's choice: the terms may have changed, or the cluster may have
+// no layers yet. But timed terms stay timed, or they could give a lasting layer below them an end.
+void read_layer(JsonFields& fields, std::size_t echoed, node::OverrideRule& rule) {
+  std::string name;
+  fields.text("layer", name, kNameMax);
+  const auto layer = node::parse_layer(name);
+  if (!layer) {
+    fields.fail("layer: " + layer.error().message);
+    return;
+  }
+  rule.layer = *layer;
+  const bool stays_timed =
+      echoed > 1 && *layer == node::KeyLayer::kTimed && node::check_layer(rule);
+  if (echoed > 0 && !stays_timed) {
+    rule.layer = node::KeyLayer::kNone;
+  }
+}
+
 std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, Pair pair,
                                                    std::int64_t wall_ms, bucket::Window window) {
   auto object = parse_json_object(request.body);
@@ -159,6 +207,8 @@ std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, P
   if (!object) {
     return bad_request(object.error().message);
   }
+  const std::size_t echoed = echoed_layers(*object);
+  drop_reply_fields(*object, pair, window);
   node::OverrideRule rule;
   std::int64_t for_ms = 0;
   JsonFields fields(*object, "override");
@@ -175,23 +225,17 @@ std::variant<AdminCall, HttpResponse> put_override(const HttpRequest& request, P
   fields.milliseconds("for_ms", for_ms, 1, kYearMs);
   fields.integer("expires_ms", rule.expires_ms, 0, wall_ms + kYearMs);
   pair.key.empty() ? read_share(fields, rule) : read_key_terms(fields, window, rule.terms);
-  if (!pair.key.empty() && fields.has("layer")) {
-    std::string name;
-    fields.text("layer", name, kNameMax);
-    if (const auto layer = node::parse_layer(name)) {
-      rule.layer = *layer;
-    } else {
-      fields.fail("layer: " + layer.error().message);
-    }
-  }
   if (for_ms != 0 && rule.expires_ms != 0) {
     fields.fail("expected for_ms or expires_ms, not both");
   }
-  if (const auto status = fields.done(); !status) {
-    return bad_request(status.error().message);
-  }
   if (for_ms != 0) {
     rule.expires_ms = wall_ms + for_ms;
+  }
+  if (!pair.key.empty() && fields.has("layer")) {
+    read_layer(fields, echoed, rule);
+  }
+  if (const auto status = fields.done(); !status) {
+    return bad_request(status.error().message);
   }
   const node::Override wanted{.limit = std::move(pair.limit),
                               .node = std::move(pair.node),
