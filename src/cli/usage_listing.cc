@@ -49,7 +49,7 @@ std::string runs_out_cell(const json& key) {
 
 std::string csv_key(std::string_view key) {
   // Escaping turns a leading tab or carriage return into a backslash and a letter.
-  const std::string text = printable_key(key);
+  const std::string text = printable(key) == key ? std::string(key) : printable_key(key);
   const std::size_t first = text.find_first_not_of(' ');
   const bool is_formula = first != std::string::npos &&
                           std::string_view("=+-@'").find(text[first]) != std::string::npos;

@@ -69,7 +69,8 @@ class SharedTime {
   double ends_ms_ = std::numeric_limits<double>::infinity();
 };
 
-// A quoted CSV field that a spreadsheet takes for text, whatever the key is.
+// A quoted CSV field that a spreadsheet takes for text, whatever the key is. Printable text keeps
+// its backslashes, because no CSV reader undoes escapes.
 std::string csv_key(std::string_view key);
 
 }  // namespace brigade::cli

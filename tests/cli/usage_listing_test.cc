@@ -77,8 +77,14 @@ TEST_CASE("the limits of a bill may have different calendars, but no window may 
   CHECK_FALSE(billed_at.narrow_to(window(11, 12)));
 }
 
-TEST_CASE("a key with a backslash does not look like one with a control character") {
-  CHECK(csv_key("a\\n") == R"("a\\n")");
+TEST_CASE("CSV doubles the backslashes only of a key that needs escapes") {
+  CHECK(csv_key("CORP\\ann") == R"("CORP\ann")");
+  CHECK(csv_key("\\\\Zoë\\n\\") == R"("\\Zoë\n\")");
+  CHECK(csv_key("a\\\n") == R"("a\\\n")");
+  CHECK(csv_key("a\\\xff") == R"("a\\\xff")");
+}
+
+TEST_CASE("in a table, a key with a backslash does not look like one with a control character") {
   Table table({{"KEY"}});
   table.row({shown_key("a\\n")});
   table.row({shown_key("a\n")});
