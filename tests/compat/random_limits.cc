@@ -65,7 +65,13 @@ void vary_window(LimitSpec& spec, base::Prng& rng) {
                          .day = one_of<std::uint8_t>(rng, {1, 1, 5})};
     return;
   }
-  spec.window = one_of(rng, {Window::kNone, Window::kDay, Window::kWeek, Window::kMonth});
+  spec.window = one_of(rng, {Window::kNone, Window::kNone, Window::kDay, Window::kWeek,
+                             Window::kMonth, Window::kHour, Window::kQuarter});
+  if (!spec.has_windows()) {
+    spec.overage = {};
+    spec.notify_at = {};
+    spec.count_all = false;
+  }
   spec.window_start = {};
   set_amounts(spec, spec.burst.floor(), some_fill_seconds(rng));
 }
@@ -93,6 +99,12 @@ std::vector<LimitSpec> usual_limits() {
   add({.name = "ids", .per_key = true, .mode = kStrict}, 700);
   add({.name = "daily", .per_key = true, .window = Window::kDay}, 1);
   add({.name = "monthly", .per_key = true, .mode = kStrict, .window = Window::kMonth}, 1, false);
+  add({.name = "yearly",
+       .mode = kStrict,
+       .priorities = {{.name = "low", .reserved = 300}},
+       .window = Window::kYear,
+       .charges = true},
+      1);
   add({.name = "slots", .in_flight = 20, .adapt = {.min_slots = 2}}, 5);
   return limits;
 }
@@ -148,6 +160,28 @@ LimitSpec with_groups(LimitSpec spec, base::Prng& rng) {
   if (rng.chance(2, 3)) {
     spec.ban = {.after = 3, .within = base::seconds(10), .lasts = base::seconds(600)};
   }
+  return spec;
+}
+
+LimitSpec with_billing(LimitSpec spec, base::Prng& rng) {
+  spec.regional = rng.chance(1, 6);
+  if (spec.ban.enabled()) {
+    spec.ban.grow = one_of<std::uint32_t>(rng, {0, 2});
+    spec.ban.longest = spec.ban.lasts * spec.ban.grow;
+  }
+  if (!spec.has_windows()) {
+    return spec;
+  }
+  spec.overage = base::Tokens::whole(one_of(rng, {0, 30}));
+  spec.notify_at = {one_of<std::uint16_t>(rng, {20, 50}), 100};
+  spec.count_all = rng.chance(1, 2);
+  std::vector<bucket::Plan> plans(spec.plans.list().begin(), spec.plans.list().end());
+  for (bucket::Plan& plan : plans) {
+    if (plan.terms.sets_rate() && !plan.terms.blocked() && rng.chance(1, 3)) {
+      plan.terms.overage = base::Tokens::whole(one_of(rng, {0, 50}));
+    }
+  }
+  spec.plans = bucket::Plans(std::move(plans));
   return spec;
 }
 

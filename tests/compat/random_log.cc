@@ -63,10 +63,12 @@ void RandomLog::step() {
       change_override(limit);
     } else if (roll < 34 && limit.ban.enabled()) {
       change_bans(limit);
+    } else if (roll >= 34 && roll < 64 && store_.has_counters(limit.name)) {
+      roll < 42 ? sell(limit) : count(limit);
     } else if (roll >= 34 && roll < 44 && limit.has_windows()) {
       begin_window(limit);
-    } else if (roll >= 44 && roll < 64 && store_.has_counters(limit.name)) {
-      roll < 52 ? sell(limit) : count(limit);
+    } else if (roll >= 44 && roll < 54 && lacks_counters(limit)) {
+      convert(limit);
     } else if (roll >= (limit.per_key ? 78 : 96)) {
       change_keys(limit);
     } else {
@@ -87,7 +89,7 @@ bool RandomLog::add(const node::Command& command) {
 }
 
 void RandomLog::add_entry(const std::string& command) {
-  Records changes = apply_entry(store_, log_.size() + 1, command).value();
+  Records changes = apply_entry(store_, log_.size() + 1, command, pages_).value();
   std::erase_if(changes, [&](const auto& one) {
     return std::exchange(stored_[one.first], one.second) == one.second;
   });
@@ -140,6 +142,9 @@ bool RandomLog::declare(const LimitSpec& spec, Configure command) {
   command.stamp = later();
   command.limits = {spec};
   command.wall_ms = knows(node::kBillingVersion) ? window_ : 0;
+  if (!command.restore && lacks_counters(spec)) {
+    command.counted = {spec.name};
+  }
   if (!store_.is_home(spec.name)) {
     command.versions = {node::Version(rng_.chance(1, 10) ? 1 : log_.size())};
   }
@@ -155,9 +160,8 @@ void RandomLog::change_limit(const LimitSpec& usual) {
     } else if (usual.per_key && knows(node::kCustomersVersion) && rng_.chance(3, 4)) {
       spec = with_groups(usual, rng_);
     }
-    if (spec.has_windows() && knows(node::kBillingVersion) && rng_.chance(1, 2)) {
-      spec.overage = Tokens::whole(one_of(rng_, {0, 30}));
-      spec.notify_at = {20, 100};
+    if (knows(node::kBillingVersion) && rng_.chance(2, 3)) {
+      spec = with_billing(spec, rng_);
     }
     Configure command{.prune = rng_.chance(1, 100)};
     if (known != nullptr) {
@@ -230,6 +234,8 @@ void RandomLog::use(const LimitSpec& limit) {
     mark_slots(limit);
   } else if ((limit.mode == bucket::Mode::kStrict) != rng_.chance(1, 30)) {
     take_strictly(limit);
+  } else if (store_.has_counters(limit.name) && rng_.chance(9, 10)) {
+    count(limit);
   } else if (bucket::kind_of(limit) == bucket::LimitKind::kInMemory && rng_.chance(1, 2)) {
     Configure command{.stamp = later()};
     add_leaders_memory(limit, command);
@@ -298,6 +304,15 @@ void RandomLog::take_strictly(const LimitSpec& limit) {
                                .cost = rng_.chance(1, 2) ? amount : Tokens{}});
     }
   }
+  if (knows(node::kBillingVersion)) {
+    batch.wall_ms = window_;
+    batch.ids_kept = rng_.chance(1, 20) ? 3 : 0;
+    batch.reservations_kept = rng_.chance(1, 20) ? 1 : 0;
+    node::StrictTake& take = batch.takes.back();
+    take.no_room = rng_.chance(1, 10);
+    take.priority = !limit.priorities.empty() && rng_.chance(1, 2) ? "low" : "";
+    take.only_counts = limit.count_all && rng_.chance(1, 4);
+  }
   add(batch);
 }
 
@@ -365,53 +380,6 @@ void RandomLog::mark_slots(const LimitSpec& limit) {
                  .ends = rng_.chance(1, 3) ? now_ + limit.hold : node::ShardTime{0}}},
       .learned = {{.limit = limit.name,
                    .learned = {.limit = one_of(rng_, {4.0, 9.5}), .unloaded_latency = 0.25}}}});
-}
-
-// A table may hear of a window late, or twice.
-void RandomLog::begin_window(const LimitSpec& limit) {
-  window_ += rng_.between(0, 2) * bucket::kMsPerDay;
-  node::SpendAhead command{.stamp = later()};
-  const Key key = key_of(limit);
-  for (const std::string& table : tables_of(limit)) {
-    if (rng_.chance(9, 10)) {
-      command.spends.push_back({.ledger = {table, key.id.key}, .window = window_});
-    }
-  }
-  if (knows(node::kCustomersVersion)) {
-    command.corrections.push_back({.table = key.policy.name,
-                                   .keys = {{key.id.key, Tokens::whole(one_of(rng_, {-2, 3}))}},
-                                   .incomplete = rng_.chance(1, 8)});
-  }
-  add(command);
-}
-
-void RandomLog::sell(const LimitSpec& limit) {
-  const Key key = key_of(limit);
-  Configure command{.stamp = later()};
-  command.top_up = {.key = key.id,
-                    .text = key.text,
-                    .order = {.id = some_request().low,
-                              .at_ms = window_,
-                              .amount = Tokens::whole(one_of(rng_, {-5, 40})),
-                              .this_window = rng_.chance(1, 3)}};
-  add(command);
-}
-
-// What the owner of a quota logs: a key's counter, and perhaps a window of that key's calendar.
-void RandomLog::count(const LimitSpec& limit) {
-  const Key key = key_of(limit);
-  const node::CounterTables::Table& table = *store_.counters().counting(limit.name);
-  bucket::Counter counter = store_.counter(table, key.id.key);
-  counter.count(key.policy, table.head.age_of(counter), part_of(key.policy.burst),
-                bucket::Counting::kCharge);
-  node::CounterUpdate update{.limit = limit.name,
-                             .keys = {{.key = key.id.key, .counter = counter, .text = key.text}},
-                             .act = static_cast<node::CounterUpdate::Act>(rng_.below(3))};
-  if (rng_.chance(1, 4)) {
-    window_ += rng_.between(0, 40) * bucket::kMsPerDay;
-    update.windows = {{.calendar = counter.calendar, .number = window_}};
-  }
-  add(node::LogCounters{.stamp = later(), .updates = {update}, .wall_ms = window_});
 }
 
 // ---- bans, leaders and nodes ----
@@ -503,12 +471,22 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
                                      .window_began_ms = table.window,
                                      .buckets = table.keys.listing(SIZE_MAX, base::TimePoint(now_)),
                                      .group = node::TableId(name).group()});
+    if (knows(node::kKeptRecordsVersion) && limit.per_key && rng_.chance(1, 4)) {
+      step.restore->buckets.back().kept = {{.key = key.id.key, .minted = part_of(limit.burst)}};
+    }
   }
   for (const node::StateRecord& record : store_.records()) {
     const auto* const own = std::get_if<node::KeyRecord>(&record);
     const auto* const ban = std::get_if<node::BanRecord>(&record);
     if (own != nullptr && own->id.limit == limit.name && rng_.chance(4, 5)) {
-      step.keys.push_back({.id = own->id, .key = own->key, .rule = {.terms = own->in_force()}});
+      const bool has_layers = knows(node::kLayersVersion);
+      step.keys.push_back({.id = own->id,
+                           .key = own->key,
+                           .rule = {.terms = has_layers ? own->declared : own->in_force()}});
+      for (const node::OverrideRule& layer : has_layers ? own->by_hand : node::KeyLayers()) {
+        step.keys.push_back(
+            {.act = KeyChange::Act::kOverride, .id = own->id, .key = own->key, .rule = layer});
+      }
     } else if (ban != nullptr && ban->id.limit == limit.name) {
       step.restore->bans.push_back(*ban);
     }
@@ -521,12 +499,7 @@ void RandomLog::save(const LimitSpec& limit, Configure& step) {
     step.restore->overrides.push_back(
         {.limit = limit.name, .node = some_node(), .rule = {.pin = Tokens::whole(9)}});
   }
-  if (limit.has_windows() && knows(node::kCustomersVersion)) {
-    step.restore->usage.push_back(
-        {.limit = limit.name,
-         .present = {.number = window_},
-         .keys = {{.key = key.id.key, .text = key.text, .used = part_of(limit.burst)}}});
-  }
+  save_use(limit, *step.restore);
   step.restore->ids.push_back({.id = some_request(), .remaining = Tokens::whole(1)});
 }
 
@@ -557,7 +530,13 @@ void RandomLog::restore() {
     }
   }
   throttle(2);  // from before the restore
-  add(step_of(Restore::Step::kFinish));
+  Configure finish = step_of(Restore::Step::kFinish);
+  for (const auto& [name, config] : store_.limits()) {
+    if (lacks_counters(config.spec)) {
+      finish.counted.push_back(name);
+    }
+  }
+  add(finish);
   for (int i = 0; i < 3; ++i) {
     step();
   }

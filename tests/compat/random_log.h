@@ -52,6 +52,8 @@ class RandomLog {
   void take_strictly(const bucket::LimitSpec& limit);
   void spend_ahead(const bucket::LimitSpec& limit);
   void mark_slots(const bucket::LimitSpec& limit);
+  [[nodiscard]] bool lacks_counters(const bucket::LimitSpec& limit) const;
+  void convert(const bucket::LimitSpec& limit);
   void begin_window(const bucket::LimitSpec& limit);
   void sell(const bucket::LimitSpec& limit);
   void count(const bucket::LimitSpec& limit);
@@ -61,6 +63,7 @@ class RandomLog {
   void change_session();
   void throttle(std::uint64_t keys);
   void save(const bucket::LimitSpec& limit, node::Configure& step);
+  void save_use(const bucket::LimitSpec& limit, node::Restore& step);
   void restore();
 
   base::Prng rng_;
@@ -68,6 +71,7 @@ class RandomLog {
   std::vector<bucket::LimitSpec> usual_;
   Log log_;
   Records stored_;
+  Records pages_;
   node::ShardTime now_{0};
   std::int64_t window_ = 20'000 * bucket::kMsPerDay;
   std::uint64_t requests_ = 8;

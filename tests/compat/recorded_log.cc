@@ -3,6 +3,7 @@
 #include <array>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include <zlib.h>
 
@@ -26,7 +27,22 @@ bool same_record(const std::optional<std::string>& recorded,
   return record && kCodec.encode(*record) == *written;
 }
 
-bool restart(node::TokenStore& store, const Records& stored) {
+bool is_page(const std::string& key) {
+  return key.starts_with(node::record_key(node::CounterPage()).front());
+}
+
+void split_page(const std::string& encoded, Records& counters) {
+  const auto page = std::get<node::CounterPage>(wire::decode_record(encoded).value());
+  for (const node::KeyCounter& one : page.keys) {
+    const node::StateRecord single = node::CounterPage{.limit = page.limit, .keys = {one}};
+    counters[node::record_key(single)] =
+        one.is_blank() ? std::nullopt : std::optional(kCodec.encode(single));
+  }
+}
+
+bool restart(node::TokenStore& store, Records stored, const Records& pages) {
+  std::erase_if(stored, [](const auto& one) { return is_page(one.first); });
+  stored.insert(pages.begin(), pages.end());
   std::vector<node::StateRecord> records;
   for (const auto& [key, value] : stored) {
     if (value && !kCodec.decode(*value, records.emplace_back())) {
@@ -101,7 +117,7 @@ bool write_log(const Log& log, const std::string& path) {
 }
 
 std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
-                                   const std::string& command) {
+                                   const std::string& command, Records& pages) {
   if (command.empty()) {
     store.begin_term();
   } else if (const auto decoded = wire::decode_command(command)) {
@@ -111,7 +127,10 @@ std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
   }
   Records written;
   for (node::RecordWrite& write : store.take_writes(kCodec)) {
-    written[write.key] = std::move(write.value);
+    if (is_page(write.key) && write.value) {
+      split_page(*write.value, written);
+    }
+    (is_page(write.key) ? pages : written)[write.key] = std::move(write.value);
   }
   return written;
 }
@@ -119,10 +138,11 @@ std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
 std::string first_difference(const Log& log, const Replay& replay) {
   node::TokenStore store(kShard, kShards, replay.bug);
   Records stored;
+  Records pages;
   for (std::size_t index = 1; index <= log.size(); ++index) {
     const Entry& entry = log[index - 1];
     const std::string name = "entry " + std::to_string(index);
-    const auto written = apply_entry(store, index, entry.command);
+    const auto written = apply_entry(store, index, entry.command, pages);
     if (!written) {
       return name + " cannot be decoded";
     }
@@ -137,7 +157,8 @@ std::string first_difference(const Log& log, const Replay& replay) {
     if (replay.bug == node::Bug::kNone) {
       store.check_invariants();
     }
-    if (replay.restart_every > 0 && index % replay.restart_every == 0 && !restart(store, stored)) {
+    if (replay.restart_every > 0 && index % replay.restart_every == 0 &&
+        !restart(store, stored, pages)) {
       return "the records after " + name + " cannot be restored";
     }
   }

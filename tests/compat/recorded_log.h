@@ -33,8 +33,10 @@ using Log = std::vector<Entry>;  // from index 1 on
 [[nodiscard]] bool write_log(const Log& log, const std::string& path);
 
 // Applies an entry as a replica does, and returns what it writes. Nothing: it cannot be decoded.
+// Each replica arranges its pages of counters in its own way, so those go to `pages`, and the
+// result has a page of its own for each counter in them.
 std::optional<Records> apply_entry(node::TokenStore& store, std::uint64_t index,
-                                   const std::string& command);
+                                   const std::string& command, Records& pages);
 
 struct Replay {
   std::size_t restart_every = 0;  // entries between restarts from the recorded records; 0: none

@@ -32,7 +32,7 @@ TEST_CASE("the logs of released cluster versions produce the records that they p
     CHECK(first_difference(log, {.restart_every = 50}) == "");
     ++logs;
   }
-  CHECK(logs >= 2);
+  CHECK(logs >= 3);
 }
 
 TEST_CASE("a recorded log notices a change in how entries are applied") {
@@ -50,6 +50,11 @@ TEST_CASE("a recorded log notices a change in how entries are applied") {
           {kAllowanceSwept, kDefaultLevelLeft, kIdlePlanUnmixed, kKeyNotMoved, kLateRestoreStep,
            kLossUnannounced, kLostPlanUnmixed, kMatchedWithoutText, kMovedFromFull, kPlanFromFull,
            kRemovedQuotaDrains, kSpreadRestoredFull, kUseUncorrected, kZoneChangeRefills});
+  notices("version-10.gz",
+          {kCalendarChangeRefills, kConvertedFromFull, kCounterNotWithheld, kDefaultLevelSpread,
+           kFullerRecordDropped, kKeyCalendarNotWithheld, kLowerLayersLost, kMixedRecordSwept,
+           kMixedRecordUnlisted, kNoticeNotStored, kNoticeRepeated, kPlanRecordReplaced,
+           kSameTermsDeclared, kTopUpRepeated});
 }
 
 TEST_CASE("a replica that restarts applies a random log of the newest version like the others") {
