@@ -29,7 +29,7 @@ class RefusedError extends Error {
  * @param {number[]} overloaded
  * @returns {Outcome}
  */
-function outcomeOfStatus(status, outgoing, overloaded) {
+function outcomeOfStatus(status, outgoing, overloaded = OVERLOADED) {
   if (overloaded.includes(status) || (outgoing && status === 429)) return 'overload';
   return status >= 200 && status < 400 ? 'ok' : 'ignore';
 }

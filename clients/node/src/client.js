@@ -6,6 +6,7 @@ const {LEFT, Node, SETTLING_MS, Silence} = require('./connection');
 const {costWord} = require('./costs');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
+const {SHIPPED, asDecisions} = require('./own_acquire');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, encode} = require('./resp');
@@ -88,10 +89,7 @@ class Client {
       }
     }
     const [{limit, key, cost, priority, reserve, id}] = requests;
-    const one = await this.acquire(limit, {key, cost, priority, reserve, id, waitMs});
-    const {decided, admitted, retryAfterMs, reason = null} = one;
-    return {decided, admitted, retryAfterMs, refusedBy: decided && !admitted ? limit : null, reason,
-      results: decided ? [one] : [], headers: {}};
+    return asDecisions(limit, await this.acquire(limit, {key, cost, priority, reserve, id, waitMs}));
   }
 
   // What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans.
@@ -375,5 +373,7 @@ function shuffled(nodes) {
   }
   return nodes;
 }
+
+SHIPPED.add(Client.prototype.acquire).add(Client.prototype.acquireAll);
 
 module.exports = {Client, RefusedError, RequestError, addressKey};

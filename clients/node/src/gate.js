@@ -2,6 +2,7 @@
 // What the middlewares of all frameworks do with a request and its decision.
 const {RequestError} = require('./client');
 const {forbidsKey, keyWord} = require('./keys');
+const {acquireOne} = require('./own_acquire');
 const {watchResponse} = require('./responses');
 const {Warnings} = require('./warnings');
 
@@ -21,6 +22,8 @@ const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null
 class Gate {
   #client;
   #limits;
+  /** @type {import('./client').Client['acquireAll']} */
+  #acquire;
   #skip;
   #headers;
   #refusal;
@@ -35,6 +38,7 @@ class Gate {
     }
     this.#client = client;
     this.#limits = limits ?? [{name: String(limit), key}];
+    this.#acquire = limits ? (wanted) => client.acquireAll(wanted) : ([one]) => acquireOne(client, one);
     this.#skip = [skip].flat();
     this.#headers = headers;
     this.#refusal = refusal;
@@ -57,10 +61,10 @@ class Gate {
     for (const limit of this.#limits) wanted.push(await requestOf(limit, request));
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
-    const decisions = !fits ? NEVER : await this.#client.acquireAll(wanted).catch((error) => this.#undecided(error));
+    const decisions = !fits ? NEVER : await this.#acquire(wanted).catch((error) => this.#undecided(error));
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
-    const ends = decisions.results.map((one, i) => this.#client.begin(this.#limits[i].name, one));
+    const ends = decisions.results.map((one, i) => this.#client.begin?.(this.#limits[i].name, one));
     if (ends.some(Boolean)) {
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, async (outcome) => {
         ends.forEach(async (end, i) => end?.(outcome, await this.#used(this.#limits[i], request, response)));

@@ -187,7 +187,9 @@ class BaseClient:
         """A scope around an outgoing call, for `with` (Client) or `async with` (AsyncClient). Entering it acquires, and raises
         Refused unless admitted. It renews the call's slot, and leaving it tells the limit how the call ended. `reserve`: the
         call's `cost` can refund tokens of a limit without slots, too."""
-        options = {"cost": cost, "wait_ms": wait_ms, "priority": priority, "reserve": reserve}
+        options = {"cost": cost, "wait_ms": wait_ms, "priority": priority}
+        if reserve:  # an application's own acquire() may not take it
+            options["reserve"] = reserve
         return self._scope(self, limit, (key, priority), lambda: self.acquire(limit, key, **options))
 
     def undecided(self):

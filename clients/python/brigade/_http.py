@@ -8,7 +8,7 @@ import numbers
 import time
 import typing
 
-from ._base import Decision, Decisions, RequestError, forbids_key
+from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call
 from ._keys import is_pending, key_bytes, wait_for
 
@@ -16,6 +16,7 @@ SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
+SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application can patch them
 
 
 @dataclasses.dataclass(frozen=True)
@@ -75,9 +76,9 @@ class HttpLimit:
                 return end.value
             if isinstance(value, _Acquire):
                 try:
-                    value = self.client.acquire_all(value)
+                    value = value()
                 except RequestError as error:
-                    value = self.undecided(error)
+                    value = _as_decisions(self.undecided(error))
             elif is_pending(value):
                 value = wait_for(value)
 
@@ -90,9 +91,10 @@ class HttpLimit:
                 return end.value
             if isinstance(value, _Acquire):
                 try:
-                    value = await self.client.acquire_all(value)
+                    value = value()
+                    value = await value if is_pending(value) else value
                 except RequestError as error:
-                    value = self.undecided(error)
+                    value = _as_decisions(self.undecided(error))
             elif is_pending(value):
                 value = await value
 
@@ -101,7 +103,7 @@ class HttpLimit:
         for rule in self._skip:
             if (yield rule(request)) if callable(rule) else _skips(rule, request.method, path):
                 return Verdict({})
-        wanted = _Acquire()
+        wanted = []
         for limit in self.limits:
             key = yield (self.key_of(request) if self.limit is not None else limit.key and limit.key(request))
             key = None if key is None and not limit.key else key_bytes(key or "-") or b"-"
@@ -110,9 +112,7 @@ class HttpLimit:
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
-        decisions = (yield wanted) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
-        if isinstance(decisions, Decision):  # of undecided()
-            decisions = Decisions(decisions.decided, decisions.admitted, decisions.retry_after_ms)
+        decisions = (yield from self._decide(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, one, request) for limit, one in zip(self.limits, decisions.results)
@@ -127,6 +127,17 @@ class HttpLimit:
         if isinstance(body, (str, bytes)):
             return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
         return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
+
+    def _decide(self, wanted):
+        """With `limit` and `key`, an application's own acquire() decides, unless it has its own acquire_all() too."""
+        asks_one = self.limit is not None and (_has_own(self.client, "acquire") or not hasattr(self.client, "acquire_all"))
+        if not asks_one or _has_own(self.client, "acquire_all"):
+            answer = yield _Acquire(self.client.acquire_all, wanted)
+            # A mock has every method, but only those that its test has set up give an answer.
+            if not asks_one or isinstance(getattr(answer, "admitted", None), bool):
+                return _as_decisions(answer) if isinstance(answer, Decision) else answer
+        answer = yield _Acquire(self.client.acquire, self.limit, wanted[0]["key"])
+        return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
     def _call_of(self, limit, decision, request):
         used = limit.used and functools.partial(self._used, limit, request)
@@ -147,8 +158,22 @@ class HttpLimit:
             logging.getLogger("brigade").error("limit %s: %s", ", ".join(str(limit.name) for limit in self.limits), what)
 
 
-class _Acquire(list):
-    """The requests for acquire_all()."""
+class _Acquire(functools.partial):
+    """A call of the client, which may raise RequestError."""
+
+
+def _has_own(client, name):
+    method = getattr(client, name, None)
+    return method is not None and getattr(method, "__func__", None) not in SHIPPED
+
+
+def _as_decisions(one, limit=None):
+    """`limit` has decided `one`. A stub's decision may lack the fields that its case does not need."""
+    if one.admitted:
+        return Decisions(getattr(one, "decided", True), True, results=(one,) if limit else ())
+    if not one.decided:
+        return Decisions(False, False)
+    return Decisions(True, False, one.retry_after_ms, limit, getattr(one, "reason", None), (one,) if limit else ())
 
 
 def _skips(rule, method, path):
