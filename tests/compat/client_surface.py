@@ -49,15 +49,19 @@ def python_surface(package: Path) -> Iterator[str]:
                 yield from members("client python brigade", [classes[name]] if name in classes else [])
 
 
+def typescript_surface(name: str, types: Path) -> Iterator[str]:
+    for owner, body in re.findall(r"^export \w+ (\w+)(.*?)(?=^export |\Z)", types.read_text(), re.DOTALL | re.MULTILINE):
+        named = re.sub(r"//.*|/\*\*.*\*/|(?<=[(,])\s*\w+\??:", "", body)  # callers do not say the names of parameters
+        yield from (f"{name}: {owner} has {one}" for one in re.findall(r"(\w+)\??[:(]", named))
+
+
 def node_surface(package: Path) -> Iterator[str]:
     for entry, file in json.loads((package / "package.json").read_text())["exports"].items():
         name = f"client node {entry}"
         for exported in re.findall(r"module\.exports = \{(.*?)\}", (package / file).read_text(), re.DOTALL):
             yield from (f"{name}: exports {one}" for one in re.findall(r"\w+", exported))
-        types = (package / file).with_suffix(".d.ts").read_text()
-        for owner, body in re.findall(r"^export \w+ (\w+)(.*?)(?=^export |\Z)", types, re.DOTALL | re.MULTILINE):
-            named = re.sub(r"//.*|(?<=[(,])\s*\w+\??:", "", body)  # callers do not say the names of parameters
-            yield from (f"{name}: {owner} has {one}" for one in re.findall(r"(\w+)\??[:(]", named))
+        yield from typescript_surface(name, (package / file).with_suffix(".d.ts"))
+    yield from typescript_surface("client node middleware", package / "src/middleware.d.ts")
 
 
 def go_surface(module: Path) -> Iterator[str]:
@@ -76,5 +80,20 @@ def go_surface(module: Path) -> Iterator[str]:
                 yield from (f"{name}: {owner}.{one} {kind}" for one in fields.split(", "))
 
 
+def java_surface(sources: Path) -> Iterator[str]:
+    for path in sources.rglob("*.java"):
+        source = re.sub(r"(?ms)^ */\*.*?\*/", "", path.read_text())
+        if not re.search(r"(?m)^public ", source):
+            continue
+        name = f"client java {path.relative_to(sources).with_suffix('')}"
+        for declaration in re.findall(r"(?m)^ *public ([^{;=]*)", source):
+            if record := re.match(r"record (\w+)(.*)", declaration, re.DOTALL):
+                yield from (f"{name}: {record[1]} has {one}" for one in re.findall(r" (\w+)[,)]", record[2]))
+            else:
+                yield f"{name}: " + re.sub(r"(?<!throws) \w+(?=[,)])", "", " ".join(declaration.split()))  # without parameters' names
+        yield from (f"{name}: {constant}" for constant in re.findall(r"(?m)^    ([A-Z_]+)[,;]?$", source))
+
+
 def client_surface(clients: Path) -> set[str]:
-    return {*python_surface(clients / "python/brigade"), *node_surface(clients / "node"), *go_surface(clients / "go")}
+    return {*python_surface(clients / "python/brigade"), *node_surface(clients / "node"), *go_surface(clients / "go"),
+            *java_surface(clients / "java/src/main/java")}

@@ -12,13 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from stored_examples import READINGS, Reading, fill
-from three_nodes import HOSTS, Cluster, Trouble, cluster_of, until
+from three_nodes import NODES, RECORDING_HOST, Cluster, Trouble, cluster_of, until
 
 OLD_FORMAT = 1  # in the promise file of release b7c2029
-
-
-def now() -> datetime.datetime:
-    return datetime.datetime.now(datetime.UTC)
+AFTER_RECORDING = datetime.timedelta(minutes=5)
+AFTER_ALL_WINDOWS = datetime.timedelta(days=400)
 
 
 def declared(cluster: Cluster) -> dict[str, Any]:
@@ -26,7 +24,7 @@ def declared(cluster: Cluster) -> dict[str, Any]:
     status = cluster.get("/v1/status")
     return {
         "cluster": {"id": status["cluster"]["id"], "shards": len(status["shards"])},
-        "members": {node: cluster.get("/v1/status", node)["node"]["id"] for node in HOSTS},
+        "members": {node: cluster.get("/v1/status", node)["node"]["id"] for node in NODES},
         "limits": {limit["name"]: limit for limit in cluster.get("/v1/limits")["limits"]},
         "overrides": {f"{one['limit']}/{one.get('node') or one.get('key')}": one
                       for one in cluster.get("/v1/overrides")["overrides"]},
@@ -52,10 +50,6 @@ def take(reading: Reading, cluster: Cluster) -> int | str:
         return str(trouble)
 
 
-def await_value(reading: Reading, cluster: Cluster, value: int) -> None:
-    until(lambda: take(reading, cluster) == value)
-
-
 def pack(folder: Path, archive: Path) -> None:
     def anonymous(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
         member.uid, member.gid, member.uname, member.gname, member.mtime = 0, 0, "", "", 0
@@ -66,16 +60,18 @@ def pack(folder: Path, archive: Path) -> None:
             tar.add(path, path.name, filter=anonymous)
 
 
-def unpack(archive: Path, folder: Path) -> None:
+def unpack(archive: Path, cluster: Cluster, recorded: str) -> None:
+    """Also sets the clock: in a later window, a program that loses all use would show the right figures."""
     with tarfile.open(archive) as tar:
         tar.extraction_filter = getattr(tarfile, "tar_filter", None)  # from Python 3.11.4 on
-        tar.extractall(folder)
+        tar.extractall(cluster.folder)
+    cluster.write_addresses()
+    cluster.set_clock(datetime.datetime.fromisoformat(recorded) + AFTER_RECORDING)
 
 
 def record_state(program: Path, directory: Path, part: str) -> None:
     archive = directory / f"{part}.tar.xz"
-    began = now()
-    with cluster_of(program) as cluster:
+    with cluster_of(program, host=RECORDING_HOST) as cluster:
         settings = ['keys="keys"'] if cluster.run("keys", "new", "keys").returncode == 0 else []
         user = cluster.run("user", "new", "ops", "users.yaml", "--may", "operate")
         if user.returncode == 0:
@@ -85,18 +81,18 @@ def record_state(program: Path, directory: Path, part: str) -> None:
         cluster.start()
         left_out = fill(cluster)
         (cluster.folder / "backup.yaml").write_text(cluster.run("limit", "get").stdout)
-        expected = {"program": cluster.run("--version").stdout.strip(), "recorded": began.isoformat("T", "seconds"),
+        expected = {"program": cluster.run("--version").stdout.strip(), "recorded": cluster.now().isoformat("T", "seconds"),
                     "token": cluster.token, "declared": declared(cluster)}
         if part == "killed":
             cluster.stop(signal.SIGKILL)
-        elif codes := [code for name in HOSTS for code in cluster.stop(signal.SIGTERM, name) if code]:
+        elif codes := [code for name in NODES for code in cluster.stop(signal.SIGTERM, name) if code]:
             raise Trouble(f"exit codes after SIGTERM: {codes}")
         pack(cluster.folder, archive)
 
     # Later programs owe only what the recorded one finds again itself.
     readings = {}
     with cluster_of(program, cluster.token) as cluster:
-        unpack(archive, cluster.folder)
+        unpack(archive, cluster, expected["recorded"])
         cluster.start()
         for reading in READINGS:
             found = take(reading, cluster)
@@ -113,7 +109,7 @@ def record_state(program: Path, directory: Path, part: str) -> None:
 
 def interrupt_conversions(cluster: Cluster) -> None:
     """Kills each node that converts its directory at random moments, later and later, until it has finished."""
-    for name in HOSTS:
+    for name in NODES:
         data, output = cluster.folder / name, cluster.folder / f"{name}.out"
         longest = 0.004
         while (data / "promise").read_bytes()[8] == OLD_FORMAT or (data / "converting").exists():
@@ -126,36 +122,36 @@ def interrupt_conversions(cluster: Cluster) -> None:
                 raise Trouble(f"{name} cannot go on with its conversion: {output.read_text()}")
 
 
+def check_later_windows(cluster: Cluster, quotas: list[Reading]) -> Iterator[str]:
+    cluster.set_clock(cluster.now() + AFTER_ALL_WINDOWS)
+    until(lambda: all(take(reading, cluster) == reading.later for reading in quotas))
+    for reading in quotas:
+        if (value := take(reading, cluster)) != reading.later:
+            yield f"{reading.name}, in a later window: {value}, expected {reading.later}"
+
+
 def check_state(program: Path, directory: Path, part: str) -> Iterator[str]:
     expected = json.loads((directory / f"{part}.json").read_text())
-    recorded = datetime.datetime.fromisoformat(expected["recorded"])
-    minted = max(0, (now() - recorded).days // 365)  # if a program counts the time in the archive
     readings = {reading.name: reading for reading in READINGS}
-    overrides = expected["declared"]["overrides"]
-    ended = {name for name, one in overrides.items() if 0 < one["expires_ms"] < (time.time() + 60) * 1000}
-    expected["declared"]["overrides"] = {name: one for name, one in overrides.items() if name not in ended}
     with cluster_of(program, expected["token"]) as cluster:
-        unpack(directory / f"{part}.tar.xz", cluster.folder)
+        unpack(directory / f"{part}.tar.xz", cluster, expected["recorded"])
         backup = cluster.run("limit", "apply", "backup.yaml", "--check")
         if backup.returncode:
             yield f"what `limit get` wrote is refused: {backup.stderr.strip()}"
         if part == "killed":
             interrupt_conversions(cluster)
         cluster.start()
-        until(lambda: not any(differences(expected["declared"], declared(cluster), "")), 20)
+        until(lambda: not any(differences(expected["declared"], declared(cluster), "")))
         found = declared(cluster)
         yield from differences(expected["declared"], found, "declared")
         for kind in ("limits", "overrides"):
-            for name in found[kind].keys() - expected["declared"][kind] - ended:
+            for name in found[kind].keys() - expected["declared"][kind]:
                 yield f"declared.{kind}.{name} is new"
         for name, (least, most) in expected["readings"].items():
-            reading = readings[name]
-            if now().strftime(reading.window) > recorded.strftime(reading.window):
-                name, least, most = f"{name}, in a later window", 1000, 1000
-                await_value(reading, cluster, most)
-            value = take(reading, cluster)
-            if isinstance(value, str) or not least <= value <= most + (minted if most > 1 or reading.loss else 0):
+            value = take(readings[name], cluster)
+            if isinstance(value, str) or not least <= value <= most:
                 yield f"{name}: {value}, expected {least}" + (f" to {most}" if most != least else "")
+        yield from check_later_windows(cluster, [readings[name] for name in expected["readings"] if readings[name].later])
         until(lambda: not any(shard.get("problems") for shard in cluster.get("/v1/shards")["shards"]))
         for shard in cluster.get("/v1/shards")["shards"]:
             yield from (f"shard {shard['id']}: {problem}" for problem in shard.get("problems", []))

@@ -1,15 +1,17 @@
 """What a release is made to store, and the readings that show whether a later program finds it again."""
 
 import dataclasses
+import datetime
 import signal
 import time
 from collections.abc import Callable
 from typing import Any
 
-from three_nodes import HOSTS, Cluster, Trouble, until
+from three_nodes import NODES, Cluster, Trouble, until
 
 SLOW = "rate: 1/365d, burst: 1000"
 CHUNK = 50  # what a crash may cost a slow bucket: 5 % of its burst (protocol 6.3)
+ALLOWANCE = 5  # what it may cost any key of a slow limit or a quota: 0.5 %
 YEAR_MS = 365 * 86_400_000  # for one token of SLOW; also the longest that an override may last
 DELETED = f"name: deleted, per: key, {SLOW}"
 STORED_LIMITS = [
@@ -47,6 +49,13 @@ STORED_LIMITS = [
     "name: slots, per: key, in_flight: 20, hold: 1s, keys: {acme: {in_flight: 40}}",
     "name: adapting, in_flight: 50, hold: 1s, adapt: {min: 2, latency: 50ms}",
     "name: adapting-rate, rate: 100/s, burst: 100, adapt: {min: 5/s, watch: db}",
+    ("name: sold, per: key, mode: strict, window: month, burst: 1000, overage: 200, notify_at: [50%, 100%], count_all: true,"
+     " plans: {gold: {burst: 5000, overage: 0}}, keys: {staff: {exempt: true}, tokyo: {starts_on: 20, time_zone: Asia/Tokyo}}"),
+    "name: hourly, per: key, mode: strict, window: hour, burst: 1000",
+    "name: quarterly, per: key, window: quarter, burst: 1000",
+    f"name: regional, per: key, regional: true, {SLOW}",
+    f"name: growing, per: key, {SLOW}, ban: {{after: 1, within: 1m, for: 30m, grow: 4, max: 30d}}",
+    "name: jobs, per: key, in_flight: 1, hold: 10m",
     DELETED,
 ]
 STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
@@ -62,8 +71,12 @@ STORED_OVERRIDES: list[tuple[str, dict[str, object]]] = [
     ("tiers?key=monitor", {"exempt": True}),
     ("slots?key=globex", {"in_flight": 3}),
     ("adapting", {"pin": 30}),
+    ("sold?key=layered", {"plan": "gold", "starts_on": 17}),
+    ("sold?key=layered", {"burst": 7000, "for_ms": YEAR_MS}),
+    ("sold?key=layered", {"block": True}),
 ]
 KEYS = [f"k{i}" for i in range(24)] + ["Zoë 東京", "x" * 2000]
+TOP_UP = {"limit": "sold", "key": "prepaid", "add": 300, "id": "order-3"}
 THROTTLE = ("CL.THROTTLE", "visitor", 999, 1, 365 * 86_400)
 
 
@@ -75,7 +88,7 @@ class Reading:
     read: Callable[[Cluster], int]
     value: int
     loss: int = 0  # by how much a crash may lower it
-    window: str = ""  # as strftime has it: in a later one the value is 1000
+    later: int = 0  # of a quota: the value once all windows have ended
 
 
 def field(index: int, *words: object) -> Callable[[Cluster], int]:
@@ -92,7 +105,7 @@ def level(limit: str, key: str = "") -> Callable[[Cluster], int]:
 
 
 def serves(limit: str, *more: object) -> Callable[[Cluster], int]:
-    return lambda cluster: until(lambda: field(0, "BRIGADE.ACQUIRE", limit, *more)(cluster))
+    return lambda cluster: cluster.await_tokens(limit, *more) and field(0, "BRIGADE.ACQUIRE", limit, *more)(cluster)
 
 
 def debt(cluster: Cluster) -> int:
@@ -107,6 +120,37 @@ def is_refused_as(reason: str, limit: str, key: str) -> Callable[[Cluster], int]
 def left_by_usage(cluster: Cluster) -> int:
     rows = cluster.get("/v1/usage/billed")["keys"]
     return 1000 - round(sum(row["used"] for row in rows if row["key"] == "Zoë 東京"))
+
+
+def usage(limit: str, key: str, figure: str) -> Callable[[Cluster], int]:
+    return lambda cluster: sum(row.get(figure, 0) for row in cluster.get(f"/v1/usage/{limit}")["keys"] if row["key"] == key)
+
+
+def window_end(cluster: Cluster) -> int:
+    """The day and hour in UTC, as DDHH."""
+    ends = [row["window"]["ends_ms"] for row in cluster.get("/v1/usage/sold")["keys"] if row["key"] == "tokyo" and "window" in row]
+    return int(time.strftime("%d%H", time.gmtime(sum(ends) / 1000)))
+
+
+def noticed_percents(cluster: Cluster) -> int:
+    until(lambda: not cluster.get("/v1/notices").get("silent_shards"))
+    return sum(one["percent"] for one in cluster.get("/v1/notices")["notices"] if one["key"] == "over")
+
+
+def after_repeated_top_up(cluster: Cluster) -> int:
+    cluster.answered("POST", "/v1/credit", TOP_UP)
+    return usage("sold", "prepaid", "credit")(cluster)
+
+
+def after_unblocking(cluster: Cluster) -> int:
+    cluster.answered("DELETE", "/v1/overrides/sold?key=layered&layer=block")
+    return level("sold", "layered")(cluster)
+
+
+def hours_of_next_ban(cluster: Cluster) -> int:
+    cluster.redis("BRIGADE.ACQUIRE", "growing", "KEY", "mallory", "COST", 600)
+    until(lambda: cluster.get("/v1/bans?limit=growing")["bans"])
+    return round(sum(ban["ends_ms"] - ban["began_ms"] for ban in cluster.get("/v1/bans?limit=growing")["bans"]) / 3_600_000)
 
 
 # Ids and reservations age by shard time, which stands still in an archive (protocol 3.10).
@@ -130,9 +174,9 @@ def after_declaring_again(cluster: Cluster) -> int:
 READINGS = [
     *(Reading(f"slow key {key[:12]}", level("slow", key), 899 - 10 * i, CHUNK) for i, key in enumerate(KEYS)),
     *(Reading(f"strict key {key[:12]}", level("strict-keys", key), 899 - 10 * i) for i, key in enumerate(KEYS)),
-    Reading("slow key never seen", level("slow", "unseen"), 1000),
+    Reading("slow key never seen", level("slow", "unseen"), 1000, ALLOWANCE),
     Reading("slow key that was busy", level("slow", "busy"), 700, CHUNK),
-    Reading("slow key that was reset", level("slow", "reset"), 1000),
+    Reading("slow key that was reset", level("slow", "reset"), 1000, ALLOWANCE),
     Reading("slow key with an open reservation", level("slow", "open"), 800, CHUNK),
     Reading("slow key with a settled reservation", level("slow", "settled"), 880, CHUNK),
     Reading("limit of few tokens", level("few"), 6, 1),
@@ -152,8 +196,8 @@ READINGS = [
     Reading("key of a lowered limit", level("lowered", "a"), 300, CHUNK),
     Reading("key of a deleted limit", after_declaring_again, 700, CHUNK),
     Reading("CL.THROTTLE key", field(2, *THROTTLE, 0), 750, CHUNK),
-    Reading("monthly quota of a key", level("monthly", "a"), 640, CHUNK, "%Y%m"),
-    Reading("yearly strict quota", level("yearly"), 630, 0, "%Y"),
+    Reading("monthly quota of a key", level("monthly", "a"), 640, CHUNK, later=1000),
+    Reading("yearly strict quota", level("yearly"), 630, later=1000),
     Reading("key with a plan of the file", level("tiers", "acme"), 4400, 250),
     Reading("key with a plan by hand", level("tiers", "globex"), 4300, 250),
     Reading("key with the plan of a prefix", level("tiers", "trial-1"), 80, 10),
@@ -164,8 +208,23 @@ READINGS = [
     Reading("key that has yet to move to its pattern", level("regrouped", "trial-1"), 300, CHUNK),
     Reading("banned key", is_refused_as("banned", "logins", "mallory"), 1),
     Reading("banned CL.THROTTLE key", field(0, "CL.THROTTLE", "banned", *THROTTLE[2:], 1), 1),
-    Reading("quota in a time zone", level("billed", "Zoë 東京"), 620, 0, "%Y%m"),
-    Reading("use of a key, by its text", left_by_usage, 620, 0, "%Y%m"),
+    Reading("quota in a time zone", level("billed", "Zoë 東京"), 620, later=1000),
+    Reading("use of a key, by its text", left_by_usage, 620, later=1000),
+    Reading("quarterly quota", level("quarterly", "a"), 610, ALLOWANCE, later=1000),
+    Reading("hourly quota", level("hourly", "a"), 930, later=1000),
+    Reading("use in the previous window", usage("hourly", "a", "previous"), 410),
+    Reading("overage", usage("sold", "over", "overage"), 150),
+    Reading("credit that was used", usage("sold", "prepaid", "credit_used"), 100),
+    Reading("top-up, repeated", after_repeated_top_up, 200),
+    Reading("quota, credit and overage that are left", level("sold", "prepaid"), 400, later=1400),
+    Reading("use of an exempt key", usage("sold", "staff", "used"), 9000),
+    Reading("quota with a billing day", level("sold", "tokyo"), 780, later=1200),
+    Reading("end of a key's own window", window_end, 1915),
+    Reading("notices of a key", noticed_percents, 150),
+    Reading("layers below a block", after_unblocking, 7000, later=5000),
+    Reading("key of a regional limit", level("regional", "a"), 570, CHUNK),
+    Reading("ban that follows an ended one", hours_of_next_ban, 2),
+    Reading("open slot", is_refused_as("no_slot", "jobs", "a"), 1),
     Reading("key with slots admits", serves("slots", "KEY", "acme"), 1),
     Reading("adaptive slots admit", serves("adapting"), 1),
     Reading("adaptive rate admits", serves("adapting-rate"), 1),
@@ -196,6 +255,10 @@ def fill(cluster: Cluster) -> list[str]:
                              ("tiers", "partner-1", 800), ("regrouped", "trial-1", 200), ("billed", "Zoë 東京", 380),
                              ("anniversary", "a", 100), ("logins", "mallory", 600), ("logins", "mallory", 600)]:
         spend(limit, key, cost)
+    cluster.http("POST", "/v1/credit", TOP_UP)
+    for limit, key, cost in [("sold", "over", 1150), ("sold", "prepaid", 1100), ("sold", "staff", 9000), ("sold", "tokyo", 420),
+                             ("hourly", "a", 410), ("quarterly", "a", 390), ("regional", "a", 430), *[("growing", "mallory", 600)] * 2]:
+        spend(limit, key, cost)
     spend("debts", "a", 1100, "CHARGE")
     cluster.redis(*THROTTLE, 250)
     cluster.redis("CL.THROTTLE", "banned", *THROTTLE[2:], 1, "BLOCK", 10 * YEAR_MS)
@@ -204,7 +267,8 @@ def fill(cluster: Cluster) -> list[str]:
     cluster.declare(["name: lowered, per: key, rate: 1/365d, burst: 500",
                      f"name: regrouped, per: key, {SLOW}, match: [{{prefix: trial-, rate: 1/365d, burst: 500}}]"])
 
-    for name in HOSTS:  # what came so far moves from RocksDB's log into its tables
+    cluster.set_clock(cluster.now() + datetime.timedelta(hours=1))
+    for name in NODES:  # what came so far moves from RocksDB's log into its tables
         cluster.stop(signal.SIGTERM, name)
         cluster.start(name)
 
@@ -213,13 +277,15 @@ def fill(cluster: Cluster) -> list[str]:
         spend("strict-keys", key, 1)
     for _ in range(300):
         spend("slow", "busy", 1)
+    spend("hourly", "a", 70)
+    spend("jobs", "a", 1)
     spend("slow", "open", 200, "RESERVE")
     cluster.redis("BRIGADE.SETTLE", spend("slow", "settled", 500, "RESERVE")[4], 120)
     spend("ids", "", 40, "ID", "order-1")
     spend("reserved", "", 100, "RESERVE", "ID", "order-2")
     busy_until = time.monotonic() + 4  # shares, loans, slots and a hot key at every node
     while time.monotonic() < busy_until:
-        for node in HOSTS:
+        for node in NODES:
             for request in ({"limit": "quick", "key": "hot", "cost": 3}, {"limit": "karma"}, {"limit": "isolated"},
                             {"limit": "slots", "key": "acme"}, {"limit": "adapting"}):
                 cluster.http("POST", "/v1/acquire", request, node=node)

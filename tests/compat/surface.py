@@ -5,20 +5,28 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from client_surface import client_surface
-from program_surface import program_surface
+from program_surface import help_surface, limits_surface
+from serving_surface import serving_surface
 from surface_lines import NOT_OFFERED, REQUIRES
-from three_nodes import Trouble
-
-ATTEMPTS = 3
+from three_nodes import cluster_of
 
 
-def surface(program: Path, clients: Path) -> set[str]:
-    """Release b7c2029 had no client packages."""
-    return program_surface(program) | (client_surface(clients) if clients.is_dir() else set())
+def recorded_surface(release: Path) -> set[str]:
+    changed = release / "changed.json"  # beginnings of the lines that a later release overruled
+    overruled = tuple(json.loads(changed.read_text())) if changed.exists() else ()
+    return {line for line in json.loads((release / "surface.json").read_text()) if not line.startswith(overruled)}
+
+
+def surface(program: Path, clients: Path, releases: list[Path]) -> set[str]:
+    """Where a reply depends on the moment, this waits for what the releases showed."""
+    expected = {line for release in releases for line in recorded_surface(release)}
+    with cluster_of(program) as cluster:
+        return {*help_surface(cluster), *limits_surface(cluster), *serving_surface(cluster, expected), *client_surface(clients)}
 
 
 def record_surface(program: Path, clients: Path, release: Path) -> None:
-    lines = surface(program, clients) & surface(program, clients)  # drops what was there by chance
+    earlier = [one for one in release.parent.iterdir() if one != release]
+    lines = surface(program, clients, earlier) & surface(program, clients, earlier)  # drops what was there by chance
     left_out = {line for line in lines if NOT_OFFERED in line}
     (release / "surface.json").write_text(json.dumps(sorted(lines - left_out), indent=1) + "\n")
     for line in sorted(left_out):
@@ -39,23 +47,3 @@ def breaks(recorded: set[str], found: set[str]) -> Iterator[str]:
     for line in sorted(found - recorded):
         if REQUIRES in line and line.split(REQUIRES)[0] in recorded:
             yield f"new: {line}"
-
-
-def check_surface(program: Path, clients: Path, release: Path, found: set[str]) -> list[str]:
-    """Some lines depend on the moment, such as the fields of a shard that has a leader. What any attempt finds is offered.
-    `found` collects that, also for the next release."""
-    recorded = set(json.loads((release / "surface.json").read_text()))
-    if (changed := release / "changed.json").exists():  # beginnings of the lines that a later release overruled
-        overruled = tuple(json.loads(changed.read_text()))
-        recorded = {line for line in recorded if not line.startswith(overruled)}
-    if found and not any(breaks(recorded, found)):
-        return []
-    for _ in range(ATTEMPTS):
-        try:
-            found |= surface(program, clients)
-            broken = list(breaks(recorded, found))
-        except (Trouble, ConnectionError, LookupError, TypeError) as trouble:  # or a reply of another shape
-            broken = [f"{trouble!r}; nothing more was checked"]
-        if not broken:
-            break
-    return broken

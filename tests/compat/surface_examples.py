@@ -7,7 +7,7 @@ RATE = "rate: 100/s, burst: 100"
 LIMIT_FORMS = [
     *(f"rate: {rate}, burst: 10" for rate in ("1000/s", "600/m", "5000/h", "100000/d", "90/30s", "1/365d", "0.5/s",
                                               "1/200ms", "4.6e9/s", "0")),
-    *(f"window: {window}, burst: 10" for window in ("day", "week", "month", "year")),
+    *(f"window: {window}, burst: 10" for window in ("hour", "day", "week", "month", "quarter", "year")),
     *(f"{RATE}, {more}" for more in (
         "per: key", "per: key, max_keys: 10", "mode: shared", "mode: strict", "mode: strict, per: key",
         "spread: true", "spread: false", "shadow: true", "overdraft: free", "overdraft: charge",
@@ -26,6 +26,9 @@ LIMIT_FORMS = [
     "in_flight: 50, adapt: {min: 2}", "per: key, in_flight: 2, keys: {a: {in_flight: 10}}",
     *(f"{terms}, {more}" for terms in ("rate: 50/s, burst: 50", "rate: 1000/h, burst: 1000")
       for more in ("bucket: {min: 1}", "lend: {enabled: false}", "fairness: maxmin")),
+    f"{RATE}, per: key, regional: true", f"{RATE}, per: key, ban: {{after: 2, within: 1m, for: 15m, grow: 2, max: 1d}}",
+    "window: month, burst: 10, overage: 5, notify_at: [80%, 100%], count_all: true",
+    "per: key, window: month, burst: 10, plans: {gold: {burst: 50, overage: 5}}, keys: {a: {plan: gold, starts_on: 17, time_zone: UTC}}",
     "rate: 1/s, burst: 1.1e12", "rate: 1/s, burst: 1.5",
 ]
 LIMIT_NAMES = ["a.b_c:d/e-f", "cl.throttle/own", "x" * 128]
@@ -42,6 +45,8 @@ SURFACE_LIMITS = [
     "name: billed, per: key, mode: strict, window: month, time_zone: Europe/Berlin, starts_on: 15, burst: 100",
     "name: slots, in_flight: 50, hold: 10m, adapt: {min: 20}",
     "name: adapting, rate: 1000/s, burst: 1000, adapt: {min: 500/s}",
+    ("name: sold, per: key, mode: strict, window: month, burst: 100, overage: 50, notify_at: [50%], count_all: true,"
+     " plans: {paid: {burst: 200, overage: 100}}"),
 ]
 NEVER = 10 ** 6  # a cost that no limit above admits
 WHY = {"author": "ann", "reason": "why"}
@@ -56,6 +61,9 @@ class Call:
     status: int = 200
     headers: dict[str, str] | None = None
     depth: int = 9  # below this the answer depends on the moment
+
+    def reads_state(self) -> bool:
+        return self.request.startswith("GET /v1/") and not self.request.startswith(("GET /v1/check", "GET /v1/done"))
 
     def name(self) -> str:
         more = [json.dumps(part, separators=(",", ":")) for part in (self.body, self.headers) if part]
@@ -99,12 +107,24 @@ CALLS = [
     Call("PUT /v1/overrides/tiers?key=e", {"plan": "gold"} | WHY),
     Call("PUT /v1/overrides/tiers?key=f", {"exempt": True} | WHY),
     Call("PUT /v1/overrides/slots", {"pin": 30} | WHY),
+    Call("PUT /v1/plan?key=p", {"plan": "paid", "starts_on": 17, "time_zone": "Asia/Tokyo"} | WHY),
+    Call("POST /v1/credit", {"limit": "sold", "key": "p", "add": 20, "id": "a"}),
+    Call("POST /v1/credit", {"limit": "sold", "key": "p", "add": 30, "id": "a"}, 409),
+    Call("POST /v1/credit", {"limit": "sold", "key": "p", "remove": 5, "id": "b", "this_window": False}),
+    Call("POST /v1/acquire", {"limit": "sold", "key": "p", "cost": 250, "id": "a"}),
+    Call("PUT /v1/overrides/sold?key=p", {"burst": 300, "layer": "timed", "for_ms": 3_600_000} | WHY),
+    Call("POST /v1/renew", {"reservation": "$SLOT"}),
+    Call("POST /v1/unban", {"limit": "tiers", "key": "nobody"}, 404),
     *(Call(f"GET {path}") for path in (
         "/v1/overrides", "/v1/overrides/api/n2", "/v1/overrides/keyed?key=c", "/v1/limits", "/v1/limits/api",
         "/v1/limits?format=yaml", "/v1/status", "/v1/members", "/v1/shards", "/v1/buckets/api", "/v1/refused/keyed",
         "/v1/events", "/v1/keys", "/v1/user", "/metrics", "/healthz", "/readyz", "/", "/v1/bans?limit=tiers&max=10",
         "/v1/usage/billed", "/v1/usage/billed?top=1", "/v1/explain/tiers?key=e", "/v1/explain/tiers?key=mallory",
-        "/v1/explain/tiers?key=trial-1", "/v1/explain/billed?key=a", "/v1/backup")),
+        "/v1/explain/tiers?key=trial-1", "/v1/explain/billed?key=a", "/v1/backup", "/v1/overrides/sold?key=p",
+        "/v1/usage/sold?over=50", "/v1/notices?limit=sold", "/v1/explain/sold?key=p")),
+    Call("GET /v1/explain?key=p", depth=1),
+    Call("DELETE /v1/overrides/sold?key=p&layer=timed"),
+    Call("DELETE /v1/plan?key=p"),
     Call("GET /v1/usage/keyed", depth=1),
     Call("GET /v1/explain/api", depth=1),
     Call("GET /v1/explain/slots", depth=2),
@@ -129,6 +149,8 @@ REDIS_COMMANDS = [
     "QUIT", "BRIGADE.ACQUIRE keyed KEY r REASON", "BRIGADE.PEEK tiers KEY mallory REASON", "BRIGADE.ACQUIRE slots",
     "BRIGADE.ACQUIRE adapting", "BRIGADE.REPORT adapting ok 1000 ignore 1000", "CLIENT ROUTE keyed",
     "CL.THROTTLE other 15 30 60 1 BAN 2 1000 1000", "CL.THROTTLE other 15 30 60 1 BLOCK 1000",
+    "BRIGADE.ACQUIREALL keyed AND sold COST 2 RESERVE EACH KEY r", f"BRIGADE.ACQUIREALL keyed KEY r AND sold KEY r COST {NEVER}",
+    "BRIGADE.RENEW $SLOT", "BRIGADE.ACQUIRE slots SLOT mine", "BRIGADE.SETTLE SLOT mine slots",
 ]
 # Command lines, and the exit code by which a program shows that it offers them.
 COMMAND_LINES = [
@@ -143,11 +165,14 @@ COMMAND_LINES = [
         "explain tiers --key e", "override set tiers --key g --plan gold --reason why",
         "override set tiers --key h --exempt --reason why", "override set slots --pin 30 --reason why", "backup saved --json",
         "backup saved --check", "simulate trace.csv --rate 1/s --burst 1 --per key --json",
-        "simulate trace.csv --refuse-at-most 1% --json", "simulate trace.csv --limits one.yaml")),
+        "simulate trace.csv --refuse-at-most 1% --json", "simulate trace.csv --limits one.yaml",
+        "plan set q paid --starts-on 17 --json", "plan clear q", "credit sold --key q --add 5 --id c --this-window --json",
+        "usage sold --over 50%", "usage sold billed --period current --csv", "usage sold --period previous --csv", "notices --json",
+        "explain --key p", "explain tiers --address ::1", "renew $SLOT --json", "unban tiers --key mallory --json")),
     *((line, 1) for line in (
         f"acquire api --cost {NEVER}", "settle $RESERVATION 2", "buckets nosuch", "limit delete nosuch",
         "limit apply one.yaml --diff --json", "remove nosuch", "remove nosuch --certify-stopped", "restore saved",
-        "backup trace.csv --check")),
+        "backup trace.csv --check", "unban tiers --key nobody")),
     *((line, 2) for line in ("acquire nosuch", "acquire", "nosuch", "limit apply trace.csv --check")),
 ]
 OWN_LABELS = ("limit", "peer", "shard", "version")  # their values are not the program's words

@@ -1,11 +1,13 @@
-"""Three nodes of any release, with their files in one folder that can be archived. Their addresses are fixed, because the
-data directories remember them."""
+"""Three nodes of any release, with their files in one folder that can be archived. They have free ports and a wall clock of
+their own."""
 
 import contextlib
 import dataclasses
+import datetime
 import http.client
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -17,13 +19,15 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, BinaryIO
 
-HOSTS = {"n1": "127.0.57.1", "n2": "127.0.57.2", "n3": "127.0.57.3"}
-PEER, REDIS, HTTP = 17420, 17421, 17422
-PATIENCE = 60  # seconds: a hang guard
+sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
 
+from nodes import HOST, PATIENCE, free_ports
+from shifted_clock import ShiftedClock, can_shift
 
-class AddressInUse(Exception):
-    """Another process listens where the nodes would."""
+NODES = ("n1", "n2", "n3")
+MID_MONTH = datetime.datetime(2027, 1, 13, 11, 5, tzinfo=datetime.UTC)
+# Recorded directories remember their peers' addresses, so these must be addresses where no test listens.
+RECORDING_HOST = "127.0.57.1"
 
 
 class Trouble(Exception):
@@ -54,7 +58,8 @@ class Reply:
 
 
 def enter_own_network() -> None:
-    """Restarts this program in a network namespace where that is permitted, so that the fixed addresses are free."""
+    """Restarts this program in a network namespace where that is permitted, so that nodes find nobody at the addresses that
+    their directories remember."""
     if os.environ.get("COMPAT_OWN_NETWORK") or not shutil.which("unshare"):
         return
     unshare = ["unshare", "--net", *["--map-root-user"] * (os.geteuid() != 0), "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
@@ -85,13 +90,25 @@ def read_redis(stream: BinaryIO) -> Any:
 class Cluster:
     """Three nodes whose files are all in one folder, under relative names."""
 
-    def __init__(self, program: Path, folder: Path, token: str = "") -> None:
-        self.program, self.folder, self.token = program, folder, token
+    def __init__(self, program: Path, scratch: Path, token: str, host: str) -> None:
+        self.program, self.folder, self.token, self.host = program, scratch / "files", token, host
+        self.folder.mkdir()
+        self.clock = ShiftedClock(scratch, f"{MID_MONTH:%FT%T}")
+        self.ports = {name: dict(zip(("peer", "redis", "http"), free_ports(3), strict=True)) for name in NODES}
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
+
+    def now(self) -> datetime.datetime:
+        return datetime.datetime.fromtimestamp(self.clock.now(), datetime.UTC)
+
+    def set_clock(self, utc: datetime.datetime) -> None:
+        self.clock.set(f"{utc:%FT%T}")
+
+    def address(self, name: str, port: str) -> str:
+        return f"{self.host}:{self.ports[name][port]}"
 
     def environment(self) -> dict[str, str]:
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("BRIGADE_")}
-        own = {"HOME": str(self.folder), "USER": "compat", "BRIGADE_NODE": f"{HOSTS['n1']}:{HTTP}"}
+        own = {"HOME": str(self.folder), "USER": "compat", "BRIGADE_NODE": self.address("n1", "http")} | self.clock.environment
         return inherited | own | ({"BRIGADE_TOKEN": self.token} if self.token else {})
 
     def run(self, *words: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
@@ -99,12 +116,20 @@ class Cluster:
                               capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
 
     def configure(self, *more: str) -> None:
-        seeds = json.dumps([f"{host}:{PEER}" for host in HOSTS.values()])
-        for name, host in HOSTS.items():
-            lines = [f"name={name}", f'data="{name}"', f"seed={seeds}", f'peer="{host}:{PEER}"',
-                     f'redis="{host}:{REDIS}"', f'http="{host}:{HTTP}"', f"zone=zone-{name}", "shards=4",
+        for name in NODES:
+            lines = [f"name={name}", f'data="{name}"', "seed=", "peer=", "redis=", "http=", f"zone=zone-{name}", "shards=4",
                      "bms-term=0s  # leaders stay", *more]
             (self.folder / f"{name}.conf").write_text("\n".join(lines) + "\n")
+        self.write_addresses()
+
+    def write_addresses(self) -> None:
+        for name in NODES:
+            path = self.folder / f"{name}.conf"
+            values = {port: self.address(name, port) for port in self.ports[name]}
+            text = path.read_text()
+            for setting, value in (values | {"seed": [self.address(one, "peer") for one in NODES]}).items():
+                text = re.sub(f"(?m)^{setting}=.*", f"{setting}={json.dumps(value)}", text)
+            path.write_text(text)
 
     def launch(self, name: str) -> None:
         with open(self.folder / f"{name}.out", "wb") as output:
@@ -112,7 +137,7 @@ class Cluster:
                                                     env=self.environment(), stdout=output, stderr=output)
 
     def start(self, *names: str) -> None:
-        for name in names or HOSTS:
+        for name in names or NODES:
             self.launch(name)
         if not until(lambda: all(self.is_ready(name) for name in self.processes)):
             raise Trouble(f"the nodes are not ready after {PATIENCE} s")
@@ -141,14 +166,20 @@ class Cluster:
              node: str = "n1") -> Reply:
         login = {"Authorization": f"Bearer {self.token}"} if self.token else {}
         text = body if body is None or isinstance(body, str) else json.dumps(body)
-        with contextlib.closing(http.client.HTTPConnection(HOSTS[node], HTTP, timeout=PATIENCE)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(self.address(node, "http"), timeout=PATIENCE)) as connection:
             connection.request(method, path, text and text.encode(), login | (headers or {}))
             reply = connection.getresponse()
             return Reply(reply.status, {k.lower(): v for k, v in reply.getheaders()}, reply.read().decode(errors="replace"))
 
+    def answered(self, *request: Any, node: str = "n1") -> Reply:
+        """Like http(), but repeated while a shard has no leader."""
+        deadline = time.monotonic() + PATIENCE
+        while (reply := self.http(*request, node=node)).status == 503 and time.monotonic() < deadline:
+            time.sleep(0.1)
+        return reply
+
     def get(self, path: str, node: str = "n1") -> Any:
-        until(lambda: self.http("GET", path, node=node).status != 503)
-        reply = self.http("GET", path, node=node)
+        reply = self.answered("GET", path, node=node)
         if reply.status != 200:
             raise Trouble(f"GET {path}: {reply.status} {reply.text.strip()}")
         return reply.json()
@@ -158,8 +189,8 @@ class Cluster:
         repeatable = words[0] == "BRIGADE.PEEK" or "ID" in words
         undecided = ("UNAVAILABLE", "TRYAGAIN", *["UNCERTAIN"] * repeatable)
         commands = ([("AUTH", self.token)] if self.token else []) + [words]
-        for _ in range(10 * PATIENCE):
-            with socket.create_connection((HOSTS["n1"], REDIS), PATIENCE) as connection, connection.makefile("rb") as stream:
+        for _ in range(int(10 * PATIENCE)):
+            with socket.create_connection((self.host, self.ports["n1"]["redis"]), PATIENCE) as connection, connection.makefile("rb") as stream:
                 for command in commands:
                     parts = [str(word).encode() for word in command]
                     connection.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(p), p) for p in parts))
@@ -168,6 +199,10 @@ class Cluster:
                 break
             time.sleep(0.1)
         return reply
+
+    def await_tokens(self, limit: str, *more: object) -> bool:
+        """Buckets may begin empty, and a node gets its shares after its start."""
+        return until(lambda: self.redis("BRIGADE.PEEK", limit, *more)[0] == 1)
 
     def declare(self, limits: Iterable[str]) -> list[str]:
         """Declares those that the program knows, and returns the others."""
@@ -189,15 +224,11 @@ def limits_file(limits: Iterable[str]) -> str:
 
 
 @contextlib.contextmanager
-def cluster_of(program: Path, token: str = "") -> Iterator[Cluster]:
-    for host in HOSTS.values():  # never talk to somebody else's nodes
-        for port in (PEER, REDIS, HTTP):
-            try:
-                socket.create_server((host, port)).close()
-            except OSError as error:
-                raise AddressInUse(f"{host}:{port} is in use") from error
+def cluster_of(program: Path, token: str = "", host: str = HOST) -> Iterator[Cluster]:
+    if not can_shift(str(program)):
+        raise Trouble(f"{program} is linked statically, so its clock cannot be set: use that of the preset `release`")
     with tempfile.TemporaryDirectory(prefix="compat-") as folder:
-        cluster = Cluster(program, Path(folder), token)
+        cluster = Cluster(program, Path(folder), token, host)
         try:
             yield cluster
         finally:
