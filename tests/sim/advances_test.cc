@@ -101,6 +101,13 @@ bool holds(const bucket::LimitSpec& limit, const WorldConfig& config) {
   return cluster.world.run(cluster.begin + seconds(45));
 }
 
+bool is_caught(const bucket::LimitSpec& limit, WorldConfig config) {
+  return some_seed([&](std::uint64_t seed) {
+    config.seed = seed;
+    return !holds(limit, config);
+  });
+}
+
 }  // namespace
 
 TEST_CASE("a customer in one region is decided there, and gets what one bucket would give") {
@@ -294,15 +301,12 @@ TEST_CASE("each rule of advances has an injected bug that is caught") {
   for (const Bug bug : {Bug::kCoverIgnoresOthers, Bug::kAdvanceNeverMelts, Bug::kAdvanceFromReceipt,
                         Bug::kMeltedRefunded, Bug::kChangeBesideAdvance}) {
     CAPTURE(static_cast<int>(bug));
-    CHECK_FALSE(holds(rate, {.bug = bug}));
+    CHECK(is_caught(rate, {.bug = bug}));
   }
   CHECK(holds(quota(2000), {}));
-  CHECK_FALSE(holds(quota(2000), {.bug = Bug::kAdvanceOutlastsWindow}));
-  CHECK(std::ranges::any_of(seeds(1, 40), [](std::uint64_t seed) {
-    return !holds(
-        quota(2000),
-        {.seed = seed, .faults = {.leader_crash_every = seconds(4)}, .bug = Bug::kAdvanceUnlogged});
-  }));
+  CHECK(is_caught(quota(2000), {.bug = Bug::kAdvanceOutlastsWindow}));
+  CHECK(is_caught(quota(2000),
+                  {.faults = {.leader_crash_every = seconds(4)}, .bug = Bug::kAdvanceUnlogged}));
 }
 
 }  // namespace brigade::sim::advances_test

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -86,16 +85,12 @@ TEST_CASE("an allowance that is used before it is committed is caught") {
 }
 
 TEST_CASE("the other injected bugs of the allowance are caught") {
-  for (const auto& [name, likely] : {std::pair{"allowance-exceeded", 9U},
-                                     {"allowance-not-deducted", 1},
-                                     {"allowance-closed-early", 1},
-                                     {"allowance-beside-change", 3},
-                                     {"allowance-swept", 1},
-                                     {"debt-unlogged", 2}}) {
+  for (const char* name : {"allowance-exceeded", "allowance-not-deducted", "allowance-closed-early",
+                           "allowance-beside-change", "allowance-swept", "debt-unlogged"}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.faults = true, .allowance = true, .bug = *bug, .lasts = kLasts}, likely, 40));
+    CHECK(caught({.faults = true, .allowance = true, .bug = *bug, .lasts = kLasts}));
   }
 }
 

@@ -1,6 +1,5 @@
 // Backups of a simulated cluster under load and faults, restored into another one (protocol 11).
 #include <cstdint>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -23,20 +22,13 @@ TEST_CASE("a restored key has no more than it had, whatever happens between two 
 }
 
 TEST_CASE("the injected bugs of backup and restore are caught") {
-  for (const auto& [name, likely] : {std::pair{"backup-from-log", 9U},
-                                     {"backup-without-default", 10},
-                                     {"backup-skips-key", 9},
-                                     {"backup-without-terms", 9},
-                                     {"late-restore-step", 9},
-                                     {"decided-while-restoring", 9},
-                                     {"spread-restored-full", 9},
-                                     {"old-seed-decided", 9},
-                                     {"throttles-restored-full", 10}}) {
+  for (const char* name : {"backup-from-log", "backup-without-default", "backup-skips-key",
+                           "backup-without-terms", "late-restore-step", "decided-while-restoring",
+                           "spread-restored-full", "old-seed-decided", "throttles-restored-full"}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.faults = true, .backup = true, .bug = bug.value_or(node::Bug::kNone)}, likely,
-                 60));
+    CHECK(caught({.faults = true, .backup = true, .bug = bug.value_or(node::Bug::kNone)}));
   }
 }
 

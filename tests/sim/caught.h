@@ -2,20 +2,21 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "sim/cluster/campaign.h"
+#include "tests/sim/seeds.h"
 
 namespace brigade::sim {
 
-// Tries the seed that showed it when the test was written, then 1 to `most`: any change of the
-// protocol gives every seed another history.
-inline bool caught(SeedRun seed_run, std::uint64_t likely, std::uint64_t most) {
-  seed_run.seed = likely;
-  bool held = try_cluster(seed_run).held;
-  for (seed_run.seed = 1; held && seed_run.seed <= most; ++seed_run.seed) {
-    held = try_cluster(seed_run).held;
-  }
-  return !held;
+// Whether some seed breaks a check whose message contains `reason`.
+inline bool caught(SeedRun seed_run, std::string_view reason = {}) {
+  return some_seed([&](std::uint64_t seed) {
+    seed_run.seed = seed;
+    const Verdict verdict = try_cluster(seed_run);
+    return !verdict.held && verdict.broken.find(reason) != std::string::npos;
+  });
 }
 
 }  // namespace brigade::sim

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/cluster/campaign.h"
+#include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
 
 namespace brigade::sim::changes_test {
@@ -23,18 +24,13 @@ TEST_CASE("injected bugs of changes are caught") {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK_FALSE(try_cluster({.seed = 2, .changes = true, .bug = *bug}).held);
+    CHECK(caught({.changes = true, .bug = *bug}));
   }
 }
 
 // A cut-off node asks for seconds about a limit that has become strict meanwhile.
 TEST_CASE("requests that share an id are caught") {
-  CHECK_FALSE(try_cluster({.seed = 2,
-                           .faults = true,
-                           .changes = true,
-                           .bug = node::Bug::kSameRequestId,
-                           .lasts = base::seconds(30)})
-                  .held);
+  CHECK(caught({.faults = true, .changes = true, .bug = node::Bug::kSameRequestId}));
 }
 
 }  // namespace brigade::sim::changes_test

@@ -1,6 +1,5 @@
 // Costs that are known afterwards and are taken below zero (protocol 6.12): of every kind of limit.
 #include <cstdint>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -25,13 +24,11 @@ TEST_CASE("what is charged stays within two bursts, and nothing is admitted in d
 }
 
 TEST_CASE("injected bugs of debt are caught") {
-  for (const auto& [name, likely] :
-       {std::pair{"debt-unbounded", 2U}, {"debt-forgotten", 8}, {"admitted-in-debt", 1}}) {
+  for (const char* name : {"debt-unbounded", "debt-forgotten", "admitted-in-debt"}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.faults = true, .charges = true, .bug = *bug, .lasts = base::seconds(20)}, likely,
-                 12));
+    CHECK(caught({.faults = true, .charges = true, .bug = *bug, .lasts = base::seconds(20)}));
   }
 }
 

@@ -70,8 +70,8 @@ TEST_CASE("classes keep within their parts through crashes, partitions and lost 
 }
 
 // When a class has had its part everywhere, requests of another one come many at a time.
-bool holds_when_many_wait_for_what_is_kept(node::Bug bug) {
-  Ranked ranked(1, bug);
+bool holds_when_many_wait_for_what_is_kept(node::Bug bug, std::uint64_t seed) {
+  Ranked ranked(seed, bug);
   REQUIRE(ranked.world.run(ranked.now += base::seconds(4)));
   const auto load = [&](std::size_t machine, const char* priority, Tokens cost, double per_second,
                         Duration lasts) {
@@ -96,8 +96,10 @@ bool holds_when_many_wait_for_what_is_kept(node::Bug bug) {
 }
 
 TEST_CASE("what is kept from a class is not lent to it") {
-  CHECK(holds_when_many_wait_for_what_is_kept(node::Bug::kNone));
-  CHECK_FALSE(holds_when_many_wait_for_what_is_kept(node::Bug::kReserveLent));
+  CHECK(holds_when_many_wait_for_what_is_kept(node::Bug::kNone, 1));
+  CHECK(some_seed([](std::uint64_t seed) {
+    return !holds_when_many_wait_for_what_is_kept(node::Bug::kReserveLent, seed);
+  }));
 }
 
 // When a class has had its part everywhere, its requests come at two machines only, and shares move
@@ -125,15 +127,13 @@ bool holds_when_shares_move(node::Bug bug, std::uint64_t seed) {
 }
 
 TEST_CASE("tokens that move without the room they lie in are found out") {
+  for (const std::uint64_t seed : seeds(1, 5)) {
+    CAPTURE(seed);
+    CHECK(holds_when_shares_move(node::Bug::kNone, seed));
+  }
   for (const auto bug : {node::Bug::kShrinkKeepsTokens, node::Bug::kGrowFromTheTop}) {
     CAPTURE(static_cast<int>(bug));
-    bool caught = false;
-    for (const std::uint64_t seed : seeds(1, 5)) {
-      CAPTURE(seed);
-      CHECK(holds_when_shares_move(node::Bug::kNone, seed));
-      caught = caught || !holds_when_shares_move(bug, seed);
-    }
-    CHECK(caught);
+    CHECK(some_seed([&](std::uint64_t seed) { return !holds_when_shares_move(bug, seed); }));
   }
 }
 

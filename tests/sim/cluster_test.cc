@@ -1,5 +1,4 @@
 #include <cstdint>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -150,16 +149,12 @@ TEST_CASE("what a dead leader granted is gone from the pool though nobody alive 
 
 // Others take worlds of their own: injected_bugs_test.cc.
 TEST_CASE("injected bugs are caught by one of the first seeds") {
-  for (const auto [bug, likely] : {std::pair{node::Bug::kReclaimEarly, 1U},
-                                   {node::Bug::kTakeoverReclaims, 1},
-                                   {node::Bug::kValidFromReceipt, 16},
-                                   {node::Bug::kLateAnswerRevives, 2},
-                                   {node::Bug::kGrantAddedTwice, 2},
-                                   {node::Bug::kAckWithoutAdopting, 1},
-                                   {node::Bug::kLeaseNotDeducted, 1},
-                                   {node::Bug::kTakeoverFull, 13}}) {
+  for (const node::Bug bug :
+       {node::Bug::kReclaimEarly, node::Bug::kTakeoverReclaims, node::Bug::kValidFromReceipt,
+        node::Bug::kLateAnswerRevives, node::Bug::kGrantAddedTwice, node::Bug::kAckWithoutAdopting,
+        node::Bug::kLeaseNotDeducted, node::Bug::kTakeoverFull}) {
     CAPTURE(static_cast<int>(bug));
-    CHECK(caught({.faults = true, .bug = bug}, likely, 15));
+    CHECK(caught({.faults = true, .bug = bug}));
   }
 }
 

@@ -6,6 +6,7 @@
 
 #include "sim/cluster/campaign.h"
 #include "sim/cluster/world.h"
+#include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
@@ -59,13 +60,8 @@ Faults slow_and_lossy() {
           .delay_max = base::milliseconds(60)};
 }
 
-bool caught(node::Bug bug, std::uint64_t seeds) {
-  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
-    if (!run(seed, bug, slow_and_lossy()).held) {
-      return true;
-    }
-  }
-  return false;
+bool caught(node::Bug bug) {
+  return some_seed([&](std::uint64_t seed) { return !run(seed, bug, slow_and_lossy()).held; });
 }
 
 TEST_CASE("lasting demand for a key is decided where it arises, as one bucket would") {
@@ -86,19 +82,15 @@ TEST_CASE("leases of keys that are lost, doubled and late never add a token") {
 }
 
 TEST_CASE("injected bugs of keys' leases are caught") {
-  CHECK(caught(node::Bug::kLeaseNotDeducted, 3));
-  CHECK(caught(node::Bug::kLeaseFromReceipt, 5));
-  CHECK(caught(node::Bug::kLeaseNotCounted, 3));
-  CHECK(caught(node::Bug::kAnsweredTwice, 3));
-  CHECK(caught(node::Bug::kReturnedTokens, 3));
+  CHECK(caught(node::Bug::kLeaseNotDeducted));
+  CHECK(caught(node::Bug::kLeaseFromReceipt));
+  CHECK(caught(node::Bug::kLeaseNotCounted));
+  CHECK(caught(node::Bug::kAnsweredTwice));
+  CHECK(caught(node::Bug::kReturnedTokens));
 }
 
 TEST_CASE("a handover around leases of keys is caught in the campaign's cluster") {
-  bool held = true;
-  for (std::uint64_t seed = 1; held && seed <= 5; ++seed) {
-    held = try_cluster({.seed = seed, .bug = node::Bug::kHandoverAroundLeases}).held;
-  }
-  CHECK_FALSE(held);
+  CHECK(sim::caught({.bug = node::Bug::kHandoverAroundLeases}));
 }
 
 TEST_CASE("a raised burst is there at once for a key that was refused") {

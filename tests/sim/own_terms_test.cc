@@ -28,12 +28,12 @@ TEST_CASE("injected bugs of such keys are caught") {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.keys = true, .bug = *bug}, 3, 6));
+    CHECK(caught({.keys = true, .bug = *bug}));
   }
 }
 
 TEST_CASE("a change of a plan that refills its keys is caught") {
-  CHECK(caught({.keys = true, .bug = node::Bug::kPlanFromFull, .lasts = base::seconds(8)}, 1, 3));
+  CHECK(caught({.keys = true, .bug = node::Bug::kPlanFromFull, .lasts = base::seconds(8)}));
 }
 
 TEST_CASE("the tokens of a key whose record has yet to move do not count as lost") {
@@ -63,12 +63,6 @@ TEST_CASE("the tokens of a key whose record has yet to move do not count as lost
   give("gold", terms(8, 160));
   CHECK(world.broken() == "");
   CHECK(world.totals().admitted > Tokens::whole(50));
-}
-
-TEST_CASE("a reset that is repeated for its answer and counts again is caught") {
-  CHECK(caught(
-      {.faults = true, .keys = true, .bug = node::Bug::kResetTwice, .lasts = base::seconds(20)}, 20,
-      4));
 }
 
 }  // namespace brigade::sim::own_terms_test

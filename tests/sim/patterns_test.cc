@@ -2,7 +2,6 @@
 #include "tests/node/patterns.h"
 
 #include <cstdint>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -48,16 +47,12 @@ TEST_CASE("a key has the slots of its pattern after a rotation and after a crash
 }
 
 TEST_CASE("the injected bugs of patterns are caught") {
-  for (const auto& [name, likely] : {std::pair{"matched-without-text", 1U},
-                                     {"spent-while-regrouping", 2},
-                                     {"key-not-moved", 1},
-                                     {"moved-from-full", 1},
-                                     {"default-level-left", 1}}) {
+  for (const char* name : {"matched-without-text", "spent-while-regrouping", "key-not-moved",
+                           "moved-from-full", "default-level-left"}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.faults = true, .patterns = true, .bug = bug.value_or(node::Bug::kNone)}, likely,
-                 40));
+    CHECK(caught({.faults = true, .patterns = true, .bug = bug.value_or(node::Bug::kNone)}));
   }
 }
 
@@ -65,7 +60,7 @@ TEST_CASE("a removed quota that drains is caught where quotas are buckets") {
   SeedRun run{.patterns = true, .version = node::kCustomersVersion};
   CHECK(try_cluster(run).held);
   run.bug = node::Bug::kRemovedQuotaDrains;
-  CHECK(caught(run, 1, 40));
+  CHECK(caught(run));
 }
 
 }  // namespace brigade::sim::patterns_tests

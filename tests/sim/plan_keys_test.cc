@@ -196,11 +196,9 @@ TEST_CASE("the injected bugs of keys with a plan are caught") {
   for (const node::Bug bug :
        {node::Bug::kPlanRecordReplaced, node::Bug::kIdlePlanUnmixed, node::Bug::kLostPlanUnmixed}) {
     CAPTURE(static_cast<int>(bug));
-    bool caught = false;
-    for (std::uint64_t seed = 1; seed <= 20 && !caught; ++seed) {
-      caught = Story(seed, bug).run(25, 0).find("above the bound") != std::string::npos;
-    }
-    CHECK(caught);
+    CHECK(some_seed([&](std::uint64_t seed) {
+      return Story(seed, bug).run(25, 0).find("above the bound") != std::string::npos;
+    }));
   }
 }
 

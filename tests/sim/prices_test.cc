@@ -32,13 +32,11 @@ TEST_CASE("the bound holds under all faults, whatever the factors are") {
 }
 
 TEST_CASE("injected bugs of prices are caught") {
-  for (const auto& [name, likely] :
-       {std::pair("factor-above-one", 1U), std::pair("refund-at-another-price", 19U)}) {
+  for (const char* name : {"factor-above-one", "refund-at-another-price"}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
-    CHECK(caught({.faults = true, .prices = true, .bug = *bug, .lasts = base::seconds(12)}, likely,
-                 40));
+    CHECK(caught({.faults = true, .prices = true, .bug = *bug, .lasts = base::seconds(12)}));
   }
 }
 

@@ -27,8 +27,7 @@ TEST_CASE("a share that is reclaimed while proxies still use their parts is caug
   CHECK(caught({.faults = true,
                 .quotas = true,
                 .bug = node::Bug::kAssignmentsForgotten,
-                .lasts = base::seconds(40)},
-               1, 6));
+                .lasts = base::seconds(40)}));
 }
 
 // A quiet cluster, a limit without much slack, and proxies that hear of their assignments late.
@@ -71,15 +70,15 @@ struct Quiet {
 
 // Whether some seed shows the bug, and none without it.
 bool only_with(node::Bug bug, const std::function<bool(Quiet&)>& run, std::int64_t rate = 1000) {
-  bool shown = false;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     CAPTURE(seed);
     Quiet right(node::Bug::kNone, seed, rate);
     CHECK_MESSAGE(run(right), right.world.broken());
-    Quiet wrong(bug, seed, rate);
-    shown = shown || !run(wrong);
   }
-  return shown;
+  return some_seed([&](std::uint64_t seed) {
+    Quiet wrong(bug, seed, rate);
+    return !run(wrong);
+  });
 }
 
 TEST_CASE("two proxies use most of a limit that they share") {

@@ -50,9 +50,9 @@ TEST_CASE("W stays within the burst while reservations of every kind are settled
 }
 
 TEST_CASE("injected bugs of refunds are caught") {
-  CHECK(caught({.faults = true, .reserve = true, .bug = node::Bug::kRefundTwice}, 4, 6));
-  CHECK(caught({.faults = true, .reserve = true, .bug = node::Bug::kRefundUncapped}, 1, 6));
-  CHECK(caught({.faults = true, .reserve = true, .bug = node::Bug::kRefundUsed}, 1, 6));
+  CHECK(caught({.faults = true, .reserve = true, .bug = node::Bug::kRefundTwice}));
+  CHECK(caught({.faults = true, .reserve = true, .bug = node::Bug::kRefundUncapped}));
+  CHECK(caught({.faults = true, .reserve = true, .bug = node::Bug::kRefundUsed}));
 }
 
 }  // namespace brigade::sim::reserve_test

@@ -1,7 +1,6 @@
 // The promise of slots (protocol 9) through changes of leader, what a crash costs, and that the
 // checker notices when one of the rules is removed.
 #include <cstdint>
-#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -191,12 +190,12 @@ bool holds_when_a_grant_is_late(node::Bug bug, std::uint64_t seed) {
 }
 
 TEST_CASE("a grant that is accepted after the report to the next leader is caught") {
-  bool found = false;
   for (const std::uint64_t seed : seeds(1, 4)) {
     CHECK(holds_when_a_grant_is_late(node::Bug::kNone, seed));
-    found = found || !holds_when_a_grant_is_late(node::Bug::kOldGrantAccepted, seed);
   }
-  CHECK(found);
+  CHECK(some_seed([](std::uint64_t seed) {
+    return !holds_when_a_grant_is_late(node::Bug::kOldGrantAccepted, seed);
+  }));
 }
 
 // The leader's own node has the pinned number of slots, and crashes.
@@ -258,20 +257,15 @@ TEST_CASE(
 }
 
 TEST_CASE("the other injected bugs of slots are caught") {
-  for (const auto& [name, likely] : {std::pair{"slot-above-limit", 1U},
-                                     {"slot-ends-early", 1},
-                                     {"slot-freed-twice", 1},
-                                     {"slots-not-handed-over", 1},
-                                     {"slots-forgotten", 1},
-                                     {"restart-frees-slots", 1}}) {
+  for (const char* name : {"slot-above-limit", "slot-ends-early", "slot-freed-twice",
+                           "slots-not-handed-over", "slots-forgotten", "restart-frees-slots"}) {
     CAPTURE(name);
     const auto bug = bug_named(name);
     REQUIRE(bug);
     CHECK(caught({.faults = true,
                   .slots = true,
                   .bug = bug.value_or(node::Bug::kNone),
-                  .lasts = kSlotWorldLasts},
-                 likely, 40));
+                  .lasts = kSlotWorldLasts}));
   }
 }
 

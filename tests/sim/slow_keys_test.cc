@@ -83,10 +83,10 @@ TEST_CASE("planned changes of leaders take no more of a slow key with them than 
 }
 
 TEST_CASE("injected bugs of slow keys are caught") {
-  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kSpendBeforeLogged}, 1, 5));
-  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kCreditUncut}, 1, 5));
-  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kSlowFromFull}, 4, 5));
-  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kSlowForgotten}, 1, 5));
+  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kSpendBeforeLogged}));
+  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kCreditUncut}));
+  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kSlowFromFull}));
+  CHECK(caught({.faults = true, .slow = true, .bug = node::Bug::kSlowForgotten}));
 }
 
 }  // namespace brigade::sim::slow_keys_test

@@ -10,6 +10,7 @@
 
 #include "sim/cluster/campaign.h"
 #include "sim/cluster/world.h"
+#include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
@@ -215,9 +216,19 @@ TEST_CASE("stops among crashes, partitions and pauses give nothing back twice") 
 }
 
 TEST_CASE("a stop that does not repeat what was refused loses a quota") {
-  Cluster cluster(1, node::Bug::kReturnedOnce);
-  stop_all_in_turn(cluster);
-  CHECK(cluster.left("quota") < Tokens::whole(900));
+  CHECK(some_seed([](std::uint64_t seed) {
+    Cluster cluster(seed, node::Bug::kReturnedOnce);
+    stop_all_in_turn(cluster);
+    return cluster.left("quota") < Tokens::whole(900);
+  }));
+}
+
+TEST_CASE("a stop that returns a share while its leases are out is caught") {
+  CHECK(caught({.faults = true,
+                .stops = true,
+                .bug = node::Bug::kReturnedAroundLeases,
+                .lasts = base::seconds(20)},
+               "take more room"));
 }
 
 }  // namespace brigade::sim::stops_test

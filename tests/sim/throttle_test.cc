@@ -70,11 +70,9 @@ TEST_CASE("CL.THROTTLE stays within its bound under faults") {
 }
 
 TEST_CASE("a key of CL.THROTTLE that mints beside its leases is caught") {
-  bool caught = false;
-  for (std::uint64_t seed = 1; seed <= 8 && !caught; ++seed) {
-    caught = !throttled(seed, false, node::Bug::kLeaseNotCounted).broken.empty();
-  }
-  CHECK(caught);
+  CHECK(some_seed([](std::uint64_t seed) {
+    return !throttled(seed, false, node::Bug::kLeaseNotCounted).broken.empty();
+  }));
 }
 
 }  // namespace brigade::sim::throttle_test

@@ -32,26 +32,21 @@ TEST_CASE("each window admits its quota once, whatever the clocks of the leaders
 }
 
 TEST_CASE("a window that begins twice is caught") {
-  CHECK_FALSE(try_cluster({.windows = true, .bug = node::Bug::kWindowAgain}).held);
+  CHECK(caught({.windows = true, .bug = node::Bug::kWindowAgain}));
 }
 
 TEST_CASE("listed use that differs from what was taken is caught") {
   for (const node::Bug bug : {node::Bug::kUseFromLog, node::Bug::kUseUncorrected}) {
     SeedRun run{.faults = false, .windows = true, .bug = bug, .lasts = base::seconds(12)};
     run.version = bug == node::Bug::kUseUncorrected ? node::kCustomersVersion : run.version;
-    std::string broken;
-    for (run.seed = 1; run.seed <= 10 && broken.empty(); ++run.seed) {
-      broken = try_cluster(run).broken;
-    }
-    CHECK(broken.find("lists a use") != std::string::npos);
+    CHECK(caught(run, "lists a use"));
   }
-  CHECK(caught({.faults = true, .windows = true, .bug = node::Bug::kLossUnannounced}, 1, 10));
+  CHECK(caught({.faults = true, .windows = true, .bug = node::Bug::kLossUnannounced}));
 }
 
 TEST_CASE("a change of zone that refills is caught") {
-  const auto verdict = try_cluster(
-      {.windows = true, .bug = node::Bug::kZoneChangeRefills, .lasts = base::seconds(10)});
-  CHECK_MESSAGE(verdict.broken.find("zoned ") != std::string::npos, verdict.broken);
+  CHECK(caught({.windows = true, .bug = node::Bug::kZoneChangeRefills, .lasts = base::seconds(10)},
+               "zoned "));
 }
 
 // The day's quota is spent under one leader. The others' tz database lets that day begin three
@@ -168,7 +163,9 @@ TEST_CASE("a day that begins during a start or an election admits its quota and 
 TEST_CASE("a new leader that decides before it has logged the window is caught") {
   for (const Outage outage : kOutages) {
     CAPTURE(outage);
-    CHECK(new_day_after(outage, 1, node::Bug::kWindowUnlogged) != "");
+    CHECK(some_seed([&](std::uint64_t seed) {
+      return !new_day_after(outage, seed, node::Bug::kWindowUnlogged).empty();
+    }));
   }
 }
 
