@@ -9,4 +9,3 @@ brigade_test(sim BY_FILE
   SOURCES advances_test.cc backup_test.cc bans_test.cc cluster_test.cc crash_and_change_test.cc forgetting_test.cc hot_keys_test.cc key_leases_test.cc lost_shard_test.cc members_test.cc mix_test.cc raft_test.cc regions_test.cc state_check_test.cc
     patterns_test.cc slot_faults_test.cc slots_test.cc stops_test.cc ${worlds}
   DEPS brigade_sim_adaptive brigade_sim_mix brigade_sim_raft)
-target_compile_definitions(test_sim PRIVATE BRIGADE_STORIES="${CMAKE_CURRENT_SOURCE_DIR}/stories")

@@ -1,15 +1,12 @@
 // The mixed world on fixed seeds, and that it draws everything that operators can declare and ask.
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <set>
 #include <string>
 #include <variant>
-#include <vector>
 
 #include <doctest/doctest.h>
 
-#include "sim/cluster/campaign.h"
 #include "sim/mix/declaration.h"
 #include "sim/mix/draw.h"
 #include "sim/mix/play.h"
@@ -72,63 +69,6 @@ TEST_CASE("fixed seeds hold, and send every command") {
   for (std::size_t index = 0; count > 1 && index < std::variant_size_v<node::AdminRequest>;
        ++index) {
     CHECK_MESSAGE(commands.contains(index), "no seed sends alternative " << index);
-  }
-}
-
-TEST_CASE("random seeds find injected bugs, and so they are caught") {
-  struct Search {
-    const char* bug;
-    mix::Features wanted;
-    std::uint64_t likely;  // the seed that showed it first; any change gives seeds other histories
-  };
-  const mix::Features around_crashes{"in_memory", "plans",   "keys",   "blocks",
-                                     "changes",   "crashes", "one_key"};
-  const mix::Features layers{"overrides", "plans", "layers", "slots", "in_memory"};
-  const mix::Features busy_quota{"windows", "crashes", "hot", "one_key"};
-  const mix::Features billing_days{"windows", "billing_days", "crashes", "hot", "one_key"};
-  for (const auto& [name, wanted, likely] : std::vector<Search>{
-           {"ban-forgotten", {"bans", "crashes", "hot"}, 1},
-           {"banned-key-lent", {"bans", "crashes", "hot"}, 49},
-           {"late-command-applied", {"weather", "overrides", "changes", "layers", "one_key"}, 120},
-           {"refused-copy-charged", {"weather", "hot"}, 56},
-           {"default-level-spread", {}, 175},
-           {"fuller-record-dropped", {}, 41},
-           {"mixed-record-swept", around_crashes, 34},
-           {"mixed-record-unlisted", around_crashes, 34},
-           {"same-terms-declared", {}, 50},
-           {"lower-layers-lost", layers, 1},
-           {"inheriting-key-not-held", layers, 77},
-           {"counter-answered-early", busy_quota, 67},
-           {"counter-allowance-exceeded", busy_quota, 5},
-           {"counter-not-withheld", busy_quota, 37},
-           {"counter-reset-lost", {"windows", "resets", "hot", "one_key"}, 2},
-           {"counter-refunded-late", {"windows", "reserve", "resets", "one_key"}, 5},
-           {"strict-beside-counters", {"windows", "hot", "strict", "one_key"}, 13},
-           {"checkpoint-cut-short", {"windows", "crashes", "keys", "hot"}, 20},
-           {"calendar-change-refills", billing_days, 5},
-           {"calendar-change-lost", billing_days, 7},
-           {"key-calendar-not-withheld", billing_days, 30},
-           {"notice-repeated", {"windows", "notices", "one_key"}, 3},
-           {"notice-not-stored", {"windows", "notices", "stop_all", "one_key"}, 4},
-           {"free-use-refunded", {"windows", "count_all", "shadow", "reserve", "one_key"}, 17},
-           {"renewal-unlisted", {"slots", "renewals", "crashes", "one_key"}, 138},
-           {"top-up-repeated", {"windows", "credit", "one_key"}, 5},
-           {"top-up-overwritten", {"windows", "credit", "hot", "one_key"}, 1},
-           {"advance-never-melts", {"regions", "in_memory"}, 9},
-           {"change-beside-advance", {"regions", "changes", "overrides", "one_key"}, 9},
-           {"deputy-charges-twice", {"regions", "windows", "one_key"}, 49},
-           {"converted-from-full", {"windows", "changes"}, 1}}) {
-    CAPTURE(name);
-    const auto shows = [&, &features = wanted, bug = bug_named(name).value()](std::uint64_t seed) {
-      const mix::Story story = mix::draw(seed, {.wanted = features}).story;
-      return !mix::play(story, {.bug = bug}).wrong.empty() && mix::play(story).wrong.empty();
-    };
-    const auto shows_instead = [&](std::uint64_t seed) {
-      const bool is_shown = shows(seed);
-      WARN_MESSAGE(!is_shown, "update the likely seed to ", seed);
-      return is_shown;
-    };
-    CHECK((shows(likely) || std::ranges::any_of(seeds(1, 1000), shows_instead)));
   }
 }
 

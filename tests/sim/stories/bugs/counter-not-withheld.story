@@ -1,0 +1,7 @@
+# A leader crashes with spends that only the allowance covers.
+# Fails with: 4959 remain, expected 4915 to 4949
+0 cluster
+0 apply limit=a per=key window=month terms=,5000
+500 ask limit=a key=ann times=55
+1000 cut leader=0
+1100 crash leader=0 for=3000

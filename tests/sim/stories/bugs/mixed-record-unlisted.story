@@ -1,0 +1,9 @@
+# A key that has spent is under a blocked plan during a crash and a change, and is then unblocked.
+# Fails with: 90 remain, expected 0 to 59.2
+0 cluster
+0 apply limit=a per=key terms=10/s,90
+1250 ask limit=a key=ann cost=80
+1300 apply limit=a keys.ann=free per=key plans.free=blocked terms=10/s,90
+1400 crash leader=0
+3200 apply limit=a keys.ann=free per=key plans.free=blocked terms=11/s,100
+3800 apply limit=a keys.ann=free per=key plans.free=10/s,90 terms=11/s,100
