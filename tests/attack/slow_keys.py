@@ -10,6 +10,7 @@ from fractions import Fraction
 
 from connection import Connection, Failure
 from findings import Finding
+from nodes import wall_time
 from referee import Admission, Terms, worst_interval
 
 DAY = 86_400
@@ -49,10 +50,10 @@ class SlowKeyClient:
     async def run(self, load):
         connections = [Connection(host.redis) for host in self.hosts]
         for count in itertools.takewhile(lambda _: not load.over(), itertools.count()):
-            key, first_day = f"client{self.number}-{count}", time.time() // DAY
+            key, first_day = f"client{self.number}-{count}", wall_time() // DAY
             self.admissions[key] = []
             await self.empty(key, connections, load)
-            self.days[key] = int(time.time() // DAY - first_day) + 1
+            self.days[key] = int(wall_time() // DAY - first_day) + 1
         for connection in connections:
             connection.close()
 

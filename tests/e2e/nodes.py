@@ -15,31 +15,42 @@ import time
 import urllib.error
 import urllib.request
 
+from shifted_clock import can_shift, shifted_environment, unix_time
 from termination import stop_cleanly_at_signals
 
-# What client_documents --install brings: programs and libraries that Debian lacks.
-LIBRARIES = pathlib.Path(__file__).resolve().parents[2] / "build/libraries"
+# Links to the programs and libraries that scripts/setup has installed into the cache.
+LIBRARIES = pathlib.Path(__file__).resolve().parents[2] / "build/tools"
+os.environ["PATH"] = f"{LIBRARIES}/bin:{os.environ['PATH']}"
 BRIGADE = os.path.abspath(os.environ.get("BRIGADE_BIN", "build/release/brigade"))
 HOST = "127.0.0.1"
 # Hang guards, in seconds. They are long, so that a busy machine does not trip them.
 PATIENCE = 60.0
 READY_WITHIN = 90.0
 ENDS_WITHIN = 60.0
-HANDED_OUT = set()  # ports
+# When a test begins, its nodes' clocks show a Wednesday in mid-month, far from the end of any window.
+CLOCK_SHIFT = round(unix_time("2027-01-13T12:05:00") - time.time())
 
 stop_cleanly_at_signals()
 
 
 def free_ports(count):
-    """Below the range from which the system takes those of clients: nobody else has them when a node comes to listen."""
+    """Ports that no other test gets while this process lives, even if nothing listens on them. They are below the range
+    from which the system takes those of clients."""
     ports = []
     while len(ports) < count:
         port = random.randrange(10_000, 32_000)
-        if port not in HANDED_OUT:
-            HANDED_OUT.add(port)
-            with contextlib.suppress(OSError), socket.create_server((HOST, port)):
-                ports.append(port)
+        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as lock, socket.socket(type=socket.SOCK_DGRAM) as udp:
+            lock.bind(f"\0brigade-test-port-{port}")  # like a port, an abstract name is unique in its network namespace
+            udp.bind((HOST, port))
+            socket.create_server((HOST, port)).close()
+            lock.detach()
+            ports.append(port)
     return ports
+
+
+def wall_time():
+    """What time.time() is to the nodes."""
+    return time.time() + (CLOCK_SHIFT if can_shift(BRIGADE) else 0)
 
 
 def until(condition, what, within=PATIENCE):
@@ -54,6 +65,9 @@ class Node:
     """One process, and its addresses; what it says is in the file `log`. Starts when it is told to, by the words
     `within` if there are any."""
 
+    real_clock = False
+    log_start = 0  # where the log of the latest start begins
+
     def __init__(self, folder, name, seeds, ports, *flags, host=HOST, within=()):
         self.name = name
         self.ports = dict(zip(("peer", "redis", "http"), ports))
@@ -65,9 +79,15 @@ class Node:
                         *doors, *flags]
         self.process = None
 
+    def environment(self):
+        """For the node and its commands. A test's own ShiftedClock wins, and TLS needs the same date as its clients."""
+        real = self.real_clock or any(str(word).startswith("--tls") for word in self.command)
+        return {**({} if real else shifted_environment(CLOCK_SHIFT)), **os.environ}
+
     def start(self):
         with open(self.log, "a") as log:
-            self.process = subprocess.Popen(self.command, stderr=log)
+            self.log_start = log.tell()
+            self.process = subprocess.Popen(self.command, stderr=log, env=self.environment())
 
     def get(self, path, timeout=PATIENCE):
         """The answer's text; a value when the path is one of the interface's."""
@@ -86,7 +106,7 @@ class Node:
     def run(self, *words, stdin=None):
         """A client command to this node: its exit code, what it printed, and its complaints."""
         done = subprocess.run([BRIGADE, *words], capture_output=True, text=True, timeout=2 * PATIENCE, input=stdin,
-                              env={**os.environ, "BRIGADE_NODE": self.http})
+                              env={**self.environment(), "BRIGADE_NODE": self.http})
         return done.returncode, done.stdout, done.stderr
 
     def cli(self, *words, stdin=None):

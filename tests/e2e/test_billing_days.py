@@ -9,7 +9,7 @@ import zoneinfo
 from typing import Any
 
 import pytest
-from nodes import Redis, ask, cluster, until
+from nodes import Redis, ask, cluster, until, wall_time
 
 QUOTA = "per: key, window: month, burst: 1000, plans: {paid: {burst: 5000}}, keys: {ann: {starts_on: 17, time_zone: Asia/Tokyo}}"
 LIMITS = f"""limits:
@@ -42,7 +42,7 @@ def test_a_key_has_its_own_windows(tmp_path: pathlib.Path) -> None:
                 second.cli("acquire", limit, "--key", key, "--cost", "600")
             assert window_ends(first, limit, "ann", "Asia/Tokyo") == "17 00:00"
             _, _, refused = ask(second, {"limit": limit, "key": "ann", "cost": 600})
-            assert abs(refused["retry_after_ms"] / 1000 + datetime.datetime.now().timestamp()
+            assert abs(refused["retry_after_ms"] / 1000 + wall_time()
                        - rows(first, limit)["ann"]["window"]["ends_ms"] / 1000) < 0.003 * 32 * 86_400
             first.cli("override", "set", limit, "--key", "cat", "--time-zone", "America/Lima", "--starts-on", "9", "--reason", "moved")
             assert second.run("acquire", limit, "--key", "cat", "--cost", "600")[0] == 1
