@@ -22,7 +22,6 @@ FORWARDED = [*CASES["forwarded"], (["6.6.6.6," * 999 + "192.0.2.9:4711,10.1.1.1 
 def declare(node: Any, name: str, more: str = "") -> None:
     limits = f"limits: [{{name: {name}, per: key, rate: 1/d, burst: 1, {more}}}]"
     assert node.run("limit", "apply", "-", stdin=limits)[0] == 0
-    until(lambda: all(ask(node, {"limit": name, "key": key, "cost": 0})[0] == 200 for key, _, _ in SPELLINGS), "it is decided")
 
 
 def visit(node: Any, limit: str, address: str) -> int:

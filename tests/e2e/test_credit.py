@@ -8,7 +8,8 @@ import signal
 from typing import Any
 
 import pytest
-from nodes import ask, cluster, until
+from decisions import decided
+from nodes import ask, cluster
 
 LIMITS = """limits:
   - {name: calls, per: key, window: quarter, burst: 1000, overage: 100, plans: {capped: {burst: 1000, overage: 0}}, keys: {bob: capped}}
@@ -78,7 +79,7 @@ def test_a_crash_neither_loses_nor_doubles_credit(limit: str) -> None:
     with cluster(3, limits=LIMITS) as (first, second, _):
         def buy_and_use(key: str) -> None:
             for order in map(str, range(20)):
-                until(lambda order=order: ask(second, {"limit": limit, "key": key, "add": 10, "id": order}, "/v1/credit")[0] == 200, "credit")
+                assert decided(second, {"limit": limit, "key": key, "add": 10, "id": order}, "/v1/credit")[0] == 200
                 if key == keys[-1] and order == "5":
                     first.end(signal.SIGKILL)
                 served[key] += ask(second, {"limit": limit, "key": key, "cost": 3})[0] == 200

@@ -2,7 +2,8 @@
 
 import socket
 
-from nodes import PATIENCE, Node, ask, cluster, until
+from decisions import decided
+from nodes import PATIENCE, Node, cluster
 
 MEMORY = 16 << 20
 KEY_BYTES = 1000
@@ -24,10 +25,8 @@ def admitted_of(node: Node, numbers: range) -> int:
 def test_long_keys_stop_at_half_of_each_nodes_memory() -> None:
     with cluster(3, "--shards", "3", "--memory-max", str(MEMORY), limits=LIMITS) as nodes:
 
-        def answer_to(key: str) -> dict:
-            return ask(nodes[0], {"limit": "calls", "key": key})[2]
-
-        until(lambda: answer_to("acme").get("admitted"), "the customer is admitted")
+        customer = {"limit": "calls", "key": "acme"}
+        assert decided(nodes[0], customer)[2]["admitted"]
         admitted = sum(admitted_of(nodes[0], range(first, first + 200)) for first in range(0, 10_000, 200))
         assert 0 < admitted * KEY_BYTES <= MEMORY // 2
-        until(lambda: answer_to("acme").get("admitted"), "the customer is still admitted")
+        assert decided(nodes[0], customer)[2]["admitted"]

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from nodes import BRIGADE, PATIENCE, ask, cluster, until
-from shifted_clock import ShiftedClock, unix_time
+from shifted_clock import ShiftedClock, can_shift, unix_time
 from shown_commands import missing_line, parts
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/paid-api.md"
@@ -45,7 +45,9 @@ def serve(key: str, nodes: list[Any], clock: ShiftedClock, stop: threading.Event
 
         def is_admitted(body: dict[str, str] = body) -> bool:
             with contextlib.suppress(OSError, ValueError):
-                return bool(ask(next(turns), body)[0] == 200)
+                status, _, answer = ask(next(turns), body)
+                assert status in (200, 503), answer
+                return bool(status == 200)
             return False
 
         until(is_admitted, f"{key} is served")
@@ -81,7 +83,7 @@ def end_the_month(nodes: list[Any], clock: ShiftedClock) -> dict[str, list[tuple
 
 
 def test_the_page_runs_from_signup_to_the_export(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    if "libc.so" not in subprocess.run(["ldd", BRIGADE], capture_output=True, text=True, check=False).stdout:
+    if not can_shift(BRIGADE):
         pytest.skip("the clock of a static program cannot be shifted")
     clock = ShiftedClock(tmp_path, "2027-01-17T12:00:00")
     for name, value in clock.environment.items():

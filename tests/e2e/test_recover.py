@@ -3,7 +3,8 @@
 import json
 import signal
 
-from nodes import Node, ask, cluster, until
+from decisions import decided
+from nodes import Node, cluster, until
 
 LIMITS = """limits:
   - {name: slow, per: key, window: year, burst: 1000}
@@ -12,11 +13,7 @@ LIMITS = """limits:
 
 
 def left(node: Node, limit: str, key: str) -> int:
-    def look() -> dict[str, int] | None:
-        status, _, answer = ask(node, {"limit": limit, "key": key, "cost": 0})
-        return answer if status in (200, 429) else None
-
-    return until(look, f"{limit} decides {key}")["remaining"]
+    return decided(node, {"limit": limit, "key": key, "cost": 0})[2]["remaining"]
 
 
 def all_are_lost(node: Node) -> bool:

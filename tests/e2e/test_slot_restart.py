@@ -2,19 +2,14 @@
 
 import signal
 
+from decisions import decided, peek
 from nodes import Node, ask, cluster, until
 
 LIMITS = "limits: [{name: jobs, per: key, in_flight: 1, hold: 10m}]"
 
 
 def acquire(node: Node, key: str) -> dict:
-    """Returns the first answer that is a decision."""
-
-    def decided() -> dict | None:
-        status, _, answer = ask(node, {"limit": "jobs", "key": key})
-        return answer if status in (200, 429) else None
-
-    return until(decided, "a leader decides")
+    return decided(node, {"limit": "jobs", "key": key})[2]
 
 
 def restart(nodes: list[Node], how: signal.Signals) -> None:
@@ -33,10 +28,16 @@ def test_only_open_slots_stay_taken() -> None:
         assert acquire(last, "open")["admitted"]
         assert ask(last, {"reservation": acquire(last, "idle")["reservation"]}, "/v1/settle")[0] == 200
         restart(nodes, signal.SIGTERM)
-        until(lambda: acquire(last, "idle")["admitted"], "the idle key has its slot")
+        until(lambda: peek(last, "jobs", "idle")[0], "the idle key has its slot")
+        assert acquire(last, "idle")["admitted"]
         assert acquire(last, "open")["reason"] == "no_slot"
 
         # The list of the clean stop lacks the slot that was just taken, and must not be used again.
         restart(nodes, signal.SIGKILL)
-        refusal = until(lambda: (one := acquire(last, "idle"))["retry_after_ms"] > 60_000 and one, "a long wait")
-        assert refusal["reason"] == "no_slot"
+
+        def wait_ms() -> int:
+            refusal = acquire(last, "idle")
+            assert refusal.get("reason") == "no_slot", refusal
+            return refusal["retry_after_ms"]
+
+        until(lambda: wait_ms() > 60_000, "a long wait")
