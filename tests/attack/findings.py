@@ -18,10 +18,10 @@ class Finding:
     def __str__(self):
         return f"{'skip ' if self.skipped else 'ok   ' if self.held else 'BROKE'} {self.check}: {self.detail}"
 
-    def unless_stalled(self, stalls):
+    def unless_stalled(self, stalls, during=None):
         """For findings about how soon nodes answer, never for those about tokens."""
         with contextlib.redirect_stdout(sys.stderr):
-            return self if self.held or not stalls.excuse(self.check, STALLED) else replace(self, skipped=True)
+            return self if self.held or not stalls.excuse(self.check, STALLED, during) else replace(self, skipped=True)
 
 
 def report(findings, as_json, **about):

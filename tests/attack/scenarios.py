@@ -37,7 +37,7 @@ def heal(_options, folder, say):
             after = (last.sent - healed) / SECOND if last else 0
             yield Finding(f"cut of {length} s", after <= ANSWERS_AFTER_CUT,
                           f"errors for {after:.1f} s more; the last: {last.limit} at {last.node}: {last.result}" if last
-                          else "no error afterwards").unless_stalled(cluster.stalls)
+                          else "no error afterwards").unless_stalled(cluster.stalls, (healed / SECOND, healed / SECOND + after))
         clients.finish()
 
 
@@ -73,7 +73,8 @@ def leader(_options, folder, say):
             if errors:
                 text += (f"; from {(errors[0].sent - killed) / SECOND:.1f} to "
                          f"{(errors[-1].sent - killed) / SECOND:.1f} s after the kill: {errors[-1].result}")
-            yield Finding(f"kill of {victim.name}", not errors, text).unless_stalled(cluster.stalls)
+            during = killed / SECOND, time.monotonic()
+            yield Finding(f"kill of {victim.name}", not errors, text).unless_stalled(cluster.stalls, during)
             victim.start()
             cluster.seconds_until_ready()
             time.sleep(2)

@@ -1,18 +1,25 @@
 """Tells whether the machine held up a test's processes, for expectations that only hold when nodes get to run: how much
-of a rate is admitted, or that no request goes undecided. Never use it for the bound, which holds on any machine."""
+of a rate is admitted, or that no request goes undecided. Never use it for the bound, which holds on any machine.
+
+A program that is run with --no-timing leaves these expectations out, and can then share the machine with others."""
 
 import contextlib
+import math
 import os
 import pathlib
+import sys
 import tempfile
 import threading
 import time
 
 from skips import skip_part
 
+TIMING = "--no-timing" not in sys.argv
 INTERVAL = 0.1  # seconds between samples
 SLOWED = 0.05  # seconds of waiting in one interval that can cost throughput
 STALLED = 0.25  # seconds of waiting in one interval that can cost a leader its term
+AFTERMATH = 3.0  # seconds for which a stall can be felt: the length of a session
+REPEATS = 2
 
 
 def run_queue_waits(pids):
@@ -27,15 +34,21 @@ def run_queue_waits(pids):
     return waits
 
 
+class Disturbed(Exception):
+    """Ends a measurement that will be repeated."""
+
+
 class Stalls:
-    """From its creation on, records the longest time that this process or one of the nodes waited for a processor, and
-    that a write waited for the disk."""
+    """From its creation on, records how long this process or one of the nodes waited for a processor, and a write for
+    the disk."""
 
     def __init__(self, nodes=()):
         self.nodes = nodes
-        self.longest = 0.0
-        self.sampled = time.monotonic()
-        threading.Thread(target=self.watch, daemon=True).start()
+        self.samples = []  # from when, until when, and the longest wait
+        self.repeats_left = 0
+        self.begun = self.sampled = time.monotonic()
+        if TIMING:
+            threading.Thread(target=self.watch, daemon=True).start()
 
     def watch(self):
         before = {}
@@ -48,19 +61,41 @@ class Stalls:
                 time.sleep(INTERVAL)
                 # Lateness also covers what the run queues do not show: a CPU quota, or a paused virtual machine.
                 late = time.monotonic() - begun - INTERVAL
-                self.longest = max(self.longest, late, *(wait - before.get(thread, wait) for thread, wait in now.items()))
+                longest = max([late, *(wait - before.get(thread, wait) for thread, wait in now.items())])
+                self.samples.append((self.sampled, time.monotonic(), longest))
                 before, self.sampled = now, begun
 
-    def excuse(self, what, at_least=SLOWED):
-        """Call when an expectation was missed. If the machine was busy, reports it as skipped and returns True."""
+    def longest(self, begin, end):
         asked = time.monotonic()
         while self.sampled < asked:
             time.sleep(INTERVAL / 4)
-        if self.longest < at_least:
+        return max((wait for first, last, wait in self.samples if begin - AFTERMATH <= last and first <= end), default=0)
+
+    def excuse(self, what, at_least=SLOWED, during=None):
+        """Call when an expectation was missed. If the machine was busy, reports it as skipped and returns True.
+        `during` is the measurement's begin and end by time.monotonic(), if it is shorter than the recording."""
+        if not TIMING:
+            return True
+        longest = self.longest(*(during or (self.begun, math.inf)))
+        if longest < at_least:
             return False
-        skip_part(what, f"the machine was busy and held the test up for {1000 * self.longest:.0f} ms")
+        if self.repeats_left:
+            raise Disturbed(f"{what}: held up for {1000 * longest:.0f} ms")
+        skip_part(what, f"the machine was busy and held the test up for {1000 * longest:.0f} ms")
         return True
 
-    def expect(self, condition, what, details="", at_least=SLOWED):
+    def expect(self, condition, what, details="", at_least=SLOWED, during=None):
         """Like assert, but a miss on a busy machine counts as skipped."""
-        assert condition or self.excuse(what, at_least), f"{what}: {details}"
+        assert condition or self.excuse(what, at_least, during), f"{what}: {details}"
+
+    def measure(self, measurement, *arguments):
+        """Calls measurement(*arguments, self), and repeats it if a stall made it miss an expectation."""
+        for left in range(REPEATS, -1, -1):
+            self.repeats_left, self.begun = left, time.monotonic()
+            try:
+                measurement(*arguments, self)
+                break
+            except Disturbed as why:
+                print(f"  measuring again: {why}", flush=True)
+                time.sleep(AFTERMATH)
+        self.repeats_left = 0
