@@ -13,19 +13,18 @@ import pytest
 from nodes import HOST, Node, Redis, ask, free_ports, running, until
 from test_envoy_rules import call as call_envoy
 
-pytestmark = pytest.mark.alone  # a relay that stalls causes an election, which loses advances
-
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMITS = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/regions.md").read_text(), re.DOTALL)[1]
 
 
 @contextlib.contextmanager
 def regions(names, one_way_ms, *flags):
-    """A node for each name, in that region, and the relay between all of them."""
+    """A node for each name, in that region, and the relay between all of them. Without a delay the nodes bypass it:
+    founders open two connections for each message, which is too much for a relay that is short of CPU."""
     count = len(names)
     ports = free_ports(4 * count)
-    fronts = ports[3 * count:]
-    pairs = [f"{front}:{peer}" for front, peer in zip(fronts, ports, strict=False)]
+    fronts = ports[3 * count:] if one_way_ms else ports[:count]
+    pairs = [f"{front}:{peer}" for front, peer in zip(fronts, ports, strict=False) if front != peer]
     seeds = ",".join(f"{HOST}:{port}" for port in fronts)
     relay = subprocess.Popen([sys.executable, ROOT / "bench/far_relay.py", str(one_way_ms), *pairs])
     try:
