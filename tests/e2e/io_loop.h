@@ -2,8 +2,6 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
-#include <fstream>
 
 #include <asio/io_context.hpp>
 
@@ -18,14 +16,6 @@ bool run_until(asio::io_context& io, const Condition& condition) {
     io.run_one_for(std::chrono::milliseconds(5));
   }
   return condition();
-}
-
-// How long this thread has been ready to run without getting a processor, in all.
-inline std::chrono::nanoseconds run_queue_wait() {
-  std::int64_t ran = 0;
-  std::int64_t waited = 0;
-  std::ifstream("/proc/thread-self/schedstat") >> ran >> waited;
-  return std::chrono::nanoseconds(waited);
 }
 
 inline void run_for(asio::io_context& io, std::chrono::milliseconds time) {

@@ -3,8 +3,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
+#include <sstream>
 
 #include <asio/connect.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
 #include <doctest/doctest.h>
 
@@ -55,11 +58,27 @@ struct Stranger {
   std::string heard;
 };
 
+// The local address of a socket that waits for this port to answer its SYN, or nothing.
+std::string who_dials(std::uint16_t port) {
+  std::ifstream table("/proc/net/tcp");
+  for (std::string line; std::getline(table, line);) {
+    std::string number;
+    std::string local;
+    std::string remote;
+    std::string state;
+    std::istringstream(line) >> number >> local >> remote >> state;
+    if (state == "02" && std::stoi(remote.substr(remote.find(':') + 1), nullptr, 16) == port) {
+      return local;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 TEST_SUITE("e2e/mesh") {
   // A listener whose queue is full drops connections unanswered, as a network does that is cut. The
-  // kernel's own connection, begun at the same time, shows how long it would have waited.
+  // kernel would repeat its SYN after a second. Timers ring in their order, however late.
   TEST_CASE("a peer is dialled anew soon after the network is back") {
     asio::io_context io;
     tcp::acceptor listener(io, tcp::endpoint(asio::ip::make_address("127.0.0.1"), 0), false);
@@ -67,26 +86,27 @@ TEST_SUITE("e2e/mesh") {
     const tcp::endpoint endpoint = listener.local_endpoint();
     tcp::socket first(io);
     first.connect(endpoint);
-    const auto waited_before = run_queue_wait();
-    std::vector<std::string> order;
-    tcp::socket plain(io);
-    plain.async_connect(endpoint, [&](const asio::error_code&) { order.emplace_back("kernel"); });
+    bool connected = false;
     const auto dial = std::make_shared<Connector>(io);
     dial->begin("127.0.0.1:" + std::to_string(endpoint.port()), base::seconds(60),
                 [&](const base::Result<tcp::socket>& socket) {
                   REQUIRE(socket);
-                  order.emplace_back("dial");
+                  connected = true;
                 });
-    run_for(io, std::chrono::milliseconds(1100));  // the kernel has repeated its SYN once
-    REQUIRE(order.empty());
+    const auto dialler = [&] {
+      std::string found;
+      REQUIRE(run_until(
+          io, [&] { return !found.empty() || !(found = who_dials(endpoint.port())).empty(); }));
+      return found;
+    };
+    const std::string at_first = dialler();
+    bool rang = false;
+    asio::steady_timer timer(io, std::chrono::milliseconds(900));
+    timer.async_wait([&](const asio::error_code&) { rang = true; });
+    REQUIRE(run_until(io, [&] { return rang; }));
+    CHECK(dialler() != at_first);
     const tcp::socket accepted = listener.accept();  // makes room for one
-    REQUIRE(run_until(io, [&] { return !order.empty(); }));
-    if (order.front() != "dial" &&
-        run_queue_wait() - waited_before > std::chrono::milliseconds(100)) {
-      MESSAGE("SKIPPED: redialling before the kernel does: the machine was busy");
-      return;
-    }
-    CHECK(order.front() == "dial");
+    CHECK(run_until(io, [&] { return connected; }));
   }
 
   TEST_CASE("a connection on which nothing gets through is given up within seconds") {
@@ -307,7 +327,7 @@ TEST_SUITE("e2e/mesh") {
     CHECK(ends[0] == "at last");
     b->held[0]("twice");  // without effect
 
-    a.mesh->ask(b->address, "impatient", base::milliseconds(50), end);
+    a.mesh->ask(b->address, "impatient", base::seconds(2), end);  // also the time to connect
     REQUIRE(run_until(io, [&] { return ends.size() == 2; }));
     CHECK(ends[1].find("no answer in time") != std::string::npos);
     run_for(io, std::chrono::milliseconds(20));
