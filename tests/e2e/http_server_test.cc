@@ -230,6 +230,7 @@ TEST_CASE("a client that does not read its answers is not read from, and closed 
   tcp::socket deaf(world.io);
   deaf.connect(world.endpoint);
   deaf.non_blocking(true);
+  REQUIRE(world.run_until([&] { return world.server.connections() == 1; }));
   const std::string request = "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
   std::size_t sent = 0;
   REQUIRE(world.run_until([&] {
