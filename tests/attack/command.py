@@ -83,7 +83,7 @@ def main():
         network.enter_namespaces()
         return run(options)
     except network.NotPermitted as why:
-        print(f"attack: {why}", file=sys.stderr)
+        print(f"SKIPPED: attack: {why}", file=sys.stderr)  # a usage error has the same exit code
         return 2
 
 
