@@ -3,18 +3,26 @@
     python3 scripts/checks/lint.py [PATH...]    only the new files at or under these paths
 """
 
+import functools
+import os
 import re
+import shutil
 import sys
 from collections.abc import Callable
 from pathlib import Path
 
 from common import ROOT, report
 from linters import CACHE, NODE_MODULES, SETTINGS, ToolError, java_tool, node_tool, output_of, python_tool, run
-from new_files import new_files
+from new_files import all_files, language, new_files
+from tool_cache import PIP, digest
 
 TEST = re.compile(r"(^|/)tests?/|[._]test\.\w+$")
 # The libraries that an adapter imports are installed by its users, so their types are unknown here.
 ABSENT_LIBRARY = re.compile(r"TS2307: Cannot find module '(?!\.|node:)")
+SETTING = re.compile(r"^scripts/checks/lint|(^|/)(\.?shellcheckrc|package\.json|go\.(mod|sum))$")
+# The programs that are not pinned, and on which the verdict about a language depends.
+PROGRAMS = {"python": [PIP[0]], "shell": ["shellcheck"], "javascript": ["node"], "go": ["go", "gofmt"], "java": ["java"]}
+Linter = Callable[[list[str]], list[str]]
 
 
 def findings(*command: str | Path, folder: Path = ROOT) -> list[str]:
@@ -48,10 +56,9 @@ def ruff(names: list[str]) -> list[str]:
 
 
 def mypy(names: list[str]) -> list[str]:
-    """Checks one folder at a time, since scripts in different folders may have the same module name."""
-    return [line for folder, files in by_folder(names).items()
-            for line in findings(*python_tool("mypy"), "--config-file", SETTINGS / "mypy.ini", "--no-error-summary",
-                                 "--cache-dir", CACHE / "mypy" / folder, *files)]
+    """Its own cache stays in the clone, since it trusts the sizes and times of files."""
+    return findings(*python_tool("mypy"), "--config-file", SETTINGS / "mypy.ini", "--no-error-summary",
+                    "--cache-dir", ROOT / "build/mypy" / Path(names[0]).parent, *names)
 
 
 def shellcheck(names: list[str]) -> list[str]:
@@ -103,7 +110,7 @@ def javac(names: list[str]) -> list[str]:
 
 
 # The tool, the languages that it reads, and whether it reads tests too.
-TOOLS: list[tuple[Callable[[list[str]], list[str]], tuple[str, ...], bool]] = [
+TOOLS: list[tuple[Linter, tuple[str, ...], bool]] = [
     (ruff, ("python",), True),
     (shellcheck, ("shell",), True),
     (eslint, ("javascript",), True),
@@ -116,13 +123,44 @@ TOOLS: list[tuple[Callable[[list[str]], list[str]], tuple[str, ...], bool]] = [
 ]
 
 
+@functools.cache
+def languages_of_files() -> dict[str, str | None]:
+    return {name: language(name) for name in all_files()}
+
+
+def unless_passed(tool: Linter, names: list[str], languages: tuple[str, ...], below: str = "") -> list[str]:
+    """Remembers a pass until a setting or program changes, or a file of these languages whose path begins with `below`."""
+    read = [name for name, own in languages_of_files().items() if own in languages and name.startswith(below) or SETTING.search(name)]
+    programs = [(os.path.getsize(path), os.path.getmtime(path)) for path in map(shutil.which, PROGRAMS[languages[0]]) if path]
+
+    def record() -> Path:
+        return CACHE / "lint" / digest(tool.__name__, names, programs, [(name, (ROOT / name).read_bytes()) for name in read])
+
+    if (passed := record()).exists():
+        return []
+    found = tool(names)
+    if not found and record() == passed:  # nothing was edited meanwhile
+        passed.parent.mkdir(parents=True, exist_ok=True)
+        passed.touch()
+    return found
+
+
+def check(tool: Linter, names: list[str], languages: tuple[str, ...]) -> list[str]:
+    if tool in (ruff, javac):  # ruff is as quick as a look-up, and scripts/java_client has a cache
+        return tool(names)
+    if tool is mypy:  # one folder at a time, since scripts in different folders may have the same module name
+        return [line for folder, files in by_folder(names).items()
+                for line in unless_passed(tool, files, languages, below="".join(folder.parts[:1]))]
+    return unless_passed(tool, names, languages)
+
+
 def violations(paths: list[Path]) -> list[str]:
     found = []
+    new = [name for name in new_files(*PROGRAMS, "typescript") if any((ROOT / name).is_relative_to(path) for path in paths)]
     for tool, languages, reads_tests in TOOLS:
-        names = [name for name in new_files(*languages)
-                 if (reads_tests or not TEST.search(name)) and any((ROOT / name).is_relative_to(path) for path in paths)]
+        names = [name for name in new if language(name) in languages and (reads_tests or not TEST.search(name))]
         try:
-            found += [f"{tool.__name__}: {line}" for line in (tool(names) if names else [])]
+            found += [f"{tool.__name__}: {line}" for line in (check(tool, names, languages) if names else [])]
         except ToolError as error:
             found.append(f"{tool.__name__}: {error}")
     return found
