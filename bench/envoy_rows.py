@@ -54,7 +54,8 @@ def limits(port):
 
 def reference(bench):
     """Its gRPC port and processes. They have no statistics to send: nobody would listen."""
-    program = os.environ.get("BRIGADE_RATELIMIT") or shutil.which("envoy-ratelimit")
+    program = (os.environ.get("BRIGADE_RATELIMIT") or shutil.which("envoy-ratelimit")
+               or shutil.which(ROOT / "build/tools/bin/envoy-ratelimit"))
     if program is None:
         raise NotHere("no envoyproxy/ratelimit: BRIGADE_RATELIMIT, or `envoy-ratelimit` in the path")
     redis = bench.redis()
@@ -105,9 +106,9 @@ def p99_us(bench, requests, *arguments):
 
 def envoy_program():
     program = (os.environ.get("BRIGADE_ENVOY") or shutil.which("envoy")
-               or shutil.which(ROOT / "build/libraries/python/envoy/_bin/envoy"))
+               or shutil.which(ROOT / "build/tools/bin/envoy"))
     if program is None:
-        raise NotHere("no Envoy: BRIGADE_ENVOY, `envoy` in the path, or tests/e2e/client_documents --install")
+        raise NotHere("no Envoy: BRIGADE_ENVOY, `envoy` in the path, or scripts/setup envoy")
     return program
 
 
