@@ -1,5 +1,6 @@
 """Builds and starts the programs of client_drivers/, which let a test use the client package of each language."""
 
+import fcntl
 import json
 import os
 import pathlib
@@ -40,29 +41,36 @@ DRIVERS = {
     "asyncio": [sys.executable, HERE / "driver.py", "asyncio"],
     "node": ["node", HERE / "driver.js"],
     "go": [GO_DRIVER],
-    "java": ["java", "-cp", java_programs.CLASS_PATH, "Driver"],
+    "java": ["java", *java_programs.QUICK, "-cp", java_programs.CLASS_PATH, "Driver"],
 }
 
 
-def build(all_packages=False):
-    """Go asks no proxy for modules or compilers. False: there is no Go."""
-    if java_programs.is_installed():
+def is_installed(name):
+    return java_programs.is_installed() if name == "java" else bool(shutil.which("go" if name == "go" else DRIVERS[name][0]))
+
+
+def build():
+    """Go asks no proxy for modules or compilers."""
+    if is_installed("java"):
         java_programs.build()
-    if not shutil.which("go"):
-        GO_DRIVER.unlink(missing_ok=True)
-        return False
-    environment = {**os.environ, "GOPROXY": "off", "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false"}
-    subprocess.run(["go", "build", "-o", GO_DRIVER, "."], cwd=HERE, check=True, env=environment)
-    if all_packages:
-        subprocess.run(["go", "build", "./..."], cwd=ROOT / "clients/go", check=True, env=environment)
-    return True
+    if is_installed("go"):
+        environment = {**os.environ, "GOPROXY": "off", "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false"}
+        GO_DRIVER.parent.mkdir(exist_ok=True)
+        with open(f"{GO_DRIVER}.lock", "w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            subprocess.run(["go", "build", "-o", GO_DRIVER, "."], cwd=HERE, check=True, env=environment)
+            subprocess.run(["go", "build", "./..."], cwd=ROOT / "clients/go", check=True, env=environment)
+
+
+def start(name):
+    return Driver(name, DRIVERS[name], PYTHONPATH=str(ROOT / "clients/python"), PYTHONDONTWRITEBYTECODE="1")
 
 
 def drivers():
     found = []
-    for name, command in DRIVERS.items():
-        if shutil.which(command[0]):
-            found.append(Driver(name, command, PYTHONPATH=str(ROOT / "clients/python")))
+    for name in DRIVERS:
+        if is_installed(name):
+            found.append(start(name))
         else:
             skip_part(f"the {name} client", f"{name} is not installed")
     return found

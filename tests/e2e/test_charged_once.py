@@ -9,6 +9,7 @@ import subprocess
 import language_drivers
 import pytest
 from client_cases import CASES
+from decisions import peek
 from faulty_relay import Relays
 from language_drivers import DRIVERS, ROOT
 from nodes import HOST, PATIENCE, ask, until
@@ -34,9 +35,9 @@ CANCELLING = ["asyncio", "go", "java"]  # the others have no way to cancel a cal
 def nodes(shared_nodes):
     shared_nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
     for node in shared_nodes:
-        until(lambda node=node: ask(node, {"limit": "once-spread", "cost": COST})[0] == 200, "the node has a share")
+        until(lambda node=node: peek(node, "once-spread", cost=COST)[0], "the node has a share")
         for limit, key in itertools.product(("once-slow", "once-quota", "once-strict", "once-slots", "once-waits"), range(40)):
-            until(lambda node=node, limit=limit, key=key: left(node, limit, f"first{key}"), f"every shard serves {limit}")
+            assert peek(node, limit, f"first{key}")[0], f"every shard serves {limit}"
     return shared_nodes
 
 
@@ -219,7 +220,7 @@ def test_the_crash_of_a_supposed_owner_allows_no_second_charge(client, relays, n
 def test_a_node_of_an_earlier_release_is_asked_without_a_slot_name(client, relays):
     relays.rejects_slot = True
     client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS)
-    assert until(lambda: call(client, "once-slots", next(KEYS))["reservation"], "it takes a slot")
+    assert until(lambda: (told := call(client, "once-slots", next(KEYS)))["decided"] and told, "a decision")["reservation"]
 
 
 def test_a_reservation_is_settled_without_a_cost(client, relays, nodes):

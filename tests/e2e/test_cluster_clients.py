@@ -16,11 +16,13 @@ from typing import Any
 
 import java_programs
 import pytest
+from frameworks import REASON, can_run
 from nodes import HOST, LIBRARIES, Redis, cluster, until
 from shown_commands import parts, shown_file
 
 BLOCKS = [text for _, text, *_ in parts((pathlib.Path(__file__).resolve().parents[2] / "docs/redis-cluster.md").read_text())]
 RECIPES = {shown_file(text): text for text in BLOCKS if shown_file(text)}
+LIBRARY = {"py": "python", "js": "node", "go": "go-redis", "java": "java"}
 IN_A_ROW = 30  # keys, which have slots on every node
 # Each asks for ever, with a new key each time, and prints whether that was admitted.
 PYTHON = """
@@ -74,7 +76,8 @@ def command_of(file: str, text: str, folder: pathlib.Path) -> list[Any]:
     (folder / "main.go").write_text(GO)
     for name in ("go.mod", "go.sum"):
         shutil.copy(LIBRARIES / "go-redis" / name, folder)
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", "limiter"], cwd=folder, env={**os.environ, "GOPROXY": "off"}, check=True)
+    subprocess.run(["go", "build", "-buildvcs=false", "-o", "limiter"], cwd=folder, check=True,
+                   env={**os.environ, "GOPROXY": "off", "GOMODCACHE": str((LIBRARIES / "go-redis/modules").resolve())})
     return ["./limiter"]
 
 
@@ -101,12 +104,12 @@ class Caller:
 
 @pytest.fixture(scope="module")
 def world() -> Iterator[tuple[list[Any], list[Caller]]]:
-    if not java_programs.is_installed() or not all((LIBRARIES / name).exists() for name in ("node_modules/ioredis", "go-redis/go.sum")):
-        pytest.skip("needs Java, Maven, Go 1.26, and the libraries of tests/e2e/client_documents --install")
-    java_programs.build()
+    assert len(RECIPES) == 5
+    files = [file for file in RECIPES if can_run(f"the cluster client of {file}", LIBRARY[file.split(".")[1]])]
+    if not files:
+        pytest.skip(REASON)
     with cluster(3, "--redis-cluster") as nodes, tempfile.TemporaryDirectory(dir=LIBRARIES) as folder:
-        callers = [Caller(file, nodes[0], pathlib.Path(folder)) for file in RECIPES]
-        assert len(callers) == 5
+        callers = [Caller(file, nodes[0], pathlib.Path(folder)) for file in files]
         try:
             for caller in callers:
                 until(lambda caller=caller: caller.decides_since(0), f"{caller.limit} decides")
@@ -148,7 +151,6 @@ def bills_each_call_once(node: Any, callers: list[Caller]) -> None:
         assert set(billed) == {1} and len(billed) >= served, caller.limit
 
 
-@pytest.mark.alone
 @pytest.mark.parametrize(("number", "how"), [(0, signal.SIGKILL), (1, signal.SIGSTOP), (2, signal.SIGKILL)])
 def test_clients_leave_a_dead_node_and_return(world: tuple[list[Any], list[Caller]], number: int, how: signal.Signals) -> None:
     nodes, callers = world
@@ -163,7 +165,6 @@ def test_clients_leave_a_dead_node_and_return(world: tuple[list[Any], list[Calle
     bills_each_call_once(victim, callers)
 
 
-@pytest.mark.alone
 def test_clients_leave_a_drained_node(world: tuple[list[Any], list[Caller]]) -> None:
     nodes, callers = world
     nodes[0].cli("drain")

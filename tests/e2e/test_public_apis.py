@@ -20,6 +20,7 @@ from typing import Any
 
 import java_programs
 import pytest
+from frameworks import INSTALLED, REASON
 from held_service import answers, would_admit
 from nodes import HOST, LIBRARIES, PATIENCE, cluster, free_ports, until
 from shown_commands import parts, shown_file
@@ -77,18 +78,18 @@ REFUSING = {"python": ("=60000", '=60000, undecided="refuse"'), "node": (": 6000
 @pytest.fixture(scope="module")
 def site() -> Iterator[pathlib.Path]:
     """A folder outside the checkout, with the installed clients. The frameworks are only linked: they have 12,000 files."""
-    if not all(map(shutil.which, ("node", "go", "mvn"))) or not (LIBRARIES / "node_modules/fastify").exists():
-        pytest.skip("needs node, go, mvn, and the libraries of tests/e2e/client_documents --install")
-    java_programs.build()  # installs the client into the Maven repository
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name).resolve()
         assert not folder.is_relative_to(ROOT), "TMPDIR must be outside the checkout"
-        for libraries in ("python", "node_modules", "maven"):
+        for libraries in ("python", "node_modules"):
             (folder / libraries).mkdir()
-            for library in (LIBRARIES / libraries).iterdir():
-                if not library.name.startswith("brigade"):
-                    (folder / libraries / library.name).symlink_to(library)
-        shutil.copytree(LIBRARIES / "maven/brigade", folder / "maven/brigade")
+            for library in (LIBRARIES / libraries).glob("*"):
+                (folder / libraries / library.name).symlink_to(library)
+        if INSTALLED["java"]:
+            subprocess.run([ROOT / "scripts/java_client", folder], check=True)
+            subprocess.run(["mvn", "-B", "-q", "org.apache.maven.plugins:maven-install-plugin:3.2.0:install-file",
+                            f"-Dfile={next(folder.glob('*.jar'))}"], cwd=folder, check=True,
+                           env={**os.environ, **java_programs.own_repository(folder)})
         shutil.copytree(ROOT / "clients/go", folder / "go")
         subprocess.run([ROOT / "scripts/client_packages", folder], check=True)
         subprocess.run(["/usr/bin/python3", "-m", "pip", "install", "--quiet", "--no-index", "--target", folder / "python",
@@ -108,6 +109,8 @@ def nodes() -> Iterator[list[Any]]:
 def running_example(name: str, site: pathlib.Path, nodes: list[Any]) -> Iterator[int]:
     """Its port. It runs in a folder of its own below `site`."""
     language, file, changes = APPS[name]
+    if not INSTALLED[language]:
+        pytest.skip(REASON)
     readme, (port,) = (ROOT / f"clients/{language}/README.md").read_text(), free_ports(1)
     addresses = ",".join(f"{HOST}:{node.redis[1]}" for node in nodes)
     changes = [*changes, REFUSING[language], ("10.0.0.1:7421,10.0.0.2:7421,10.0.0.3:7421", addresses)]
@@ -132,9 +135,9 @@ def running_example(name: str, site: pathlib.Path, nodes: list[Any]) -> Iterator
         command = re.sub("^(python3 -m |(?=uvicorn))", f"{sys.executable} -m ", command.replace("8000", str(port)))
         server = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=home, start_new_session=True, env={
             **os.environ, "PYTHONPATH": str(site / "python"), "NODE_PATH": "", "GOPROXY": "off",
-            "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", "MAVEN_OPTS": " ".join([f"-Dmaven.repo.local={site}/maven", *java_programs.QUICK])})
+            "GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false", **java_programs.own_repository(site)})
         try:
-            until(lambda: server.poll() is not None or answers(port, "/health"), f"{name} is up")
+            until(lambda: server.poll() is not None or answers(port, "/health"), f"{name} is up", 600)  # it may be compiled first
             yield port
         finally:
             with contextlib.suppress(ProcessLookupError):

@@ -1,7 +1,6 @@
 """A slot that is renewed outlasts its `hold`: by each protocol, and by itself in the `call` of each client package."""
 
 import concurrent.futures
-import shutil
 import signal
 import time
 from collections.abc import Iterator
@@ -10,7 +9,7 @@ from typing import Any
 import language_drivers
 import pytest
 from held_service import would_admit
-from language_drivers import DRIVERS, ROOT, Driver
+from language_drivers import Driver
 from nodes import HOST, Redis, ask, cluster, until
 
 HOLD_S = 3
@@ -23,10 +22,7 @@ LIMITS = f"""limits:
 @pytest.fixture
 def clients() -> Iterator[list[Driver]]:
     language_drivers.build()
-    if missing := [name for name, command in DRIVERS.items() if not shutil.which(command[0])]:
-        pytest.skip(f"not installed: {missing}")
-    drivers = [Driver(name, command, PYTHONPATH=str(ROOT / "clients/python"), PYTHONDONTWRITEBYTECODE="1")
-               for name, command in DRIVERS.items()]
+    drivers = language_drivers.drivers()
     yield drivers
     for driver in drivers:
         driver.end()
