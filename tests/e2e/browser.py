@@ -126,6 +126,7 @@ def browser():
         shell = f'exec "$0" "$@" 3<&{commands[0]} 4>&{answers[1]}'
         process = subprocess.Popen(
             ["bash", "-c", shell, CHROMIUM, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
+             "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
              "--remote-debugging-pipe", f"--user-data-dir={profile}"],
             pass_fds=(commands[0], answers[1]), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         os.close(commands[0])

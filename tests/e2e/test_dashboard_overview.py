@@ -5,7 +5,8 @@ from collections.abc import Iterator
 
 import pytest
 from browser import CHROMIUM, Page, browser
-from nodes import Node, ask, cluster, until
+from decisions import decided
+from nodes import Node, cluster, until
 
 MARKUP = '<img src=x onerror="alert(1)">' + "x" * 100
 LIMITS = """limits:
@@ -27,7 +28,7 @@ def page() -> Iterator[Page]:
 
 def spend(node: Node, limit: str, key: str, cost: int, status: int = 200) -> None:
     body = {"limit": limit, "cost": cost} | ({"key": key} if key else {})
-    until(lambda: ask(node, body)[0] == status, f"{limit} answers {status}")
+    assert decided(node, body)[0] == status, body
 
 
 def each(page: Page, selector: str, field: str) -> list[str]:

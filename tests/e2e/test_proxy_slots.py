@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from held_answers import HeldAnswers
 from held_service import HeldService, answers, begin_visit, end_visit, visit
-from nodes import HOST, LIBRARIES, PATIENCE, Node, cluster, free_ports, until
+from nodes import HOST, PATIENCE, Node, cluster, free_ports, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SLOTS = 2
@@ -185,7 +185,7 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Node]]:
 
 
 def running_site(name: str, nodes: list[Node], folder: pathlib.Path) -> Iterator[Site]:
-    paths = f"{os.environ['PATH']}:/usr/sbin:{LIBRARIES}/python/envoy/_bin"
+    paths = f"{os.environ['PATH']}:/usr/sbin"
     program = (name == "envoy" and os.environ.get("BRIGADE_ENVOY")) or shutil.which(name, path=paths)
     if not program:
         pytest.skip(f"{name} is not installed")

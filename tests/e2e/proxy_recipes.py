@@ -1,0 +1,111 @@
+"""Runs real proxies with the files of docs/proxies.md."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import sys
+
+from held_service import answers
+from nodes import HOST, free_ports, until
+from skips import skip_part
+
+PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/proxies.md").read_text()
+
+
+def blocks(title):
+    section = PAGE.split(f"\n## {title}\n", 1)[1].split("\n## ", 1)[0]
+    return re.findall(r"^```\w+\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)
+
+
+def filled(text, changes):
+    for old, new in changes.items():
+        assert old in text, (old, text)
+        text = text.replace(old, new)
+    return text
+
+
+def nginx(folder, changes, port):
+    # A slow answer on a busy machine must not count as none.
+    text = filled(blocks("nginx")[0], {**changes, "listen 80;": f"listen {HOST}:{port};", "timeout 300ms": "timeout 30s",
+                                       "timeout 100ms": "timeout 30s", "  location / {": "  location / {\nclient_max_body_size 10m;"})
+    temporary = "".join(f"{kind}_temp_path {folder}/{kind};\n"
+                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    file = pathlib.Path(folder, "nginx.conf")
+    file.write_text(f"daemon off; master_process off; pid {folder}/nginx.pid; error_log stderr crit;\n"
+                    f"events {{}}\nhttp {{\naccess_log off; large_client_header_buffers 4 64k;\n{temporary}{text}}}\n")
+    return "-e", "stderr", "-p", folder, "-c", str(file)
+
+
+def haproxy(folder, changes, port):
+    script, text = blocks("HAProxy")
+    (inner,) = free_ports(1)
+    listener = {"127.0.0.1:7429": f"{HOST}:{inner}"}
+    pathlib.Path(folder, "brigade.lua").write_text(filled(script, {**listener, "timeout = 300": "timeout = 30000"}))
+    file = pathlib.Path(folder, "haproxy.cfg")
+    file.write_text(filled(text, {**changes, **listener, "/etc/haproxy/": f"{folder}/", "bind :80": f"bind {HOST}:{port}",
+                                  "global\n": "global\n  tune.bufsize 65536\n"}))
+    return "-db", "-f", str(file)
+
+
+def caddy(folder, changes, port):
+    (inner,) = free_ports(1)
+    text = filled(blocks("Caddy")[0], {**changes, "7999": str(inner), ":80 {": f"http://:{port} {{",
+                                       "timeout 300ms": "timeout 30s", "timeout 100ms": "timeout 30s"})
+    file = pathlib.Path(folder, "Caddyfile")
+    file.write_text(f"{{\n\tadmin off\n\tdefault_bind {HOST}\n}}\n{text}")
+    return "run", "--config", str(file), "--adapter", "caddyfile"
+
+
+def traefik(folder, changes, port):
+    """The page has only the middleware, and one name for all nodes."""
+    middleware = filled(blocks("Traefik")[0], {**{old: new for old, new in changes.items() if old.startswith(("/", "http:"))},
+                                               "brigade.internal:7422": changes["10.0.0.1:7422"]})
+    file = pathlib.Path(folder, "traefik-routes.yaml")
+    file.write_text(f"""{middleware}
+  routers: {{site: {{rule: PathPrefix(`/`), middlewares: [limit], service: site}}}}
+  services: {{site: {{loadBalancer: {{servers: [{{url: "http://{changes["127.0.0.1:8000"]}"}}]}}}}}}
+""")
+    return (f"--entrypoints.web.address={HOST}:{port}", f"--providers.file.filename={file}",
+            "--global.checknewversion=false", "--global.sendanonymoususage=false")
+
+
+def listens(port):
+    with contextlib.suppress(OSError), socket.create_connection((HOST, port), timeout=1):
+        return True
+    return False
+
+
+@contextlib.contextmanager
+def proxies(folder, changes, wanted=(nginx, haproxy, caddy, traefik)):
+    """Those that are installed, by name: their ports."""
+    paths = os.environ["PATH"] + ":/usr/sbin"
+    ports, processes = {}, []
+    try:
+        for configure in wanted:
+            name = configure.__name__
+            program = shutil.which(name, path=paths)
+            if program is None:
+                skip_part(name, "it is not installed")
+                continue
+            (ports[name],) = free_ports(1)
+            with open(os.path.join(folder, f"{name}.log"), "w") as log:
+                processes.append(subprocess.Popen(
+                    [program, *configure(folder, changes, ports[name])], stdout=log, stderr=log, cwd=folder,
+                    env={**os.environ, "HOME": folder, "XDG_DATA_HOME": folder, "XDG_CONFIG_HOME": folder}))
+        for name, port in ports.items():
+            until(lambda port=port: listens(port), f"{name} listens")
+        if "traefik" in ports:
+            until(lambda: answers(ports["traefik"]) not in (None, 404), "traefik has read its routes")
+        yield ports
+    except BaseException:
+        for name in ports:
+            sys.stderr.write(f"--- {name}\n{pathlib.Path(folder, f'{name}.log').read_text()[-2000:]}\n")
+        raise
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
