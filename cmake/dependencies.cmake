@@ -1,88 +1,90 @@
 # Third-party libraries. Each is linked by the one room that may see it (ARCHITECTURE.md).
 find_package(Threads REQUIRED)
 find_package(doctest REQUIRED)
+find_package(CLI11 REQUIRED)
+find_package(nlohmann_json REQUIRED)
+find_package(CapnProto REQUIRED)
+find_package(fmt REQUIRED)
+find_package(spdlog REQUIRED)
+# Debian's target names the shared fmt too.
+set_property(TARGET spdlog::spdlog_header_only PROPERTY INTERFACE_LINK_LIBRARIES fmt::fmt-header-only Threads::Threads)
 
 # Standalone Asio, compiled once: every room that sees it must see it with the same definitions.
 add_library(brigade_asio STATIC ${CMAKE_CURRENT_LIST_DIR}/asio.cc)
 target_compile_definitions(brigade_asio PUBLIC ASIO_STANDALONE ASIO_SEPARATE_COMPILATION)
 target_link_libraries(brigade_asio PUBLIC Threads::Threads)
-find_package(CLI11 REQUIRED)
 
-# RocksDB: static, so that the program is one file to copy (Debian's imported target drags shared
-# libraries in). Sanitizers need the shared one: they cannot look into uninstrumented archives.
-add_library(brigade_rocksdb INTERFACE)
-if(BRIGADE_SANITIZE)
-  find_library(ROCKSDB_SHARED NAMES librocksdb.so REQUIRED)
-  target_link_libraries(brigade_rocksdb INTERFACE ${ROCKSDB_SHARED})
-else()
-  foreach(archive rocksdb snappy bz2 z lz4 zstd)
-    find_library(ARCHIVE_${archive} NAMES lib${archive}.a REQUIRED)
-    target_link_libraries(brigade_rocksdb INTERFACE ${ARCHIVE_${archive}})
-  endforeach()
+# Static archives make the program one file to copy; Debian's imported targets would bring shared libraries. If an archive
+# is missing, all libraries are shared, so that the program has one copy of the C++ library.
+option(BRIGADE_SHARED "link shared libraries, also where there are static ones" OFF)
+foreach(name rocksdb snappy bz2 z lz4 zstd capnp kj ssl crypto jemalloc_pic yaml-cpp http_parser nghttp2 absl_time_zone)
+  find_library(ARCHIVE_${name} NAMES lib${name}.a)
+  if(NOT ARCHIVE_${name})
+    list(APPEND missing_archives lib${name}.a)
+  endif()
+endforeach()
+if(missing_archives AND BRIGADE_STATIC)
+  message(FATAL_ERROR "The preset dist needs static libraries, unlike the preset release. Missing: ${missing_archives}")
+elseif(missing_archives)
+  message(STATUS "Linking shared libraries, because these are missing: ${missing_archives}")
+  set(BRIGADE_SHARED ON)
 endif()
-target_link_libraries(brigade_rocksdb INTERFACE Threads::Threads ${CMAKE_DL_LIBS})
 
-# zlib, for traces that are compressed with gzip.
-find_library(ZLIB_ARCHIVE NAMES libz.a REQUIRED)
-add_library(brigade_zlib INTERFACE)
-target_link_libraries(brigade_zlib INTERFACE ${ZLIB_ARCHIVE})
+# brigade_library(NAME libraries ... [SHARED] [STATIC_NEEDS archives ...]) defines the target brigade_NAME.
+function(brigade_library target)
+  cmake_parse_arguments(LIBRARY "SHARED" "" "STATIC_NEEDS" ${ARGN})
+  add_library(brigade_${target} INTERFACE)
+  if(BRIGADE_SHARED OR LIBRARY_SHARED)
+    foreach(name ${LIBRARY_UNPARSED_ARGUMENTS})
+      find_library(SHARED_${name} NAMES ${name} REQUIRED)
+      target_link_libraries(brigade_${target} INTERFACE ${SHARED_${name}})
+    endforeach()
+  else()
+    foreach(name ${LIBRARY_UNPARSED_ARGUMENTS} ${LIBRARY_STATIC_NEEDS})
+      target_link_libraries(brigade_${target} INTERFACE ${ARCHIVE_${name}})
+    endforeach()
+  endif()
+  target_link_libraries(brigade_${target} INTERFACE Threads::Threads ${CMAKE_DL_LIBS})
+endfunction()
 
-# Cap'n Proto: the compiler for schema/, and static libraries.
-find_package(CapnProto REQUIRED)
-find_library(CAPNP_ARCHIVE NAMES libcapnp.a REQUIRED)
-find_library(KJ_ARCHIVE NAMES libkj.a REQUIRED)
-add_library(brigade_capnp INTERFACE)
-target_link_libraries(brigade_capnp INTERFACE ${CAPNP_ARCHIVE} ${KJ_ARCHIVE} Threads::Threads)
+# Sanitizers cannot look into uninstrumented archives.
+if(BRIGADE_SANITIZE)
+  brigade_library(rocksdb rocksdb SHARED)
+else()
+  brigade_library(rocksdb rocksdb STATIC_NEEDS snappy bz2 z lz4 zstd)
+endif()
+brigade_library(zlib z)
+brigade_library(openssl ssl crypto STATIC_NEEDS z zstd)
+brigade_library(yaml yaml-cpp)
+brigade_library(http_parser http_parser)
+# Abseil's copy of CCTZ, because Debian has CCTZ itself only as a shared library.
+brigade_library(cctz absl_time_zone)
+
+brigade_library(capnp capnp kj)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(brigade_capnp INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:SHELL:-include ${CMAKE_CURRENT_LIST_DIR}/kj_for_clang.h>)
 endif()
-find_package(fmt REQUIRED)
-find_package(spdlog REQUIRED)
-if(BRIGADE_STATIC)
-  # Debian's target names the shared fmt too.
-  set_property(TARGET spdlog::spdlog_header_only PROPERTY INTERFACE_LINK_LIBRARIES fmt::fmt-header-only Threads::Threads)
-endif()
 
-# OpenSSL: static, so that the program is one file to copy.
-find_library(SSL_ARCHIVE NAMES libssl.a REQUIRED)
-find_library(CRYPTO_ARCHIVE NAMES libcrypto.a REQUIRED)
-add_library(brigade_openssl INTERFACE)
-target_link_libraries(brigade_openssl INTERFACE ${SSL_ARCHIVE} ${CRYPTO_ARCHIVE} Threads::Threads ${CMAKE_DL_LIBS})
+# HTTP/2 and protobuf's encoding, for Envoy. protozero has headers only.
+brigade_library(nghttp2 nghttp2)
+find_path(PROTOZERO_HEADERS protozero/pbf_reader.hpp REQUIRED)
+target_include_directories(brigade_nghttp2 SYSTEM INTERFACE ${PROTOZERO_HEADERS})
 
 # brigade_one_file(TARGET): a program to copy; of the machine it asks libc, libm and the loader.
 # With BRIGADE_STATIC it asks nothing. Sanitizers bring an allocator of their own and want to see the C++ library.
 function(brigade_one_file target)
-  if(NOT BRIGADE_SANITIZE)
-    find_library(JEMALLOC_ARCHIVE NAMES libjemalloc_pic.a REQUIRED)
-    target_link_libraries(${target} PRIVATE ${JEMALLOC_ARCHIVE})
-    if(BRIGADE_STATIC)
-      target_link_options(${target} PRIVATE -static-pie -Wl,-z,now)
-    else()
-      target_link_options(${target} PRIVATE -static-libstdc++ -static-libgcc)
-    endif()
+  if(BRIGADE_SANITIZE)
+    return()
+  elseif(BRIGADE_SHARED)
+    find_library(SHARED_jemalloc NAMES jemalloc REQUIRED)
+    target_link_libraries(${target} PRIVATE ${SHARED_jemalloc})
+    return()
+  endif()
+  target_link_libraries(${target} PRIVATE ${ARCHIVE_jemalloc_pic})
+  if(BRIGADE_STATIC)
+    target_link_options(${target} PRIVATE -static-pie -Wl,-z,now)
+  else()
+    target_link_options(${target} PRIVATE -static-libstdc++ -static-libgcc)
   endif()
 endfunction()
-
-# YAML: static, so that the program is one file to copy (Debian's imported target is shared).
-find_library(YAML_ARCHIVE NAMES libyaml-cpp.a REQUIRED)
-add_library(brigade_yaml INTERFACE)
-target_link_libraries(brigade_yaml INTERFACE ${YAML_ARCHIVE})
-
-# http_parser: the grammar of HTTP/1.1 requests and replies.
-find_library(HTTP_PARSER_ARCHIVE NAMES libhttp_parser.a REQUIRED)
-add_library(brigade_http_parser INTERFACE)
-target_link_libraries(brigade_http_parser INTERFACE ${HTTP_PARSER_ARCHIVE})
-find_package(nlohmann_json REQUIRED)
-
-# HTTP/2 and protobuf's encoding, for Envoy: nghttp2 is static, protozero has headers only.
-find_library(NGHTTP2_ARCHIVE NAMES libnghttp2.a REQUIRED)
-find_path(PROTOZERO_HEADERS protozero/pbf_reader.hpp REQUIRED)
-add_library(brigade_nghttp2 INTERFACE)
-target_link_libraries(brigade_nghttp2 INTERFACE ${NGHTTP2_ARCHIVE})
-target_include_directories(brigade_nghttp2 SYSTEM INTERFACE ${PROTOZERO_HEADERS})
-
-# Time zones: Abseil's copy of CCTZ, because Debian has CCTZ itself only as a shared library.
-find_library(CCTZ_ARCHIVE NAMES libabsl_time_zone.a REQUIRED)
-add_library(brigade_cctz INTERFACE)
-target_link_libraries(brigade_cctz INTERFACE ${CCTZ_ARCHIVE} Threads::Threads)

@@ -1,4 +1,4 @@
-# Part of the installation (cmake/packages.cmake): what is made then. `source`, `build` and `run` are set there.
+# Part of the installation (cmake/packages.cmake): what is made then. `source`, `build`, `notices` and `run` are set there.
 set(root "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}")
 
 function(made path) # COMMAND...
@@ -16,7 +16,9 @@ else()
   made(share/zsh/site-functions/_brigade ${run} completion zsh)
 endif()
 made(share/fish/vendor_completions.d/brigade.fish ${run} completion fish)
-made(share/doc/brigade/THIRD_PARTY python3 ${source}/scripts/third_party ${build})
+if(notices)
+  made(share/doc/brigade/THIRD_PARTY python3 ${source}/scripts/third_party ${build})
+endif()
 
 # The unit reads /etc/brigade, wherever below /usr the program is. Settings that are there stay as they are.
 if(CMAKE_INSTALL_PREFIX MATCHES "^/usr(/local)?/?$")

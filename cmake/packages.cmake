@@ -4,10 +4,16 @@ install(FILES deploy/brigade.service DESTINATION lib/systemd/system)
 install(FILES deploy/brigade.sysusers DESTINATION lib/sysusers.d RENAME brigade.conf)
 install(FILES LICENSE CHANGELOG.md deploy/alerts.yml deploy/grafana.json deploy/debian/copyright DESTINATION share/doc/brigade)
 install(DIRECTORY docs/ DESTINATION share/doc/brigade FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN openapi.yaml PATTERN limits.schema.json)
+# The licence notices come from dpkg. Only a program that is given to others must have them.
+find_program(DPKG_PROGRAM dpkg)
+if(BRIGADE_STATIC OR (DPKG_PROGRAM AND NOT BRIGADE_SHARED))
+  set(notices ON)
+endif()
 # What is made by the program itself, and what depends on where it is installed.
 install(CODE "
   set(source \"${CMAKE_SOURCE_DIR}\")
   set(build \"${CMAKE_BINARY_DIR}\")
+  set(notices ${notices})
   set(run ${CMAKE_CROSSCOMPILING_EMULATOR} \"$<TARGET_FILE:brigade>\")")
 install(SCRIPT ${CMAKE_CURRENT_LIST_DIR}/install_made.cmake)
 
