@@ -24,17 +24,21 @@ if(CCACHE_PROGRAM)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
 endif()
 
-# Ninja would start more compilers than there are processors, and each of them may take gigabytes.
+# Ninja would start more compilers than there are processors, and each of them may take 2 GB.
 include(ProcessorCount)
 ProcessorCount(processors)
-if(processors GREATER 0)
-  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${processors})
-  set(CMAKE_JOB_POOL_COMPILE compilers)
-endif()
-# GCC spends an eighth of its time on collecting garbage. Where each processor has 3 GB, it begins at 1.5 GB, in place of
-# 256 MB. A release would have the flag in its debug information, and so depend on the machine.
 cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR wanted_mb "3072 * ${processors}")
+math(EXPR compilers "${memory_mb} / 2048")
+if(compilers LESS 1)
+  set(compilers 1)
+elseif(processors GREATER 0 AND processors LESS compilers)
+  set(compilers ${processors})
+endif()
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE compilers)
+# GCC spends an eighth of its time on collecting garbage. Where each compiler has 3 GB, it begins at 1.5 GB, in place of
+# 256 MB. A release would have the flag in its debug information, and so depend on the machine.
+math(EXPR wanted_mb "3072 * ${compilers}")
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND memory_mb GREATER_EQUAL wanted_mb AND NOT BRIGADE_STATIC)
   add_compile_options(--param=ggc-min-heapsize=786432)
 endif()
@@ -72,9 +76,10 @@ endif()
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 
-# For who changes code: the preset "dev", and clang. GCC needs a tenth more time for them.
+# The developers' presets set this. GCC needs a tenth more time for it, and a user's newer compiler may warn of more.
+option(BRIGADE_WARNINGS "treat warnings as errors" OFF)
 add_library(brigade_warnings INTERFACE)
-if(NOT BRIGADE_UNITY OR CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+if(BRIGADE_WARNINGS)
   target_compile_options(brigade_warnings INTERFACE
     -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror
     # Designated initializers leave the rest at their defaults on purpose.
