@@ -5,11 +5,10 @@ option(BRIGADE_UNITY "compile the sources of a folder together" ON)
 
 set(BRIGADE_SANITIZE "" CACHE STRING "comma list for -fsanitize= (asan and tsan presets)")
 
-# What a release is made of (the preset "dist"): the C library is linked too, overflows of buffers end the program, and no
-# path of the machine that built it is inside.
+# What a release is made of (the preset "dist"): the C library is linked too, and overflows of buffers end the program.
 option(BRIGADE_STATIC "a program that asks nothing of the machine it runs on" OFF)
 if(BRIGADE_STATIC)
-  add_compile_options(-fPIE -fstack-protector-strong -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+  add_compile_options(-fPIE -fstack-protector-strong)
   add_compile_definitions(_FORTIFY_SOURCE=2)
 endif()
 
@@ -18,10 +17,11 @@ if(BRIGADE_FUZZ)
   set(BRIGADE_SANITIZE "fuzzer-no-link,address,undefined")
 endif()
 
+# No object names the folder of this clone, so ccache serves every clone. Huge pages make compilers faster.
+add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${CCACHE_PROGRAM})
 endif()
 
 # Ninja would start more compilers than there are processors, and each of them may take 2 GB.
