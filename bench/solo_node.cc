@@ -5,6 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "node/shard/replica.h"
+
 namespace brigade::bench {
 namespace {
 

@@ -3,6 +3,7 @@
 #include "base/endian.h"
 #include "fuzz/bytes.h"
 #include "node/node.h"
+#include "node/shard/replica.h"
 #include "wire/peer_codec.h"
 #include "wire/store_codec.h"
 

@@ -7,6 +7,7 @@
 
 #include "adapt/round.h"
 #include "api/metrics/limit_levels.h"
+#include "node/shard/replica.h"
 
 namespace brigade::app {
 namespace {

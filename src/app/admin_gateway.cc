@@ -10,6 +10,7 @@
 #include <spdlog/spdlog.h>
 
 #include "api/limit_changes.h"
+#include "node/shard/replica.h"
 
 namespace brigade::app {
 namespace {

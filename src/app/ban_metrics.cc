@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "node/shard/replica.h"
+
 namespace brigade::app {
 
 void add_ban_metrics(const node::Node& node, std::vector<api::SampledFamily>& families) {

@@ -5,6 +5,7 @@
 
 #include "app/adaptation_metrics.h"
 #include "app/ban_metrics.h"
+#include "node/shard/replica.h"
 
 namespace brigade::app {
 namespace {

@@ -15,6 +15,7 @@
 #include "app/process_metrics.h"
 #include "app/watch_flag.h"
 #include "base/printable.h"
+#include "node/shard/replica.h"
 #include "storage/replica_batch.h"
 
 namespace brigade::app {

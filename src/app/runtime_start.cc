@@ -16,6 +16,8 @@
 #include "host/entropy.h"
 #include "host/file_limit.h"
 #include "net/handshake.h"
+#include "node/shard/replica.h"
+#include "node/types/replica_id.h"
 #include "storage/error_hints.h"
 #include "storage/replica_batch.h"
 #include "wire/publish_codec.h"

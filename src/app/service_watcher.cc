@@ -5,6 +5,8 @@
 #include <asio/post.hpp>
 #include <spdlog/spdlog.h>
 
+#include "node/shard/replica.h"
+
 namespace brigade::app {
 namespace {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "api/request_end.h"
-#include "node/decide/multi_acquires.h"
+#include "node/types/decision.h"
 
 namespace brigade::envoy {
 namespace {
@@ -130,7 +130,7 @@ bool CallDecider::ask_sent() {
 
 bool CallDecider::ask_rules() {
   group_.clear();
-  for (; next_ < parts_.size() && group_.size() < node::MultiAcquires::kLimitsMax; ++next_) {
+  for (; next_ < parts_.size() && group_.size() < node::kRequestLimitsMax; ++next_) {
     if (parts_[next_].kind == CallPart::Kind::kRule && !parts_[next_].charges()) {
       group_.push_back(next_);
     }

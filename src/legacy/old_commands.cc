@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/shard/replica.h"
+#include "node/types/replica_id.h"
 #include "wire/envelope.h"
 
 namespace brigade::legacy {

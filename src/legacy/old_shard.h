@@ -66,7 +66,7 @@ struct OldShard {
   std::map<std::string, OldSlowLimit> slow;
   std::map<LedgerId, OldStrictBucket> strict;  // one bucket for each limit, even with `per: key`
   std::map<KeyHash, node::StrictIdRecord> ids;
-  node::Reservations reservations{65'536, false, node::Bug::kNone};
+  node::Reservations reservations{65'536, false, {}};
   std::map<std::pair<std::string, NodeId>, node::SetOverride> overrides;
   std::map<NodeId, node::NodeRecord> nodes;
 

@@ -1,5 +1,6 @@
 brigade_room(node
   SOURCES
+    admin/admin_command.cc
     admin/admin_operations.cc
     admin/backup_command.cc
     admin/backup_step.cc
@@ -172,6 +173,7 @@ brigade_room(node
     store/limit_catalog.cc
     store/logged_buckets.cc
     store/logged_buckets_groups.cc
+    store/pending_writes.cc
     store/request_ids.cc
     store/share_ledgers.cc
     store/strict_counters.cc
@@ -180,5 +182,6 @@ brigade_room(node
     store/token_store.cc
     store/usage_records.cc
     store/usage_tables.cc
+    types/actions.cc
     types/records.cc
   DEPS brigade_base brigade_adapt brigade_bucket brigade_forecast brigade_raft brigade_gossip)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/overloaded.h"
+#include "node/shard/replica.h"
 
 namespace brigade::node {
 namespace {
@@ -54,6 +55,16 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
           context_, sessions_, limits_, lifecycle_,
           {.load = load_, .history = history_, .acquire = std::bind_front(&Node::acquire, this)}),
       limit_copies_(context_, sessions_, limits_) {}
+
+Node::~Node() = default;
+
+ReplicaConfig Node::replica_config(ShardId shard, raft::ReplicaId self) const {
+  return replica_host_.config_of(shard, self);
+}
+
+void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
+  admin_.begin(std::move(request), ticket, now);
+}
 
 // ---- the data path ----
 

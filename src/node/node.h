@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "node/admin/admin_operations.h"
+#include "node/admin/lifecycle.h"
 #include "node/admin/limit_copies.h"
 #include "node/cluster/overload_detector.h"
 #include "node/decide/decision_history.h"
@@ -36,7 +37,7 @@ class Node {
   Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
-  ~Node() = default;
+  ~Node();
 
   // ---- the data path ----
   // Decides, or parks the request and returns nullopt; its Answer{ticket} comes out of a settle().
@@ -73,9 +74,7 @@ class Node {
   void add_replica(const ReplicaConfig& config, const ReplicaState& state, Instant now) {
     replica_host_.add(config, state, now);
   }
-  [[nodiscard]] ReplicaConfig replica_config(ShardId shard, raft::ReplicaId self) const {
-    return replica_host_.config_of(shard, self);
-  }
+  [[nodiscard]] ReplicaConfig replica_config(ShardId shard, raft::ReplicaId self) const;
   // Storage kept the tombstone of a replica that was removed.
   void had_replica(ShardId shard, raft::ReplicaId id) { replica_host_.had(shard, id); }
   void received(NodeId from, const PeerMessage& message, Instant now);
@@ -96,9 +95,7 @@ class Node {
   // What the wall clock shows: ends overrides and begins calendar windows, by way of the log. No
   // limit with windows is decided here before the first call.
   void wall_clock(std::int64_t wall_ms, Instant now);
-  void admin(AdminRequest request, Ticket ticket, Instant now) {
-    admin_.begin(std::move(request), ticket, now);
-  }
+  void admin(AdminRequest request, Ticket ticket, Instant now);
   // Clients of this node changed limits or overrides: every member can tell of it from now on.
   void changed(const std::vector<ChangeEvent>& changes) { admin_.changed(changes); }
   // Clean stop: refuses new requests, hands rights back, moves leaderships. For good: only an

@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "base/result.h"
-#include "node/shard/replica.h"
 #include "node/types/actions.h"
 #include "node/types/records.h"
 #include "storage/commit_batch.h"

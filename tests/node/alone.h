@@ -10,6 +10,7 @@
 #include <doctest/doctest.h>
 
 #include "node/node.h"
+#include "node/shard/replica.h"
 #include "wire/store_codec.h"
 
 namespace brigade::node {

@@ -14,7 +14,7 @@
 #include "base/duration_text.h"
 #include "base/value_text.h"
 #include "bucket/limit_kind.h"
-#include "node/store/limit_catalog.h"
+#include "node/types/commands.h"
 
 namespace brigade::api {
 namespace {
@@ -280,7 +280,7 @@ base::Result<std::vector<LimitSpec>> read_all_limits(std::string_view text,
   const auto file = parse_yaml(text, source,
                                {.reading = options.reading,
                                 .counted = "limits",
-                                .most = reader.strict() ? node::LimitCatalog::kMaxLimits : 0});
+                                .most = reader.strict() ? node::kDeclaredLimitsMax : 0});
   if (!file) {
     return file.error();
   }
@@ -292,8 +292,8 @@ base::Result<std::vector<LimitSpec>> read_all_limits(std::string_view text,
   if (reader.mistakes().count() > 0) {
     return reader.mistakes().error(source);
   }
-  if (reader.strict() && specs.size() > node::LimitCatalog::kMaxLimits) {  // through aliases
-    return Error{source + ": expected at most " + std::to_string(node::LimitCatalog::kMaxLimits) +
+  if (reader.strict() && specs.size() > node::kDeclaredLimitsMax) {  // through aliases
+    return Error{source + ": expected at most " + std::to_string(node::kDeclaredLimitsMax) +
                  " limits"};
   }
   return specs;

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "base/endian.h"
-#include "node/shard/replica.h"
+#include "node/types/replica_id.h"
 #include "wire/bootstrap_codec.h"
 #include "wire/peer_codec.h"
 

@@ -7,7 +7,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/hex.h"
-#include "node/shard/replica.h"
+#include "node/types/replica_id.h"
 #include "wire/bootstrap_codec.h"
 #include "wire/gossip_codec.h"
 #include "wire/peer_codec.h"

@@ -14,16 +14,19 @@
 #include <string>
 #include <vector>
 
-#include "node/admin/change_log.h"
 #include "node/admin/key_commands.h"
-#include "node/admin/lifecycle.h"
-#include "node/admin/peeks.h"
-#include "node/admin/shard_recovery.h"
-#include "node/admin/survey_responder.h"
+#include "node/cluster/outbox.h"
 
 namespace brigade::node {
 
+class ChangeLog;
+class Lifecycle;
 class LimitPlan;
+class LocalLimits;
+class Peeks;
+class Sessions;
+class ShardRecovery;
+class SurveyResponder;
 
 // The parts of the node that commands use, and the state that commands share.
 struct AdminContext {
@@ -42,15 +45,12 @@ struct AdminContext {
   std::vector<NodeId> removed = {};                 // members whose removal has committed
 
   // Returns null if no limit has this name.
-  [[nodiscard]] const bucket::LimitSpec* declared(const std::string& limit) const {
-    const auto found = limits.configs().find(limit);
-    return found == limits.configs().end() ? nullptr : &found->second.spec;
-  }
+  [[nodiscard]] const bucket::LimitSpec* declared(const std::string& limit) const;
   [[nodiscard]] std::uint32_t shards() const { return node.members.self().shards; }
   [[nodiscard]] ShardId home_of(const std::string& limit) const {
     return ShardMap::home_of(limit, shards());
   }
-  [[nodiscard]] const Codec& codec() const { return lifecycle.host().codec(); }
+  [[nodiscard]] const Codec& codec() const;
   [[nodiscard]] KeyCommands keys() const { return {node.config.key_seed, shards()}; }
 };
 

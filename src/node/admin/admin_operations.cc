@@ -6,8 +6,10 @@
 #include <variant>
 
 #include "node/admin/commands.h"
+#include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
 #include "node/admin/version_check.h"
+#include "node/shard/replica.h"
 
 namespace brigade::node {
 

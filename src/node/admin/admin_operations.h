@@ -11,6 +11,10 @@
 #include <vector>
 
 #include "node/admin/admin_command.h"
+#include "node/admin/change_log.h"
+#include "node/admin/peeks.h"
+#include "node/admin/shard_recovery.h"
+#include "node/admin/survey_responder.h"
 #include "node/admin/transfer_receiver.h"
 
 namespace brigade::node {

@@ -5,6 +5,7 @@
 
 #include "node/admin/commands.h"
 #include "node/admin/propose_step.h"
+#include "node/admin/survey_responder.h"
 #include "node/admin/survey_step.h"
 
 namespace brigade::node {

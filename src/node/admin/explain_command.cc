@@ -7,7 +7,10 @@
 #include "bucket/limit_kind.h"
 #include "node/admin/commands.h"
 #include "node/admin/limit_views.h"
+#include "node/admin/peeks.h"
 #include "node/admin/survey_step.h"
+#include "node/decide/decision_history.h"
+#include "node/decide/local_limits.h"
 #include "node/decide/price.h"
 #include "node/types/key_layers.h"
 

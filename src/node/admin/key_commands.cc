@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "bucket/limit_kind.h"
+#include "node/store/key_limits.h"
 #include "node/store/request_ids.h"
 #include "node/types/key_layers.h"
 

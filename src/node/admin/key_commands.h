@@ -7,13 +7,14 @@
 #include <string_view>
 #include <vector>
 
-#include "node/store/key_limits.h"
 #include "node/types/admin.h"
 #include "node/types/commands.h"
 #include "node/types/key_space.h"
 #include "node/types/messages.h"
 
 namespace brigade::node {
+
+class KeyLimits;
 
 // Where keys live, in this cluster.
 class KeyCommands {

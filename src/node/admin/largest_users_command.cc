@@ -6,6 +6,7 @@
 
 #include "node/admin/commands.h"
 #include "node/admin/survey_step.h"
+#include "node/decide/largest_users.h"
 
 namespace brigade::node {
 namespace {

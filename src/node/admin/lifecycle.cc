@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "node/shard/replica.h"
+
 namespace brigade::node {
 namespace {
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/shard/replica.h"
 
 namespace brigade::node {
 namespace {

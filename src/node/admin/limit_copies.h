@@ -14,6 +14,8 @@
 
 namespace brigade::node {
 
+class TokenStore;
+
 class LimitCopies {
  public:
   static constexpr std::size_t kCopiedMax = 256;  // in one entry

@@ -8,6 +8,8 @@
 #include "node/admin/key_commands.h"
 #include "node/admin/override_checks.h"
 #include "node/admin/propose_step.h"
+#include "node/decide/local_limits.h"
+#include "node/decide/sessions.h"
 
 namespace brigade::node {
 namespace {

@@ -7,6 +7,7 @@
 #include "bucket/limit_kind.h"
 #include "node/admin/survey_step.h"
 #include "node/admin/version_check.h"
+#include "node/shard/replica.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -244,10 +245,10 @@ std::optional<Refusal> LimitPlan::check_count(const std::vector<const LimitPlan*
     return !one.change.after && served_.contains(one.name());
   });
   const std::size_t result = served_.size() + added.size() - static_cast<std::size_t>(deleted);
-  if (result <= TokenStore::kMaxLimits) {
+  if (result <= kDeclaredLimitsMax) {
     return std::nullopt;
   }
-  return Refusal::conflict("more than " + std::to_string(TokenStore::kMaxLimits) +
+  return Refusal::conflict("more than " + std::to_string(kDeclaredLimitsMax) +
                            " limits: the cluster would have " + std::to_string(result) +
                            "; nothing was changed");
 }

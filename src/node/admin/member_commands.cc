@@ -3,7 +3,9 @@
 #include <variant>
 
 #include "node/admin/commands.h"
+#include "node/admin/lifecycle.h"
 #include "node/admin/propose_step.h"
+#include "node/admin/shard_recovery.h"
 #include "node/admin/survey_step.h"
 
 namespace brigade::node {

@@ -13,6 +13,7 @@
 
 #include "node/admin/commands.h"
 #include "node/admin/survey_step.h"
+#include "node/decide/local_limits.h"
 
 namespace brigade::node {
 namespace {

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "node/decide/sessions.h"
+
 namespace brigade::node {
 namespace {
 

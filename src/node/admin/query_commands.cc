@@ -5,9 +5,12 @@
 #include <utility>
 
 #include "bucket/key_policy.h"
+#include "node/admin/change_log.h"
 #include "node/admin/commands.h"
 #include "node/admin/key_survey.h"
+#include "node/admin/lifecycle.h"
 #include "node/admin/limit_views.h"
+#include "node/decide/local_limits.h"
 
 namespace brigade::node {
 namespace {

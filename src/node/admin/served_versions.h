@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/admin/admin_command.h"
+#include "node/decide/sessions.h"
 
 namespace brigade::node {
 

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/coverage.h"
+#include "node/shard/replica.h"
 
 namespace brigade::node {
 namespace {

@@ -9,6 +9,7 @@
 
 #include "node/admin/key_commands.h"
 #include "node/admin/limit_views.h"
+#include "node/shard/replica.h"
 
 namespace brigade::node {
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "node/admin/survey_responder.h"
+
 namespace brigade::node {
 namespace {
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/shard/replica.h"
+
 namespace brigade::node {
 
 std::optional<Refusal> refusal_below(ClusterVersion needed, const NodeContext& node,

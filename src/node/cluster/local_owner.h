@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "node/cluster/outbox.h"
-#include "node/leader/shard_leader.h"
+#include "node/shard/replica.h"
 
 namespace brigade::node {
 

@@ -6,9 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "node/lease/session_client.h"
-#include "node/lease/token_borrower.h"
-#include "node/shard/replica.h"
+#include "node/types/admin.h"
+#include "node/types/messages.h"
 #include "node/types/rules.h"
 
 namespace brigade::node {
@@ -26,7 +25,7 @@ struct NodeConfig {
   ClusterVersion version = kNewestVersion;        // that this program knows
   base::Duration check_every = base::seconds(5);  // that replicas compare some of their records
   std::uint64_t snapshot_every = 10'000;          // entries between a shard's compactions
-  std::size_t snapshot_part = SnapshotSender::kPartBytes;
+  std::size_t snapshot_part = SnapshotPart::kBytes;
   base::Duration bms_term = base::seconds(60);
   std::uint64_t start = 0;  // how often this node was started, this process included
   Rules rules;

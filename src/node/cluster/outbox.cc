@@ -2,6 +2,8 @@
 
 #include <iterator>
 
+#include "node/shard/replica.h"
+
 namespace brigade::node {
 
 Outbox::Outbox(const Members& members, const Replicas& replicas, base::Prng& rng)
@@ -16,6 +18,30 @@ Outbox::Outbox(const Members& members, const Replicas& replicas, base::Prng& rng
 
 void Outbox::send(NodeId to, PeerMessage message, base::TimePoint expires) {
   sends_.push_back({.to = to, .message = std::move(message), .expires = expires});
+}
+
+void Outbox::send(NodeId to, DecisionRequest request) {
+  send_in_batch(sends_, to, std::move(request));
+}
+
+void Outbox::send(NodeId to, DecisionReply reply) {
+  send_in_batch(sends_, to, reply);
+}
+
+void Outbox::send(NodeId to, DeputyRequest request) {
+  send_in_batch(sends_, to, std::move(request));
+}
+
+void Outbox::send(NodeId to, DeputyReply reply, base::TimePoint expires) {
+  send_in_batch(sends_, to, reply, expires);
+}
+
+void Outbox::send(RaftSend message) {
+  raft_.push_back(std::move(message));
+}
+
+void Outbox::answer(AdminAnswer answer) {
+  admin_.push_back(std::move(answer));
 }
 
 void Outbox::propose(ShardId shard, Ticket& ticket, Command command) {

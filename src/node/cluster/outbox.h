@@ -16,6 +16,8 @@
 
 namespace brigade::node {
 
+class Replica;
+
 // This node's replicas, by shard.
 using Replicas = std::map<ShardId, std::unique_ptr<Replica>>;
 
@@ -29,12 +31,10 @@ class Outbox {
   // To anybody, this node included.
   void send(NodeId to, PeerMessage message, base::TimePoint expires = base::kNever);
   // Decisions leave in batches.
-  void send(NodeId to, DecisionRequest request) { send_in_batch(sends_, to, std::move(request)); }
-  void send(NodeId to, DecisionReply reply) { send_in_batch(sends_, to, reply); }
-  void send(NodeId to, DeputyRequest request) { send_in_batch(sends_, to, std::move(request)); }
-  void send(NodeId to, DeputyReply reply, base::TimePoint expires) {
-    send_in_batch(sends_, to, reply, expires);
-  }
+  void send(NodeId to, DecisionRequest request);
+  void send(NodeId to, DecisionReply reply);
+  void send(NodeId to, DeputyRequest request);
+  void send(NodeId to, DeputyReply reply, base::TimePoint expires);
   // If nobody is known to lead the shard, to somebody who may know.
   template <class Message>
   void send_to_leader(ShardId shard, Message message) {
@@ -48,11 +48,11 @@ class Outbox {
   // which its leader would only repeat, and in a new term (protocol 4.13).
   void propose(ShardId shard, Ticket& ticket, Command command);
   void on(const ProposeReply& reply);
-  void send(RaftSend message) { raft_.push_back(std::move(message)); }
+  void send(RaftSend message);
 
   void answer(Answer answer) { answers_.push_back(std::move(answer)); }
   void answer(SettleAnswer answer) { settled_.push_back(answer); }
-  void answer(AdminAnswer answer) { admin_.push_back(std::move(answer)); }
+  void answer(AdminAnswer answer);
 
   [[nodiscard]] LeaderCache& leaders() { return leaders_; }
   [[nodiscard]] const LeaderCache& leaders() const { return leaders_; }

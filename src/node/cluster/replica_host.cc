@@ -36,6 +36,22 @@ bool leads(const raft::Message& message) {
 
 }  // namespace
 
+ReplicaHost::ReplicaHost(const NodeContext& node, Replicas& replicas, const Codec& codec)
+    : node_(node),
+      replicas_(replicas),
+      codec_(codec),
+      memory_(std::make_shared<MemoryRoom>(node.config.memory_max)) {}
+
+template <class Message>
+void ReplicaHost::on(NodeId from, const Message& message, Instant now) {
+  Replica* const replica = find(message.shard);
+  if (replica != nullptr && node_of(message.from) == from) {
+    replica->on(message, now);
+  }
+}
+template void ReplicaHost::on(NodeId, const SnapshotPart&, Instant);
+template void ReplicaHost::on(NodeId, const SnapshotHave&, Instant);
+
 ReplicaConfig ReplicaHost::config_of(ShardId shard, raft::ReplicaId self) const {
   ReplicaConfig config{.shard = shard,
                        .shards = node_.config.shards,

@@ -10,14 +10,17 @@
 #include <vector>
 
 #include "node/cluster/outbox.h"
+#include "node/shard/voter_placement.h"
 
 namespace brigade::node {
+
+class MemoryRoom;
+struct ReplicaConfig;
 
 class ReplicaHost {
  public:
   // All must outlive this. `replicas` is changed by this only.
-  ReplicaHost(const NodeContext& node, Replicas& replicas, const Codec& codec)
-      : node_(node), replicas_(replicas), codec_(codec) {}
+  ReplicaHost(const NodeContext& node, Replicas& replicas, const Codec& codec);
 
   [[nodiscard]] const Codec& codec() const { return codec_; }
   [[nodiscard]] MemoryRoom& memory() { return *memory_; }
@@ -42,12 +45,7 @@ class ReplicaHost {
   void on(NodeId from, const ReplicaGone& gone);
   // A part of a snapshot, or how much of one has arrived.
   template <class Message>
-  void on(NodeId from, const Message& message, Instant now) {
-    Replica* const replica = find(message.shard);
-    if (replica != nullptr && node_of(message.from) == from) {
-      replica->on(message, now);
-    }
-  }
+  void on(NodeId from, const Message& message, Instant now);
   // Somebody who knows says that this node was removed for good.
   [[nodiscard]] bool node_removed() const { return node_removed_; }
 
@@ -86,7 +84,7 @@ class ReplicaHost {
   NodeContext node_;
   Replicas& replicas_;
   const Codec& codec_;
-  std::shared_ptr<MemoryRoom> memory_ = std::make_shared<MemoryRoom>(node_.config.memory_max);
+  std::shared_ptr<MemoryRoom> memory_;
   std::map<ShardId, ReplicaSlot> slots_;  // of replicas here, and of removed ones
   std::vector<GroupWrite> slot_writes_;
   std::uint64_t decided_ = 0;                 // by replicas that are here no more

@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

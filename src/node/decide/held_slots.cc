@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {

@@ -24,7 +24,7 @@ namespace brigade::node {
 
 class MultiAcquires {
  public:
-  static constexpr std::size_t kLimitsMax = 32;
+  static constexpr std::size_t kLimitsMax = kRequestLimitsMax;
 
   // All must outlive this.
   MultiAcquires(LocalLimits& limits, DecisionClient& decisions, ReservationClient& reservations,

@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "base/endian.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

@@ -22,6 +22,7 @@
 #include "node/lease/key_borrower.h"
 #include "node/types/completion.h"
 #include "node/types/recent_answers.h"
+#include "node/types/requester.h"
 
 namespace brigade::node {
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/types/injected_bugs.h"
+
 namespace brigade::node {
 
 namespace {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/cluster/outbox.h"
+#include "node/lease/session_client.h"
 
 namespace brigade::node {
 

@@ -7,6 +7,7 @@
 #include "base/coverage.h"
 #include "bucket/lease_policy.h"
 #include "bucket/limit_kind.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

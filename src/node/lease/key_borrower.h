@@ -32,8 +32,8 @@
 #include "bucket/limit_spec.h"
 #include "bucket/token_lease.h"
 #include "node/types/actions.h"
-#include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

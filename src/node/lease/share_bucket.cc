@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 ShareBucket::ShareBucket(std::uint64_t first_lease, Drift drift, Bug bug)

@@ -14,10 +14,10 @@
 #include "base/time.h"
 #include "bucket/token_bucket.h"
 #include "bucket/token_lease.h"
-#include "node/types/injected_bugs.h"
 #include "node/types/messages.h"
 #include "node/types/reservations.h"
 #include "node/types/rights.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 
@@ -35,7 +35,7 @@ class ShareBucket {
 
   // `first_lease`: leases are numbered from here; no two buckets may ever use the same
   // numbers.
-  explicit ShareBucket(std::uint64_t first_lease = 1, Drift drift = {}, Bug bug = Bug::kNone);
+  explicit ShareBucket(std::uint64_t first_lease = 1, Drift drift = {}, Bug bug = {});
 
   // ---- rights ----
 

@@ -15,6 +15,7 @@
 #include "node/lease/peer_table.h"
 #include "node/lease/share_bucket.h"
 #include "node/lease/token_borrower.h"
+#include "node/types/injected_bugs.h"
 #include "node/types/rules.h"
 
 namespace brigade::node {

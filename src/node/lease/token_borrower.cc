@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/coverage.h"
+#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
 namespace {

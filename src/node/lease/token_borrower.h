@@ -20,7 +20,7 @@
 #include "node/lease/peer_table.h"
 #include "node/lease/token_collection.h"
 #include "node/types/actions.h"
-#include "node/types/injected_bugs.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

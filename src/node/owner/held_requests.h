@@ -2,21 +2,12 @@
 #pragma once
 
 #include <map>
-#include <memory>
 #include <utility>
 
 #include "node/types/messages.h"
+#include "node/types/requester.h"
 
 namespace brigade::node {
-
-// The node that sent a request, and the ticket that its reply must carry.
-struct Requester {
-  NodeId node;
-  Ticket ticket = 0;
-  // Of a strict limit with `ban`: the request, for the review of its reply. Else null.
-  std::shared_ptr<const DecisionRequest> watched = {};
-  friend bool operator==(const Requester&, const Requester&) = default;
-};
 
 struct HeldRequest {
   DecisionRequest request;

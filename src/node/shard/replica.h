@@ -34,14 +34,8 @@ struct ReplicaConfig {
   base::Duration check_every = base::seconds(5);  // that replicas compare some of their records
   ClusterVersion version = kNewestVersion;        // that this program knows
   std::uint64_t snapshot_every = 10'000;          // entries between compactions
-  std::size_t snapshot_part = SnapshotSender::kPartBytes;
+  std::size_t snapshot_part = SnapshotPart::kBytes;
   std::shared_ptr<MemoryRoom> memory = std::make_shared<MemoryRoom>();  // the node's
-};
-
-// What storage kept of one replica.
-struct ReplicaState {
-  raft::Restored raft;
-  std::vector<StateRecord> records;
 };
 
 class Replica {

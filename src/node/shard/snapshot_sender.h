@@ -25,8 +25,6 @@ namespace brigade::node {
 
 class SnapshotSender {
  public:
-  static constexpr std::size_t kPartBytes = std::size_t{256} << 10U;
-
   SnapshotSender(ShardId shard, const Codec& codec, std::size_t part_bytes)
       : shard_(shard), codec_(codec), part_bytes_(part_bytes) {}
 

@@ -24,7 +24,7 @@ namespace brigade::node {
 
 class LimitCatalog {
  public:
-  static constexpr std::size_t kMaxLimits = 10'000;
+  static constexpr std::size_t kMaxLimits = kDeclaredLimitsMax;
 
   LimitCatalog(ShardId shard, std::uint32_t shards, Bug bug)
       : shard_(shard), shards_(shards), bug_(bug) {}

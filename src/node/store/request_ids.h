@@ -13,23 +13,10 @@
 #include <vector>
 
 #include "base/key_map.h"
+#include "node/types/key_space.h"
 #include "node/types/records.h"
 
 namespace brigade::node {
-
-// Who made an id is in its last bit. A client may repeat its own for minutes; one that a node made,
-// for an acquire without any, is repeated by that node only, and must not push clients' ids out.
-constexpr KeyHash clients_id(KeyHash hash) {
-  hash.low |= 1U;
-  return hash;
-}
-constexpr KeyHash nodes_id(KeyHash hash) {
-  hash.low &= ~std::uint64_t{1};
-  return hash;
-}
-constexpr bool is_clients(const KeyHash& id) {
-  return (id.low & 1U) != 0;
-}
 
 class RequestIds {
  public:

@@ -1,13 +1,8 @@
 // What a node wants done after a step, in the order it must start.
 #pragma once
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
-#include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/trace_event.h"
@@ -32,25 +27,7 @@ struct Send {
 // lease: a request or a refusal may depend on where its tokens are.
 template <class One>
 void send_in_batch(std::vector<Send>& sends, NodeId to, One one,
-                   base::TimePoint expires = base::kNever) {
-  constexpr std::ptrdiff_t kLookedAt = 64;
-  const auto end = sends.rbegin() + std::min(kLookedAt, std::ssize(sends));
-  const auto moves_tokens = [](const Send& send) {
-    return std::holds_alternative<LeaseReply>(send.message) ||
-           std::holds_alternative<LeaseReturn>(send.message);
-  };
-  const auto last = std::find_if(sends.rbegin(), end, [&](const Send& send) {
-    const auto* batch = std::get_if<Batch<One>>(&send.message);
-    return send.to == to &&
-           (batch != nullptr ? send.expires == expires && batch->all.size() < Batch<One>::kMost
-                             : moves_tokens(send));
-  });
-  Send& send =
-      last != end && !moves_tokens(*last)
-          ? *last
-          : sends.emplace_back(Send{.to = to, .message = Batch<One>(), .expires = expires});
-  std::get<Batch<One>>(send.message).all.push_back(std::move(one));
-}
+                   base::TimePoint expires = base::kNever);
 
 // A parked request's answer.
 struct Answer {
@@ -99,6 +76,12 @@ struct GroupWrite {
   std::optional<Compaction> compacted;
 };
 
+// What storage kept of one replica.
+struct ReplicaState {
+  raft::Restored raft;
+  std::vector<StateRecord> records;
+};
+
 // What is wrong with this node's copy of a shard.
 struct CopyProblem {
   ShardId shard;
@@ -116,17 +99,7 @@ struct Actions {
   std::vector<CopyProblem> problems;  // since the last turn
   std::vector<base::TraceEvent> notes;
 
-  void clear() {
-    sends.clear();
-    raft.clear();
-    writes.clear();
-    answers.clear();
-    settled.clear();
-    admin.clear();
-    removed.clear();
-    problems.clear();
-    notes.clear();
-  }
+  void clear();
 };
 
 }  // namespace brigade::node

@@ -26,6 +26,9 @@
 
 namespace brigade::node {
 
+// The most limits that a cluster may have.
+inline constexpr std::size_t kDeclaredLimitsMax = 10'000;
+
 using bucket::BucketTerms;
 
 // Begins a session. `attempt` counts the sessions that one process opened in this shard, so that a

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,6 +18,9 @@
 #include "node/types/reason.h"
 
 namespace brigade::node {
+
+// The most limits that one request may name.
+inline constexpr std::size_t kRequestLimitsMax = 32;
 
 using base::Duration;
 using base::Tokens;

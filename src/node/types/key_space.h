@@ -67,4 +67,18 @@ class KeySpace {
   std::uint64_t placement_ = 0;
 };
 
+// Who made an id is in its last bit. A client may repeat its own for minutes; one that a node made,
+// for an acquire without any, is repeated by that node only, and must not push clients' ids out.
+constexpr KeyHash clients_id(KeyHash hash) {
+  hash.low |= 1U;
+  return hash;
+}
+constexpr KeyHash nodes_id(KeyHash hash) {
+  hash.low &= ~std::uint64_t{1};
+  return hash;
+}
+constexpr bool is_clients(const KeyHash& id) {
+  return (id.low & 1U) != 0;
+}
+
 }  // namespace brigade::node

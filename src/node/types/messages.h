@@ -524,6 +524,8 @@ struct ReplicaGone {
 };
 // A part of the snapshot that a leader sends to a replica far behind.
 struct SnapshotPart {
+  static constexpr std::size_t kBytes = std::size_t{256} << 10U;
+
   ShardId shard;
   raft::ReplicaId from;
   raft::ReplicaId to;

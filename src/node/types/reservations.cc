@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "bucket/advance.h"
+#include "node/types/injected_bugs.h"
 #include "node/types/table_id.h"
 
 namespace brigade::node {

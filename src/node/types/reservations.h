@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "node/types/counters.h"
-#include "node/types/injected_bugs.h"
 #include "node/types/rights.h"
+#include "node/types/rules.h"
 
 namespace brigade::node {
 

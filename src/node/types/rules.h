@@ -2,10 +2,14 @@
 // drift.
 #pragma once
 
+#include <cstdint>
+
 #include "base/time.h"
-#include "node/types/injected_bugs.h"
 
 namespace brigade::node {
+
+// Only code that names a bug includes injected_bugs.h, which changes often. Bug{} is none.
+enum class Bug : std::uint8_t;
 
 // The same at all nodes. Only tests change it.
 struct Rules {
@@ -17,7 +21,7 @@ struct Rules {
   // Whether shares are planned with load forecasts. Only the simulator turns this on, to measure
   // it: forecasts have shown no gain (docs/internals/forecasting.md).
   bool predicts = false;
-  Bug bug = Bug::kNone;
+  Bug bug = {};
 };
 
 }  // namespace brigade::node

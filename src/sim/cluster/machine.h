@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/packed_pairs.h"
 #include "node/node.h"
+#include "node/shard/replica.h"
 #include "node/types/records.h"
 
 namespace brigade::sim {

@@ -15,6 +15,7 @@
 
 #include "base/prng.h"
 #include "node/node.h"
+#include "node/shard/replica.h"
 #include "sim/cluster/totals.h"
 
 namespace brigade::sim {

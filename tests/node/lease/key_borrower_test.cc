@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "node/types/injected_bugs.h"
+
 namespace brigade::node::key_borrower_test {
 
 constexpr KeyHash kKey{1, 7};

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "node/types/injected_bugs.h"
+
 namespace brigade::node::share_bucket_test {
 
 constexpr Account kAccount(7);

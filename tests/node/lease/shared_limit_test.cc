@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include "node/types/injected_bugs.h"
+
 namespace brigade::node::shared_limit_test {
 
 constexpr Account kMine(7);

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include "node/types/injected_bugs.h"
+
 namespace brigade::node::token_borrower_test {
 
 constexpr NodeId kLeader(9);

@@ -115,7 +115,7 @@ TEST_SUITE("node/snapshots") {
     ReplicaConfig config{.shard = kShard};
     config.raft.self = kLearner;
     Replica follower(config, codec, base::Prng(1), {}, now);
-    SnapshotSender leader(kShard, codec, SnapshotSender::kPartBytes);
+    SnapshotSender leader(kShard, codec, SnapshotPart::kBytes);
     std::vector<raft::Persist> unwritten;
     const auto send = [&](std::uint64_t index) {
       std::vector<Send> parts;

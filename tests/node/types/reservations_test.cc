@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "node/types/injected_bugs.h"
+
 namespace brigade::node::reservations_test {
 
 const LedgerId kBucket{.limit = "tokens", .key = {1, 2}};
