@@ -65,6 +65,21 @@ bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant no
   return true;
 }
 
+[[gnu::noinline]] bool DecisionClient::refuse_for_good(const ServedLimit& served,
+                                                       const AcquireRequest& request, Ticket ticket,
+                                                       Instant now, Decision& out) {
+  const bucket::LimitSpec& spec = served.config.spec;
+  // The refusal is certain: what is left is a courtesy.
+  const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
+  const bool decided = resolve(
+      {.spec = spec, .keys = served.keys, .request = look, .never = true, .patience = kAskAgain},
+      ticket, now, out);
+  if (decided && out.verdict != Verdict::kNever) {
+    out = *refusal_for_good(spec, request);
+  }
+  return decided;
+}
+
 bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                              Instant now, Decision& out) {
   const bucket::LimitSpec& spec = served.config.spec;
@@ -78,15 +93,7 @@ bool DecisionClient::acquire(ServedLimit& served, const AcquireRequest& request,
   } else if (spec.shadow || spec.blocked()) {
     out = *refusal_for_good(spec, request);
   } else {
-    // The refusal is certain: what is left is a courtesy.
-    const AcquireRequest look{.limit = request.limit, .key = request.key, .cost = {}, .peek = true};
-    const bool decided = resolve(
-        {.spec = spec, .keys = served.keys, .request = look, .never = true, .patience = kAskAgain},
-        ticket, now, out);
-    if (decided && out.verdict != Verdict::kNever) {
-      out = *refusal_for_good(spec, request);
-    }
-    return decided;
+    return refuse_for_good(served, request, ticket, now, out);
   }
   if (spec.shadow && cast_shadow(out) && request.reserve && !request.peek) {
     out.reservation =

@@ -103,6 +103,9 @@ class DecisionClient {
   bool decide_elsewhere(const Question& question, Ticket ticket, Instant now, Decision& out);
   // From an advance, or else as resolve() does.
   bool resolve_regional(const Question& question, Ticket ticket, Instant now, Decision& out);
+  // For a request that can never fit.
+  bool refuse_for_good(const ServedLimit& served, const AcquireRequest& request, Ticket ticket,
+                       Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
   // Asks the leader. False: too many wait already.
   bool begin(PendingDecision&& pending, Instant now);
