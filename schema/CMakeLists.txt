@@ -10,3 +10,4 @@ capnp_generate_cpp(OLD_SOURCES OLD_HEADERS b7c2029/common.capnp b7c2029/commands
 add_library(brigade_schema STATIC ${SCHEMA_SOURCES} ${OLD_SOURCES})
 target_include_directories(brigade_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
 target_link_libraries(brigade_schema PUBLIC brigade_capnp)
+brigade_together(brigade_schema)

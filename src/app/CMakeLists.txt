@@ -11,6 +11,7 @@ brigade_room(app
     config_flags.cc
     exposure.cc
     log_format.cc
+    log_warning.cc
     node_metrics.cc
     options.cc
     own_names.cc

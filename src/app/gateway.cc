@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <spdlog/spdlog.h>
-
+#include "app/log_warning.h"
 #include "bucket/limit_kind.h"
 #include "net/address.h"
 
@@ -231,10 +230,9 @@ node::AssignmentReply Gateway::assign(const node::AssignmentRequest& request) {
     base::TimePoint& again = warn_not_offered_again_[std::string(request.limit)];
     if (now.slow >= again) {
       again = now.slow + kWarnEvery;
-      spdlog::warn(
-          "--envoy: the quota service refuses all requests of {}: it assigns only spread "
-          "limits, not keys, nor limits of few tokens or long periods",
-          request.limit);
+      log_warning(
+          {"--envoy: the quota service refuses all requests of ", request.limit,
+           ": it assigns only spread limits, not keys, nor limits of few tokens or long periods"});
     }
   }
   calls_.touch();
@@ -272,7 +270,7 @@ void Gateway::refused_client(api::Protocol protocol, std::string_view address,
     const char* const port = protocol == api::Protocol::kRedis  ? "--redis"
                              : protocol == api::Protocol::kHttp ? "--http"
                                                                 : "--envoy";
-    spdlog::warn("{}: refused {}: {}", port, address, why);
+    log_warning({port, ": refused ", address, ": ", why});
   }
 }
 
@@ -346,7 +344,7 @@ void Gateway::undecided(std::string_view address, std::string_view why) {
     warn_undecided_again_ = now + kWarnEvery;
     std::string line(why);  // names what was asked for, which may have come from anywhere
     std::replace_if(line.begin(), line.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
-    spdlog::warn("--http: no decision for the proxy at {}: {}", address, line);
+    log_warning({"--http: no decision for the proxy at ", address, ": ", line});
   }
 }
 
