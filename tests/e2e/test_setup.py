@@ -58,8 +58,8 @@ def machine(tmp_path):
 
 def test_without_apt_it_names_the_other_ways(machine):
     code, said = machine.setup()
-    assert code == 2 and all(words in said for words in ("docker build .", "BRIGADE_NO_INSTALL=1", "librocksdb-dev"))
-    assert machine.setup(BRIGADE_NO_INSTALL="1")[0] == 0
+    assert code == 2 and all(words in said for words in ("docker build .", "BRIGADE_NO_INSTALL=system", "librocksdb-dev"))
+    assert machine.setup(BRIGADE_NO_INSTALL="system")[0] == 0
     assert not machine.calls("sudo")
 
 
