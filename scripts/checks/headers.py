@@ -1,17 +1,16 @@
-"""Every header compiles alone: those that changed since the last release, or with --all all of them. A build does not prove
-it, since it compiles the sources of a folder together. Passes are cached, as in tidy_new.py."""
+"""The headers and sources that changed since the last release compile alone, as the preset dev needs; with --all, every header.
+Other builds compile the sources of a folder together. Passes are cached, as in tidy_new.py."""
 import concurrent.futures
 import os
 
-from common import ROOT, only_changed, report, sources
+from common import ROOT, changed, only_changed, report, sources
 from linters import output_of, run
-from tidy_new import GENERATED, generate_schema_headers, inputs, result_file
+from tidy_new import FLAGS, generate_schema_headers, inputs, result_file
 
 
 def compile_alone(header, version):
     """What is wrong; nothing: it compiles."""
-    command = ["g++", "-std=c++20", "-fsyntax-only", "-x", "c++", "-DASIO_STANDALONE", "-DASIO_SEPARATE_COMPILATION",
-               "-Isrc", "-I.", "-isystem", GENERATED, "-include", header, "/dev/null"]
+    command = ["g++", "-fsyntax-only", *FLAGS, "-include", header, "/dev/null"]
     passed = result_file(version, command, [path.read_bytes() for path in inputs(ROOT / header)])
     if not passed.exists():
         done = run(*command)
@@ -23,6 +22,7 @@ def compile_alone(header, version):
 
 def main():
     headers = only_changed([str(h.relative_to(ROOT)) for h in sources(suffixes=(".h",), folders=("src",))])
+    headers += sorted(set(changed("src/*.cc") or ()) - {"src/program/main.cc"})  # which every build compiles alone
     generate_schema_headers()
     version = output_of("g++", "--version")
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
