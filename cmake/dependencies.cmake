@@ -81,6 +81,7 @@ function(brigade_one_file target)
     target_link_libraries(${target} PRIVATE ${SHARED_jemalloc})
     return()
   endif()
+  unset(SHARED_jemalloc CACHE) # scripts/checks/linkage.py looks for it
   target_link_libraries(${target} PRIVATE ${ARCHIVE_jemalloc_pic})
   if(BRIGADE_STATIC)
     target_link_options(${target} PRIVATE -static-pie -Wl,-z,now)
