@@ -90,11 +90,13 @@ TEST_CASE("without faults and refill, the model knows every level exactly") {
 TEST_CASE("a failing seed is caught and shrinks to a few steps") {
   const mix::RunOptions options{.bug = node::Bug::kKeyFromFull};
   mix::Story shrunk;
+  int tried = 0;
   REQUIRE(some_seed([&](std::uint64_t seed) {
     const mix::Story story = mix::draw(seed, {.wanted = {"overrides"}}).story;
     if (story.size() <= 50 || mix::play(story, options).wrong.empty()) {
       return false;
     }
+    REQUIRE(++tried <= 3);
     shrunk = mix::shrink(story, options);
     return shrunk.size() <= 6;
   }));
