@@ -165,6 +165,6 @@ base::Result<bucket::WindowStart> parse(std::string_view text) {
 
 }  // namespace brigade::zones
 
-// CCTZ's hook for another source of zones than the machine's files.
-absl::time_internal::cctz_extension::ZoneInfoSourceFactory
+// CCTZ's hook for another source of zones than the machine's files. A shared CCTZ must see it.
+[[gnu::visibility("default")]] absl::time_internal::cctz_extension::ZoneInfoSourceFactory
     absl::time_internal::cctz_extension::zone_info_source_factory = brigade::zones::open_embedded;
