@@ -64,7 +64,7 @@ def test_without_apt_it_names_the_other_ways(machine):
 
 
 def test_looking_changes_nothing(machine):
-    machine.has_packages("iproute2")
+    machine.has_packages("iproute2", "e2fsprogs")
     machine.stub("micromamba", MICROMAMBA)
     code, said = machine.setup("network", "helm", BRIGADE_NO_INSTALL="1")
     assert code == 0 and "missing: nftables" in said and "missing: kubernetes-helm" in said and "iproute2" not in said
@@ -75,7 +75,7 @@ def test_looking_changes_nothing(machine):
 
 
 def test_apt_gets_only_what_is_missing(machine):
-    machine.has_packages("iproute2", *machine.setup("--list", "build")[1].rpartition("system:")[2].split())
+    machine.has_packages("iproute2", "e2fsprogs", *machine.setup("--list", "build")[1].rpartition("system:")[2].split())
     assert machine.setup()[0] == 0 and not machine.calls("sudo", "apt-get")
     assert machine.setup("network")[0] == 0
     (call,) = (call for call in machine.calls("sudo") if "apt-get install" in call)
