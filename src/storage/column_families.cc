@@ -97,10 +97,11 @@ rocksdb::Status open_families_to_read(const std::string& path, const std::string
 }
 
 base::Error error_with_hint(const rocksdb::Status& status, const std::string& directory) {
-  if (status.IsNoSpace()) {
+  const std::string text = status.ToString();
+  // When RocksDB 9 cannot write its options, it keeps only the text of the cause.
+  if (status.IsNoSpace() || text.find("No space left on device") != std::string::npos) {
     return disk_full_error(directory);
   }
-  const std::string text = status.ToString();
   if (status.IsIOError() && text.find("While lock file") != std::string::npos) {
     return in_use_error(directory);
   }
