@@ -291,7 +291,7 @@ void DecisionClient::ask_at(PendingDecision& pending, TimePoint at) {
 // A handover between regions takes most of a request's patience, and the next leader may yet need a
 // recall and a commit.
 void DecisionClient::await_new_leader(PendingDecision& pending, Instant now) const {
-  if (!pending.presumed_full && !pending.terms.never) {
+  if (!pending.is(State::kPresumingFull) && !pending.terms.never) {
     pending.deadline = std::max(
         pending.deadline,
         std::min(now.slow + 5 * limits_.peers().farthest(), pending.begun + 2 * kPendingPatience));
@@ -421,19 +421,22 @@ bool DecisionClient::use_leases(PendingDecision& pending, const Decision& refusa
 
 bool DecisionClient::may_wait(PendingDecision& pending) {
   const ServedLimit* const served = limits_.find(pending.request.ledger.limit);
-  if (pending.waits || served == nullptr) {
+  if (pending.is(State::kAwaitingTokens) || served == nullptr) {
     return true;
   }
   const bucket::LimitSpec& spec = served->config.spec;
   const std::uint32_t most = spec.per_key ? kKeysWaitingMax : std::max(1U, spec.queue.max_waiting);
   std::uint32_t& waiting = waiting_[pending.request.ledger.limit];
-  pending.waits = waiting < most;
-  waiting += pending.waits ? 1 : 0;
-  return pending.waits;
+  if (waiting >= most) {
+    return false;
+  }
+  ++waiting;
+  pending.state = State::kAwaitingTokens;
+  return true;
 }
 
 void DecisionClient::end_wait(const PendingDecision& pending) {
-  if (!pending.waits) {
+  if (!pending.is(State::kAwaitingTokens)) {
     return;
   }
   const auto waiting = waiting_.find(pending.request.ledger.limit);
@@ -490,10 +493,10 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
   PendingDecision& pending = node.mapped();
   end_wait(pending);
   if (pending.told) {
-    pending.counted = decision.admitted();
+    pending.state = decision.admitted() ? State::kCounted : State::kCounting;
     decision = std::move(*pending.told);
   } else if (is_free_use(pending.terms, decision) &&
-             !(pending.presumed_full && pending.unanswered > 0)) {
+             !(pending.is(State::kPresumingFull) && pending.unanswered > 0)) {
     return count_free_use(std::move(pending), std::move(decision), now);
   }
   pending_of_.erase(pending.client);
@@ -529,9 +532,9 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
 void DecisionClient::end_waits(Instant now) {
   std::vector<Ticket> over;
   for (auto& [ticket, pending] : pending_) {
-    if (pending.waits && pending.unanswered == 0) {
+    if (pending.is(State::kAwaitingTokens) && pending.unanswered == 0) {
       over.push_back(ticket);
-    } else if (pending.waits) {
+    } else if (pending.is(State::kAwaitingTokens)) {
       ask_at(pending, now.slow);
     }
     pending.wait_until = std::min(pending.wait_until, now.slow);  // the next refusal is the last

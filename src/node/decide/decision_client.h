@@ -93,6 +93,8 @@ class DecisionClient {
   [[nodiscard]] bool awaits(Ticket request) const { return pending_.contains(request); }
 
  private:
+  using State = PendingDecision::State;
+
   // CL.THROTTLE with BAN or BLOCK.
   bool throttle_with_ban(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
   // What was used above a reservation.

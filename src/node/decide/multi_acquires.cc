@@ -506,7 +506,8 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
   if (is_refusal(decision)) {
     refusals_.add(pending.request.ledger.key, now.slow);
   }
-  if (decision.admitted() && (decision.source != Source::kShadow || pending.counted) &&
+  if (decision.admitted() &&
+      (decision.source != Source::kShadow || pending.is(PendingDecision::State::kCounted)) &&
       pending.request.reserve) {
     multi.parts.push_back({.index = at,
                            .settle = pending.settlement(),

@@ -14,6 +14,15 @@
 namespace brigade::node {
 
 struct PendingDecision {
+  // It begins in one of the first two states, and never returns to an earlier one.
+  enum class State : std::uint8_t {
+    kAsking,
+    kPresumingFull,   // its slots were all taken lately: it is refused if no leader answers
+    kAwaitingTokens,  // refused for now, and counted among those that wait for its limit
+    kCounting,        // served without tokens: it has `told`, and asks only to count the use
+    kCounted,         // that use is counted
+  };
+
   DecisionRequest request;
   Ticket client = 0;  // whom it is for; or `multi`, an acquire of several limits
   Ticket multi = 0;
@@ -26,7 +35,6 @@ struct PendingDecision {
   bool clients_id = false;       // the id was given by the client, and may be used again
   std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
   bool pointed = false;          // asked where the last answer pointed to
-  bool waits = false;            // counted among those that wait for its limit
   bool regional = false;         // advances may hold some of its key's tokens
   bool may_use_leases = false;   // if its owner refuses it, and counts that towards no ban
   std::string key;               // as the client wrote it
@@ -34,12 +42,12 @@ struct PendingDecision {
   std::size_t part = 0;                                 // its position in `multi`
   std::optional<ReservationClient::Overdraft> settles;  // charges it: nobody else waits
   ReservationId slot = {};                              // the id of the slot that it asks for
-  bool presumed_full = false;                           // it is refused if no leader answers
   TimePoint attempt_began = {};
   std::uint64_t attempt_term = 0;
-  std::unique_ptr<Decision> told = {};  // with `only_counts`: what the client will be told
-  bool counted = false;                 // that request is in its key's use
+  std::unique_ptr<Decision> told = {};  // what the client will be told
+  State state = State::kAsking;
 
+  [[nodiscard]] bool is(State other) const { return state == other; }
   // Turns it into a new request that only counts the use of this one (protocol 6.23).
   void count_only(Decision decision, Ticket ticket, TimePoint until) {
     told = std::make_unique<Decision>(std::move(decision));
@@ -51,7 +59,8 @@ struct PendingDecision {
     deadline = until;
     wait_until = begun;
     unanswered = 0;
-    waits = presumed_full = may_use_leases = false;
+    may_use_leases = false;
+    state = State::kCounting;
   }
   // A copy is about to be sent to the leader of `term`. It begins the attempt `next` if no earlier
   // one can be charged, and a round with the same number if the last one is over.
@@ -94,7 +103,7 @@ struct PendingDecision {
       const Decision& admitted) const {
     ReservationClient::IssuedReservation given{
         .bucket = {}, .request = {}, .reserved = request.cost};
-    if (admitted.source != Source::kShadow || counted) {
+    if (admitted.source != Source::kShadow || is(State::kCounted)) {
       given.request = settlement();
       given.request->holder = 0;
     }
@@ -113,6 +122,7 @@ struct PendingDecision {
   }
   // The decision when no leader has answered by the deadline.
   [[nodiscard]] Decision unanswered_decision() const {
+    const bool presumed_full = is(State::kPresumingFull);
     const Verdict verdict = presumed_full ? Verdict::kRefused : Verdict::kNoRights;
     return {.verdict = terms.never ? Verdict::kNever : verdict,
             .source = terms.source,

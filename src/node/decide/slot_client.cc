@@ -86,7 +86,7 @@ void SlotClient::prepare(PendingDecision& pending, const bucket::LimitSpec& spec
     // A grant may wait for a commit, which a refusal does not.
     pending.deadline =
         std::min(pending.deadline, now.slow + *patience + 3 * limits_.peers().farthest());
-    pending.presumed_full = true;
+    pending.state = PendingDecision::State::kPresumingFull;
   }
 }
 
@@ -119,7 +119,7 @@ bool SlotClient::heard(PendingDecision& pending, const DecisionReply& reply, Ins
 ReservationId SlotClient::id_for(const PendingDecision& pending, const Decision& decision) {
   ReservationId id = pending.slot;
   const bool is_free = decision.source == Source::kShadow || decision.exempt;
-  id.sequence |= is_free && !pending.counted ? kShadowSlot : 0;
+  id.sequence |= is_free && !pending.is(PendingDecision::State::kCounted) ? kShadowSlot : 0;
   return id;
 }
 
