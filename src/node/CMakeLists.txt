@@ -65,17 +65,11 @@ brigade_room(node
     leader/reported_limits.cc
     leader/rotation.cc
     leader/shard_backup.cc
-    leader/shard_bans.cc
-    leader/shard_changes.cc
-    leader/shard_counters.cc
-    leader/shard_held.cc
-    leader/shard_returns.cc
-    leader/shard_slots.cc
-    leader/shard_status.cc
     leader/slot_recovery.cc
     leader/slot_server.cc
     leader/usage_reader.cc
-    leader/shard_memory.cc
+    leader/change_queue.cc
+    leader/leader_memory.cc
     leader/service_watchers.cc
     lease/peer_table.cc
     lease/quota_share.cc
@@ -149,7 +143,9 @@ brigade_room(node
     decide/throttle_limits.cc
     decide/throttle_requests.cc
     decide/throttle_traffic.cc
+    leader/repeated_requests.cc
     leader/shard_leader.cc
+    leader/waiting_requests.cc
     lease/key_borrower.cc
     lease/share_bucket.cc
     lease/shared_limit.cc

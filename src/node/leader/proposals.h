@@ -15,16 +15,22 @@ namespace brigade::node {
 
 // What waits for one entry.
 struct Proposal {
+  // The part of the leader that hears how the entry ends.
+  enum class Kind : std::uint8_t {
+    kOther,
+    kChange,    // of limits
+    kRotation,  // a Handover or its cancellation
+    kAhead,     // of the prepaid buckets
+    kMarks,     // of slots
+    kBans,
+    kCounters
+  };
+
   std::optional<Requester> submitted;
   std::vector<Requester> takes;  // of strict limits
   std::vector<Requester> settles;
   raft::Term term;
-  bool change = false;    // of limits
-  bool rotation = false;  // a Handover or its cancellation
-  bool ahead = false;     // the prepaid buckets'
-  bool marks = false;     // of slots
-  bool bans = false;
-  bool counters = false;
+  Kind kind = Kind::kOther;
 };
 
 class Proposals {

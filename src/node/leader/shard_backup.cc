@@ -1,5 +1,5 @@
-// Reads one page of a backup at a shard's leader (protocol 11.1). It changes nothing, and keeps no
-// state between pages, so a backup goes on at the next leader.
+#include "node/leader/shard_backup.h"
+
 #include <algorithm>
 #include <optional>
 #include <set>
@@ -9,7 +9,6 @@
 
 #include "bucket/limit_kind.h"
 #include "node/leader/counter_reader.h"
-#include "node/leader/shard_leader.h"
 #include "node/leader/usage_reader.h"
 
 namespace brigade::node {
@@ -465,30 +464,26 @@ class PageReader {
 
 }  // namespace
 
-// The node that asked adds the page's time and cursor, and the names of members.
-void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
-  owned_.want(now);
-  if (!context_.store.counters().converting().empty()) {
-    return;  // it is asked again
+std::optional<BackupReply> read_backup(const LeaderContext& context, OwnedBuckets& owned,
+                                       const BackupRequest& request, Instant now) {
+  if (!context.store.counters().converting().empty()) {
+    return std::nullopt;
   }
-  if (request.from.part == BackupPosition::Part::kUsage ? knows_use(now)
-                                                        : owned_.in_authority(now)) {
-    BackupReply reply =
-        PageReader(context_.store, owned_, context_.rules.bug, now).read(request.from);
-    reply.ticket = request.ticket;
-    const auto lacks_counters = [&](const bucket::LimitSpec& spec) {
-      return awaits_counters(context_.store, spec);
-    };
-    const auto lacks_window = [&](const SavedCounters& saved) {
-      return context_.rules.bug != Bug::kBackupBeforeWindow &&
-             owned_.counters().log().windows().awaits_any(
-                 *context_.store.counters().find(saved.table.limit), now);
-    };
-    if (std::ranges::none_of(reply.page.limits, lacks_counters) &&
-        std::ranges::none_of(reply.page.counters, lacks_window)) {
-      send(from, std::move(reply));
-    }
+  BackupReply reply = PageReader(context.store, owned, context.rules.bug, now).read(request.from);
+  reply.ticket = request.ticket;
+  const auto lacks_counters = [&](const bucket::LimitSpec& spec) {
+    return awaits_counters(context.store, spec);
+  };
+  const auto lacks_window = [&](const SavedCounters& saved) {
+    return context.rules.bug != Bug::kBackupBeforeWindow &&
+           owned.counters().log().windows().awaits_any(
+               *context.store.counters().find(saved.table.limit), now);
+  };
+  if (std::ranges::any_of(reply.page.limits, lacks_counters) ||
+      std::ranges::any_of(reply.page.counters, lacks_window)) {
+    return std::nullopt;
   }
+  return reply;
 }
 
 }  // namespace brigade::node

@@ -1,15 +1,20 @@
 #include "node/leader/shard_leader.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
+#include "node/leader/shard_backup.h"
+#include "node/leader/usage_reader.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
 
 namespace brigade::node {
 namespace {
+
+constexpr base::Duration kCountedAgain = base::milliseconds(1);
 
 // A limit that nobody declared is one of CL.THROTTLE or an unknown one: the owners answer both.
 // They also answer exempt keys, which need no log entry.
@@ -39,16 +44,16 @@ ShardLeader::ShardLeader(const LeaderContext& context, const Handover* handover,
              now),
       advances_(context_, owned_, handover, now),
       bans_(context_, handover, now),
-      slots_(context_, {.buckets = owned_, .bans = bans_, .closed = closed_}, handover, now),
+      repeated_(context_, owned_, stamp(now)),
+      slots_(context_, {.buckets = owned_, .bans = bans_, .repeated = repeated_}, handover, now),
       rotation_(context_, owned_, strict_, now),
       rounds_(now),
-      began_(stamp(now)),
-      held_(std::move(held)) {
+      waiting_(std::move(held)) {
   follow_calendar(clock, now);
   if (clock.known()) {
     expire_overrides(clock.ms_at(now), now);  // a short term may see no reading of the clock
   }
-  answer_held(now);
+  decide_waiting(Wait::kLog, now);
 }
 
 void ShardLeader::stop() {
@@ -56,17 +61,39 @@ void ShardLeader::stop() {
   for (const Proposal& proposal : proposals_.take_all()) {
     answer_not_here(proposal, true);
   }
-  for (const auto& [origin, change] : changes_) {
-    answer_not_here({.submitted = origin}, false);
+  for (const ChangeQueue::Change& change : changes_.all()) {
+    answer_not_here({.submitted = change.origin}, false);
   }
   StrictBatches::Batch strict = strict_.clear();
   answer_not_here({.takes = std::move(strict.takes), .settles = std::move(strict.settles)}, false);
   answer_not_here({.takes = slots_.unanswered()}, true);
-  refuse_counted();
-  refuse_held();
+  // Nobody knows whether the spends behind the withheld replies will be in the log.
+  WithheldReplies& withheld = owned_.counters().log().replies();
+  withheld.release_all();
+  for (const WithheldReplies::Reply& one : withheld.take_released()) {
+    send(one.to, not_here<DecisionReply>(one.reply.ticket, true));
+  }
+  refuse_waiting({Wait::kLog, Wait::kCounters});
 }
 
 // ---- requests ----
+
+bool ShardLeader::sends_back(NodeId from, const ProposeRequest& submit) {
+  const std::uint64_t term = context_.core.term().value();
+  if (submit.term == 0 || context_.store.meta().version < kLateCopiesVersion ||
+      context_.rules.bug == Bug::kLateCommandApplied ||
+      (submit.term >= term && accepted_.is_new(submit))) {
+    return false;
+  }
+  if (const ProposeReply* before = accepted_.answer_to(submit.ticket)) {
+    send(from, *before);
+  } else if (!accepted_.is_under_way(submit.ticket)) {
+    const NodeId self = node_of(context_.core.self());
+    send(from, ProposeReply{.ticket = submit.ticket, .elsewhere = true, .leader = self});
+    send(from, LeaderHint{.shard = context_.shard, .leader = self, .term = term});
+  }
+  return true;
+}
 
 void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
   if (sends_back(from, submit)) {
@@ -76,10 +103,8 @@ void ShardLeader::on(NodeId from, const ProposeRequest& submit, Instant now) {
   const ShardTime stamp = sessions_.stamp(now.slow);
   const Requester origin{.node = from, .ticket = submit.ticket};
   if (auto* configure = std::get_if<Configure>(&command)) {
-    if (changes_.size() < kHeldMax) {  // else it is asked again
+    if (changes_.add(origin, std::move(*configure), now)) {  // else it is asked again
       accepted_.accept(submit);
-      advances_.expect(*configure, now);
-      changes_.emplace_back(origin, std::move(*configure));
     }
     return;
   }
@@ -116,27 +141,83 @@ void ShardLeader::on(NodeId from, const LeaseReturn& back, Instant now) {
   }
 }
 
+// The credit of a limit is nowhere while a change or a handover takes it back to the log.
+bool ShardLeader::knows_use(Instant now) {
+  owned_.want(now);
+  return owned_.in_authority(now) && !rotating() && !owned_.change_under_way();
+}
+
+void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
+  if (auto reply = knows_use(now) ? read_usage(context_, owned_, request, now) : std::nullopt) {
+    send(from, *std::move(reply));
+  }
+}
+
+void ShardLeader::on(NodeId from, const BackupRequest& request, Instant now) {
+  owned_.want(now);
+  const bool ready =
+      request.from.part == BackupPosition::Part::kUsage ? knows_use(now) : owned_.in_authority(now);
+  if (auto reply = ready ? read_backup(context_, owned_, request, now) : std::nullopt) {
+    send(from, *std::move(reply));
+  }
+}
+
+// ---- decisions ----
+
+// A refusal that counts is left to a turn, which can propose the ban that it may begin.
+[[gnu::noinline]] std::optional<DecisionReply> ShardLeader::decide_beside_bans(
+    const KeyRequest& take, Instant now) {
+  const ConfigRecord* policy = context_.store.policy_of(take.limit, take.key, take.text);
+  const bool subject = !take.charge && (policy == nullptr || BanGate::applies_to(policy->spec));
+  const Duration left = subject ? bans_.left_of(take.key, now) : Duration::zero();
+  const bool banned = left > Duration::zero();
+  KeyRequest screened = take;
+  screened.peek = take.peek || banned;
+  screened.reserve = take.reserve && !banned;
+  auto reply = owned_.decide(screened, now);
+  const bool counts =
+      subject && !screened.peek && (take.implicit == nullptr || take.implicit->ban.enabled());
+  if (!reply || (counts && reply->verdict == Verdict::kRefused)) {
+    return std::nullopt;
+  }
+  if (banned) {
+    BanGate::overrule(*reply, left);
+  }
+  return reply;
+}
+
+// Only a copy that arrives is compared with the closed rounds. Refusals of other requests must not
+// send back one that is held here, nor its next copy: its node would ignore the held one's refusal.
+void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
+  if (repeated_.awaits_log(request.ticket)) {
+    return;  // the answer to the earlier copy will do
+  }
+  if (request.advance && !advances_.is_new(request)) {
+    return;
+  }
+  if (repeated_.is_closed(request) && !waiting_.has_round_of(from, request)) {
+    return send(from, repeated_.round_sent_back(request));
+  }
+  decide_or_hold(from, {.request = request, .since = now.slow}, now);
+}
+
 void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const DecisionRequest& request = held.request;
-  const std::pair who(from, request.ticket);
-  held_.erase(who);  // the same request waits once
-  held_for_change_.erase(who);
-  held_for_recall_.erase(who);
-  held_for_counters_.erase(who);
+  waiting_.remove(from, request.ticket);  // the same request waits once
   if (!decides_keys_of(request.seed_generation) ||
       (request.only_counts && !context_.store.has_counters(request.ledger.limit)) ||
       (request.advance &&
        kind_of(context_.store.limit(request.ledger.limit)) == bucket::LimitKind::kStrict)) {
     DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
-    closed_.note(request, reply);
+    repeated_.note(request, reply);
     return send(from, reply);
   }
   bool taken = false;
   if (!rotating()) {
     const ConfigRecord* config =
         context_.store.policy_of(request.ledger.limit, request.ledger.key, request.key_text);
-    if (sends_back(from, request, config, now)) {
-      return;
+    if (const auto reply = repeated_.screen(request, config, stamp(now))) {
+      return send(from, *reply);
     }
     if (!request.only_counts) {
       bans_.screen(held.request, config, now);
@@ -155,11 +236,17 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
         break;
     }
   }
-  HeldRequests& waiting =
-      !taken && context_.store.has_counters(request.ledger.limit) ? held_for_counters_ : held_;
-  if (!taken && waiting.size() < kHeldMax) {
-    waiting.emplace(who, std::move(held));
+  if (!taken) {
+    const bool is_quota = context_.store.has_counters(request.ledger.limit);
+    waiting_.add(is_quota ? Wait::kCounters : Wait::kLog, from, std::move(held));
   }
+}
+
+bool ShardLeader::has_logged_window(const bucket::LimitSpec& policy, const KeyHash& key,
+                                    Instant now) {
+  const auto* const table = context_.store.counters().counting(TableId(policy.name).limit());
+  return table != nullptr ? owned_.counters().is_logged(*table, key, now)
+                          : owned_.ahead().windows().is_logged(policy, now);
 }
 
 bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
@@ -168,11 +255,11 @@ bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
     owned_.want(now);
     return false;
   }
-  if (!closed_.begin_logging(request)) {
+  if (!repeated_.begin_logging(request)) {
     return true;  // it is asked again
   }
   strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
-                 context_.memory->is_limited() && !claim_strict_key(request, spec));
+                 context_.memory->is_limited() && !memory_.claim_strict_key(request, spec));
   return true;
 }
 
@@ -184,17 +271,11 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     return false;
   }
   if (owned_.changing(request.ledger.limit, request.ledger.key)) {
-    if (held_for_change_.size() < kHeldMax) {
-      const std::pair who(from, request.ticket);
-      held_for_change_.insert_or_assign(who, std::move(held));
-    }
+    waiting_.add(Wait::kChange, from, std::move(held));
     return true;
   }
   if (!request.advance && advances_.holds_back(request, policy, now)) {
-    if (held_for_recall_.size() < kHeldMax) {
-      const std::pair who(from, request.ticket);
-      held_for_recall_.insert_or_assign(who, std::move(held));
-    }
+    waiting_.add(Wait::kRecall, from, std::move(held));
     return true;
   }
   if (SlotServer::decides(request, policy)) {
@@ -211,13 +292,74 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
     }
     advances_.review(request, policy, *reply, now);
     reply->again = reply->again && !is_clients(request.id);  // no other request has paid for it
-    closed_.note(request, *reply);
+    repeated_.note(request, *reply);
     context_.counters.decided += request.advance ? 0 : 1;
     if (!owned_.counters().log().replies().withhold(from, *reply, now.slow)) {
       send(from, *reply, owned_.until());
     }
   }
   return reply.has_value();
+}
+
+bool ShardLeader::refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
+                                          const bucket::LimitSpec& spec, Instant now) {
+  if (memory_.claim_slot(request, spec)) {
+    return false;
+  }
+  DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kTooManyKeys};
+  if (!spec.has_only_slots()) {
+    reply.remaining = owned_.level(request.ledger, now, request.key_text);
+    reply.own = {.rate = spec.rate, .size = spec.burst};
+    reply.retry_after = room_waits(now).of(spec, spec.name, request.ledger.key);
+  }
+  bans_.review(request, reply, now);
+  ++context_.counters.decided;
+  repeated_.note(request, reply);
+  send(from, reply);
+  return true;
+}
+
+// Call as soon as a slot may be free, so that no new request overtakes those that wait.
+void ShardLeader::wake_waiters(Instant now) {
+  while (auto waiter = rotating() ? std::nullopt : slots_.pop_waiter(now)) {
+    decide_or_hold(waiter->from, {.request = std::move(waiter->request), .since = now.slow}, now);
+  }
+}
+
+void ShardLeader::decide_waiting(Wait reason, Instant now, const KeyHash* key) {
+  if (reason == Wait::kLog) {
+    wake_waiters(now);
+  }
+  for (auto& [who, held] : waiting_.take(reason, now.slow, key)) {
+    decide_or_hold(who.first, std::move(held), now);
+  }
+}
+
+void ShardLeader::refuse_waiting(std::initializer_list<Wait> reasons) {
+  HeldRequests all;
+  for (const Wait reason : reasons) {
+    all.merge(waiting_.take_all(reason));
+  }
+  for (const auto& [who, held] : all) {
+    send(who.first, not_here<DecisionReply>(who.second, false));
+  }
+}
+
+// ---- settlements ----
+
+void ShardLeader::on(NodeId from, const SlotSettleRequest& request, Instant now) {
+  owned_.want(now);
+  if (!rotating() && owned_.in_authority(now) && slots_.settle(from, request, now)) {
+    return wake_waiters(now);
+  }
+  send(from, not_here<SlotSettleReply>(request.ticket, true));
+}
+
+void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) {
+  owned_.want(now);
+  if (rotating() || !owned_.in_authority(now) || !slots_.renew(from, request, now)) {
+    send(from, not_here<SlotSettleReply>(request.ticket, true));
+  }
 }
 
 void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
@@ -242,7 +384,7 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
           !owned_.holds_refunds(request.ledger.limit, request.ledger.key, now)) {
         if (request.melted) {
           send(from, advances_.settle(request, now));
-          return answer_after_recall(request.ledger.key, now);
+          return decide_waiting(Wait::kRecall, now, &request.ledger.key);
         }
         send(from, owned_.settle(request, now));
         slots_.call_off(request, now);
@@ -259,13 +401,13 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
 // ---- the log ----
 
 void ShardLeader::propose(Command command, Proposal proposal, Instant now) {
-  if (rotating() && !proposal.rotation) {
+  if (rotating() && proposal.kind != Proposal::Kind::kRotation) {
     refuse(proposal, false);  // nothing may follow a Handover
     return;
   }
   if (auto* configure = std::get_if<Configure>(&command)) {
     owned_.begin_change(*configure, now);
-    proposal.change = true;
+    proposal.kind = Proposal::Kind::kChange;
   }
   const std::uint64_t ticket = context_.counters.next_ticket++;
   proposal.term = context_.core.term();
@@ -282,7 +424,7 @@ void ShardLeader::hear(const raft::Actions& actions, Instant now) {
   for (const raft::Refused& one : actions.refused) {
     if (const auto proposal = proposals_.take_refused(one.ticket)) {
       refuse(*proposal, false);
-      if (proposal->rotation) {
+      if (proposal->kind == Proposal::Kind::kRotation) {
         take_step(rotation_.refused(), now);
       }
     }
@@ -318,19 +460,19 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   if (change != nullptr || changes_pin(command)) {
     slots_.follow_limits(now);
   }
-  bans_.applied(command, ours.bans);
+  bans_.applied(command, ours.kind == Proposal::Kind::kBans);
   answer(ours, outcome, now);
-  if (ours.rotation) {
+  if (ours.kind == Proposal::Kind::kRotation) {
     take_step(hands_over ? rotation_.handover_applied(now) : Rotation::Step::kResume, now);
   }
-  if (ours.ahead) {
+  if (ours.kind == Proposal::Kind::kAhead) {
     owned_.applied(std::get<SpendAhead>(command), outcome, now);
-    answer_held(now);
+    decide_waiting(Wait::kLog, now);
   }
-  if (ours.marks) {
+  if (ours.kind == Proposal::Kind::kMarks) {
     slots_.applied(now);
   }
-  if (ours.counters) {
+  if (ours.kind == Proposal::Kind::kCounters) {
     owned_.counters().log().applied(now);
     next_counted_ = now.slow;
   }
@@ -350,24 +492,24 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
     owned_.follow_shares(now);
   }
   send_released(now);
-  look_for_quotas(command, ledgers);
+  changes_.look_for_quotas(command, ledgers);
 }
 
 void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   answer_not_here(proposal, unknown);
   end(proposal);
-  if (proposal.bans) {
+  if (proposal.kind == Proposal::Kind::kBans) {
     bans_.refused();
   }
-  if (proposal.marks) {
+  if (proposal.kind == Proposal::Kind::kMarks) {
     slots_.refused();
   }
-  if (proposal.counters) {
+  if (proposal.kind == Proposal::Kind::kCounters) {
     owned_.counters().log().failed();
   }
-  if (proposal.ahead) {
+  if (proposal.kind == Proposal::Kind::kAhead) {
     owned_.ahead().failed();
-    refuse_held();
+    refuse_waiting({Wait::kLog});
   }
 }
 
@@ -389,7 +531,7 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
       // A ban that began behind the Handover would reach no other leader.
       bans_.review(*watched, reply, now, rotating());
     }
-    if (const auto attempt = closed_.note_logged(reply); attempt && !reply.again) {
+    if (const auto attempt = repeated_.note_logged(reply); attempt && !reply.again) {
       owned_.note_charge(reply, *attempt, now);
     }
     send(proposal.takes[i].node, reply);
@@ -402,12 +544,33 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
   end(proposal);
 }
 
+void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
+  if (const auto& requester = proposal.submitted) {
+    accepted_.dropped(requester->ticket);
+    send(requester->node, not_here<ProposeReply>(requester->ticket, unknown));
+  }
+  for (const Requester& one : proposal.takes) {
+    send(one.node, not_here<DecisionReply>(one.ticket, unknown));
+  }
+  for (const Requester& one : proposal.settles) {
+    send(one.node, not_here<SettlementReply>(one.ticket, unknown));
+  }
+}
+
+void ShardLeader::send_released(Instant now) {
+  for (auto& [to, reply, since] : owned_.counters().log().replies().take_released()) {
+    const bool is_slot = reply.slots.allowed > 0;
+    reply.slots.hold -= std::min(reply.slots.hold, now.slow - since);
+    send(to, reply, is_slot ? owned_.until() : base::kNever);
+  }
+}
+
 void ShardLeader::end(const Proposal& proposal) {
-  if (proposal.change) {
+  if (proposal.kind == Proposal::Kind::kChange) {
     owned_.end_change();
   }
   for (const Requester& one : proposal.takes) {
-    closed_.end_logging(one.ticket);
+    repeated_.end_logging(one.ticket);
   }
   if (!proposal.takes.empty() || !proposal.settles.empty()) {
     strict_.ended();
@@ -418,9 +581,15 @@ void ShardLeader::end(const Proposal& proposal) {
 
 void ShardLeader::run(Instant now) {
   finish_read(now);
-  answer_after_change(now);
+  if (waiting_.any(Wait::kChange) && !owned_.change_under_way()) {
+    decide_waiting(Wait::kChange, now);
+  }
   if (!rotating()) {
-    answer_counted(now);
+    if (waiting_.any(Wait::kCounters) && now.slow >= next_counted_ && owned_.in_authority(now)) {
+      next_counted_ =
+          now.slow + (owned_.counters().is_paused(now) ? Rotation::kLookAgain : kCountedAgain);
+      decide_waiting(Wait::kCounters, now);
+    }
     sessions_.tick(now.slow, context_.work);
     for (Command& command : std::exchange(context_.work.proposals, {})) {
       propose(std::move(command), now);
@@ -431,14 +600,15 @@ void ShardLeader::run(Instant now) {
     begin_read(now);
   }
   flush_counters(now);
-  convert_quotas();
   flush_changes(now);
   flush_ahead(now);
 }
 
 void ShardLeader::begin_read(Instant now) {
-  const ReadRounds::Wanted due = rounds_.due(
-      {.owners = owned_.wanted(now) || !held_.empty(), .sessions = sessions_.wants_round()}, now);
+  const ReadRounds::Wanted due =
+      rounds_.due({.owners = owned_.wanted(now) || waiting_.any(Wait::kLog),
+                   .sessions = sessions_.wants_round()},
+                  now);
   if (!due.owners && !due.sessions) {
     return;
   }
@@ -462,7 +632,7 @@ void ShardLeader::finish_read(Instant now) {
   const bool decided = owned_.in_authority(now);
   owned_.confirmed(round->started, now);
   if (!decided) {
-    answer_held(now);
+    decide_waiting(Wait::kLog, now);
   }
   sessions_.end_round(round->ticket, now.slow, context_.work);
 }
@@ -484,6 +654,48 @@ void ShardLeader::flush_strict(Instant now) {
   }
 }
 
+void ShardLeader::run_slots(Instant now) {
+  slots_.run(now);
+  wake_waiters(now);
+  if (auto marks = slots_.next_marks(stamp(now), now)) {
+    propose(*std::move(marks), {.kind = Proposal::Kind::kMarks}, now);
+  }
+}
+
+// An entry behind a reset that is under way would bring back the ban that the reset lifts.
+void ShardLeader::flush_bans(Instant now) {
+  if (auto entry = owned_.change_under_way() ? std::nullopt : bans_.next_entry(now)) {
+    propose(*std::move(entry), {.kind = Proposal::Kind::kBans}, now);
+  }
+}
+
+// A change may reset a key, so no counter from before it may follow it in the log.
+bool ShardLeader::may_log_counters() const {
+  return !rotating() && !owned_.change_under_way() && !context_.store.meta().restore.unfinished();
+}
+
+void ShardLeader::flush_counters(Instant now) {
+  if (!may_log_counters()) {
+    return;
+  }
+  OwnedCounters& counters = owned_.counters();
+  if (auto entry = counters.log().flush(stamp(now), !counters.is_paused(now), now)) {
+    propose(*std::move(entry), {.kind = Proposal::Kind::kCounters}, now);
+  }
+  changes_.convert_quotas();
+}
+
+void ShardLeader::flush_changes(Instant now) {
+  while (auto change = changes_.next(stamp(now), now)) {
+    if (change->mistake) {
+      answer({.submitted = change->origin},
+             {.applied = Applied::kRefused, .reason = *change->mistake}, now);
+    } else {
+      propose(std::move(change->command), {.submitted = change->origin}, now);
+    }
+  }
+}
+
 void ShardLeader::flush_ahead(Instant now) {
   // What is under way when leadership moves on could not be given back any more.
   if (rotating() || now.slow >= rotation_.due()) {
@@ -494,8 +706,9 @@ void ShardLeader::flush_ahead(Instant now) {
   }
   // Without authority nothing is decided, whatever is logged for it.
   static const HeldRequests kNobody;
-  if (auto command = owned_.ahead().flush(owned_.in_authority(now) ? held_ : kNobody, now)) {
-    propose(std::move(*command), {.ahead = true}, now);
+  if (auto command =
+          owned_.ahead().flush(owned_.in_authority(now) ? waiting_.of(Wait::kLog) : kNobody, now)) {
+    propose(std::move(*command), {.kind = Proposal::Kind::kAhead}, now);
   }
 }
 
@@ -509,19 +722,41 @@ void ShardLeader::take_step(Rotation::Step step, Instant now) {
       advances_.hand_over(handover, now);
       slots_.hand_over(handover, now);
       bans_.hand_over(handover, now);
-      propose(std::move(handover), {.rotation = true}, now);
+      propose(std::move(handover), {.kind = Proposal::Kind::kRotation}, now);
       break;
     }
     case Rotation::Step::kCancel:
-      propose(CancelHandover{}, {.rotation = true}, now);
+      propose(CancelHandover{}, {.kind = Proposal::Kind::kRotation}, now);
       break;
     case Rotation::Step::kResume:
       rotation_.resume(now);
       sessions_.shares().resume();
       owned_.resume(now);
-      answer_held(now);
+      decide_waiting(Wait::kLog, now);
       break;
   }
+}
+
+void ShardLeader::free_memory(Instant now) {
+  if (rotating()) {
+    return;
+  }
+  owned_.free_memory(now);
+  const TokenStore& store = context_.store;
+  StrictBatch trim{
+      .stamp = stamp(now),
+      .ids_kept = context_.memory->ids_kept(store.request_ids().count()),
+      .reservations_kept = context_.memory->reservations_kept(store.reservations().count())};
+  if (store.meta().version >= kMemoryVersion && (trim.ids_kept > 0 || trim.reservations_kept > 0)) {
+    propose(std::move(trim), now);
+  }
+}
+
+base::TimePoint ShardLeader::counters_deadline(Instant now) const {
+  const OwnedCounters& counters = owned_.counters();
+  return std::min(
+      may_log_counters() ? counters.log().next_deadline(!counters.is_paused(now)) : base::kNever,
+      waiting_.any(Wait::kCounters) && owned_.in_authority(now) ? next_counted_ : base::kNever);
 }
 
 base::TimePoint ShardLeader::next_deadline(Instant now) const {
@@ -536,12 +771,48 @@ base::TimePoint ShardLeader::next_deadline(Instant now) const {
   if (now.slow < rotation_.due()) {
     // Else they wait for the Handover, and that for what is on its way to the log.
     const PrepaidBuckets& ahead = owned_.ahead();
-    const bool asked = !held_.empty() && owned_.in_authority(now) && !ahead.in_flight();
-    const bool changes = !changes_.empty() && !owned_.change_under_way();
-    next = std::min(
-        {next, asked ? now.slow : ahead.next_deadline(now), changes ? next_change_ : base::kNever});
+    const bool asked = waiting_.any(Wait::kLog) && owned_.in_authority(now) && !ahead.in_flight();
+    next = std::min({next, asked ? now.slow : ahead.next_deadline(now), changes_.next_deadline()});
   }
   return next;
+}
+
+// ---- state ----
+
+std::vector<PoolReport> ShardLeader::pools(Instant now) const {
+  std::vector<PoolReport> pools;
+  for (const auto& [id, ledger] : context_.store.ledgers()) {
+    const FairnessMeter::Figures fairness = sessions_.shares().fairness(id);
+    pools.push_back({.ledger = id,
+                     .rate = ledger.pool().rate,
+                     .size = ledger.pool().size,
+                     .level = ledger.level_at(sessions_.stamp(now.slow)),
+                     .effective_rate = ledger.effective_rate(),
+                     .effective_burst = ledger.effective_burst(),
+                     .jain = fairness.jain,
+                     .max_min_gap = fairness.max_min_gap});
+  }
+  for (const auto& [name, config] : context_.store.limits()) {
+    const bucket::LimitSpec& spec = config.spec;
+    if (bucket::is_owned(bucket::kind_of(spec)) && !spec.per_key && !spec.has_only_slots() &&
+        context_.store.is_home(name) && !context_.store.shares_outstanding(name)) {
+      const LedgerId all{.limit = name, .key = KeySpace::whole(base::HashedName(name))};
+      const Tokens level = owned_.level(all, now);
+      pools.push_back({.ledger = {.limit = name, .key = {}},
+                       .rate = spec.rate,
+                       .size = spec.burst,
+                       .level = spec.charges ? level : std::max(Tokens{}, level),
+                       .effective_rate = spec.rate,
+                       .effective_burst = spec.burst});
+    }
+  }
+  return pools;
+}
+
+std::vector<AdaptStatus> ShardLeader::adapting(Instant now) const {
+  std::vector<AdaptStatus> all = reported_.rates(now.slow);
+  std::ranges::move(slots().controllers().statuses(now.slow), std::back_inserter(all));
+  return all;
 }
 
 }  // namespace brigade::node

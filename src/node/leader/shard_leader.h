@@ -4,13 +4,12 @@
 // A ShardLeader exists from the application of its term's first entry to the end of that term, so
 // nothing of it has to be reset.
 //
-// Threads: single-threaded (owner: Replica). Limits: kHeldMax requests wait, for kHeldFor; others
-// are dropped and repeated by their requesters.
+// Threads: single-threaded (owner: Replica).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <initializer_list>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -18,14 +17,17 @@
 
 #include "node/leader/accepted_commands.h"
 #include "node/leader/ban_gate.h"
-#include "node/leader/closed_rounds.h"
+#include "node/leader/change_queue.h"
 #include "node/leader/given_advances.h"
 #include "node/leader/leader_context.h"
+#include "node/leader/leader_memory.h"
 #include "node/leader/proposals.h"
 #include "node/leader/read_rounds.h"
+#include "node/leader/repeated_requests.h"
 #include "node/leader/reported_limits.h"
 #include "node/leader/rotation.h"
 #include "node/leader/slot_server.h"
+#include "node/leader/waiting_requests.h"
 #include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
 #include "node/types/actions.h"
@@ -35,9 +37,6 @@ namespace brigade::node {
 
 class ShardLeader {
  public:
-  static constexpr std::size_t kHeldMax = 8192;
-  static constexpr base::Duration kHeldFor = base::seconds(1);
-
   // `handover` is the entry directly before the term's first, if it is one. `held` came while the
   // election was undecided.
   ShardLeader(const LeaderContext& context, const Handover* handover, const WallClock& clock,
@@ -108,14 +107,16 @@ class ShardLeader {
   void run(Instant now);
   void rotate(Instant now) { take_step(rotation_.run(now), now); }
   [[nodiscard]] base::TimePoint next_deadline(Instant now) const;
-  void expire_overrides(std::int64_t wall_ms, Instant now);
+  void expire_overrides(std::int64_t wall_ms, Instant now) {
+    changes_.expire_overrides(wall_ms, stamp(now), now);
+  }
   void follow_calendar(const WallClock& clock, Instant now) {
     owned_.ahead().windows().follow(clock, now);
     owned_.counters().log().windows().follow(clock, now);
     bans_.follow_clock(clock);
   }
   // Adds what this leader keeps besides the store.
-  void add_memory_use(MemoryUse& use) const;
+  void add_memory_use(MemoryUse& use) const { memory_.add_use(use); }
   // Call after the node has measured its memory.
   void free_memory(Instant now);
 
@@ -154,33 +155,19 @@ class ShardLeader {
   // Whether the log and this leader's memory add up to what each key has used.
   [[nodiscard]] bool knows_use(Instant now);
   void decide_or_hold(NodeId from, HeldRequest held, Instant now);
-  // Returns whether it has answered that this copy cannot be decided.
-  bool sends_back(NodeId from, const DecisionRequest& request, const ConfigRecord* policy,
-                  Instant now);
-  // Whether an earlier leader may have logged a copy of this request, and its id may be gone.
-  [[nodiscard]] bool outlasts_its_id(const DecisionRequest& request, Instant now) const;
   // Returns whether this is a late or repeated copy, which it has answered if need be.
   bool sends_back(NodeId from, const ProposeRequest& submit);
-  // Whether a copy from the same round of this request waits here.
-  [[nodiscard]] bool holds_round_of(NodeId from, const DecisionRequest& request) const;
-  // Tells the sender to ask again in a new round.
-  void send_round_back(NodeId from, const DecisionRequest& request);
-  // These return false if the request must wait in held_.
+  // These return false if the request must wait for the log.
   bool decide_owned(NodeId from, HeldRequest& held, const ConfigRecord* policy, Instant now);
   bool decide_strict(NodeId from, const DecisionRequest& request, const bucket::LimitSpec& spec,
                      Instant now);
-  // These take the memory that the request needs, and return false if there is none.
-  bool claim_strict_key(const DecisionRequest& request, const bucket::LimitSpec& spec);
-  bool claim_slot(const DecisionRequest& request, const bucket::LimitSpec& spec);
   bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
                                const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
-  void answer_held(Instant now);
   void wake_waiters(Instant now);
-  void answer_after_change(Instant now);
-  void answer_after_recall(const KeyHash& key, Instant now);
-  // Nothing was taken for them: they may ask again.
-  void refuse_held();
+  void decide_waiting(Wait reason, Instant now, const KeyHash* key = nullptr);
+  // Nothing was taken for them, so they may ask again.
+  void refuse_waiting(std::initializer_list<Wait> reasons);
 
   void propose(Command command, Proposal proposal, Instant now);
   void answer(const Proposal& proposal, const Outcome& outcome, Instant now);
@@ -192,19 +179,13 @@ class ShardLeader {
   void flush_changes(Instant now);
   void flush_ahead(Instant now);
   [[nodiscard]] bool may_log_counters() const;
-  void answer_counted(Instant now);
   void flush_counters(Instant now);
   [[nodiscard]] base::TimePoint counters_deadline(Instant now) const;
   // Sends the replies whose spends are logged now.
   void send_released(Instant now);
-  void refuse_counted();
   // Whether the log may decide a strict request under this policy, which has windows.
   [[nodiscard]] bool has_logged_window(const bucket::LimitSpec& policy, const KeyHash& key,
                                        Instant now);
-  void look_for_quotas(const Command& command, std::size_t ledgers);
-  void convert_quotas();
-  void list_counters(const CounterTables::Table& table, const UsageRequest& request,
-                     std::size_t room, UsageReply& reply) const;
   void run_slots(Instant now);
   void begin_read(Instant now);
   void finish_read(Instant now);
@@ -231,24 +212,18 @@ class ShardLeader {
   OwnedBuckets owned_;
   GivenAdvances advances_;
   BanGate bans_;
-  ClosedRounds closed_{context_};
+  RepeatedRequests repeated_;
   SlotServer slots_;
   StrictBatches strict_;
   Rotation rotation_;
   ReadRounds rounds_;
-  ShardTime began_;
   Proposals proposals_;
   AcceptedCommands accepted_;
   ReportedLimits reported_{context_.store, context_.core.term().value()};
-  // Changes of limits, until nothing is under way of the keys that are led here.
-  std::deque<std::pair<std::optional<Requester>, Configure>> changes_;
-  base::TimePoint next_change_ = base::kNever;
-  HeldRequests held_;               // for authority, or for a chunk to be logged
-  HeldRequests held_for_change_;    // of their limit; nothing is logged for these meanwhile
-  HeldRequests held_for_recall_;    // of their keys' advances
-  HeldRequests held_for_counters_;  // for a window, a handover or authority
-  base::TimePoint next_counted_{};  // when these are decided again
-  bool may_lack_counters_ = true;   // some quota may have to be converted
+  LeaderMemory memory_{context_, owned_, slots_.owner()};
+  ChangeQueue changes_{context_, owned_, advances_, rotation_};
+  WaitingRequests waiting_;
+  base::TimePoint next_counted_{};  // when the waiting requests of quotas are decided again
 };
 
 }  // namespace brigade::node

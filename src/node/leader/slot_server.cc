@@ -25,7 +25,7 @@ SlotServer::SlotServer(const LeaderContext& context, const Deciders& deciders,
     : context_(context),
       buckets_(deciders.buckets),
       bans_(deciders.bans),
-      closed_(deciders.closed),
+      repeated_(deciders.repeated),
       term_(context.core.term().value()),
       owner_(context.store, context.counters.slots, context.rules.drift, context.rules.bug),
       recovery_(taken_over(owner_, handover, now), context.shard, term_, context.rules.bug) {}
@@ -69,7 +69,7 @@ bool SlotServer::decide(NodeId from, const DecisionRequest& request, const bucke
     admit(from, request, *tokens, *pool, now);
   } else {
     bans_.review(request, *tokens, now);
-    closed_.note(request, *tokens);
+    repeated_.note(request, *tokens);
     describe(*pool, *tokens);
     if (!buckets_.counters().log().replies().withhold(from, *tokens, now.slow)) {
       send(from, *tokens, nullptr);
@@ -130,7 +130,7 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   }
   ++context_.counters.decided;
   bans_.review(asked.request, reply, now, pool != nullptr && pool->is_short_by_unknown());
-  closed_.note(asked.request, reply);
+  repeated_.note(asked.request, reply);
   send(asked.from, reply, pool);
 }
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "node/leader/ban_gate.h"
-#include "node/leader/closed_rounds.h"
 #include "node/leader/leader_context.h"
 #include "node/leader/recent_ids.h"
+#include "node/leader/repeated_requests.h"
 #include "node/leader/slot_recovery.h"
 #include "node/owner/owned_buckets.h"
 #include "node/owner/slot_owner.h"
@@ -24,7 +24,7 @@ class SlotServer {
   struct Deciders {
     OwnedBuckets& buckets;
     BanGate& bans;
-    ClosedRounds& closed;
+    RepeatedRequests& repeated;
   };
   // `context` and the deciders must outlive this.
   SlotServer(const LeaderContext& context, const Deciders& deciders, const Handover* handover,
@@ -96,7 +96,7 @@ class SlotServer {
   const LeaderContext& context_;
   OwnedBuckets& buckets_;
   BanGate& bans_;
-  ClosedRounds& closed_;
+  RepeatedRequests& repeated_;
   std::uint64_t term_;
   SlotOwner owner_;
   SlotRecovery recovery_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/leader/shard_leader.h"
+#include "node/leader/counter_reader.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -11,6 +11,35 @@ namespace {
 
 // The most keys that one request has a leader look at.
 constexpr std::size_t kUsageLooksMax = 2048;
+
+void list_counters(const LeaderContext& context, const OwnedBuckets& owned,
+                   const CounterTables::Table& table, const UsageRequest& request, std::size_t room,
+                   UsageReply& reply) {
+  const CounterReader reader(context.store, owned.counters(), table,
+                             context.rules.bug != Bug::kUseFromLog);
+  reply.present = table.head.own.present;
+  reply.previous = table.head.own.previous;
+  reply.lost = table.head.own.age.lost;
+  if (!table.head.per_key) {
+    if (context.store.is_home(request.limit)) {
+      reply.rows.push_back(
+          reader.row_of(reader.key_of(LoggedBuckets::whole_of(request.limit).key)));
+    }
+    return;
+  }
+  std::vector<KeyCounter> keys;
+  const auto next = reader.read(request.from, room, keys);
+  reply.more = next.has_value();
+  reply.next = next.value_or(KeyHash{});
+  for (KeyCounter& key : keys) {
+    const bucket::Counter& counter = key.counter;
+    if (counter.used >= request.at_least &&
+        (counter.used + counter.previous > Tokens{} || counter.purse) &&
+        !KeySpace::is_whole(key.key)) {
+      reply.rows.push_back(reader.row_of(std::move(key)));
+    }
+  }
+}
 
 }  // namespace
 
@@ -145,14 +174,9 @@ bool awaits_counters(const TokenStore& store, const bucket::LimitSpec& spec) {
          store.counters().counting(spec.name) == nullptr && !store.meta().restore.unfinished();
 }
 
-// The credit of a limit is nowhere while a change or a handover takes it back to the log.
-bool ShardLeader::knows_use(Instant now) {
-  owned_.want(now);
-  return owned_.in_authority(now) && !rotating() && !owned_.change_under_way();
-}
-
-void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
-  const TokenStore& store = context_.store;
+std::optional<UsageReply> read_usage(const LeaderContext& context, OwnedBuckets& owned,
+                                     const UsageRequest& request, Instant now) {
+  const TokenStore& store = context.store;
   const ConfigRecord* const config = store.limit(request.limit);
   const bool same_calendar = request.calendar == 0 || store.meta().restore.unfinished() ||
                              (config != nullptr && calendar_id(config->spec) == request.calendar);
@@ -162,9 +186,9 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
                             : config != nullptr && awaits_counters(store, config->spec);
   // The node that asks can move only the limit's own calendar on to its next window.
   const bool lags = counted != nullptr && !counted->head.of_keys.empty() &&
-                    owned_.counters().log().windows().awaits_any(*counted, now);
-  if (!knows_use(now) || !same_calendar || converts || lags) {
-    return;
+                    owned.counters().log().windows().awaits_any(*counted, now);
+  if (!same_calendar || converts || lags) {
+    return std::nullopt;
   }
   UsageReply reply{.shard = store.shard(),
                    .ticket = request.ticket,
@@ -174,10 +198,10 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
   const UsageTables::Table* usage = store.buckets().usage().find(request.limit);
   std::size_t room = std::clamp<std::size_t>(request.most, 1, kUsageLooksMax);
   if (counted != nullptr && !reply.restoring) {
-    list_counters(*counted, request, room, reply);
+    list_counters(context, owned, *counted, request, room, reply);
   } else if (usage != nullptr && !reply.restoring) {
     const UsageTableRecord& head = usage->head;
-    const UsageReader reader(store, owned_.ahead(), *usage, now, context_.rules.bug);
+    const UsageReader reader(store, owned.ahead(), *usage, now, context.rules.bug);
     reply.present = head.present;
     reply.previous = head.previous;
     if (head.per_key) {
@@ -190,11 +214,11 @@ void ShardLeader::on(NodeId from, const UsageRequest& request, Instant now) {
     if (head.pass == UsageTableRecord::Pass::kAdopt) {
       reply.present.estimated |= std::ranges::any_of(reply.rows, [&](const UsageRow& row) {
         return !usage->keys.contains(row.use.key) &&
-               !owned_.ahead().allowances().lists(head.limit, row.use.key);
+               !owned.ahead().allowances().lists(head.limit, row.use.key);
       });
     }
   }
-  send(from, std::move(reply));
+  return reply;
 }
 
 }  // namespace brigade::node

@@ -1,4 +1,5 @@
-// Keeps a leader from charging a copy of a forwarded request that it has refused (protocol 6.1).
+// What a leader does with the copies of a forwarded request: it charges at most one, and none after
+// it has refused one (protocol 6.1).
 //
 // Threads: single-threaded (owner: ShardLeader). Limits: one number for each process that was
 // refused in this term; StrictBatches::kTakesMax requests on their way to the log.
@@ -11,23 +12,29 @@
 
 #include "base/key_map.h"
 #include "node/leader/leader_context.h"
+#include "node/owner/owned_buckets.h"
 #include "node/owner/strict_batches.h"
 
 namespace brigade::node {
 
-class ClosedRounds {
+class RepeatedRequests {
  public:
-  // `context` must outlive this.
-  explicit ClosedRounds(const LeaderContext& context) : context_(context) {}
+  // Both must outlive this. `began`: the shard's time at the start of this term.
+  RepeatedRequests(const LeaderContext& context, const OwnedBuckets& owned, ShardTime began)
+      : context_(context), owned_(owned), began_(began) {}
 
-  [[nodiscard]] bool is_for_earlier_term(const DecisionRequest& request) const {
-    return checks(request) && request.round.term < context_.core.term().value();
-  }
   // Whether this round or a later one of its sender was refused.
   [[nodiscard]] bool is_closed(const DecisionRequest& request) const {
     const auto found = highest_.find(request.attempt.sender);
     return found != highest_.end() && checks(request) && request.round.number <= found->second;
   }
+  // Tells the sender to ask again in a new round.
+  [[nodiscard]] DecisionReply round_sent_back(const DecisionRequest& request) const;
+  // The reply to a copy that is sent back or declined. Nullopt: decide it. The owner repeats the
+  // answer of a copy that it has charged.
+  [[nodiscard]] std::optional<DecisionReply> screen(const DecisionRequest& request,
+                                                    const ConfigRecord* policy,
+                                                    ShardTime now) const;
   // Call with every decision before it is sent.
   void note(const DecisionRequest& request, DecisionReply& reply) {
     if (reply.verdict != Verdict::kAdmitted && checks(request)) {
@@ -86,7 +93,12 @@ class ClosedRounds {
     reply.round.number = asked.round;
   }
 
+  // Whether an earlier leader may have logged a copy of this request, and its id may be gone.
+  [[nodiscard]] bool outlasts_its_id(const DecisionRequest& request, ShardTime now) const;
+
   const LeaderContext& context_;
+  const OwnedBuckets& owned_;
+  ShardTime began_;
   std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // by sender
   base::KeyMap<Asked> logging_;
 };
