@@ -5,8 +5,12 @@ image:
 imagePullSecrets: []
 
 # Nodes. The first `founders` of them create the cluster and are the seeds of all others: it stays as it was then.
+# With `founders: 0`, `settings.seed` names all seeds, as for a cluster that spans regions (docs/install.md).
 replicas: 3
 founders: 3
+
+# `preferred` or `required` spreads the pods evenly over zones, and tells each node its zone (docs/install.md).
+zoneSpread: ""
 
 # Further settings of every node, by the names of its flags (docs/reference/node.md), as `bms-term: 30s`. A value is a string,
 # a number, a boolean or a list. It replaces the chart's own flag of that name; `seed` and `http-name` add to the chart's.

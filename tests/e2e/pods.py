@@ -63,10 +63,15 @@ class Pod:
         self.ipv4, self.ipv6 = Network.address(self.number), f"fd77::{self.number}"
         self.address = self.ipv4  # the one that Kubernetes knows
         self.name = self.container = self.process = None
+        self.labels = {}
 
     def start(self, name, container):
         self.name, self.container = name, container
-        arguments = [argument.replace("$(POD)", name) for argument in container["args"]]
+        fields = {"metadata.name": name} | {f"metadata.labels['{label}']": value for label, value in self.labels.items()}
+        arguments = container["args"]
+        for variable in container["env"]:
+            value = fields.get(variable["valueFrom"]["fieldRef"]["fieldPath"], "")
+            arguments = [one.replace(f"$({variable['name']})", value) for one in arguments]
         for mount in container["volumeMounts"]:
             arguments = [one.replace(f"={mount['mountPath']}", f"={self.folder / mount['name']}") for one in arguments]
         with open(self.folder / "log", "a") as log:

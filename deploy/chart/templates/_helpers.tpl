@@ -100,7 +100,16 @@ work under any cluster domain, and an upgrade that guessed the wrong domain woul
 - --{{ $flag }}={{ $value }}
 {{- end }}
 - --http-name={{ join "," $names }}
+{{- if $seeds }}
 - --seed={{ join "," $seeds }}
+{{- else if and (int .Values.replicas) (not (regexMatch "--seed(-dns)?=[^ ]" (join " " $settings))) }}
+  {{- fail "founders: 0 needs settings.seed, or each pod would be a cluster of its own" }}
+{{- end }}
+{{- if and .Values.zoneSpread (not (contains "--zone=" (join " " $settings))) }}
+{{- /* Two arguments, because ZONE is empty for a pod without the label, and `--zone=` would take the next flag as its value. */}}
+- --zone
+- $(ZONE)
+{{- end }}
 {{- if .Values.insecure }}
 - --insecure
 {{- end }}

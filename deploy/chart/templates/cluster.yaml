@@ -96,6 +96,15 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- with .Values.zoneSpread }}
+      {{- $policy := get (dict "preferred" "ScheduleAnyway" "required" "DoNotSchedule") (toString .) }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ required "zoneSpread: expected preferred, required or nothing" $policy }}
+          labelSelector:
+            matchLabels: {{- toYaml $labels | nindent 14 }}
+      {{- end }}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -111,6 +120,10 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- if .Values.zoneSpread }}
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- end }}
           args: {{- $arguments | nindent 12 }}
           ports:
             - {name: peer, containerPort: 7420}
