@@ -1,5 +1,6 @@
 # Prometheus alerts for Brigade; docs/monitoring.md says what to do about each. The scrape job has "brigade" in its name.
 # Nodes belong to one cluster when their labels job, namespace, service and cluster are the same.
+# The regions of a cluster may also differ in those labels, or have a Prometheus each.
 groups:
   - name: brigade
     rules:
@@ -19,7 +20,9 @@ groups:
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} cannot reach {{ $value }} members"}
       - alert: BrigadeNoLeader
-        expr: max by (job, namespace, service, cluster, shard) (brigade_raft_leader) == 0
+        expr: >-
+          max by (job, namespace, service, cluster, shard) (brigade_raft_leader) == 0
+          unless max by (job, namespace, service, cluster, shard) (brigade_raft_has_leader) == 1
         for: 30s
         labels: {severity: page}
         annotations: {summary: "shard {{ $labels.shard }} has no leader"}
@@ -47,8 +50,13 @@ groups:
         expr: sum by (job, namespace, service, cluster, limit) (rate(brigade_decisions_total{result="too_many_keys"}[5m])) > 0
         labels: {severity: ticket}
         annotations: {summary: "limit {{ $labels.limit }} is at its max_keys"}
+      - record: door:decision_seconds:p99_5m
+        expr: histogram_quantile(0.99, sum by (job, namespace, service, cluster, door, le) (rate(brigade_decision_seconds_bucket[5m])))
+      # Between regions a decision may take three round trips of 250 ms. That is in the bucket which ends at 1.07 s.
       - alert: BrigadeSlowDecisions
-        expr: histogram_quantile(0.99, sum by (job, namespace, service, cluster, door, le) (rate(brigade_decision_seconds_bucket[5m]))) > 0.1
+        expr: >-
+          door:decision_seconds:p99_5m > 1.1
+          or (door:decision_seconds:p99_5m > 0.1 unless on (job, namespace, service, cluster) brigade_regions > 1)
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "1 % of decisions on the {{ $labels.door }} port take longer than {{ $value }} s"}
@@ -146,7 +154,22 @@ groups:
         expr: brigade_load_pressed == 1
         for: 5m
         labels: {severity: ticket}
-        annotations: {summary: "{{ $labels.instance }} is overloaded"}
+        annotations: {summary: "{{ $labels.instance }} is short of CPU, memory or time"}
+      - alert: BrigadeOverloaded
+        expr: brigade_overloaded == 1
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} gets more requests than it can decide"}
+      - alert: BrigadeSlowDisk
+        expr: brigade_disk_sync_seconds > 0.05
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync its disk"}
+      - alert: BrigadeClockOffset
+        expr: abs(brigade_clock_offset_seconds) > 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"}
       - alert: BrigadeConnections
         expr: brigade_door_connections > 9000
         labels: {severity: ticket}
