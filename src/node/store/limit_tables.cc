@@ -1,5 +1,6 @@
 #include "node/store/limit_tables.h"
 
+#include <bit>
 #include <utility>
 
 #include "base/check.h"
@@ -10,6 +11,8 @@ namespace {
 
 // A logged table's default level costs the keys of another at most this part of their burst (G5).
 constexpr std::int64_t kCarriedPart = 20;
+// The number of a table for one former rate has these bits, and a hash of the rate in the others.
+constexpr std::uint64_t kFormerRate = std::uint64_t{0xffff} << 48U;
 
 bool is_strict(const bucket::LimitSpec* spec) {
   return spec != nullptr && kept_for(*spec).reservations;
@@ -116,7 +119,11 @@ void LimitTables::move_bucket(const KeyHash& key, const bucket::LimitSpec& from,
 // at a rate that was never its own.
 void LimitTables::change_policy(const KeyHash& key, const bucket::LimitSpec& from,
                                 const bucket::LimitSpec& to) {
-  if (TableId(from).is_of_key() || TableId(to).is_of_key()) {
+  if (buckets_.version() >= kOwnRateVersion && bug_ != Bug::kOtherKeysRate &&
+      TableId(from).is_of_key() && !TableId(to).is_of_key() && mints_nothing(to) &&
+      buckets_.find(to.name, key) == nullptr && buckets_.find(limit_, key) == nullptr) {
+    keep_former_rate(key, from, to);
+  } else if (TableId(from).is_of_key() || TableId(to).is_of_key()) {
     move_bucket(key, from, to);
   } else if (!spends_tokens(to)) {
     if (from.name != to.name && bug_ != Bug::kIdlePlanUnmixed) {
@@ -134,6 +141,40 @@ void LimitTables::change_policy(const KeyHash& key, const bucket::LimitSpec& fro
     move_bucket(key, from, to);
   } else {
     leave_other_tables({.limit = to.name, .key = key}, &to);
+  }
+}
+
+// Its record goes to a table that is like that of a removed group, with the key's last rate.
+void LimitTables::keep_former_rate(const KeyHash& key, const bucket::LimitSpec& from,
+                                   bucket::LimitSpec to) {
+  COVERED("a key drains at its former rate, since its limit has none");
+  const Rate rate = mints_nothing(from) ? draining_rate(buckets_, from.name, key) : from.rate;
+  const std::uint64_t hash = base::hash_key({}, std::bit_cast<std::uint64_t>(rate.as_double())).low;
+  to.name = TableId::name_of_group(limit_, kFormerRate | hash);
+  move_bucket(key, from, to);
+  buckets_.end(to.name, true, now_, rate);  // drops it if nothing is spent
+}
+
+void LimitTables::end_former_rates(const Change& change) {
+  const bucket::LimitSpec* const limit = change.after;
+  if (buckets_.version() < kOwnRateVersion || limit == nullptr || !limit->per_key ||
+      mints_nothing(*limit)) {
+    return;
+  }
+  for (const std::string& name : shared()) {
+    if (TableId(name).group() < kFormerRate || change.former_policy(name) != nullptr ||
+        catalog_.limit(name) != nullptr) {
+      continue;
+    }
+    std::vector<KeyHash> keys;
+    buckets_.find(TableId(name))->keys.for_each([&](const KeyHash& key) { keys.push_back(key); });
+    std::ranges::sort(keys);
+    for (const KeyHash& key : keys) {
+      move_key({.limit = name, .key = key}, *limit);
+    }
+    if (!keys.empty()) {
+      buckets_.mark_mixed(limit->name, now_);  // a key may have a plan or a pattern
+    }
   }
 }
 
@@ -270,6 +311,9 @@ void LimitTables::finish_change(const Change& change) {
   }
   end_removed(change);
   follow_policies(change);
+  if (plan.alters_own) {
+    end_former_rates(change);
+  }
   // A key may have last spent in another table than that of its policy. One that is given a plan by
   // name moves at once, and leaves nothing behind.
   const auto mixed = buckets_.mixed().lower_bound(limit_);

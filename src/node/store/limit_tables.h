@@ -97,6 +97,10 @@ class LimitTables {
 
  private:
   void move_bucket(const KeyHash& key, const bucket::LimitSpec& from, const bucket::LimitSpec& to);
+  // For a key that leaves its own terms while its limit has no rate (protocol 4.9).
+  void keep_former_rate(const KeyHash& key, const bucket::LimitSpec& from, bucket::LimitSpec to);
+  // Moves such keys to the limit's table if it has a rate again.
+  void end_former_rates(const Change& change);
   void arrive(const LedgerId& bucket, bucket::Spent spent, bool complete);
   void merge_record(const LedgerId& from, const bucket::LimitSpec& to);
   // Erases the key's records in the other tables of a limit with groups. If `heir` is not null, it

@@ -140,9 +140,9 @@ enum class Bug : std::uint8_t {
   kCounterNotWithheld,        // C3: a new leader withholds nothing for an open allowance
   kCounterResetLost,          // C4: an unlogged counter replaces one that was reset
   kStrictBesideCounters,      // C5: the log decides a limit whose owner has unlogged counters
-  kCreditAnsweredEarly,       // P1: the allowance covers credit and overage
-  kTopUpRepeated,             // P2: the same id adds credit again
-  kTopUpOverwritten,          // P3: the owner's unlogged counter replaces a top-up
+  kCreditAnsweredEarly,       // Q1: the allowance covers credit and overage
+  kTopUpRepeated,             // Q2: the same id adds credit again
+  kTopUpOverwritten,          // Q3: the owner's unlogged counter replaces a top-up
   kCounterRefundedLate,       // C6: a refund lowers what was spent after a window or a reset
   kConvertedFromFull,         // C7: a key's counter starts without what its bucket had spent
   kCheckpointCutShort,        // C8: pages are deleted before all counters are copied
@@ -173,6 +173,11 @@ enum class Bug : std::uint8_t {
   // Late copies of messages:
   kLateCommandApplied,  // a leader accepts every copy of an operator's command
   kRefusedCopyCharged,  // a leader decides every copy of a request that it has not charged
+  // Parts that are slow or wrong:
+  kRoomUnlimited,    // O1: a node begins every request at once
+  kSlowNodeLeads,    // a node keeps its shards, however slow it is
+  kOwnClockTrusted,  // a node follows its own wall clock
+  kOtherKeysRate,    // keys of a blocked limit all drain at the first one's rate
 };
 
 // What a lease table has to do about it, on either side.

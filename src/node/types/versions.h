@@ -14,7 +14,7 @@ using ClusterVersion = std::uint16_t;
 constexpr ClusterVersion kOldestVersion = 1;
 // Raise it with whatever an older program could not read, and let needed_version() (commands.h)
 // say which commands need it.
-constexpr ClusterVersion kNewestVersion = 10;
+constexpr ClusterVersion kNewestVersion = 11;
 // From this one on nodes pack what they send to each other.
 constexpr ClusterVersion kPackedVersion = 4;
 // From this one on nothing is owed in a new calendar window, also of a key that gets terms of its
@@ -66,5 +66,15 @@ constexpr ClusterVersion kRenewalVersion = 10;
 constexpr ClusterVersion kLayersVersion = 10;
 // From this one on a leader sends back late copies of commands and of refused requests.
 constexpr ClusterVersion kLateCopiesVersion = 10;
+// From this one on nodes agree on the wall time, and heartbeats and votes have a connection of
+// their own.
+constexpr ClusterVersion kAgreedClockVersion = 11;
+constexpr ClusterVersion kControlLaneVersion = 11;
+// From this one on a key that leaves its own terms never drains at another key's rate.
+constexpr ClusterVersion kOwnRateVersion = 11;
+// From this one on a leader sends back a request that was under way for too long.
+constexpr ClusterVersion kDatedCopiesVersion = 11;
+// From this one on nodes tell their sync time, and a slow one leads nothing.
+constexpr ClusterVersion kSlowNodesVersion = 11;
 
 }  // namespace brigade::node

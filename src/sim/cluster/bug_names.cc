@@ -161,6 +161,10 @@ constexpr std::array kBugs{
     std::pair{"banned-key-lent", node::Bug::kBannedKeyLent},
     std::pair{"late-command-applied", node::Bug::kLateCommandApplied},
     std::pair{"refused-copy-charged", node::Bug::kRefusedCopyCharged},
+    std::pair{"room-unlimited", node::Bug::kRoomUnlimited},
+    std::pair{"slow-node-leads", node::Bug::kSlowNodeLeads},
+    std::pair{"own-clock-trusted", node::Bug::kOwnClockTrusted},
+    std::pair{"other-keys-rate", node::Bug::kOtherKeysRate},
 };
 
 // What release b7c2029 called some of them.
