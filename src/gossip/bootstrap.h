@@ -54,7 +54,7 @@ struct BootstrapConfig {
   Bytes settings;  // brought forward in this node's initial cluster
   Duration ask_interval = base::milliseconds(500);
   // How long a founder leaves the ballot to founders with lower ids, per rank; also the first
-  // back-off after a lost round, doubled up to 16 times.
+  // back-off after a lost round, doubled up to 256 times.
   Duration patience = base::seconds(1);
   // Once a seed has named its cluster, the others have this long to name another one.
   Duration survey = base::seconds(2);

@@ -6,7 +6,7 @@
 namespace brigade::gossip {
 namespace {
 
-constexpr std::uint32_t kDoublings = 4;
+constexpr std::uint32_t kDoublings = 8;
 
 }  // namespace
 
@@ -54,6 +54,7 @@ void Bootstrap::on(const Founder& from, const Accept& accept, TimePoint now,
 
 // Somebody else's ballot is under way: ours gives way for as long as it may take.
 void Bootstrap::yield(TimePoint now) {
+  lost_rounds_ += round_ ? 1 : 0;
   round_.reset();
   propose_at_ = now + back_off();
 }
@@ -211,7 +212,6 @@ void Bootstrap::voted_by(NodeId from, BootstrapActions& out) {
 void Bootstrap::on(const Founder&, const BallotRejected& outbid, TimePoint now, BootstrapActions&) {
   highest_round_ = std::max(highest_round_, outbid.promised.round);
   if (round_ && round_->ballot < outbid.promised) {
-    ++lost_rounds_;
     yield(now);
   }
 }

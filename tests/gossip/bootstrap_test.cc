@@ -286,6 +286,22 @@ TEST_SUITE("gossip/founding") {
     }
   }
 
+  TEST_CASE("founding ends however slow links and disks are") {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+      sim::BootstrapWorld world(seed, BootstrapBug::kNone);
+      world.set_faults({.delay_max = base::seconds(20), .disk_max = base::seconds(10)});
+      for (int i = 0; i < 3; ++i) {
+        world.add({0, 1, 2});
+      }
+      for (std::size_t i = 0; i < 3; ++i) {
+        world.start(i);
+      }
+      world.run_for(base::seconds(1800));
+      CHECK(world.broken().empty());
+      CHECK_MESSAGE(world.apart({0, 1, 2}).empty(), seed);
+    }
+  }
+
   TEST_CASE("every injected bug is caught") {
     CHECK(caught(BootstrapBug::kPromisesTwice, 2000));
     CHECK(caught(BootstrapBug::kIgnoresAccepted, 2000));
