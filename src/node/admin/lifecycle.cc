@@ -95,6 +95,34 @@ bool Lifecycle::drained() const {
 
 // ---- leave ----
 
+std::optional<Refusal> Lifecycle::why_needed(Instant now) const {
+  for (const auto& [shard, replica] : node_.replicas) {
+    std::size_t voters = 0;  // that are not about to be dropped
+    for (const raft::ReplicaId id : replica->core().membership().voters.ids()) {
+      voters += replica->store().removed(node_of(id)) ? 0 : 1;
+    }
+    std::size_t alive = 0;  // of the others
+    std::size_t spare = 0;
+    for (const auto& [id, peer] : node_.members.peers()) {
+      if (!peer.live || peer.state == "suspect") {
+        continue;
+      }
+      if (replica->votes_with(id)) {
+        ++alive;
+      } else if (host_.eligibility(peer, now) == Eligibility::kEligible) {
+        spare = 1;
+      }
+    }
+    if (replica->votes_with(node_.config.id) && 2 * (alive + spare) <= voters - 1 + spare) {
+      return Refusal::conflict("shard " + std::to_string(shard.value()) +
+                               " would have no majority without " + node_.config.name +
+                               ", which stays in service: first start the missing members, add a "
+                               "node, or `brigade remove` the dead ones");
+    }
+  }
+  return std::nullopt;
+}
+
 std::optional<Refusal> Lifecycle::leave(Instant now) {
   const auto& peers = node_.members.peers();
   const bool has_successor = std::any_of(peers.begin(), peers.end(), [&](const auto& one) {
@@ -104,6 +132,9 @@ std::optional<Refusal> Lifecycle::leave(Instant now) {
     return Refusal::conflict(
         "no other live member can take over what this node stores: leaving would lose the limits "
         "and their tokens; to stop this node and keep its data, send it SIGTERM");
+  }
+  if (auto refusal = leaving_ ? std::nullopt : why_needed(now)) {
+    return refusal;
   }
   leaving_ = true;
   drain(true);

@@ -67,6 +67,8 @@ class Lifecycle {
   [[nodiscard]] bool is_removed() const { return removed_ || host_.node_removed(); }
 
  private:
+  // Why some shard could not do without this node.
+  [[nodiscard]] std::optional<Refusal> why_needed(Instant now) const;
   [[nodiscard]] bool emptied() const;
   void deregister();
   // The process is to end, and run() has not seen that yet.

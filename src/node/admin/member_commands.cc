@@ -99,7 +99,7 @@ class RemoveCommand final : public ProposingCommand {
     }
     if (living) {
       return Refusal::conflict(name_ +
-                               " is alive: run `brigade leave --node` with its HTTP address, or "
+                               " is alive: run `brigade leave` with its name, or "
                                "stop it and wait until `brigade members` shows it as dead or left");
     }
     return Refusal::not_found("no member is named " + name_ +
