@@ -22,6 +22,8 @@
 namespace brigade::node {
 namespace {
 
+// A leader may be ahead by so much. Zone databases of different ages differ by hours.
+constexpr std::int64_t kWindowLeadMs = std::int64_t{3} * 3600 * 1000;
 constexpr std::size_t kKeysPerRound = 2048;  // of all shards: one node may lead them all
 constexpr std::size_t kKeysPerShardMin = 16;
 constexpr Duration kRoundTimeout = base::seconds(10);
@@ -259,6 +261,13 @@ class WindowUsageCommand final : public AdminCommand {
       if (reply.present.number > found.window) {
         found.window = calendar_.numbered(reply.present.number).number;
       }
+    }
+    // Listed from that window, the shards that are on time would seem to have no use.
+    if (found.window > calendar_.at(request_.wall_ms + kWindowLeadMs).number) {
+      return Refusal::conflict(
+          "a shard is in a window that has not begun yet, so the figures would be wrong: the "
+          "cluster's time was ahead, or is behind now (see \"A wrong clock\" in "
+          "docs/troubleshooting.md)");
     }
     cursor_ = cursor_.value_or(found);
     if (found.restore != cursor_->restore || found.window != cursor_->window) {
