@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <utility>
 
 #include "base/check.h"
 #include "base/endian.h"
@@ -13,6 +14,7 @@ namespace brigade::net {
 namespace {
 
 constexpr std::size_t kFirstBuffer = 4096;
+constexpr std::size_t kBusyBuffer = std::size_t{64} << 10;
 constexpr std::size_t kKeptBuffer = std::size_t{256} << 10;  // larger ones are given back
 
 std::uint64_t checksum(std::uint32_t kind, std::string_view payload) {
@@ -46,6 +48,12 @@ void append_frame(std::string& out, FrameKind kind, std::string_view payload) {
 }
 
 std::span<char> FrameCutter::room() {
+  // A peer carries the requests of many clients, and must not be read at the pace of one.
+  if (begin_ > 0 && end_ == buffer_.size() && end_ < kBusyBuffer) {
+    std::memmove(buffer_.data(), buffer_.data() + begin_, end_ - begin_);
+    end_ -= std::exchange(begin_, 0);
+    buffer_.resize(2 * buffer_.size());
+  }
   if (begin_ == end_) {
     begin_ = end_ = 0;
     if (buffer_.size() > kKeptBuffer) {

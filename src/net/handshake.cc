@@ -72,7 +72,7 @@ std::optional<Handshake> decode_hello(std::string_view bytes) {
   hello.advertised = reader.bytes(address_size);
   if (!reader.ok() || hello.oldest > hello.newest || !hello.node ||
       purpose < static_cast<std::uint8_t>(Purpose::kUrgent) ||
-      purpose > static_cast<std::uint8_t>(Purpose::kExchange) ||
+      purpose > static_cast<std::uint8_t>(Purpose::kControl) ||
       hello.name.size() > Handshake::kMaxName || hello.advertised.size() > Handshake::kMaxAddress ||
       !base::is_printable(hello.name) || !base::is_printable(hello.advertised)) {
     return std::nullopt;
@@ -145,7 +145,8 @@ std::optional<Refused> judge(const Handshake& mine, const Handshake& theirs,
                                           base::text(*theirs.cluster) + ", " + mine.name + " to " +
                                           base::text(*mine.cluster) +
                                           ", and each limits by itself: to have one join the "
-                                          "other, start it with an empty --data directory"};
+                                          "other, start it with an empty --data directory and a "
+                                          "living node of the other in --seed"};
   }
   if (theirs.node == mine.node && theirs.boot == mine.boot) {
     return Refused{Refusal::kItself, mine.name + " reached itself"};

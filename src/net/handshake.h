@@ -26,7 +26,7 @@ constexpr std::uint16_t kOldestProtocol = node::kOldestVersion;
 constexpr std::uint16_t kNewestProtocol = node::kNewestVersion;
 
 // What a connection is for: a lane of a link, or one question and its answer.
-enum class Purpose : std::uint8_t { kUrgent = 1, kBulk = 2, kExchange = 3 };
+enum class Purpose : std::uint8_t { kUrgent = 1, kBulk = 2, kExchange = 3, kControl = 4 };
 
 struct Handshake {
   std::uint16_t oldest = kOldestProtocol;  // the cluster's version, once it is known

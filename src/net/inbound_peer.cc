@@ -74,6 +74,8 @@ void InboundPeer::greeting(const Frame& frame) {
   if (const auto refused = judge(context_.self, *hello, base::NodeId())) {
     if (refused->code == Refusal::kSameNode) {
       context_.duplicate_id(refused->reason, DuplicateEvidence::kClaimed);
+    } else if (refused->code == Refusal::kCluster) {
+      context_.called_by_other_cluster(*hello);
     }
     refuse(*refused);
     return;

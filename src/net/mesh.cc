@@ -29,7 +29,8 @@ Mesh::Mesh(asio::io_context& io, const MeshOptions& options, MeshEvents& events)
                [this](const std::string& reason) { events_.distrusted(reason); },
                options.keys,
                secure::HandshakeQueue(
-                   [&io](std::function<void()> soon) { asio::post(io, std::move(soon)); })},
+                   [&io](std::function<void()> soon) { asio::post(io, std::move(soon)); }),
+               [this](const Handshake& from) { events_.called_by_other_cluster(from); }},
       events_(events),
       accept_again_(io) {}
 
@@ -104,7 +105,7 @@ void Mesh::make_room() {
 // A process that died leaves connections behind, and says nothing more on them, except that what it
 // said last may arrive late. Whoever answers at its address has taken its place.
 const InboundPeer* Mesh::active_duplicate(const Handshake& theirs) const {
-  for (const Purpose lane : {Purpose::kUrgent, Purpose::kBulk}) {
+  for (const Purpose lane : {Purpose::kUrgent, Purpose::kBulk, Purpose::kControl}) {
     const auto found = lanes_in_.find({theirs.node, lane});
     if (found != lanes_in_.end() && found->second->peer()->boot != theirs.boot &&
         found->second->peer()->advertised != theirs.advertised &&
@@ -178,7 +179,7 @@ std::string Mesh::disown(const Handshake& asker, std::string_view connection) co
   const std::uint64_t number =
       connection.size() == sizeof(number) ? base::load_le<std::uint64_t>(connection) : 0;
   for (const auto& [id, peer] : peers_) {
-    for (const OutboundPeer* link : {peer.urgent.get(), peer.bulk.get()}) {
+    for (const OutboundPeer* link : {peer.urgent.get(), peer.bulk.get(), peer.control.get()}) {
       if (number != 0 && link->connection() == number) {
         const auto refused = judge(context_.self, asker, id);
         return refused ? refused->reason : std::string();
@@ -261,13 +262,14 @@ void Mesh::know(base::NodeId peer, const std::string& address) {
   if (!inserted) {
     entry->second.urgent->redirect(address);
     entry->second.bulk->redirect(address);
+    entry->second.control->redirect(address);
     return;
   }
   const auto link = [&](Purpose lane) {
     return std::make_shared<OutboundPeer>(context_, OutboundPeer::Target{peer, lane, address},
                                           static_cast<OutboundPeer::Owner&>(*this));
   };
-  entry->second = {link(Purpose::kUrgent), link(Purpose::kBulk)};
+  entry->second = {link(Purpose::kUrgent), link(Purpose::kBulk), link(Purpose::kControl)};
   entry->second.urgent->open();
   for (const auto& [key, inbound] : inbounds_) {
     if (inbound->claim() && !inbound->peer() && inbound->claim()->node == peer) {
@@ -280,6 +282,7 @@ void Mesh::keys_changed() {
   for (const auto& [id, peer] : std::map(peers_)) {
     peer.urgent->keys_changed();
     peer.bulk->keys_changed();
+    peer.control->keys_changed();
   }
   for (const auto& [key, inbound] : std::map(inbounds_)) {
     if (inbound->key() && !context_.keys->accepts(*inbound->key())) {
@@ -291,7 +294,7 @@ void Mesh::keys_changed() {
 std::size_t Mesh::plain_connections() const {
   std::size_t plain = 0;
   for (const auto& [id, peer] : peers_) {
-    for (const OutboundPeer* link : {peer.urgent.get(), peer.bulk.get()}) {
+    for (const OutboundPeer* link : {peer.urgent.get(), peer.bulk.get(), peer.control.get()}) {
       plain += link->is_up() && !link->key() ? 1 : 0;
     }
   }
@@ -310,7 +313,7 @@ std::optional<secure::KeyId> Mesh::key_of(base::NodeId peer) const {
 
 void Mesh::forget(base::NodeId peer) {
   peers_.erase(peer);
-  for (const Purpose lane : {Purpose::kUrgent, Purpose::kBulk}) {
+  for (const Purpose lane : {Purpose::kUrgent, Purpose::kBulk, Purpose::kControl}) {
     const auto inbound = lanes_in_.find({peer, lane});
     if (inbound != lanes_in_.end()) {
       inbound->second->close();
@@ -324,7 +327,13 @@ bool Mesh::send(base::NodeId peer, std::string frame, Lane lane) {
     ++context_.counters.dropped_down;
     return false;
   }
-  OutboundPeer& link = lane == Lane::kUrgent ? *entry->second.urgent : *entry->second.bulk;
+  const Peer& links = entry->second;
+  if (lane == Lane::kControl && links.urgent->is_up()) {
+    links.control->open();
+  }
+  OutboundPeer& link = lane == Lane::kBulk                                ? *links.bulk
+                       : lane == Lane::kControl && links.control->is_up() ? *links.control
+                                                                          : *links.urgent;
   return link.send(std::move(frame));
 }
 

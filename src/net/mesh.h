@@ -34,8 +34,9 @@
 namespace brigade::net {
 
 enum class Lane : std::uint8_t {
-  kUrgent,  // heartbeats, votes, renewals, loans
-  kBulk,    // snapshots and large appends
+  kUrgent,   // decisions, small appends, renewals, loans
+  kBulk,     // snapshots and large appends
+  kControl,  // heartbeats and votes; they take kUrgent until it is open
 };
 
 // What an exchange's answerer calls once, now or later; without effect when the requester has gone.
@@ -56,6 +57,8 @@ class MeshEvents {
   // This node and another one do not have a key in common, one of them speaks in the clear, or has
   // too old a program: what to do about it. Said at both of them, and again at every attempt.
   virtual void distrusted(const std::string& reason) = 0;
+  // A member of another cluster has called, with this node's key if it has one.
+  virtual void called_by_other_cluster(const Handshake& /*from*/) {}
   // A reason not to talk with them (a removed node, a name that is taken); none: welcome.
   virtual std::optional<std::string> turn_away(const Handshake& from) = 0;
 };
@@ -113,6 +116,7 @@ class Mesh final : private OutboundPeer::Owner, private InboundPeer::Owner {
   struct Peer {
     std::shared_ptr<OutboundPeer> urgent;
     std::shared_ptr<OutboundPeer> bulk;
+    std::shared_ptr<OutboundPeer> control;
   };
 
   void accept();

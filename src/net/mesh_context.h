@@ -74,6 +74,7 @@ struct MeshContext {
   std::function<void(const std::string& reason)> distrusted;  // MeshEvents::distrusted
   std::shared_ptr<PeerKeys> keys;
   secure::HandshakeQueue handshakes;
+  std::function<void(const Handshake&)> called_by_other_cluster = [](const Handshake&) {};
 
   // What a refusal says of this node itself.
   void heed(const Refused& refused) const {

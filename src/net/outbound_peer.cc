@@ -99,7 +99,7 @@ void OutboundPeer::on_closed(const std::string& reason) {
 
 bool OutboundPeer::has_room(std::size_t bytes, std::size_t frames, std::size_t more) const {
   const std::size_t bound =
-      target_.lane == Purpose::kUrgent ? context_.limits.urgent_bytes : context_.limits.bulk_bytes;
+      target_.lane == Purpose::kBulk ? context_.limits.bulk_bytes : context_.limits.urgent_bytes;
   return bytes + more <= bound && frames < context_.limits.frames;
 }
 

@@ -78,7 +78,7 @@ TEST_SUITE("net/hello") {
     };
     CHECK(refuses([](Handshake& h) { h.node = base::NodeId(); }));
     CHECK(refuses([](Handshake& h) { h.oldest = 9; }));
-    CHECK(refuses([](Handshake& h) { h.purpose = static_cast<Purpose>(4); }));
+    CHECK(refuses([](Handshake& h) { h.purpose = static_cast<Purpose>(5); }));
     CHECK(refuses([](Handshake& h) { h.name = "a\x1b[2J"; }));
     CHECK_FALSE(decode_refused(""));
     CHECK_FALSE(decode_refused(std::string("\x0d", 1)));
