@@ -40,6 +40,11 @@ struct NodeDigest {
     queueUs @8 :UInt64;
     offeredPerS @9 :UInt64;
     pressed @10 :Bool;
+    syncUs @11 :UInt64;
+    clockOffsetMs @12 :Int64;
+    overloaded @13 :Bool;
+    slowDisk @14 :Bool;
+    slowLoop @15 :Bool;
   }
 
   struct Lead {

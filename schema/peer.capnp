@@ -67,7 +67,15 @@ struct Frame {
     advanceRecall @43 :List(Common.Bits128);
     deputyRequests @44 :List(Advances.DeputyRequest);
     deputyReplies @45 :List(Advances.DeputyReply);
+    clockQuery @46 :ClockReading;
+    clockReply @47 :ClockReading;
   }
+}
+
+struct ClockReading {
+  asked @0 :Int64;
+  ownMs @1 :Int64;
+  agreedMs @2 :Int64;
 }
 
 # ---- replicas ----
@@ -346,6 +354,7 @@ struct DecisionRequests {
     attemptAge @21 :Int64;
     onlyCounts @22 :Bool;
     advance @23 :Advances.AdvanceAsk;  # null: it is a client's request
+    sent @24 :Int64;
   }
 }
 

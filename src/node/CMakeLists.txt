@@ -39,6 +39,8 @@ brigade_room(node
     allocator/session_server.cc
     allocator/share_allocator.cc
     allocator/share_division.cc
+    cluster/agreed_clock.cc
+    cluster/lag_detector.cc
     cluster/members.cc
     cluster/outbox.cc
     cluster/overload_detector.cc
@@ -91,6 +93,7 @@ brigade_room(node
     owner/slot_pool.cc
     owner/slot_queue.cc
     owner/strict_batches.cc
+    owner/strict_preview.cc
     owner/usage_notes.cc
     shard/converted_entry.cc
     shard/recovered_shard.cc
@@ -133,6 +136,7 @@ brigade_room(node
     types/slots.cc
     types/table_id.cc
   HOT
+    cluster/request_room.cc
     decide/decision_client.cc
     decide/decision_history.cc
     decide/largest_users.cc

@@ -12,6 +12,10 @@ namespace {
 
 // Messages of one settle that this node sends to itself and that cause further ones.
 constexpr int kPasses = 16;
+constexpr const char* kNoAgreedTime = "no other member has told its time yet";
+
+template <class Message, class... Kinds>
+concept AnyOf = (std::is_same_v<Message, Kinds> || ...);
 
 // A lease of a key has its leader as the giver; others move between the nodes' shares of a limit.
 bool is_of_key(const LedgerId& id) {
@@ -63,6 +67,13 @@ ReplicaConfig Node::replica_config(ShardId shard, raft::ReplicaId self) const {
 }
 
 void Node::admin(AdminRequest request, Ticket ticket, Instant now) {
+  const auto is_dated = []<class Request>(const Request&) {
+    return AnyOf<Request, PutOverride, AddCredit, ReadBackup, RestoreBackup, ListUsage>;
+  };
+  if (wall_clock_.awaited && std::visit(is_dated, request)) {
+    return outbox_.answer(
+        AdminAnswer{.ticket = ticket, .reply = Refusal::unavailable(kNoAgreedTime)});
+  }
   admin_.begin(std::move(request), ticket, now);
 }
 
@@ -189,16 +200,100 @@ void Node::loaded(const LoadReport& load, Instant now) {
   load_.pressed = overload_.pressed();
   limits_.set_pressed(load_.pressed);
   load_.offered_per_s = limits_.offered(now).as_double();
+  load_.clock_offset_ms = agreed_clock_.offset_ms(now);
+  const std::set<NodeId> voters = replica_host_.fellow_voters();
+  std::vector<LoadReport> others;
+  for (const auto& [id, peer] : members_.peers()) {
+    const NodeDigest* const digest = members_.digest(id);
+    // An older program tells no sync time, and would hand the shards back.
+    if (digest != nullptr && peer.version >= kSlowNodesVersion &&
+        config_.rules.bug != Bug::kSlowNodeLeads &&
+        (replicas_.empty() ? digest->replicas > 0 : voters.contains(id))) {
+      others.push_back(digest->load);
+    }
+  }
+  lag_.observe(load_, others, now.slow);
+  replica_host_.set_slow(load_.is_slow());
+  outbox_.room().set_base(lag_.usual_sync(),
+                          members_.spans_regions() ? Duration::zero() : agreed_clock_.round_trip());
 }
 
 void Node::wall_clock(std::int64_t wall_ms, Instant now) {
-  wall_clock_ = {.read_ms = wall_ms, .read_at = now.slow};
+  agreed_clock_.read(wall_ms, now);
+  ask_clocks(now);
+  follow_agreed_time(now);
+}
+
+std::vector<NodeId> Node::clock_sources() const {
+  const auto& peers = members_.peers();
+  const std::set<NodeId> voters = replica_host_.fellow_voters();
+  const auto is_old = [](const auto& one) {
+    return one.second.version < kAgreedClockVersion && one.second.state != "left";
+  };
+  // Nobody may be left to ask after a recovery.
+  const auto votes_alone = [](const auto& one) {
+    return one.second->core().membership().voters.ids() == std::set{one.second->core().self()};
+  };
+  if (config_.version < kAgreedClockVersion || config_.rules.bug == Bug::kOwnClockTrusted ||
+      (version() < kAgreedClockVersion && std::ranges::any_of(peers, is_old)) ||
+      (!wall_clock_.known() && std::ranges::any_of(replicas_, votes_alone))) {
+    return {};
+  }
+  std::vector<NodeId> sources(voters.begin(), voters.end());
+  std::ranges::stable_partition(sources,
+                                [&](NodeId id) { return peers.contains(id) && peers.at(id).live; });
+  // Five clocks are enough, and three are needed. Members without replicas are the last choice.
+  sources.resize(wall_clock_.known() ? std::min<std::size_t>(sources.size(), 4) : sources.size());
+  for (const bool votes : {true, false}) {
+    for (const auto& [id, peer] : peers) {
+      const NodeDigest* const digest = members_.digest(id);
+      if (sources.size() < (votes && voters.empty() ? 4U : 2U) && peer.live &&
+          !voters.contains(id) && votes == (digest != nullptr && digest->replicas > 0)) {
+        sources.push_back(id);
+      }
+    }
+  }
+  return sources;
+}
+
+void Node::ask_clocks(Instant now) {
+  if (now.slow < agreed_clock_.next_round()) {
+    return;
+  }
+  const std::vector<NodeId> sources = clock_sources();
+  const bool cut_off =
+      replicas_.empty() &&
+      std::ranges::none_of(members_.peers(), [](const auto& one) { return one.second.live; });
+  const ClockQuery query = agreed_clock_.begin_round(sources.size(), cut_off, now);
+  for (const NodeId id : sources) {
+    outbox_.send(id, query);
+  }
+  if (wall_clock_.awaited) {
+    follow_agreed_time(now);
+  }
+}
+
+void Node::follow_agreed_time(Instant now) {
+  wall_clock_ = agreed_clock_.time(now);
   decisions_.wall_clock(wall_clock_);
   for (auto& [shard, replica] : replicas_) {
     replica->follow_calendar(wall_clock_, now);
-    if (ShardLeader* leader = replica->leading()) {
-      leader->expire_overrides(wall_ms, now);
+    if (ShardLeader* leader = wall_clock_.known() ? replica->leading() : nullptr) {
+      leader->expire_overrides(wall_clock_.ms_at(now), now);
     }
+  }
+}
+
+void Node::on(NodeId from, const ClockQuery& query, Instant now) {
+  if (agreed_clock_.has_reading()) {
+    outbox_.send(from, agreed_clock_.answer(query, now));
+  }
+}
+
+void Node::on(NodeId from, const ClockReply& reply, Instant now) {
+  agreed_clock_.on(from, reply, now);
+  if (agreed_clock_.time(now).ms_at(now) != wall_clock_.ms_at(now)) {
+    follow_agreed_time(now);
   }
 }
 
@@ -291,7 +386,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       [&](const DeputyReplies& m) { deputies_.on(from, m, now); },
       [&](const SettlementReply& m) { reservations_.on(from, m, now); },
       [&](const ForwardedSettleRequest& m) { reservations_.on(from, m, now); },
-      [&](const ForwardedSettleReply& m) { reservations_.on(from, m); },
+      [&](const ForwardedSettleReply& m) { reservations_.on(from, m, now); },
       [&](const SlotSettleReply& m) { slots_.on(from, m, now); },
       [&](const SlotsQuery& m) { slots_.on(from, m, now); },
       [&](const SlotRenewed& m) { slots_.on(m, now); },
@@ -301,9 +396,10 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
         sessions_.on(m, now);
         quotas_.on(m, now);
       },
-      [&](const RenewReply& m) { on(from, m, now); },
+      [&](const AnyOf<RenewReply, LeaderHint, ClockQuery, ClockReply> auto& m) {
+        on(from, m, now);
+      },
       [&](const ConfigHint& m) { m.served ? admin_.serves(from, m) : sessions_.on(from, m, now); },
-      [&](const LeaderHint& m) { on(from, m, now); },
       [&](const RightsNotice& m) {
         limits_.on(from, m, now);
         quotas_.on(from, m, now);
@@ -407,6 +503,7 @@ void Node::run_replicas(Instant now, Actions& out) {
 }
 
 void Node::settle(Instant now, Actions& out) {
+  ask_clocks(now);
   lifecycle_.run(now);
   sessions_.run(now, [&](ShardId shard) { return limits_.demands(shard, now); });
   quotas_.run(now);
@@ -470,13 +567,13 @@ void Node::flush(std::vector<Send> outward, Instant now, Actions& out) {
 }
 
 TimePoint Node::next_deadline(Instant now) const {
-  return std::min({replica_host_.next_deadline(lifecycle_.phase(), now),
-                   key_borrower_.next_deadline(), sessions_.next_deadline(),
-                   quotas_.next_deadline(), limits_.next_deadline(), decisions_.next_deadline(),
-                   reservations_.next_deadline(), slots_.next_deadline(),
-                   multi_acquires_.next_deadline(now), admin_.next_deadline(now),
-                   priced_.next_deadline(), reporter_.next_deadline(), advances_.next_deadline(),
-                   deputies_.next_deadline(), lifecycle_.next_deadline()});
+  return std::min(
+      {replica_host_.next_deadline(lifecycle_.phase(), now), key_borrower_.next_deadline(),
+       sessions_.next_deadline(), quotas_.next_deadline(), limits_.next_deadline(),
+       decisions_.next_deadline(), reservations_.next_deadline(), slots_.next_deadline(),
+       multi_acquires_.next_deadline(now), admin_.next_deadline(now), priced_.next_deadline(),
+       reporter_.next_deadline(), advances_.next_deadline(), deputies_.next_deadline(),
+       lifecycle_.next_deadline(), agreed_clock_.next_round()});
 }
 
 // ---- state ----
@@ -490,6 +587,9 @@ std::string Node::not_ready_because(Instant now) const {
     return "removed from the cluster for good";
   }
   const std::string missing = sessions_.not_ready_because(now);
+  if (missing.empty() && wall_clock_.awaited) {
+    return kNoAgreedTime;
+  }
   return missing.empty() && draining() ? "draining" : missing;
 }
 

@@ -22,6 +22,8 @@
 #include "node/admin/admin_operations.h"
 #include "node/admin/lifecycle.h"
 #include "node/admin/limit_copies.h"
+#include "node/cluster/agreed_clock.h"
+#include "node/cluster/lag_detector.h"
 #include "node/cluster/overload_detector.h"
 #include "node/decide/decision_history.h"
 #include "node/decide/deputies.h"
@@ -68,6 +70,10 @@ class Node {
   }
   // Nobody waits for this ticket any more.
   void abandon(Ticket ticket, Instant now);
+  // From 1 on, the driver should hold further requests back (protocol O1).
+  [[nodiscard]] double room_taken(Instant now) {
+    return config_.rules.bug == Bug::kRoomUnlimited ? 0 : outbox_.room().fill(now.slow);
+  }
 
   // ---- inputs ----
   // A replica that storage kept, or that this node founds.
@@ -92,9 +98,18 @@ class Node {
   void watched(std::string_view service, const WatchSample& sample, Instant now) {
     reporter_.watched(service, sample, now);
   }
-  // What the wall clock shows: ends overrides and begins calendar windows, by way of the log. No
-  // limit with windows is decided here before the first call.
+  // What this machine's wall clock shows. The agreed time ends overrides and begins calendar
+  // windows. No limit with windows is decided here before the first call.
   void wall_clock(std::int64_t wall_ms, Instant now);
+  // The same, but only if that clock has jumped. Returns whether it has.
+  bool notice_jump(std::int64_t wall_ms, Instant now) {
+    const bool jumped = agreed_clock_.is_jump(wall_ms, now);
+    if (jumped) {
+      wall_clock(wall_ms, now);
+    }
+    return jumped;
+  }
+  void skip_wall_time(std::int64_t ms, Instant now) { agreed_clock_.skip(ms, now); }
   void admin(AdminRequest request, Ticket ticket, Instant now);
   // Clients of this node changed limits or overrides: every member can tell of it from now on.
   void changed(const std::vector<ChangeEvent>& changes) { admin_.changed(changes); }
@@ -136,6 +151,7 @@ class Node {
   [[nodiscard]] const QuotaShare* quota(std::string_view limit) const {
     return quotas_.find(limit);
   }
+  [[nodiscard]] const WallClock& agreed_time() const { return wall_clock_; }
   [[nodiscard]] const LoadReport& load() const { return load_; }
   [[nodiscard]] const std::map<NodeId, MemberInfo>& peers() const { return members_.peers(); }
   [[nodiscard]] const NodeDigest* digest_of(NodeId peer) const { return members_.digest(peer); }
@@ -174,10 +190,16 @@ class Node {
   void on(NodeId from, const RenewReply& reply, Instant now);
   void on(NodeId from, const LeaseRequest& request, Instant now);
   void on(NodeId from, const LeaderHint& hint, Instant now);
+  void on(NodeId from, const ClockQuery& query, Instant now);
+  void on(NodeId from, const ClockReply& reply, Instant now);
   // True when that is news.
   bool note_leader(ShardId shard, NodeId leader, std::uint64_t term, Instant now);
   // Hashes keys with this seed from now on, unless a later restore has set the present one.
   void adopt(const KeySeed& seed);
+  // The nodes whose wall clocks count beside its own.
+  [[nodiscard]] std::vector<NodeId> clock_sources() const;
+  void ask_clocks(Instant now);
+  void follow_agreed_time(Instant now);
   void run_replicas(Instant now, Actions& out);
   void share_memory(Instant now);
   void flush(std::vector<Send> outward, Instant now, Actions& out);
@@ -203,9 +225,11 @@ class Node {
   PricedRequests priced_;
   ReplicaHost replica_host_;
   Lifecycle lifecycle_;
+  AgreedClock agreed_clock_;
   WallClock wall_clock_;
   LoadReport load_;
   OverloadDetector overload_;
+  LagDetector lag_;
   DecisionHistory history_;
   AdminOperations admin_;
   LimitCopies limit_copies_;

@@ -45,8 +45,8 @@ struct Config {
   // more, steps down, and does not stand for election before it has. Zero: never.
   base::Duration storage_patience{0};
   bool step_down_on_removal = true;
-  // Emit committed entries before they are durable here. Only for drivers that persist before they
-  // apply.
+  // Emit committed entries before they are durable here. Only for drivers whose applied state
+  // is never durable before its entries.
   bool apply_before_durable = false;
   bool lease_reads = false;  // only what ForgetLeader must refuse under leases
   bool check_conf_changes = true;

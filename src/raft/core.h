@@ -155,6 +155,8 @@ class Core {
   [[nodiscard]] bool storage_stalls_for(Duration time) const {
     return log_.durable() < log_.committed() && now_ - durable_since_ >= time;
   }
+  // Changes Config::apply_before_durable.
+  void apply_before_durable(bool early) { config_.apply_before_durable = early; }
   [[nodiscard]] Role role() const { return role_; }
   [[nodiscard]] Term term() const { return hard_.term; }
   [[nodiscard]] ReplicaId vote() const { return hard_.vote; }

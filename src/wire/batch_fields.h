@@ -55,6 +55,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     one.setRound(ask.round.number);
     one.setTerm(ask.round.term);
     one.setAttemptAge(ask.attempt_age.count());
+    one.setSent(ask.sent.count());
     if (!ask.priority.empty()) {
       one.setPriority(text(ask.priority));
     }
@@ -125,6 +126,7 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.strict = one.getStrict();
     ask.round = {.number = one.getRound(), .term = one.getTerm()};
     ask.attempt_age = checks.span(one.getAttemptAge());
+    ask.sent = checks.span(one.getSent());
     ask.former_id = get_former_id(one);
     ask.key_text = to_blob(one.getKeyText());
     checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");

@@ -70,6 +70,8 @@ struct PeerPut {
   void operator()(const node::DeputyReplies& m) {
     put_each(options, to.initDeputyReplies(size_of(m.all)), m.all);
   }
+  void operator()(const node::ClockQuery& m) { to.initClockQuery().setAsked(m.asked.count()); }
+  void operator()(const node::ClockReply& m) { put(options, to.initClockReply(), m); }
   void operator()(const node::AdaptReports& m) { put(options, to.initAdaptReports(), m); }
   void operator()(const node::AdaptNotices& m) { put(options, to.initAdaptNotices(), m); }
 };
@@ -118,6 +120,10 @@ void get_others(schema::Frame::Reader from, PeerFrame& frame, Checks& checks) {
       return read<node::DeputyRequests>(from.getDeputyRequests(), frame, checks);
     case Schema::DEPUTY_REPLIES:
       return read<node::DeputyReplies>(from.getDeputyReplies(), frame, checks);
+    case Schema::CLOCK_QUERY:
+      return read<node::ClockQuery>(from.getClockQuery(), frame, checks);
+    case Schema::CLOCK_REPLY:
+      return read<node::ClockReply>(from.getClockReply(), frame, checks);
     case Schema::USAGE_REQUEST:
       return read<node::UsageRequest>(from.getUsageRequest(), frame, checks);
     case Schema::USAGE_REPLY:

@@ -79,6 +79,11 @@ static void put(EncodeOptions, schema::NodeDigest::Load::Builder to, const node:
   to.setQueueUs(thousandths(load.queue_ms));
   to.setOfferedPerS(static_cast<std::uint64_t>(load.offered_per_s));
   to.setPressed(load.pressed);
+  to.setSyncUs(thousandths(load.sync_ms));
+  to.setClockOffsetMs(load.clock_offset_ms);
+  to.setOverloaded(load.overloaded);
+  to.setSlowDisk(load.slow_disk);
+  to.setSlowLoop(load.slow_loop);
 }
 static void get(schema::NodeDigest::Load::Reader from, node::LoadReport& load, Checks&) {
   load = {.cpu = from_thousandths(from.getCpuPermille()),
@@ -91,7 +96,12 @@ static void get(schema::NodeDigest::Load::Reader from, node::LoadReport& load, C
           .http_ms_p99 = from_thousandths(from.getHttpUsP99()),
           .queue_ms = from_thousandths(from.getQueueUs()),
           .offered_per_s = static_cast<double>(from.getOfferedPerS()),
-          .pressed = from.getPressed()};
+          .pressed = from.getPressed(),
+          .sync_ms = from_thousandths(from.getSyncUs()),
+          .clock_offset_ms = from.getClockOffsetMs(),
+          .overloaded = from.getOverloaded(),
+          .slow_disk = from.getSlowDisk(),
+          .slow_loop = from.getSlowLoop()};
 }
 
 static void put(EncodeOptions options, schema::NodeDigest::Builder to,

@@ -65,4 +65,21 @@ void get(Reader from, node::SnapshotHave& message, Checks&) {
   message.have = from.getHave();
 }
 
+template <class Reader>
+void get(Reader from, node::ClockQuery& message, Checks& checks) {
+  message.asked = checks.span(from.getAsked());
+}
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::ClockReply& message) {
+  to.setAsked(message.asked.count());
+  to.setOwnMs(message.own_ms);
+  to.setAgreedMs(message.agreed_ms);
+}
+template <class Reader>
+void get(Reader from, node::ClockReply& message, Checks& checks) {
+  message = {.asked = checks.span(from.getAsked()),
+             .own_ms = from.getOwnMs(),
+             .agreed_ms = from.getAgreedMs()};
+}
+
 }  // namespace brigade::wire

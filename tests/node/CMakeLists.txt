@@ -16,6 +16,7 @@ brigade_test(node
     allocator/load_forecasts_test.cc
     allocator/session_expiry_test.cc
     allocator/share_division_test.cc
+    cluster/lag_detector_test.cc
     cluster/leader_search_test.cc
     cluster/overload_detector_test.cc
     cluster/peers_test.cc

@@ -312,8 +312,14 @@ TEST_SUITE("wire/golden") {
     digest.leading = 9;
     digest.free = {{.limit = 6, .own = {.level = base::Tokens::micro(7)}}};
     CHECK(base::hex(encode(digest).view()) ==
-          "101c5002041101080109110c0a11311711390d11391711010101020007110402"
+          "101e5002041101080109110c0c11391711410d11411711010101020009110402"
           "010301040105510401010106100401070002");
+    // As version 10 sent it.
+    const auto before =
+        decode_digest(unhex("101c5002041101080109110c0a11311711390d11391711010101020007110402"
+                            "010301040105510401010106100401070002"));
+    REQUIRE(before.has_value());
+    CHECK(encode(*before).view() == encode(digest).view());
     const auto meta = encode(node::MemberMeta{.redis = "r:1", .region = "eu"});
     REQUIRE(meta.has_value());
     CHECK(base::hex(meta->view()) ==

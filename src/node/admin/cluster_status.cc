@@ -49,7 +49,8 @@ std::vector<ShardView> shard_views(const Surveys& surveys, const Members& member
     }
     return all;
   };
-  for (const auto& [shard, replica] : configurations(surveys)) {
+  const auto newest = configurations(surveys);
+  for (const auto& [shard, replica] : newest) {
     if (shard.value() < shards.size()) {
       ShardView& view = shards[shard.value()];
       view.voters = names(replica->voters);
@@ -66,6 +67,14 @@ std::vector<ShardView> shard_views(const Surveys& surveys, const Members& member
       ShardView& view = shards[replica.shard.value()];
       if (!replica.problem.empty()) {
         view.problems.emplace_back(members.name_of(id), replica.problem);
+      }
+      // The members answer at slightly different times.
+      constexpr std::uint64_t kNearlyAll = 512;
+      if (const auto best = newest.find(replica.shard);
+          best != newest.end() && replica.problem.empty() &&
+          replica.log_end.term >= best->second->log_end.term &&
+          replica.applied + kNearlyAll >= best->second->commit) {
+        view.caught_up.push_back(members.name_of(id));
       }
       if (id == members.self().id) {
         view.commit = replica.commit;

@@ -251,6 +251,17 @@ std::size_t ReplicaHost::leading() const {
       replicas_.begin(), replicas_.end(), [](const auto& one) { return one.second->serves(); }));
 }
 
+std::set<NodeId> ReplicaHost::fellow_voters() const {
+  std::set<NodeId> voters;
+  for (const auto& [shard, replica] : replicas_) {
+    for (const raft::ReplicaId id : replica->core().membership().voters.ids()) {
+      voters.insert(node_of(id));
+    }
+  }
+  voters.erase(node_.config.id);
+  return voters;
+}
+
 Eligibility ReplicaHost::eligibility(const MemberInfo& peer, Instant now) const {
   const NodeDigest* const digest = node_.members.digest(peer.id);
   if (peer.live) {
@@ -282,7 +293,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                  .fresh = {},
                  .replicas = replicas_.size(),
                  .leading = leading(),
-                 .version = node_.config.version});
+                 .version = node_.config.version,
+                 .slow = slow_});
   std::set<NodeId> placed;
   for (const auto& [shard, replica] : replicas_) {
     for (const auto& [id, progress] : replica->core().membership().progress) {
@@ -304,7 +316,8 @@ std::vector<PlacementCandidate> ReplicaHost::candidates(const Phase& phase, Inst
                    .fresh = {},
                    .replicas = digest == nullptr ? 0 : digest->replicas,
                    .leading = digest == nullptr ? 0 : digest->leading,
-                   .version = peer.version});
+                   .version = peer.version,
+                   .slow = digest != nullptr && digest->load.is_slow()});
   }
   for (const NodeId id : placed) {
     // A voter that gossip does not know: it died before this node came.

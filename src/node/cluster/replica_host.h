@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "node/cluster/outbox.h"
@@ -65,6 +66,11 @@ class ReplicaHost {
   [[nodiscard]] std::uint64_t decided() const;
   [[nodiscard]] BanTotals ban_totals() const;
 
+  // Its disk or its loop lags far behind, so it hands its shards over (protocol 8.8).
+  void set_slow(bool slow) { slow_ = slow; }
+  // The other nodes that vote in a shard of which this one has a replica.
+  [[nodiscard]] std::set<NodeId> fellow_voters() const;
+
   // What placement may do with this node.
   [[nodiscard]] Eligibility eligibility(const MemberInfo& peer, Instant now) const;
 
@@ -97,6 +103,7 @@ class ReplicaHost {
       eligibilities_;  // when it was looked last; and: drains
   TimePoint changed_at_{};
   bool node_removed_ = false;
+  bool slow_ = false;
 };
 
 }  // namespace brigade::node

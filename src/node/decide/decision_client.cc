@@ -11,9 +11,9 @@
 namespace brigade::node {
 namespace {
 
-// An unanswered request is repeated after this long, perhaps to another leader.
+// An unanswered request is first repeated after this long, perhaps to another leader.
 constexpr Duration kAskAgain = base::milliseconds(200);
-// A leader that moved is asked for at this pace.
+// A leader that moved is first asked for at this pace.
 constexpr Duration kLookAgain = base::milliseconds(20);
 constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
@@ -27,7 +27,8 @@ DecisionClient::DecisionClient(const NodeContext& node, const Parts& parts)
       slots_(parts.slots),
       regions_(parts.regions),
       advances_(parts.advances),
-      implicit_(node.config.key_seed) {
+      implicit_(node.config.key_seed),
+      unheard_(node.config.shards) {
   reservations_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
   slots_.on_overdraft(std::bind_front(&DecisionClient::charge, this));
 }
@@ -58,11 +59,9 @@ bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant no
   PendingDecision pending = pending_for(question, now);
   pending.client = ticket;
   pending.may_use_leases = LocalDecisions::may_use_leases(question) && !question.spec.ban.enabled();
-  if (begin(std::move(pending), now)) {
-    return false;
-  }
-  out.verdict = Verdict::kTooManyWaiting;
-  return true;
+  const auto refusal = begin(std::move(pending), now);
+  out.verdict = refusal.value_or(out.verdict);
+  return refusal.has_value();
 }
 
 [[gnu::noinline]] bool DecisionClient::refuse_for_good(const ServedLimit& served,
@@ -159,9 +158,8 @@ std::optional<Decision> DecisionClient::begin_part(const Question& question, con
   pending.multi = part.multi;
   pending.part = part.index;
   pending.request.ticket = part.ticket;
-  return begin(std::move(pending), now)
-             ? std::nullopt
-             : std::optional(Decision{.verdict = Verdict::kTooManyWaiting});
+  const auto refusal = begin(std::move(pending), now);
+  return refusal ? std::optional(Decision{.verdict = *refusal}) : std::nullopt;
 }
 
 void DecisionClient::abandon(Ticket ticket, Instant now) {
@@ -175,6 +173,12 @@ void DecisionClient::cancel(Ticket request, Instant now) {
   const PendingDecision& pending = pending_.at(request);
   if (pending.request.charge) {
     return;  // it was used, whoever waits for the answer
+  }
+  if (pending.has_room && pending.wait_until <= pending.begun) {
+    while (!given_up_.empty() && given_up_.begin()->second.begun + kPendingPatience < now.slow) {
+      given_up_.erase(given_up_.begin());
+    }
+    given_up_[request] = {.begun = pending.begun, .strict = pending.request.strict};
   }
   if (pending.refundable() && pending.may_be_charged()) {
     COVERED("a client went away while its acquire was decided");
@@ -235,11 +239,25 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
   return pending;
 }
 
-bool DecisionClient::begin(PendingDecision&& pending, Instant now) {
+std::optional<Verdict> DecisionClient::begin(PendingDecision&& pending, Instant now) {
   // What may have to be called off needs room to remember that.
   const bool full = pending.refundable() && reservations_.full();
   if (pending_.size() >= kPendingMax || full) {
-    return false;
+    return Verdict::kTooManyWaiting;
+  }
+  Unheard& unheard = unheard_.at(pending.request.shard.value());
+  // A request in a queue for slots gets no reply from a healthy leader either.
+  const bool may_queue = pending.request.slot.wanted && pending.wait_until > now.slow;
+  unheard.since = may_queue ? unheard.since : std::min(unheard.since, now.slow);
+  if (now.slow >= unheard.counted_from + kPendingPatience) {
+    unheard = {.since = unheard.since, .counted_from = now.slow};
+  }
+  pending.has_room = now.slow - kAskAgain - 3 * limits_.peers().farthest() < unheard.since;
+  if (pending.has_room) {
+    node_.outbox.room().enter(now.slow);
+  } else if (!pending.request.charge && !may_queue && ++unheard.count > kUnheardMax) {
+    COVERED("a shard that decides nothing is sent no more requests");
+    return Verdict::kNoRights;
   }
   if (pending.multi == 0) {
     pending.request.ticket = node_.outbox.new_ticket();
@@ -248,7 +266,30 @@ bool DecisionClient::begin(PendingDecision&& pending, Instant now) {
   const Ticket ticket = pending.request.ticket;
   pending.asked = now.fast;
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
-  return true;
+  return std::nullopt;
+}
+
+void DecisionClient::note_reply(PendingDecision& pending, const DecisionReply& reply, Instant now) {
+  const bool decided = !reply.elsewhere && !reply.unknown;
+  if (decided) {
+    unheard_[pending.request.shard.value()] = {};
+    pending.misses = 0;
+  }
+  if (std::exchange(pending.has_room, false)) {
+    const bool was_queued = reply.slots.allowed > 0 && reply.slots.free == 0 &&
+                            pending.wait_until > pending.begun &&
+                            reply.verdict != Verdict::kTooManyWaiting;
+    leave_room({.begun = pending.begun, .strict = pending.request.strict}, decided && !was_queued,
+               now);
+  }
+}
+
+void DecisionClient::leave_room(const InRoom& request, bool tells_load, Instant now) {
+  node_.outbox.room().leave(request.begun, now.slow);
+  if (tells_load) {
+    node_.outbox.room().note_delay(now.slow - request.begun - 3 * limits_.peers().farthest(),
+                                   request.strict);
+  }
 }
 
 void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant now) {
@@ -267,19 +308,21 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
   }
   pending.client = node_.outbox.new_ticket();
   pending.settles = used;
-  if (!begin(std::move(pending), now)) {
+  if (begin(std::move(pending), now).has_value()) {
     reservations_.charged(used, used.reply, now);
   }
 }
 
 void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
+  // The copies of a request in a queue for slots keep its place there.
+  const std::uint32_t silent = pending.wait_until > now.slow ? 0 : std::min(pending.unanswered, 2U);
   pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_},
                     node_.outbox.term_of(pending.request.shard), now.slow);
   pending.request.slot.waited = now.slow - pending.begun;
   pending.request.slot.wait = std::max(Duration::zero(), pending.wait_until - now.slow);
   pending.request.ban.wait = pending.request.slot.wait;
-  ask_at(pending, now.slow + kAskAgain);
+  ask_at(pending, now.slow + kAskAgain + silent * kAskAgain / 2);
   node_.outbox.send_to_leader(pending.request.shard, pending.request);
 }
 
@@ -312,6 +355,7 @@ void DecisionClient::ask_again(PendingDecision& pending, NodeId from, const Deci
                                Instant now) {
   if (reply.round.number != 0) {
     node_.outbox.note_term(pending.request.shard, reply.round.term);
+    pending.dated = false;  // it is still wanted, whatever the leader makes of the clocks
     pending.end_round();
     return ask_at(pending, now.slow);
   }
@@ -328,15 +372,21 @@ void DecisionClient::ask_again(PendingDecision& pending, NodeId from, const Deci
     await_new_leader(pending, now);
   }
   pending.pointed = at_once;
-  ask_at(pending, std::min(pending.retry_at, at_once ? now.slow : now.slow + kLookAgain));
+  const Duration pause =
+      at_once ? Duration::zero() : kLookAgain * std::min(1 + pending.misses / 4, 5U);
+  ask_at(pending, std::min(pending.retry_at, now.slow + pause));
 }
 
 void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   const auto found = pending_.find(reply.ticket);
   if (found == pending_.end()) {
+    if (const auto request = given_up_.extract(reply.ticket)) {
+      leave_room(request.mapped(), !reply.elsewhere && !reply.unknown, now);
+    }
     return;
   }
   PendingDecision& pending = found->second;
+  note_reply(pending, reply, now);
   if (pending.request.slot.wanted && !slots_.heard(pending, reply, now)) {
     return ask_at(pending, now.slow);
   }

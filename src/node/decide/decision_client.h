@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "node/decide/held_advances.h"
 #include "node/decide/local_decisions.h"
@@ -28,6 +29,8 @@ class DecisionClient {
   static constexpr std::size_t kPendingMax = 65'536;
   // Of these may wait for tokens of one limit's keys: the others are decided meanwhile.
   static constexpr std::uint32_t kKeysWaitingMax = kPendingMax / 4;
+  // So many are sent to a shard that has stopped deciding, in each kPendingPatience (O4).
+  static constexpr std::uint32_t kUnheardMax = 2048;
 
   // All must outlive this.
   struct Parts {
@@ -94,6 +97,16 @@ class DecisionClient {
 
  private:
   using State = PendingDecision::State;
+  struct InRoom {
+    TimePoint begun;
+    bool strict = false;
+  };
+  // The requests that went to a shard since its last decision.
+  struct Unheard {
+    TimePoint since = base::kNever;
+    TimePoint counted_from{};
+    std::uint32_t count = 0;
+  };
 
   // CL.THROTTLE with BAN or BLOCK.
   bool throttle_with_ban(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
@@ -109,10 +122,13 @@ class DecisionClient {
   bool refuse_for_good(const ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                        Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
-  // Asks the leader. False: too many wait already.
-  bool begin(PendingDecision&& pending, Instant now);
+  // Asks the leader, or returns why it does not.
+  std::optional<Verdict> begin(PendingDecision&& pending, Instant now);
   std::optional<Decision> begin_part(const Question& question, const PartId& part, Instant now);
   void ask(PendingDecision& pending, Instant now);
+  // Notes what the reply tells of the load, and of its shard.
+  void note_reply(PendingDecision& pending, const DecisionReply& reply, Instant now);
+  void leave_room(const InRoom& request, bool tells_load, Instant now);
   void await_new_leader(PendingDecision& pending, Instant now) const;
   void ask_at(PendingDecision& pending, TimePoint at);
   // `closed`: a leader has refused the request's round, so it charges no copy.
@@ -148,7 +164,9 @@ class DecisionClient {
   std::unordered_map<Ticket, Ticket> pending_of_;  // by the client's, or by a part's former one
   // Pending decisions that wait for tokens still to be minted, by limit.
   std::map<std::string, std::uint32_t> waiting_;
-  std::uint64_t copies_ = 0;  // sent to leaders
+  std::map<Ticket, InRoom> given_up_;  // their leaders still work on them
+  std::vector<Unheard> unheard_;       // by shard
+  std::uint64_t copies_ = 0;           // sent to leaders
   bool draining_ = false;
   WallClock wall_clock_;
   LocalDecisions local_{node_, regions_, keys_, reservations_, wall_clock_};

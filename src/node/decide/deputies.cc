@@ -98,6 +98,7 @@ bool Deputies::pass_on(DeputyRequest request, NodeId deputy, Ticket client, Inst
   }
   const std::uint64_t ticket = request.ticket = node_.outbox.new_ticket();
   request.sender = node_.config.boot.low;
+  node_.outbox.room().enter(now.slow);
   send(passed_[ticket] = {.request = std::move(request),
                           .client = client,
                           .deputy = deputy,
@@ -108,7 +109,7 @@ bool Deputies::pass_on(DeputyRequest request, NodeId deputy, Ticket client, Inst
 
 void Deputies::send(Passed& passed, Instant now) {
   passed.request.oldest = passed_.begin()->first;
-  due_.set(passed.request.ticket, now.slow + kDeputyAskedAgain);
+  due_.set(passed.request.ticket, now.slow + kDeputyAskedAgain * (passed.request.repeated ? 2 : 1));
   node_.outbox.send(passed.deputy, passed.request);
   passed.request.repeated = true;
 }
@@ -118,7 +119,11 @@ void Deputies::on(NodeId from, const DeputyReply& reply, Instant now) {
   if (found == passed_.end() || found->second.deputy != from) {
     return;
   }
-  found->second.is_heard = true;
+  if (!std::exchange(found->second.is_heard, true)) {
+    node_.outbox.room().leave(found->second.since, now.slow);
+    node_.outbox.room().note_delay(now.slow - found->second.since - 3 * limits_.peers().farthest(),
+                                   false);
+  }
   if (reply.state == DeputyReply::State::kWaiting) {
     return;
   }

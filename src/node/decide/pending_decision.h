@@ -34,6 +34,9 @@ struct PendingDecision {
   TimePoint wait_until;          // how long a refusal may be tried again
   bool clients_id = false;       // the id was given by the client, and may be used again
   std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
+  std::uint32_t misses = 0;      // copies since a leader last decided one
+  bool has_room = false;         // it is in the RequestRoom, until its first reply
+  bool dated = true;             // its copies say when they were sent
   bool pointed = false;          // asked where the last answer pointed to
   bool regional = false;         // advances may hold some of its key's tokens
   bool may_use_leases = false;   // if its owner refuses it, and counts that towards no ban
@@ -75,7 +78,10 @@ struct PendingDecision {
       attempt_term = term;
     }
     request.attempt_age = term == attempt_term ? Duration(0) : now - attempt_began + Duration(1);
+    request.sent =
+        dated && !request.charge && !request.only_counts ? now.time_since_epoch() : Duration(0);
     ++unanswered;
+    ++misses;
   }
   // Whether the reply is about an earlier round. A copy of a later one may be charged.
   [[nodiscard]] bool is_outdated(const DecisionReply& reply) const {

@@ -18,7 +18,7 @@ constexpr Duration kClientPatience = base::seconds(3);
 constexpr Duration kForwardPatience = kClientPatience + base::milliseconds(200);
 // One that gossip takes for dead may live.
 constexpr Duration kDeadPatience = base::milliseconds(500);
-// An unanswered request is repeated after this long.
+// An unanswered request is first repeated after this long.
 constexpr Duration kSettleAgain = base::milliseconds(200);
 // While no leader is found, pauses double up to a longest one: of what nobody waits for there may
 // be much, for minutes.
@@ -220,11 +220,12 @@ void ReservationClient::on(NodeId from, const ForwardedSettleRequest& request, I
   }
 }
 
-void ReservationClient::on(NodeId from, const ForwardedSettleReply& reply) {
+void ReservationClient::on(NodeId from, const ForwardedSettleReply& reply, Instant now) {
   const auto found = settlements_.find(reply.ticket);
   if (found == settlements_.end() || found->second.forwarded.node != from.value()) {
     return;
   }
+  node_.outbox.room().leave(found->second.begun, now.slow);
   node_.outbox.answer(SettleAnswer{.ticket = found->second.client.ticket, .reply = reply.reply});
   settlements_.erase(found);
   --forwarded_;
@@ -247,13 +248,17 @@ Ticket ReservationClient::begin(Settlement settlement, Instant now) {
   const Ticket ticket = node_.outbox.new_ticket();
   settlement.request.ticket = ticket;
   settlement.pause = kFirstPause;
+  if (settlement.client.ticket != 0) {
+    settlement.begun = now.slow;
+    node_.outbox.room().enter(now.slow);
+  }
   ask(settlements_.emplace(ticket, std::move(settlement)).first->second, now);
   return ticket;
 }
 
 void ReservationClient::ask(Settlement& settlement, Instant now) {
   const Duration longest = settlement.client.ticket != 0 ? kClientPause : kLongestPause;
-  const Duration again = std::max(kSettleAgain, settlement.pause);
+  const Duration again = kSettleAgain + settlement.pause - kFirstPause;
   due_.set(settlement.request.ticket, std::min(settlement.deadline, now.slow + again));
   settlement.pause = std::min(2 * settlement.pause, longest);
   if (const ReservationId& id = settlement.forwarded; id.node != 0) {
@@ -304,6 +309,7 @@ void ReservationClient::on(NodeId from, const SettlementReply& reply, Instant no
     due_.set(reply.ticket, std::min(found->second.deadline, now.slow + found->second.pause));
     return;
   }
+  node_.outbox.room().leave(found->second.begun, now.slow);
   keys_.doubt(request.ledger.key);
   ServedLimit* const served = limits_.find(request.ledger.limit);
   if (served != nullptr && found->second.counted) {

@@ -60,7 +60,7 @@ class ReservationClient {
   void on_priced(PricedCalls calls) { priced_calls_ = std::move(calls); }
   // A client of that node settles what this one gave out.
   void on(NodeId from, const ForwardedSettleRequest& request, Instant now);
-  void on(NodeId from, const ForwardedSettleReply& reply);
+  void on(NodeId from, const ForwardedSettleReply& reply, Instant now);
   // More was used than reserved, of a limit that charges it: `reply` is for `client` when it has.
   struct Overdraft {
     SettlementRequest request;
@@ -119,6 +119,7 @@ class ReservationClient {
     Duration pause{0};  // until it is asked again
     std::optional<Priced> priced = {};
     bucket::Outcome outcome = bucket::Outcome::kOk;  // of one that is forwarded
+    TimePoint begun = {};                            // of a client's, which takes room
   };
 
   // It is as old as one may be, or there are too many.

@@ -187,13 +187,15 @@ std::optional<SettleReply> SlotClient::settle(const SettleRequest& request, Tick
   const bool is_orphan =
       request.renews && holder != node_.members.peers().end() && !holder->second.live;
   settlement.client = is_orphan ? 0 : ticket;
+  node_.outbox.room().enter(now.slow);
   ask(settlements_.emplace(settlement.request.ticket, settlement).first->second, now);
   return is_orphan ? std::optional(SettleReply{.verdict = SettleVerdict::kNoWay}) : std::nullopt;
 }
 
 void SlotClient::ask(Settlement& settlement, Instant now) {
   const Duration longest = settlement.client != 0 ? kSlotClientPause : kSlotLongestPause;
-  due_.set(settlement.request.ticket, now.slow + std::max(kSlotSettleAgain, settlement.pause));
+  due_.set(settlement.request.ticket,
+           now.slow + kSlotSettleAgain + settlement.pause - kSlotFirstPause);
   settlement.pause = std::min(2 * settlement.pause, longest);
   const SlotSettleRequest& request = settlement.request;
   if (settlement.renews) {
@@ -217,6 +219,7 @@ void SlotClient::on(NodeId from, const SlotSettleReply& reply, Instant now) {
     due_.set(reply.ticket, now.slow + found->second.pause);
     return;
   }
+  node_.outbox.room().leave(found->second.begun, now.slow);
   due_.erase(reply.ticket);
   finish(settlements_.extract(found).mapped(), reply, now);
 }

@@ -63,8 +63,9 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
     question.ban = &block;
     PendingDecision pending = pending_for(question, now);
     pending.client = ticket;
-    decided = !begin(std::move(pending), now);
-    out.verdict = decided ? Verdict::kTooManyWaiting : out.verdict;
+    const auto refusal = begin(std::move(pending), now);
+    decided = refusal.has_value();
+    out.verdict = refusal.value_or(out.verdict);
   } else {
     decided = resolve(question, ticket, now, out);
   }

@@ -22,6 +22,8 @@ class Successors {
   [[nodiscard]] virtual bool ineligible(base::NodeId node) const = 0;
   // Whether some voter is in another region.
   [[nodiscard]] virtual bool has_far_voter() const = 0;
+  // Whether this node is slow, and a majority of the voters is there and is not.
+  [[nodiscard]] virtual bool is_outrun() const = 0;
   // Whether some other voter, up to date or not, may lead next.
   [[nodiscard]] virtual bool has_successor() const = 0;
   // The best voter that has all committed entries, or with `behind` also one that lacks some.

@@ -6,6 +6,21 @@
 
 namespace brigade::node {
 
+bool RepeatedRequests::is_overdue(const DecisionRequest& request, base::TimePoint now) {
+  constexpr base::Duration kOverdue = base::seconds(1);
+  constexpr base::Duration kRemembered = base::seconds(30);  // clocks drift
+  if (request.sent == base::Duration::zero() || !checks(request) ||
+      context_.store.meta().version < kDatedCopiesVersion) {
+    return false;
+  }
+  const base::Duration offset = now.time_since_epoch() - request.sent;
+  Quickest& quickest = quickest_[request.attempt.sender];
+  if (now >= quickest.until || offset <= quickest.offset) {
+    quickest = {.offset = offset, .until = now + kRemembered};
+  }
+  return offset > quickest.offset + kOverdue;
+}
+
 DecisionReply RepeatedRequests::round_sent_back(const DecisionRequest& request) const {
   return {.ticket = request.ticket,
           .elsewhere = true,

@@ -28,6 +28,8 @@ class RepeatedRequests {
     const auto found = highest_.find(request.attempt.sender);
     return found != highest_.end() && checks(request) && request.round.number <= found->second;
   }
+  // Call as a copy arrives. Returns whether it was under way for longer than a node waits (O5).
+  bool is_overdue(const DecisionRequest& request, base::TimePoint now);
   // Tells the sender to ask again in a new round.
   [[nodiscard]] DecisionReply round_sent_back(const DecisionRequest& request) const;
   // The reply to a copy that is sent back or declined. Nullopt: decide it. The owner repeats the
@@ -73,6 +75,12 @@ class RepeatedRequests {
     bool charge = false;
   };
 
+  // The least difference lately between a copy's arrival and its sender's clock.
+  struct Quickest {
+    base::Duration offset{0};
+    base::TimePoint until{};
+  };
+
   static Asked asked_by(const DecisionRequest& request) {
     return {.attempt = request.attempt,
             .round = request.round.number,
@@ -100,6 +108,7 @@ class RepeatedRequests {
   const OwnedBuckets& owned_;
   ShardTime began_;
   std::unordered_map<std::uint64_t, std::uint64_t> highest_;  // by sender
+  std::unordered_map<std::uint64_t, Quickest> quickest_;      // by sender
   base::KeyMap<Asked> logging_;
 };
 

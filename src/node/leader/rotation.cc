@@ -59,7 +59,7 @@ Rotation::Step Rotation::run(Instant now) {
   if (phase_ != Phase::kNone || now.slow < due_) {
     return Step::kNone;
   }
-  if (context_.core.storage_stalls_for(kDiskStalls)) {
+  if (context_.core.storage_stalls_for(kDiskStalls) && !context_.successors.is_outrun()) {
     // This machine's disk stalls: a Handover could not be applied here, and nothing is decided
     // until then.
     due_ = now.slow + kLeaveAgain;

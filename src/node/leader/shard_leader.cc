@@ -8,6 +8,7 @@
 #include "bucket/limit_kind.h"
 #include "node/leader/shard_backup.h"
 #include "node/leader/usage_reader.h"
+#include "node/owner/strict_preview.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
 
@@ -73,7 +74,7 @@ void ShardLeader::stop() {
   for (const WithheldReplies::Reply& one : withheld.take_released()) {
     send(one.to, not_here<DecisionReply>(one.reply.ticket, true));
   }
-  refuse_waiting({Wait::kLog, Wait::kCounters});
+  refuse_waiting({Wait::kLog, Wait::kChange, Wait::kRecall, Wait::kCounters});
 }
 
 // ---- requests ----
@@ -195,7 +196,8 @@ void ShardLeader::on(NodeId from, const DecisionRequest& request, Instant now) {
   if (request.advance && !advances_.is_new(request)) {
     return;
   }
-  if (repeated_.is_closed(request) && !waiting_.has_round_of(from, request)) {
+  if ((repeated_.is_overdue(request, now.slow) || repeated_.is_closed(request)) &&
+      !waiting_.has_round_of(from, request)) {
     return send(from, repeated_.round_sent_back(request));
   }
   decide_or_hold(from, {.request = request, .since = now.slow}, now);
@@ -259,7 +261,8 @@ bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
     return true;  // it is asked again
   }
   strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
-                 context_.memory->is_limited() && !memory_.claim_strict_key(request, spec));
+                 context_.memory->is_limited() && !memory_.claim_strict_key(request, spec),
+                 now.slow);
   return true;
 }
 
@@ -513,6 +516,24 @@ void ShardLeader::refuse(const Proposal& proposal, bool unknown) {
   }
 }
 
+void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Instant now) {
+  const DecisionRequest* const watched = to.watched.get();
+  if (one.applied == Applied::kNotStrict || (watched && bans_.was_screened_early(*watched))) {
+    send(to.node, not_here<DecisionReply>(to.ticket, false));
+    return;
+  }
+  DecisionReply reply = StrictBatches::reply_to(to.ticket, one);
+  if (watched) {
+    // A ban that began behind the Handover would reach no other leader.
+    bans_.review(*watched, reply, now, rotating());
+  }
+  if (const auto attempt = repeated_.note_logged(reply); attempt && !reply.again) {
+    owned_.note_charge(reply, *attempt, now);
+  }
+  send(to.node, reply);
+  ++context_.counters.decided;
+}
+
 void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Instant now) {
   if (proposal.submitted) {
     ProposeReply reply{.ticket = proposal.submitted->ticket, .outcome = outcome};
@@ -520,22 +541,7 @@ void ShardLeader::answer(const Proposal& proposal, const Outcome& outcome, Insta
     send(proposal.submitted->node, std::move(reply));
   }
   for (std::size_t i = 0; i < proposal.takes.size() && i < outcome.answers.size(); ++i) {
-    const StrictAnswer& one = outcome.answers[i];
-    const DecisionRequest* const watched = proposal.takes[i].watched.get();
-    if (one.applied == Applied::kNotStrict || (watched && bans_.was_screened_early(*watched))) {
-      send(proposal.takes[i].node, not_here<DecisionReply>(proposal.takes[i].ticket, false));
-      continue;
-    }
-    DecisionReply reply = StrictBatches::reply_to(proposal.takes[i].ticket, one);
-    if (watched) {
-      // A ban that began behind the Handover would reach no other leader.
-      bans_.review(*watched, reply, now, rotating());
-    }
-    if (const auto attempt = repeated_.note_logged(reply); attempt && !reply.again) {
-      owned_.note_charge(reply, *attempt, now);
-    }
-    send(proposal.takes[i].node, reply);
-    ++context_.counters.decided;
+    answer_take(proposal.takes[i], outcome.answers[i], now);
   }
   for (std::size_t i = 0; i < proposal.settles.size() && i < outcome.settled.size(); ++i) {
     send(proposal.settles[i].node,
@@ -637,6 +643,32 @@ void ShardLeader::finish_read(Instant now) {
   sessions_.end_round(round->ticket, now.slow, context_.work);
 }
 
+void ShardLeader::thin_strict(Instant now) {
+  for (const Requester& one : strict_.take_overdue(now.slow)) {
+    COVERED("a strict request has waited too long for the log");
+    send(one.node, not_here<DecisionReply>(one.ticket, false));
+    repeated_.end_logging(one.ticket);
+  }
+  Outcome outcome;
+  const StrictBatches::Batch unlogged = strict_.take_unchanging([&](const StrictTake& take) {
+    const auto answer = preview_strict(take, context_.store, stamp(now));
+    if (!answer) {
+      return false;
+    }
+    owned_.want(now);
+    if (!owned_.in_authority(now) || owned_.change_under_way()) {
+      return false;
+    }
+    outcome.answers.push_back(*answer);
+    return true;
+  });
+  StrictBatches::add_waits(unlogged.command, room_waits(now), owned_.counters(), outcome);
+  for (std::size_t i = 0; i < unlogged.takes.size(); ++i) {
+    answer_take(unlogged.takes[i], outcome.answers[i], now);
+    repeated_.end_logging(unlogged.takes[i].ticket);
+  }
+}
+
 void ShardLeader::flush_strict(Instant now) {
   // Behind a change that ends `strict`, a refund would reach the log and not the bucket's owner.
   const auto is_late = [&](const LedgerId& id) {
@@ -645,6 +677,7 @@ void ShardLeader::flush_strict(Instant now) {
   };
   if (!strict_.empty()) {
     answer_not_here({.settles = strict_.take_settles(is_late)}, true);
+    thin_strict(now);
   }
   if (auto batch = strict_.next(sessions_.stamp(now.slow))) {
     const bool counts = !context_.store.counters().all().empty();

@@ -171,9 +171,12 @@ class ShardLeader {
 
   void propose(Command command, Proposal proposal, Instant now);
   void answer(const Proposal& proposal, const Outcome& outcome, Instant now);
+  void answer_take(const Requester& to, const StrictAnswer& one, Instant now);
   void answer_not_here(const Proposal& proposal, bool unknown);
   // The next one of its kind may follow.
   void end(const Proposal& proposal);
+  // Answers the strict requests that need no entry, and those that have waited too long for one.
+  void thin_strict(Instant now);
   void flush_strict(Instant now);
   void flush_bans(Instant now);
   void flush_changes(Instant now);

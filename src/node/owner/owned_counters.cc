@@ -138,7 +138,7 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
       bucket::parts_of(bucket::quota_of(policy), bug_ == Bug::kCounterAllowanceExceeded ? 100 : 1);
   const UnloggedCounters::Key* const before = unlogged.find(take.key);
   const Tokens ahead = ahead_of_log(next, logged, before, table.head.age_of(next));
-  // A crash must not forgive a debt (A8), nor credit or overage (P1), nor lose a notice (T2).
+  // A crash must not forgive a debt (A8), nor credit or overage (Q1), nor lose a notice (T2).
   const bool draws =
       next.purse && bug_ != Bug::kCreditAnsweredEarly &&
       next.purse != (before != nullptr ? table.head.up_to_date(before->counter) : logged).purse;

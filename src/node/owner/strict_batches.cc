@@ -1,16 +1,17 @@
 #include "node/owner/strict_batches.h"
 
 #include <algorithm>
+#include <bitset>
 
 namespace brigade::node {
 namespace {
 
-template <class One>
-void take_first(std::deque<std::pair<Requester, One>>& waiting, std::size_t most,
-                std::vector<Requester>& requesters, std::vector<One>& commands) {
+template <class Queue, class One>
+void take_first(Queue& waiting, std::size_t most, std::vector<Requester>& requesters,
+                std::vector<One>& commands) {
   for (most = std::min(most, waiting.size()); most > 0; --most) {
-    requesters.push_back(waiting.front().first);
-    commands.push_back(std::move(waiting.front().second));
+    requesters.push_back(waiting.front().from);
+    commands.push_back(std::move(waiting.front().command));
     waiting.pop_front();
   }
 }
@@ -30,28 +31,29 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
 }  // namespace
 
 void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens floor,
-                           const TokenStore& store, bool no_room) {
+                           const TokenStore& store, bool no_room, base::TimePoint now) {
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
   const bool watched = request.ban.finding != BanAsk::Finding::kUnconcerned;
-  takes_.emplace_back(
-      Requester{.node = from,
-                .ticket = request.ticket,
-                .watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr},
-      StrictTake{.ledger = request.ledger,
-                 .id = id_in_store(request, store),
-                 .cost = request.cost,
-                 .floor = floor,
-                 .peek = request.peek,
-                 .reserve = request.reserve,
-                 .holder = request.ticket,
-                 .charge = request.charge,
-                 .no_room = no_room,
-                 .only_counts = request.only_counts});
+  takes_.push_back(
+      {Requester{.node = from,
+                 .ticket = request.ticket,
+                 .watched = watched ? std::make_shared<const DecisionRequest>(request) : nullptr},
+       StrictTake{.ledger = request.ledger,
+                  .id = id_in_store(request, store),
+                  .cost = request.cost,
+                  .floor = floor,
+                  .peek = request.peek,
+                  .reserve = request.reserve,
+                  .holder = request.ticket,
+                  .charge = request.charge,
+                  .no_room = no_room,
+                  .only_counts = request.only_counts},
+       now});
   // The limit may change before the take is applied.
   if (store.meta().version >= kStrictClassVersion) {
-    takes_.back().second.priority = request.priority;
+    takes_.back().command.priority = request.priority;
   }
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
@@ -62,17 +64,20 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
         (counted != nullptr
              ? counted->lacks_text(request.ledger.key)
              : store.buckets().usage().lacks_text(request.ledger.limit, request.ledger.key))))) {
-    takes_.back().second.key_text = request.key_text;
+    takes_.back().command.key_text = request.key_text;
   }
 }
 
 void StrictBatches::settle(NodeId from, const SettlementRequest& request, const TokenStore& store) {
-  settles_.emplace_back(Requester{.node = from, .ticket = request.ticket},
-                        StrictSettle{.ledger = request.ledger,
-                                     .id = id_in_store(request, store),
-                                     .actual = request.actual,
-                                     .holder = request.holder,
-                                     .cost = request.cost});
+  if (request.ticket != SettlementRequest::kClose && !settling_.insert(request.ticket).second) {
+    return;
+  }
+  settles_.push_back({Requester{.node = from, .ticket = request.ticket},
+                      StrictSettle{.ledger = request.ledger,
+                                   .id = id_in_store(request, store),
+                                   .actual = request.actual,
+                                   .holder = request.holder,
+                                   .cost = request.cost}});
 }
 
 std::vector<Requester> StrictBatches::take_settles(
@@ -80,13 +85,53 @@ std::vector<Requester> StrictBatches::take_settles(
   std::vector<Requester> taken;
   if (!under_way_) {
     std::erase_if(settles_, [&](const auto& one) {
-      const bool declined = is_declined(one.second.ledger);
+      const bool declined = is_declined(one.command.ledger);
       if (declined) {
-        taken.push_back(one.first);
+        taken.push_back(one.from);
+        settling_.erase(one.from.ticket);
       }
       return declined;
     });
   }
+  return taken;
+}
+
+std::vector<Requester> StrictBatches::take_overdue(base::TimePoint now) {
+  const base::TimePoint oldest = now - base::seconds(1);
+  std::vector<Requester> taken;
+  if (!under_way_ && !takes_.empty() && takes_.front().since < oldest) {
+    std::erase_if(takes_, [&](const auto& one) {
+      const bool overdue = one.since < oldest && !one.command.charge && !one.command.only_counts;
+      if (overdue) {
+        taken.push_back(one.from);
+      }
+      return overdue;
+    });
+  }
+  return taken;
+}
+
+StrictBatches::Batch StrictBatches::take_unchanging(
+    const std::function<bool(const StrictTake&)>& answers) {
+  Batch taken;
+  if (under_way_) {
+    return taken;
+  }
+  std::bitset<4096> changed;  // keys; a collision only costs an entry
+  const auto bit_of = [&](const LedgerId& id) { return id.key.low % changed.size(); };
+  for (const auto& one : settles_) {
+    changed.set(bit_of(one.command.ledger));
+  }
+  std::erase_if(takes_, [&](const auto& one) {
+    const std::size_t bit = bit_of(one.command.ledger);
+    if (changed[bit] || !answers(one.command)) {
+      changed.set(bit);
+      return false;
+    }
+    taken.takes.push_back(one.from);
+    taken.command.takes.push_back(one.command);
+    return true;
+  });
   return taken;
 }
 
@@ -98,6 +143,9 @@ std::optional<StrictBatches::Batch> StrictBatches::next(ShardTime now) {
   Batch batch{.command = {.stamp = now}};
   take_first(takes_, kBatchMax, batch.takes, batch.command.takes);
   take_first(settles_, kBatchMax, batch.settles, batch.command.settles);
+  for (const Requester& one : batch.settles) {
+    settling_.erase(one.ticket);
+  }
   return batch;
 }
 
@@ -106,6 +154,7 @@ StrictBatches::Batch StrictBatches::clear() {
   take_first(takes_, SIZE_MAX, all.takes, all.command.takes);
   take_first(settles_, SIZE_MAX, all.settles, all.command.settles);
   under_way_ = false;
+  settling_.clear();
   return all;
 }
 

@@ -9,6 +9,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -28,7 +29,8 @@ class StrictBatches {
 
   // `floor`: what is kept from the class of this request. `no_room`: see StrictTake.
   void decide(NodeId from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
-              bool no_room = false);
+              bool no_room = false, base::TimePoint now = {});
+  // Ignores a copy of one that waits.
   void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);
   // Nobody waits for an entry that is not under way yet.
   [[nodiscard]] bool empty() const { return takes_.empty() && settles_.empty(); }
@@ -42,6 +44,11 @@ class StrictBatches {
   };
   // Takes out the settlements that must not go into the next entry. None while one is under way.
   std::vector<Requester> take_settles(const std::function<bool(const LedgerId&)>& is_declined);
+  // Takes out the acquires that have waited for longer than their nodes do. None while an entry is
+  // under way.
+  std::vector<Requester> take_overdue(base::TimePoint now);
+  // The same for those that `answers` has answered. It sees none that follows a change of its key.
+  Batch take_unchanging(const std::function<bool(const StrictTake&)>& answers);
   // Nothing waits, or another one is under way.
   std::optional<Batch> next(ShardTime now);
   // That was applied, or is in no log.
@@ -57,8 +64,16 @@ class StrictBatches {
                         const OwnedCounters& counters, Outcome& outcome);
 
  private:
-  std::deque<std::pair<Requester, StrictTake>> takes_;
-  std::deque<std::pair<Requester, StrictSettle>> settles_;
+  template <class One>
+  struct Queued {
+    Requester from;
+    One command;
+    base::TimePoint since = {};
+  };
+
+  std::deque<Queued<StrictTake>> takes_;
+  std::deque<Queued<StrictSettle>> settles_;
+  std::unordered_set<Ticket> settling_;  // of those
   bool under_way_ = false;
 };
 

@@ -83,7 +83,7 @@ void Replica::on_role(const raft::RoleChange& role, Instant now) {
 }
 
 void Replica::start_leading(Instant now) {
-  if (leader_ || halted_ || core_.role() != raft::Role::kLeader ||
+  if (leader_ || halted_ || wall_clock_.awaited || core_.role() != raft::Role::kLeader ||
       core_.log().applied() < core_.first_of_term()) {
     return;
   }
@@ -103,9 +103,14 @@ void Replica::start_leading(Instant now) {
                                 .work = work_,
                                 .memory = config_.memory},
                   handover, wall_clock_, std::exchange(awaiting_election_, {}), now);
+  // Before any command, so that a new cluster applies none by the rules of an old version.
+  if (store_.meta().version == kOldestVersion && known_by_all_ > kOldestVersion) {
+    leader_->propose(RaiseVersion{.version = known_by_all_}, now);
+  }
 }
 
 void Replica::stop_leading() {
+  core_.apply_before_durable(false);
   if (leader_) {
     leader_->stop();
     leader_.reset();
@@ -150,7 +155,9 @@ void Replica::cancel_step_down(Instant now) {
 }
 
 void Replica::follow_calendar(const WallClock& clock, Instant now) {
-  wall_clock_ = clock;
+  if (std::exchange(wall_clock_, clock).awaited) {
+    start_leading(now);
+  }
   if (leader_) {
     leader_->follow_calendar(clock, now);
   }

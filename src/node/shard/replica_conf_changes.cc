@@ -71,8 +71,11 @@ std::vector<RaftSend> Replica::removal_probes() const {
 
 bool Replica::place(const PlacementOrder& order, Instant now) {
   placement_.note(order.candidates);
+  // Else each step of the handover would wait for the slow disk. Storage keeps the order of writes.
+  core_.apply_before_durable(leader_ && placement_.is_outrun());
   if (!leader_) {
     placement_.clear();
+    known_by_all_ = placement_.known_by_all(order) >= config_.version ? config_.version : 0;
     return false;
   }
   raise_version(order, now);
@@ -83,6 +86,11 @@ bool Replica::place(const PlacementOrder& order, Instant now) {
   if (change) {
     core_.step(raft::ProposeConf{.change = *change}, now.slow);
     return change->changes.front().kind == raft::ChangeKind::kAddLearner;
+  }
+  if (placement_.is_outrun()) {
+    COVERED("a slow node hands a shard over");
+    leader_->rotation().begin_now(now);
+    return false;
   }
   if (order.balance && config_.bms_term > base::Duration::zero() && !core_.changing_conf() &&
       placement_.leads_too_many()) {

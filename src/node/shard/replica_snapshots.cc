@@ -79,7 +79,7 @@ void Replica::compact(Instant now, Actions& out) {
   const bool awaited = uncompacted_bytes_ <= kAwaitedMost && lags_behind(applied);
   const bool due = applied.value() >= log.snapshot()->last.index.value() + config_.snapshot_every ||
                    (uncompacted_bytes_ > kUncompactedMost && !awaited);
-  if (!due || sending || log.has_incoming_snapshot()) {
+  if (!due || sending || log.has_incoming_snapshot() || applied > log.durable()) {
     return;
   }
   uncompacted_bytes_ = 0;

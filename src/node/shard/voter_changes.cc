@@ -23,11 +23,15 @@ void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
   ineligible_.clear();
   leading_.clear();
   far_.clear();
+  slow_.clear();
   const auto self = std::ranges::find(candidates, node_of(core_.self()), &PlacementCandidate::node);
   bool leaves = false;
   for (const PlacementCandidate& candidate : candidates) {
     if (self != candidates.end() && candidate.region != self->region) {
       far_.insert(candidate.node);
+    }
+    if (candidate.slow) {
+      slow_.insert(candidate.node);
     }
     leading_[candidate.node] = candidate.leading;
     leaves = leaves || (candidate.node == node_of(core_.self()) &&
@@ -36,6 +40,7 @@ void VoterChanges::note(const std::vector<PlacementCandidate>& candidates) {
       ineligible_.insert(candidate.node);
     }
   }
+  must_go_ = ineligible_.contains(node_of(core_.self()));
   if (leaves && !has_successor()) {
     COVERED("a leader that leaves has none but draining voters to hand its office to");
     for (const PlacementCandidate& candidate : candidates) {
@@ -52,6 +57,16 @@ bool VoterChanges::has_far_voter() const {
   });
 }
 
+bool VoterChanges::is_outrun() const {
+  if (!slow_.contains(node_of(core_.self()))) {
+    return false;
+  }
+  const auto voters = core_.membership().voters.ids();
+  return 2 * std::ranges::count_if(
+                 voters, [&](auto id) { return !slow_.contains(node_of(id)) && is_there(id); }) >
+         std::ssize(voters);
+}
+
 bool VoterChanges::has_successor() const {
   const auto voters = core_.membership().voters.ids();
   return std::any_of(voters.begin(), voters.end(), [&](const raft::ReplicaId id) {
@@ -63,13 +78,14 @@ std::optional<raft::ReplicaId> VoterChanges::successor(bool behind, bool near) c
   const auto ids = core_.membership().voters.ids();
   std::vector<raft::ReplicaId> order(ids.upper_bound(core_.self()), ids.end());
   order.insert(order.end(), ids.begin(), ids.lower_bound(core_.self()));
+  const auto rank = [&](auto id) { return std::pair(slow_.contains(node_of(id)), leading(id)); };
   std::optional<raft::ReplicaId> best;
   for (const raft::ReplicaId id : order) {
     const auto progress = core_.membership().progress.find(id);
     if (!ineligible_.contains(node_of(id)) && progress != core_.membership().progress.end() &&
         progress->second.active() && !(near && far_.contains(node_of(id))) &&
         (behind || progress->second.match() >= core_.log().committed()) &&
-        (!best || leading(id) < leading(*best))) {
+        (must_go_ || !slow_.contains(node_of(id))) && (!best || rank(id) < rank(*best))) {
       best = id;
     }
   }

@@ -40,6 +40,7 @@ class VoterChanges final : public Successors {
     return ineligible_.contains(node);
   }
   [[nodiscard]] bool has_far_voter() const override;
+  [[nodiscard]] bool is_outrun() const override;
   // Some other voter, up to date or not, may lead next.
   [[nodiscard]] bool has_successor() const override;
   // Of the voters that may lead and have all committed entries, the one whose node leads the fewest
@@ -79,7 +80,9 @@ class VoterChanges final : public Successors {
   const TokenStore& store_;
   const StateCheck& check_;
   std::set<base::NodeId> ineligible_;
-  std::set<base::NodeId> far_;                   // in other regions
+  std::set<base::NodeId> slow_;
+  bool must_go_ = false;        // this node drains or leaves, so a slow successor will do
+  std::set<base::NodeId> far_;  // in other regions
   std::map<base::NodeId, std::size_t> leading_;  // shards, as each node said last
   std::map<raft::ReplicaId, base::TimePoint> last_seen_;
   std::map<raft::ReplicaId, std::pair<raft::Index, base::TimePoint>> learned_;  // and since when

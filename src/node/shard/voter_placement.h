@@ -37,6 +37,7 @@ struct PlacementCandidate {
   std::size_t replicas = 0;
   std::size_t leading = 0;
   ClusterVersion version = kOldestVersion;  // the newest that its program knows
+  bool slow = false;                        // it leads only if no other voter can
 };
 
 struct PlacementView {

@@ -62,6 +62,7 @@ struct ShardView {
   std::vector<std::pair<std::string, std::string>> problems = {};
   // In a cluster with several regions: the one without which the shard has no quorum.
   std::optional<std::string> needs_region = {};
+  std::vector<std::string> caught_up = {};  // members that answered, and have nearly all of its log
 };
 struct BucketView {
   std::string node;

@@ -83,6 +83,7 @@ Reason Decision::why() const {
     case Verdict::kNoRights:
     case Verdict::kUncertain:
     case Verdict::kDraining:
+    case Verdict::kOverloaded:
       return Reason::kUnavailable;
     case Verdict::kUnknownLimit:
     case Verdict::kBadRequest:
@@ -109,6 +110,7 @@ bool cast_shadow(Decision& decision) {
     case Verdict::kUnknownLimit:
     case Verdict::kBadRequest:
     case Verdict::kDraining:
+    case Verdict::kOverloaded:
     case Verdict::kKeyMissing:
     case Verdict::kKeyUnwanted:
     case Verdict::kUnknownPriority:

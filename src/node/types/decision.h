@@ -45,6 +45,7 @@ enum class Verdict : std::uint8_t {
   kUnknownPriority,  // none of the limit's classes
   kIdUnwanted,       // only strict limits know ids
   kChargeUnwanted,   // only with `overdraft: charge`
+  kOverloaded,       // turned away before the node began it: nothing was taken
 };
 
 // One acquire. Views live only for the call.

@@ -204,6 +204,7 @@ struct DecisionRequest {
   base::Duration attempt_age{0};  // if the attempt began in an earlier term; otherwise zero
   bool only_counts = false;  // it is served anyway, and only adds to the key's use (protocol 6.23)
   base::Boxed<AdvanceAsk> advance = {};
+  base::Duration sent{0};  // on its sender's slow line; zero: it is decided however late it comes
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -545,6 +546,17 @@ struct SnapshotHave {
   std::uint64_t have = 0;  // bytes, from the beginning
 };
 
+// ---- the wall time (protocol 8.9) ----
+
+struct ClockQuery {
+  base::Duration asked{0};  // on its sender's slow line
+};
+struct ClockReply {
+  base::Duration asked{0};  // of the query
+  std::int64_t own_ms = 0;
+  std::int64_t agreed_ms = 0;  // 0: the sender has none yet
+};
+
 using PeerMessage =
     std::variant<OpenSessionRequest, OpenSessionReply, RenewRequest, RenewReply, ConfigHint,
                  LeaderHint, RightsNotice, ShrunkNotice, LeaseRequest, LeaseReply, DecisionRequests,
@@ -554,6 +566,6 @@ using PeerMessage =
                  ForwardedSettleRequest, ForwardedSettleReply, SlotSettleRequest, SlotSettleReply,
                  SlotsQuery, SlotsReport, SlotsEnded, AdaptReports, AdaptNotices, BackupRequest,
                  BackupReply, UsageRequest, UsageReply, SlotRenewRequest, SlotRenewed,
-                 AdvanceRecall, DeputyRequests, DeputyReplies>;
+                 AdvanceRecall, DeputyRequests, DeputyReplies, ClockQuery, ClockReply>;
 
 }  // namespace brigade::node

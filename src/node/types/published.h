@@ -44,7 +44,18 @@ struct LoadReport {
   double http_ms_p99 = 0;
   double queue_ms = 0;  // how long work waited for the loop, at worst
   double offered_per_s = 0;
-  bool pressed = false;  // too busy to be given more
+  bool pressed = false;              // too busy to be given more
+  double sync_ms = 0;                // how long a synced write waits for the disk, typically
+  std::int64_t clock_offset_ms = 0;  // its wall clock is so far ahead of the agreed time
+  bool overloaded = false;  // requests wait at its connections for long, or are turned away
+  // It lags far behind the other voters, and so is given no leadership (protocol 8.8).
+  bool slow_disk = false;
+  bool slow_loop = false;
+
+  [[nodiscard]] bool is_slow() const { return slow_disk || slow_loop; }
+  [[nodiscard]] bool has_wrong_clock() const {
+    return clock_offset_ms > 1000 || clock_offset_ms < -1000;
+  }
 };
 // Changes all the time; an opaque digest to gossip.
 struct NodeDigest {

@@ -10,6 +10,7 @@ namespace brigade::node {
 struct WallClock {
   std::int64_t read_ms = 0;  // Unix time; 0: the clock was not read yet
   base::TimePoint read_at;   // slow line
+  bool awaited = false;      // it is not known, because no other node has told its time yet
 
   [[nodiscard]] bool known() const { return read_ms != 0; }
   [[nodiscard]] std::int64_t ms_at(base::Instant now) const {

@@ -48,6 +48,7 @@ class Meter : public Alone {
     declare({spec});
   }
 
+  void lists_at(std::int64_t wall_ms) { wall_ms_ = wall_ms; }
   void clock_shows(std::int64_t wall_ms) {
     wall_ms_ = wall_ms;
     node().wall_clock(wall_ms, now());
@@ -297,6 +298,7 @@ TEST_SUITE("node/usage") {
       for (int i = 0; i < spends; ++i) {
         meter.spend("trial-" + std::to_string(i % 20), 3);
       }
+      meter.lists_at(kNoon + kDayMs);
       Uses expected = meter.uses();
       REQUIRE(expected["trial-0"].second == (spends == 1 ? 3 : 30));
       meter.spend("trial-ann", 1);

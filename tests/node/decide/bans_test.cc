@@ -306,6 +306,8 @@ TEST_CASE("bans: a retry is admitted if its id is still on its way to the log wh
   };
   AcquireRequest once = of_key("strict", "bot", 1);
   once.id = "order-1";
+  // Behind this one, the refusal goes through the log.
+  REQUIRE_FALSE(gate.node().acquire(of_key("strict", "bot", 0), 1000, gate.now()));
   begin(of_key("strict", "bot", 3), 1001);  // its refusal begins the ban
   begin(once, 1002);
   REQUIRE(gate.decided(std::nullopt, 1001).ban_left > Duration::zero());

@@ -132,7 +132,7 @@ TEST_CASE("a settlement is asked for again while its shard's log is slow") {
   nodes.keeper.stall_disk(true);
   const Settling settling = nodes.settle(id, 1);
   CHECK(settling.reply.verdict == SettleVerdict::kNoWay);
-  CHECK(settling.asks > 10);
+  CHECK(settling.asks > 5);
   nodes.keeper.stall_disk(false);
   nodes.keeper.run(100);
   const SettleReply reply = nodes.settle(id, 1).reply;

@@ -176,15 +176,29 @@ TEST_CASE("a copy does not follow another one into the log, where a refill would
   Leader leader(quick_limit(true));
   REQUIRE(leader.ask(leader.request(1, 10)).verdict == Verdict::kAdmitted);
   leader.stall_disk(true);
+  // Behind an admission, the refusal goes through the log.
   for (int copy = 0; copy < 2; ++copy) {
-    leader.receive(DecisionRequests{.all = {leader.request(2, 3)}});
+    leader.receive(DecisionRequests{.all = {leader.request(2, 0), leader.request(3, 3)}});
     leader.run(150);
   }
   leader.stall_disk(false);
   const auto replies = leader.replies<DecisionReplies>();
   REQUIRE(replies.size() == 1);
-  CHECK(replies.front().all.at(0).verdict == Verdict::kRefused);
+  REQUIRE(replies.front().all.size() == 2);
+  CHECK(replies.front().all.back().verdict == Verdict::kRefused);
   CHECK(leader.level() >= Tokens::whole(3));
+}
+
+TEST_CASE("a copy that was under way for over a second is sent back, unless it has no date") {
+  Leader leader(quick_limit());
+  const auto sent_at = [&](Ticket ticket, int ms) {
+    DecisionRequest request = leader.request(ticket, 1);
+    request.sent = base::milliseconds(ms);
+    return leader.ask(request);
+  };
+  REQUIRE(sent_at(1, 5000).verdict == Verdict::kAdmitted);
+  CHECK(sent_at(2, 3900).elsewhere);
+  CHECK(sent_at(2, 0).verdict == Verdict::kAdmitted);
 }
 
 TEST_CASE("a copy for an earlier leader takes neither tokens nor a slot") {

@@ -1,0 +1,129 @@
+#include "node/cluster/agreed_clock.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+namespace brigade::node {
+namespace {
+
+constexpr base::Duration kClockRound = base::seconds(1);
+constexpr base::Duration kFirstClockRounds = base::milliseconds(100);
+constexpr base::Duration kThirdClockAwaited = base::seconds(2);
+constexpr std::int64_t kLatestWallMs = std::int64_t{1} << 53U;
+
+}  // namespace
+
+bool AgreedClock::is_jump(std::int64_t own_ms, base::Instant now) const {
+  return !own_.known() || std::abs(own_ms - own_.ms_at(now)) > kCloseMs;
+}
+
+void AgreedClock::read(std::int64_t own_ms, base::Instant now) {
+  const bool jumped = is_jump(own_ms, now);
+  own_ = {.read_ms = own_ms, .read_at = now.slow};
+  agreed_ = alone_ ? own_ : agreed_;
+  next_round_ = jumped ? now.slow : next_round_;
+}
+
+ClockQuery AgreedClock::begin_round(std::size_t others, bool waits, base::Instant now) {
+  others_ = others;
+  alone_ = others == 0 && !waits;
+  agreed_ = alone_ ? own_ : agreed_;
+  if (agreed_.known() || round_began_ == base::TimePoint{}) {
+    std::erase_if(round_trips_, [&](const auto& one) { return !readings_.contains(one.first); });
+    readings_.clear();
+    round_began_ = now.slow;
+  }
+  next_round_ = now.slow + (agreed_.known() ? kClockRound : kFirstClockRounds);
+  return {.asked = now.slow.time_since_epoch()};
+}
+
+ClockReply AgreedClock::answer(const ClockQuery& query, base::Instant now) const {
+  return {.asked = query.asked,
+          .own_ms = own_.ms_at(now),
+          .agreed_ms = agreed_.known() ? agreed_.ms_at(now) : 0};
+}
+
+void AgreedClock::on(NodeId from, const ClockReply& reply, base::Instant now) {
+  const base::TimePoint asked(reply.asked);
+  if (others_ == 0 || asked < round_began_ || asked > now.slow ||
+      std::min(reply.own_ms, reply.agreed_ms) < 0 ||
+      std::max(reply.own_ms, reply.agreed_ms) > kLatestWallMs) {
+    return;
+  }
+  base::Duration& least = round_trips_.try_emplace(from, now.slow - asked).first->second;
+  least = std::min(now.slow - asked, least + least / 16);
+  // The other clock was read during the round trip. A time that fits is left as it is.
+  const std::int64_t trip_ms = (now.slow - asked) / base::milliseconds(1) + 2;
+  const auto present = [&](std::int64_t read_ms) {
+    for (const WallClock& clock : {time(now), own_}) {
+      if (const std::int64_t ahead = clock.ms_at(now) - read_ms;
+          clock.known() && ahead >= -2 && ahead <= trip_ms) {
+        return clock;
+      }
+    }
+    const bool was_ahead = agreed_.known() && agreed_.ms_at(now) - read_ms > trip_ms &&
+                           agreed_.ms_at(now) - read_ms <= trip_ms + kCloseMs;
+    return WallClock{.read_ms = read_ms + (was_ahead ? trip_ms : 0), .read_at = now.slow};
+  };
+  const WallClock& theirs = readings_[from] = present(reply.own_ms);
+  if (!agreed_.known()) {
+    // Two clocks that differ wait for a third. Then the earlier one counts, since it ends nothing.
+    const bool differ = std::abs(theirs.ms_at(now) - own_.ms_at(now)) > kCloseMs;
+    first_reply_ = std::min(first_reply_, now.slow);
+    if (reply.agreed_ms == 0 && differ && readings_.size() < std::min<std::size_t>(others_, 2) &&
+        now.slow < first_reply_ + kThirdClockAwaited) {
+      return;
+    }
+    std::vector<std::int64_t> shown{own_.ms_at(now)};
+    for (const auto& [id, clock] : readings_) {
+      shown.push_back(clock.ms_at(now));
+    }
+    std::ranges::sort(shown);
+    agreed_ = present(reply.agreed_ms != 0 ? reply.agreed_ms : shown[(shown.size() - 1) / 2]);
+  }
+  take_median(now);
+}
+
+void AgreedClock::take_median(base::Instant now) {
+  std::vector<WallClock> clocks{own_};
+  for (const auto& [id, clock] : readings_) {
+    clocks.push_back(clock);
+  }
+  clocks.resize(std::max(clocks.size(), others_ + 1) | 1U, agreed_);
+  std::ranges::stable_sort(clocks, {}, [&](const WallClock& clock) { return clock.ms_at(now); });
+  agreed_ = clocks[clocks.size() / 2];
+}
+
+void AgreedClock::skip(std::int64_t ms, base::Instant now) {
+  own_.read_ms += own_.known() ? ms : 0;
+  agreed_.read_ms += agreed_.known() ? ms : 0;
+  readings_.clear();
+  round_began_ = now.slow + base::Duration(1);
+}
+
+std::int64_t AgreedClock::offset_ms(base::Instant now) const {
+  return agreed_.known() ? own_.ms_at(now) - agreed_.ms_at(now) : 0;
+}
+
+base::Duration AgreedClock::round_trip() const {
+  base::Duration longest{0};
+  for (const auto& [id, trip] : round_trips_) {
+    longest = std::max(longest, trip);
+  }
+  return longest;
+}
+
+WallClock AgreedClock::time(base::Instant now) const {
+  if (!agreed_.known()) {
+    return {.read_at = {}, .awaited = own_.known()};
+  }
+  if (std::abs(offset_ms(now)) <= kCloseMs) {
+    return own_;
+  }
+  const std::int64_t now_ms = agreed_.ms_at(now);
+  return {.read_ms = now_ms,
+          .read_at = agreed_.read_at + base::milliseconds(now_ms - agreed_.read_ms)};
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,54 @@
+// The wall time that a node uses: the median of its own clock and those of a few voters
+// (protocol 8.9). A clock that has not answered counts as showing the last agreed time, carried
+// forward. So only a majority can move that time.
+//
+// Threads: single-threaded (owner: node).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "node/types/messages.h"
+#include "node/types/wall_clock.h"
+
+namespace brigade::node {
+
+class AgreedClock {
+ public:
+  // A clock this close to the agreed time is used as it is.
+  static constexpr std::int64_t kCloseMs = 50;
+
+  void read(std::int64_t own_ms, base::Instant now);
+  [[nodiscard]] bool is_jump(std::int64_t own_ms, base::Instant now) const;
+  [[nodiscard]] base::TimePoint next_round() const { return next_round_; }
+  // Send the query to so many `others`. With none, the own clock counts alone, unless `waits`.
+  ClockQuery begin_round(std::size_t others, bool waits, base::Instant now);
+  // Requires: has_reading().
+  [[nodiscard]] ClockReply answer(const ClockQuery& query, base::Instant now) const;
+  void on(NodeId from, const ClockReply& reply, base::Instant now);
+  // For simulations: so much time passes at once, on the wall clocks only.
+  void skip(std::int64_t ms, base::Instant now);
+
+  [[nodiscard]] bool has_reading() const { return own_.known(); }
+  [[nodiscard]] WallClock time(base::Instant now) const;
+  // How far the own clock is ahead.
+  [[nodiscard]] std::int64_t offset_ms(base::Instant now) const;
+  // To the farthest of the nodes that answer, when nothing is queued.
+  [[nodiscard]] base::Duration round_trip() const;
+
+ private:
+  void take_median(base::Instant now);
+
+  WallClock own_;
+  WallClock agreed_;
+  std::size_t others_ = 0;
+  bool alone_ = false;
+  std::map<NodeId, WallClock> readings_;  // of this round
+  std::map<NodeId, base::Duration> round_trips_;
+  base::TimePoint round_began_{};
+  base::TimePoint first_reply_ = base::kNever;
+  base::TimePoint next_round_ = base::kNever;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,63 @@
+#include "node/cluster/lag_detector.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+namespace brigade::node {
+namespace {
+
+constexpr double kLagFactor = 4;
+constexpr double kSlowSyncMs = 20;
+constexpr double kSlowLoopMs = 50;
+// Longer than gossip takes to tell that the others are slow too.
+constexpr int kLagSamples = 4;
+constexpr int kWellSamples = 10;
+constexpr int kLoopDoublings = 7;
+constexpr base::Duration kLoopMovesKept = std::chrono::minutes(30);
+
+// Of an even number, the higher of the middle two.
+double median_of(std::vector<double> values) {
+  std::ranges::sort(values);
+  return values[values.size() / 2];
+}
+
+}  // namespace
+
+void LagDetector::Sign::observe(double value, double threshold, int begins_after, int ends_after) {
+  const bool lags = value >= (on ? threshold / 2 : threshold);
+  against = lags == on ? 0 : against + 1;
+  if (against >= (on ? ends_after : begins_after)) {
+    *this = {.on = lags};
+  }
+}
+
+void LagDetector::observe(LoadReport& own, std::span<const LoadReport> others,
+                          base::TimePoint now) {
+  std::vector<double> syncs;
+  std::vector<double> loops;
+  for (const LoadReport& other : others.empty() ? std::span<const LoadReport>(&own, 1) : others) {
+    syncs.push_back(other.sync_ms);
+    loops.push_back(other.queue_ms);
+  }
+  disk_.observe(own.sync_ms, std::max(kSlowSyncMs, kLagFactor * median_of(syncs)), kLagSamples,
+                kWellSamples);
+  // A hot key makes its next leader lag, so each move doubles the wait for the next.
+  loop_moves_ = now < moves_forgotten_at_ ? loop_moves_ : 0;
+  loop_.observe(own.queue_ms, std::max(kSlowLoopMs, kLagFactor * median_of(loops)),
+                kLagSamples << loop_moves_, kWellSamples);
+  const auto slow_loops =
+      std::ranges::count(others, true, &LoadReport::slow_loop) + (loop_.on ? 1 : 0);
+  if (slow_loops > std::exchange(slow_loops_, slow_loops)) {
+    loop_moves_ = std::min(loop_moves_ + 1, kLoopDoublings);
+    moves_forgotten_at_ = now + kLoopMovesKept;
+  }
+  own.slow_disk = disk_.on;
+  own.slow_loop = loop_.on;
+  syncs.push_back(own.sync_ms);
+  usual_sync_ = std::chrono::duration_cast<base::Duration>(
+      std::chrono::duration<double, std::milli>(std::min(median_of(syncs), 1000.0)));
+}
+
+}  // namespace brigade::node

@@ -1,0 +1,74 @@
+#include "node/cluster/request_room.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <numeric>
+
+namespace brigade::node {
+
+void RequestRoom::enter(base::TimePoint now) {
+  advance(now);
+  ++entered_.front();
+  was_busy_ = was_busy_ || 2 * taken() >= size_;
+}
+
+void RequestRoom::leave(base::TimePoint since, base::TimePoint now) {
+  advance(now);
+  const auto age = static_cast<std::size_t>(interval_ - since.time_since_epoch() / kInterval);
+  if (age < entered_.size() && entered_[age] > 0) {
+    --entered_[age];
+  }
+}
+
+// A request may wait for the entry before its own, and each entry for the sync before its own. The
+// first milliseconds count less, since load itself adds them.
+void RequestRoom::set_base(base::Duration sync, base::Duration round_trip) {
+  base_ = 4 * std::max(sync / 2, sync - base::milliseconds(4)) +
+          3 * std::max(round_trip / 4, round_trip - base::milliseconds(4));
+}
+
+// A commit passes through about three times as many queues, and must be in time beside a flood that
+// needs none. The cap keeps a few stuck requests from counting for all.
+void RequestRoom::note_delay(base::Duration took, bool logged) {
+  ++answers_;
+  delays_ += std::clamp((took - base_) * (logged ? 1 : 3), base::Duration::zero(), 10 * kTarget);
+}
+
+std::int64_t RequestRoom::taken() const {
+  return std::accumulate(entered_.begin(), entered_.end(), std::int64_t{0});
+}
+
+double RequestRoom::fill(base::TimePoint now) {
+  advance(now);
+  return static_cast<double>(taken()) / static_cast<double>(size_);
+}
+
+void RequestRoom::advance(base::TimePoint now) {
+  constexpr std::int64_t kForgottenAfter = 64;  // intervals
+  const std::int64_t present = now.time_since_epoch() / kInterval;
+  for (interval_ = std::max(interval_, present - kForgottenAfter); interval_ < present;
+       ++interval_) {
+    resize();
+    std::shift_right(entered_.begin(), entered_.end(), 1);
+    entered_.front() = 0;
+  }
+}
+
+void RequestRoom::resize() {
+  const base::Duration allowed = answers_ * kTarget;
+  if (delays_ > allowed) {
+    size_ -= size_ / (delays_ > 2 * allowed ? 5 : 16);
+  } else if (was_busy_) {
+    size_ += size_ / (2 * delays_ < allowed ? 4 : 16);
+  } else {
+    // So that a sudden flood finds no large room, and a stall leaves no small one.
+    size_ += (kUsual - size_) / 16;
+  }
+  size_ = std::clamp(size_, kLeast, kMost);
+  was_busy_ = false;
+  answers_ = 0;
+  delays_ = {};
+}
+
+}  // namespace brigade::node

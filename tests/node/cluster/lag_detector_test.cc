@@ -1,0 +1,46 @@
+#include "node/cluster/lag_detector.h"
+
+#include <vector>
+
+#include <doctest/doctest.h>
+
+namespace brigade::node::lag_detector_test {
+
+struct Watched {
+  // How many samples it takes until the node is `slow` or not; 0: it never is.
+  int samples_until(bool slow, LoadReport own, const std::vector<LoadReport>& others = {{}, {}}) {
+    for (int samples = 1; samples <= 100; ++samples) {
+      detector.observe(own, others, now += base::seconds(1));
+      if (own.is_slow() == slow) {
+        return samples;
+      }
+    }
+    return 0;
+  }
+  LagDetector detector;
+  base::TimePoint now;
+};
+
+TEST_CASE("a disk is slow only beside a majority of fast ones") {
+  const LoadReport slow{.sync_ms = 100};
+  Watched node;
+  CHECK(node.samples_until(true, slow, {}) == 0);
+  CHECK(node.samples_until(true, slow, {slow, {}}) == 0);
+  CHECK(node.samples_until(true, {.sync_ms = 10}) == 0);
+  CHECK(node.samples_until(true, slow) == 4);
+  CHECK(node.samples_until(false, slow) == 0);
+  CHECK(node.samples_until(false, slow, {slow, slow}) == 10);
+}
+
+TEST_CASE("each move for a lagging loop, of any voter, doubles the wait for the next") {
+  const LoadReport lagging{.queue_ms = 80};
+  Watched node;
+  CHECK(node.samples_until(true, lagging) == 4);
+  CHECK(node.samples_until(false, {}) == 10);
+  CHECK(node.samples_until(true, lagging, {{.slow_loop = true}, {}}) == 16);
+  CHECK(node.samples_until(false, {}) == 10);
+  node.now += base::seconds(3600);
+  CHECK(node.samples_until(true, lagging) == 4);
+}
+
+}  // namespace brigade::node::lag_detector_test
