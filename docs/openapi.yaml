@@ -1288,7 +1288,7 @@ components:
           schema: {$ref: "#/components/schemas/Error"}
     Unavailable:
       description: This node cannot answer now. After `uncertain`, the request may have been charged.
-      x-codes: [no_rights, uncertain, draining, too_many_waiting, no_leader, unavailable, not_ready]
+      x-codes: [no_rights, uncertain, draining, too_many_waiting, overloaded, no_leader, unavailable, not_ready]
       headers:
         Retry-After: {$ref: "#/components/headers/Retry-After"}
       content:
@@ -1882,6 +1882,7 @@ components:
         votes: {type: integer, description: The number of shards in which the member is a voter.}
         version: {type: string, nullable: true, description: The version of its binary.}
         cluster_version: {type: integer, description: The newest cluster version that its binary supports.}
+        troubles: {type: array, items: {type: string}, description: "Any of `overloaded`, `slow_disk`, `slow_loop` and `wrong_clock`."}
     Load:
       description: monitoring.md explains each value.
       type: object
@@ -1903,6 +1904,8 @@ components:
         queue_ms: {type: number}
         offered_per_s: {type: number}
         pressed: {type: boolean}
+        sync_ms: {type: number}
+        clock_offset_ms: {type: integer, format: int64}
     Shards:
       type: object
       required: [shards]
@@ -1921,6 +1924,7 @@ components:
         outgoing: {$ref: "#/components/schemas/Names"}
         commit: {type: integer, format: int64, nullable: true, description: Null if the answering node has no replica.}
         applied: {type: integer, format: int64, nullable: true}
+        caught_up: {type: array, items: {type: string}, description: The members that answered and have nearly all of its log.}
         needs_region: {type: string, description: "In a cluster with several regions, the one without which the shard has no quorum. Missing if there is none."}
         problems:
           description: Replicas that have halted or diverged.

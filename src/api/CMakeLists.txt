@@ -86,5 +86,7 @@ brigade_room(api
     redis/redis_server.cc
     redis/redis_session.cc
     socket/client_socket.cc
+    socket/intake.cc
+    socket/intake_queue.cc
   DEPS brigade_zones brigade_access brigade_secure brigade_node brigade_base brigade_asio nlohmann_json::nlohmann_json
   PRIVATE_DEPS brigade_http_parser brigade_yaml)

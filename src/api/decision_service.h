@@ -63,6 +63,12 @@ class DecisionService {
   virtual void begin_batch() {}
   virtual void end_batch() {}
 
+  // From 1 on, further requests should wait at their connections (protocol O1).
+  virtual double room_taken() { return 0; }
+  // While it is on, acquires get Verdict::kOverloaded. Charges and settlements are carried out.
+  // Returns whether it was on.
+  virtual bool turn_away(bool /*on*/) { return false; }
+
   // Decides now, or parks the request, returns nullopt and later calls receiver.decided(token)
   // once. Tokens are the receiver's own names for its requests, unique while parked.
   virtual std::optional<node::Decision> acquire(Protocol protocol,
@@ -130,6 +136,24 @@ class DecisionService {
   virtual std::string not_ready_because() const = 0;
   // Prometheus text format 0.0.4.
   virtual std::string metrics() const = 0;
+};
+
+// If `on`, the service turns acquires away while this lives.
+class TurningAway {
+ public:
+  TurningAway(DecisionService& service, bool on)
+      : service_(service), ends_(on && !service.turn_away(true)) {}
+  TurningAway(const TurningAway&) = delete;
+  TurningAway& operator=(const TurningAway&) = delete;
+  ~TurningAway() {
+    if (ends_) {
+      service_.turn_away(false);
+    }
+  }
+
+ private:
+  DecisionService& service_;
+  bool ends_;
 };
 
 }  // namespace brigade::api

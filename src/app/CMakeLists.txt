@@ -10,6 +10,7 @@ brigade_room(app
     config_file.cc
     config_flags.cc
     exposure.cc
+    load_warnings.cc
     log_format.cc
     log_warning.cc
     node_metrics.cc

@@ -28,6 +28,19 @@ void AdminGateway::serve(node::Node& node, ProcessFacts facts) {
   facts_ = std::move(facts);
 }
 
+std::int64_t AdminGateway::wall_ms() const {
+  if (node_ == nullptr) {
+    return host::Clock::wall_ms();
+  }
+  // A clock that has just been set counts at once if the node is alone.
+  const base::Instant now = clock_.now();
+  const std::int64_t own_ms = host::Clock::wall_ms();
+  if (node_->notice_jump(own_ms, now)) {
+    calls_.touch();
+  }
+  return node_->agreed_time().known() ? node_->agreed_time().ms_at(now) : own_ms;
+}
+
 void AdminGateway::admin(node::AdminRequest request, const std::string& who,
                          std::function<void(const node::AdminReply&)> answer) {
   const auto replaced = api::overrides_replaced_by(request);
@@ -82,7 +95,7 @@ bool AdminGateway::in_background(const std::function<void()>& work,
 
 void AdminGateway::record(std::vector<node::ChangeEvent> events, const std::string& who) {
   for (node::ChangeEvent& event : events) {
-    event.at_ms = host::Clock::wall_ms();
+    event.at_ms = wall_ms();
     event.node = node_->config().name;
     event.who = who;
     spdlog::info("{}", api::event_text(event));
@@ -134,7 +147,7 @@ void AdminGateway::deliver(std::vector<node::AdminAnswer>& answers) {
       }
       view.cluster_id = facts_.cluster;
       view.cluster_name = facts_.cluster_name;
-      history_.saw(view, host::Clock::wall_ms());
+      history_.saw(view, wall_ms());
     }
     found.mapped()(answer.reply);
   }
@@ -153,7 +166,7 @@ void AdminGateway::follow_adaptive_limits() {
 
 void AdminGateway::follow_cluster() {
   follow_adaptive_limits();
-  const std::int64_t wall_ms = host::Clock::wall_ms();
+  const std::int64_t wall_ms = this->wall_ms();
   const node::NodeConfig& self = node_->config();
   history_.saw({.id = self.id, .name = self.name, .state = "alive", .addresses = {}, .home = {}},
                node_->peers(), wall_ms);

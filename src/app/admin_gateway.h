@@ -61,6 +61,9 @@ class AdminGateway final : public api::AdminService {
   }
   [[nodiscard]] const api::ClusterHistory* history() const override { return &history_; }
 
+  // The agreed time; this machine's while there is none.
+  [[nodiscard]] std::int64_t wall_ms() const;
+
  private:
   using AdminDone = std::function<void(const node::AdminReply&)>;
 

@@ -6,7 +6,6 @@
 #include <asio/ip/tcp.hpp>
 
 #include "app/own_names.h"
-#include "host/clock.h"
 #include "net/address.h"
 #include "net/peer_sockets.h"
 
@@ -41,15 +40,17 @@ base::Result<Listening> listen(asio::io_context& io, const std::string& address,
 base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& options,
                                    const Place& place, api::DecisionService& gateway,
                                    api::AdminService& admin) {
+  intake_ = std::make_unique<api::Intake>(io, gateway);
   if (options.redis != "off") {
     auto listening = listen(io, options.redis, "--redis", place.host);
     if (!listening) {
       return listening.error();
     }
     redis_address_ = listening->address;
-    redis_.emplace(
-        io, std::move(listening->acceptor), gateway,
-        api::RedisLimits{.connections = {.all = place.connections_max}, .tls = place.tls});
+    redis_.emplace(io, std::move(listening->acceptor), gateway,
+                   api::RedisLimits{.connections = {.all = place.connections_max},
+                                    .tls = place.tls,
+                                    .intake = intake_.get()});
   }
   if (options.http != "off") {
     auto listening = listen(io, options.http, "--http", place.host);
@@ -57,11 +58,12 @@ base::Status ClientListeners::open(asio::io_context& io, const NodeOptions& opti
       return listening.error();
     }
     http_address_ = listening->address;
-    http_.emplace(
-        std::move(listening->acceptor), api::HttpServices{gateway, admin},
-        [] { return host::Clock::wall_ms(); },
-        api::HttpLimits{.connections = {.all = place.connections_max}, .tls = place.tls},
-        own_names(options));
+    http_.emplace(std::move(listening->acceptor), api::HttpServices{gateway, admin},
+                  place.wall_clock,
+                  api::HttpLimits{.connections = {.all = place.connections_max},
+                                  .tls = place.tls,
+                                  .intake = intake_.get()},
+                  own_names(options));
     http_->set_open_levels([this](const std::string& limit) {
       return envoy_ ? envoy_->open_levels(limit) : std::vector<std::string>();
     });
@@ -96,8 +98,9 @@ base::Status ClientListeners::open_envoy(asio::io_context& io, const NodeOptions
   envoy_address_ = all.front().address;
   envoy_.emplace(io, gateway, admin, std::move(envoy));
   for (Listening& one : all) {
-    envoy_->listen(std::move(one.acceptor),
-                   {.connections = {.all = place.connections_max}, .tls = place.tls});
+    envoy_->listen(
+        std::move(one.acceptor),
+        {.connections = {.all = place.connections_max}, .tls = place.tls, .intake = intake_.get()});
   }
   return base::ok();
 }
@@ -110,6 +113,7 @@ void ClientListeners::flush() {
   if (redis_) {
     redis_->flush();
   }
+  intake_->wake();
 }
 
 void ClientListeners::renew_callers() {
@@ -137,6 +141,7 @@ void ClientListeners::close() {
   redis_.reset();
   http_.reset();
   envoy_.reset();
+  intake_.reset();
 }
 
 }  // namespace brigade::app

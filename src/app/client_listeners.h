@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,6 +25,7 @@ class ClientListeners {
     std::string host;  // stands for this machine where a listener has all addresses
     std::size_t connections_max = 10'000;  // of each protocol
     api::ClientTls* tls = nullptr;         // null: clients speak in the clear
+    api::HttpSession::WallClock wall_clock;
   };
   // Opens them all, or says which address is in the way. Requires: `io`, both services and what
   // `place` names outlive this.
@@ -42,6 +44,8 @@ class ClientListeners {
   [[nodiscard]] const std::string& http_address() const { return http_address_; }
   [[nodiscard]] const std::string& envoy_address() const { return envoy_address_; }
 
+  // Requires: open().
+  [[nodiscard]] api::Intake& intake() const { return *intake_; }
   // Writes out what was decided in this turn.
   void flush();
   // The users were replaced.
@@ -54,6 +58,7 @@ class ClientListeners {
   base::Status open_envoy(asio::io_context& io, const NodeOptions& options, const Place& place,
                           api::DecisionService& gateway, api::AdminService& admin);
 
+  std::unique_ptr<api::Intake> intake_;
   std::optional<api::RedisServer> redis_;
   std::optional<api::HttpServer> http_;
   std::optional<EnvoyPort> envoy_;

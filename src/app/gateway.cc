@@ -99,6 +99,29 @@ void Gateway::park(const RequestContext& context, std::size_t parts, const Parts
   calls_.touch();
 }
 
+// A shadow limit admits every request. That can be said here unless the node has a part in it.
+bool Gateway::may_turn_away(const node::AcquireRequest& request, bool alone) const {
+  const bucket::LimitSpec* const spec = declared_limit(std::string(request.limit));
+  return !request.charge && (spec == nullptr || !spec->shadow ||
+                             (alone && !request.reserve && !spec->has_slots() && !spec->count_all));
+}
+
+node::Decision Gateway::turned_away(api::Protocol protocol, std::string_view limit) {
+  node::Decision decision{.verdict = node::Verdict::kOverloaded};
+  const bucket::LimitSpec* const spec = declared_limit(std::string(limit));
+  const bool known = limit == kThrottleLimit || spec != nullptr;
+  if (spec != nullptr && spec->shadow) {
+    decision = {.verdict = node::Verdict::kAdmitted,
+                .source = node::Source::kShadow,
+                .reason = node::Reason::kUnavailable,
+                .burst = spec->burst,
+                .rate = spec->rate};
+  }
+  page_.invalidate();
+  metrics_.decided(protocol, known ? limit : "", decision, {}, {});
+  return decision;
+}
+
 template <class Decide, class Parts>
 std::optional<node::Decision> Gateway::decide(const RequestContext& context, std::size_t parts,
                                               const Parts& part, const Decide& by) {
@@ -121,6 +144,9 @@ std::optional<node::Decision> Gateway::acquire(api::Protocol protocol,
   if (node_ == nullptr) {
     return no_node();
   }
+  if (turns_away_ && may_turn_away(request, true)) {
+    return turned_away(protocol, request.limit);
+  }
   return decide(
       context(protocol, receiver, token), 1, [&](std::size_t) { return part_of(request); },
       [&](const RequestContext& one) { return node_->acquire(request, one.ticket, one.now); });
@@ -132,6 +158,13 @@ std::optional<node::Decision> Gateway::acquire_all(api::Protocol protocol,
                                                    std::uint64_t token) {
   if (node_ == nullptr) {
     return no_node();
+  }
+  for (std::size_t i = 0; turns_away_ && i < requests.size(); ++i) {
+    if (may_turn_away(requests[i], false)) {
+      node::Decision decision = turned_away(protocol, requests[i].limit);
+      decision.refused_by = static_cast<std::uint32_t>(i);
+      return decision;
+    }
   }
   return decide(
       context(protocol, receiver, token), requests.size(),
@@ -145,6 +178,9 @@ std::optional<node::Decision> Gateway::throttle(api::Protocol protocol,
                                                 std::uint64_t token) {
   if (node_ == nullptr) {
     return no_node();
+  }
+  if (turns_away_ && !request.charge && request.block == base::Duration::zero()) {
+    return turned_away(protocol, kThrottleLimit);
   }
   return decide(
       context(protocol, receiver, token), 1,
@@ -349,10 +385,13 @@ void Gateway::undecided(std::string_view address, std::string_view why) {
 }
 
 bool Gateway::ready() const {
-  return reason_.empty() && node_ != nullptr && node_->ready(clock_.now());
+  return reason_.empty() && doubt_.empty() && node_ != nullptr && node_->ready(clock_.now());
 }
 
 std::string Gateway::not_ready_because() const {
+  if (!doubt_.empty()) {
+    return doubt_;
+  }
   return reason_.empty() && node_ != nullptr ? node_->not_ready_because(clock_.now()) : reason_;
 }
 

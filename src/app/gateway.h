@@ -45,6 +45,8 @@ class Gateway final : public api::DecisionService {
   void serve(node::Node& node) { node_ = &node; }
   // Why this node is not ready yet; empty once it was: from then on it says so itself.
   void explain(std::string reason) { reason_ = std::move(reason); }
+  // Why it is not ready although it decides; empty: there is no such reason.
+  void doubt(std::string reason) { doubt_ = std::move(reason); }
   // What a settled turn answered.
   void deliver(std::vector<node::Answer>& answers);
   void deliver(const std::vector<node::SettleAnswer>& answers);
@@ -58,6 +60,8 @@ class Gateway final : public api::DecisionService {
   // ---- api::DecisionService ----
   void begin_batch() override;
   void end_batch() override { in_batch_ = false; }
+  double room_taken() override { return node_ != nullptr ? node_->room_taken(clock_.now()) : 0; }
+  bool turn_away(bool on) override { return std::exchange(turns_away_, on); }
   std::optional<node::Decision> acquire(api::Protocol protocol, const node::AcquireRequest& request,
                                         api::DecisionReceiver& receiver,
                                         std::uint64_t token) override;
@@ -125,6 +129,8 @@ class Gateway final : public api::DecisionService {
     base::Instant now;
   };
 
+  [[nodiscard]] bool may_turn_away(const node::AcquireRequest& request, bool alone) const;
+  node::Decision turned_away(api::Protocol protocol, std::string_view limit);
   // Nobody will be told of this admission, so nobody else would settle its slots.
   void free_slots(const node::Decision& decision);
   void check_still_valid(node::Decision& decision, base::TimePoint fast);
@@ -148,9 +154,11 @@ class Gateway final : public api::DecisionService {
   node::Node* node_ = nullptr;
   const std::string* redis_cluster_at_ = nullptr;
   std::string reason_ = "starting";
+  std::string doubt_;
   api::DecisionMetrics metrics_;
   mutable api::MetricsPage page_;
   node::Ticket next_ticket_ = 1;
+  bool turns_away_ = false;
   bool in_batch_ = false;
   base::TimePoint batch_arrived_;
   base::Instant last_;  // the clock's last reading, current within a batch

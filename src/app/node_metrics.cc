@@ -1,5 +1,6 @@
 #include "app/node_metrics.h"
 
+#include <set>
 #include <string>
 #include <utility>
 
@@ -192,6 +193,29 @@ api::SampledFamily offered(const BucketReports& buckets) {
   return family;
 }
 
+// A learner never stands for election, so it does not notice that its leader is gone.
+api::SampledFamily has_leader(const node::Node& node) {
+  api::SampledFamily family = gauge(
+      "brigade_raft_has_leader", "1 where this node votes in the shard and knows its leader.", {});
+  for (const auto& [shard, replica] : node.replicas()) {
+    const bool knows = replica->leader() && replica->votes_with(node.config().id);
+    family.samples.push_back(
+        {.labels = {{"shard", std::to_string(shard.value())}}, .value = knows ? 1.0 : 0.0});
+  }
+  return family;
+}
+
+api::SampledFamily region_count(const node::Node& node) {
+  std::set<std::string> regions{node.config().home.region};
+  for (const auto& [id, peer] : node.peers()) {
+    if (peer.state != "left") {
+      regions.insert(peer.home.region);
+    }
+  }
+  return gauge("brigade_regions", "Regions of the members that have not left.",
+               {{.labels = {}, .value = static_cast<double>(regions.size())}});
+}
+
 // The load monitoring agent's last sample.
 void add_load(const node::LoadReport& load, std::vector<api::SampledFamily>& families) {
   families.push_back(gauge("brigade_load_cpu", "CPU in use, of the cores allowed: 0 to 1.",
@@ -212,10 +236,23 @@ void add_load(const node::LoadReport& load, std::vector<api::SampledFamily>& fam
   families.push_back(gauge("brigade_load_queue_seconds",
                            "How long work waited for the node's loop in the last second, at worst.",
                            {{.labels = {}, .value = load.queue_ms / 1000}}));
+  families.push_back(
+      gauge("brigade_load_pressed",
+            "1 while the node is busy: its shares do not grow and others borrow from it first.",
+            {{.labels = {}, .value = load.pressed ? 1.0 : 0.0}}));
+  families.push_back(gauge("brigade_overloaded",
+                           "1 while requests wait at their connections, or are turned away.",
+                           {{.labels = {}, .value = load.overloaded ? 1.0 : 0.0}}));
+  families.push_back(
+      gauge("brigade_disk_sync_seconds",
+            "How long a synced write waits for the disk: the median of the last second.",
+            {{.labels = {}, .value = load.sync_ms / 1000}}));
   families.push_back(gauge(
-      "brigade_load_pressed",
-      "1 while the node is overloaded: its shares do not grow and others borrow from it first.",
-      {{.labels = {}, .value = load.pressed ? 1.0 : 0.0}}));
+      "brigade_slow", "1 while the disk or the event loop lags so far that the node leads nothing.",
+      {{.labels = {}, .value = load.is_slow() ? 1.0 : 0.0}}));
+  families.push_back(gauge(
+      "brigade_clock_offset_seconds", "How far the wall clock is ahead of the cluster's time.",
+      {{.labels = {}, .value = static_cast<double>(load.clock_offset_ms) / 1000}}));
 }
 
 }  // namespace
@@ -243,6 +280,8 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   families.push_back(fairness(node, now));
   add_load(node.load(), families);
   families.push_back(decided(node));
+  families.push_back(has_leader(node));
+  families.push_back(region_count(node));
   families.push_back(raft(node, now, "brigade_raft_term", "Term of the shard's replica here.",
                           [](const auto& r) { return static_cast<double>(r.term); }));
   families.push_back(raft(node, now, "brigade_raft_leader", "1 where this node leads the shard.",

@@ -37,6 +37,7 @@ constexpr base::Duration kPublishEvery = base::seconds(1);
 // Longer than net::MeshLimits::silence: by then nobody takes this node's last process for alive.
 constexpr base::Duration kDuplicateFor = base::seconds(4);
 constexpr base::Duration kDuplicateLoggedEvery = base::seconds(60);
+constexpr base::Duration kJustFounded = base::seconds(60);
 
 double in_ms(base::Duration duration) {
   return std::chrono::duration<double, std::milli>(duration).count();
@@ -292,6 +293,9 @@ void Runtime::stop(int exit_code) {
 
 void Runtime::received(base::NodeId from, const node::PeerMessage& message) {
   if (node_) {
+    if (std::holds_alternative<node::ClockQuery>(message)) {
+      node_->notice_jump(host::Clock::wall_ms(), clock_.now());
+    }
     node_->received(from, message, clock_.now());
     touch();
   }
@@ -349,6 +353,29 @@ void Runtime::duplicate_id(const std::string& problem, net::DuplicateEvidence ev
   if (evidence == net::DuplicateEvidence::kMet || now - *duplicate_since_ >= kDuplicateFor) {
     fail(problem);
   }
+}
+
+// A sole seed that has lost its disk founds a second cluster, and its former peers soon call. A
+// cluster that is in use, or was started twice, is left alone.
+void Runtime::called_by_other_cluster(const std::string& address) {
+  const base::TimePoint now = clock_.now().slow;
+  if (!node_ || !node_->peers().empty() || facts_.initial_cluster->founders.size() > 1) {
+    return;
+  }
+  if (mistaken_until_ == base::kNever) {
+    if (facts_.starts > 1 || now - started_ > kJustFounded ||
+        node_->limits().size() > own_limits_ || node_->decided() > 0) {
+      return;
+    }
+    const std::string reason =
+        "this node has founded a cluster of its own, but a member of another one calls it: to join "
+        "that one, start this node with an empty --data directory and a living node in --seed, "
+        "such as " +
+        address;
+    spdlog::error("{}", reason);
+    gateway_.doubt(reason);
+  }
+  mistaken_until_ = now + kJustFounded;
 }
 
 // ---- turns ----
@@ -432,13 +459,13 @@ void Runtime::publish(base::Instant now) {
   }
   publish_at_ = now.slow + kPublishEvery;
   // Before any other work: the node carries this reading forward from `now`.
-  node_->wall_clock(host::Clock::wall_ms(), now);
+  const std::int64_t wall_ms = host::Clock::wall_ms();
   const host::LoadReading load = load_.sample(now.slow);
   const api::DecisionMetrics::RequestTime time = gateway_.take_p99();
   gateway_.follow_limits();
   admin_.follow_cluster();
   unwatched_.follow(*node_, now);
-  zone_age_.follow(now.slow, host::Clock::wall_ms());
+  zone_age_.follow(now.slow, wall_ms);
   node_->loaded({.cpu = load.cpu,
                  .memory_bytes = load.memory_bytes,
                  .memory_limit_bytes = load.memory_limit_bytes,
@@ -447,8 +474,17 @@ void Runtime::publish(base::Instant now) {
                  .request_ms_p99 = in_ms(time.all),
                  .redis_ms_p99 = in_ms(time.redis),
                  .http_ms_p99 = in_ms(time.http),
-                 .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero()))},
+                 .queue_ms = in_ms(std::exchange(waited_, base::Duration::zero())),
+                 .sync_ms = in_ms(storage_->take_sync_time()),
+                 .overloaded = client_listeners_.intake().take_overloaded()},
                 now);
+  // After loaded(), so that a jump of all clocks is agreed before it can show as an offset.
+  node_->wall_clock(wall_ms, now);
+  load_warnings_.follow(node_->load(), now.slow);
+  if (now.slow >= mistaken_until_) {
+    mistaken_until_ = base::kNever;
+    gateway_.doubt({});
+  }
   node::NodeDigest digest = node_->digest(now);
   digest.takes_hash_slots = gateway_.is_redis_cluster() && gateway_.ready();
   membership_->publish(digest);

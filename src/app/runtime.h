@@ -24,6 +24,7 @@
 #include "app/cluster/peers.h"
 #include "app/cluster/seeds.h"
 #include "app/gateway.h"
+#include "app/load_warnings.h"
 #include "app/options.h"
 #include "app/service_watcher.h"
 #include "app/storage_thread.h"
@@ -88,6 +89,7 @@ class Runtime final : public PeerInbox {
   void reached(base::NodeId peer) override;
   void requested(gossip::StreamMessage message, net::Answer answer) override;
   void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) override;
+  void called_by_other_cluster(const std::string& address) override;
   std::optional<gossip::InitialCluster> initial_cluster() override {
     return facts_.initial_cluster;
   }
@@ -143,6 +145,10 @@ class Runtime final : public PeerInbox {
   std::unique_ptr<ServiceWatcher> watcher_;  // null without --watch
   UnwatchedWarnings unwatched_;
   ZoneAgeWarning zone_age_;
+  LoadWarnings load_warnings_;
+  base::TimePoint started_ = clock_.now().slow;
+  std::size_t own_limits_ = 0;                     // in the file of --limits
+  base::TimePoint mistaken_until_ = base::kNever;  // it may have founded a second cluster
   asio::signal_set signals_;
   node::Actions actions_;
   bool turn_posted_ = false;

@@ -252,7 +252,8 @@ base::Status Runtime::open() {
   if (auto status = client_listeners_.open(io_, options_,
                                            {.host = net::parse_host_port(advertised_)->host,
                                             .connections_max = connections_max(files_),
-                                            .tls = certificate_ ? &certificate_->tls() : nullptr},
+                                            .tls = certificate_ ? &certificate_->tls() : nullptr,
+                                            .wall_clock = [this] { return admin_.wall_ms(); }},
                                            gateway_, admin_);
       !status) {
     return status;
@@ -414,6 +415,8 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
     const auto self = slot == slots_.end() ? node::replica_id(facts_.id, 0) : slot->second.id;
     node_->add_replica(node_->replica_config(shard, self), std::move(state).value(), now);
   }
+  node_->wall_clock(host::Clock::wall_ms(), clock_.now());
+  own_limits_ = limits_.size();
   gateway_.serve(*node_);
   admin_.serve(*node_, {.version = BRIGADE_VERSION,
                         .cluster = initial_cluster.cluster,

@@ -1,12 +1,24 @@
 #include "app/storage_thread.h"
 
 #include <algorithm>
+#include <ctime>
 #include <iterator>
 #include <utility>
 
 #include <asio/post.hpp>
 
 namespace brigade::app {
+namespace {
+
+// Runs only while this thread waits, so that a large batch does not look like a slow disk.
+base::Duration time_off_cpu() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::steady_clock::now().time_since_epoch() - base::seconds(used.tv_sec) -
+         base::Duration(used.tv_nsec);
+}
+
+}  // namespace
 
 StorageThread::StorageThread(asio::io_context& io, std::unique_ptr<storage::Disk> disk,
                              std::function<void(const base::Error&)> failed)
@@ -30,6 +42,22 @@ void StorageThread::submit(storage::CommitBatch turn, std::function<void()> done
   work_.notify_one();
 }
 
+base::Duration StorageThread::take_sync_time() {
+  const std::lock_guard lock(mutex_);
+  if (!syncs_.empty()) {
+    std::ranges::sort(syncs_);
+    sync_time_ = syncs_[(syncs_.size() - 1) / 2];
+    syncs_.clear();
+  } else if (sync_time_ >= base::milliseconds(10) && !writing_since_) {
+    // An idle node would never learn that its disk is well again. This erases nothing, with a sync.
+    queue_.push_back({.turn = {.identity = {{.name = "probe", .value = {}}}}, .done = [] {}});
+    work_.notify_one();
+  }
+  const base::Duration so_far =
+      writing_since_ ? std::chrono::steady_clock::now() - *writing_since_ : base::Duration::zero();
+  return so_far >= base::seconds(1) ? std::max(so_far, sync_time_) : sync_time_;
+}
+
 void StorageThread::run() {
   for (;;) {
     std::vector<Job> jobs;
@@ -40,6 +68,7 @@ void StorageThread::run() {
         return;
       }
       jobs.swap(queue_);
+      writing_since_ = std::chrono::steady_clock::now();
     }
     storage::CommitBatch all;
     for (Job& job : jobs) {
@@ -48,7 +77,16 @@ void StorageThread::run() {
                 std::back_inserter(all.identity));
       std::move(job.turn.groups.begin(), job.turn.groups.end(), std::back_inserter(all.groups));
     }
+    const bool syncs = storage::must_last(all);
+    const base::Duration before = syncs ? time_off_cpu() : base::Duration::zero();
     const base::Status status = disk_->commit(all);
+    {
+      const std::lock_guard lock(mutex_);
+      writing_since_.reset();
+      if (syncs) {
+        syncs_.push_back(std::max(base::Duration::zero(), time_off_cpu() - before));
+      }
+    }
     asio::post(io_, [this, alive = alive_, status, jobs = std::move(jobs)] {
       if (!*alive) {
         return;

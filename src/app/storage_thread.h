@@ -5,15 +5,18 @@
 // in flight. A failed write is final (storage/disk.h): `failed` is called once, on the loop.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
 #include <asio/io_context.hpp>
 
+#include "base/time.h"
 #include "storage/disk.h"
 
 namespace brigade::app {
@@ -28,6 +31,10 @@ class StorageThread {
   StorageThread& operator=(const StorageThread&) = delete;
 
   void submit(storage::CommitBatch turn, std::function<void()> done);
+  // The median of what synced writes have waited for the disk since the last call, or the last such
+  // figure. If the write that is under way has taken a second and longer than that, its time so
+  // far.
+  [[nodiscard]] base::Duration take_sync_time();
 
  private:
   struct Job {
@@ -43,6 +50,9 @@ class StorageThread {
   std::mutex mutex_;
   std::condition_variable work_;
   std::vector<Job> queue_;
+  std::vector<base::Duration> syncs_;
+  base::Duration sync_time_{0};
+  std::optional<std::chrono::steady_clock::time_point> writing_since_;
   bool stopping_ = false;
   std::thread thread_;
 };

@@ -39,6 +39,8 @@ class Conversation {
   // While the port is short of memory, large requests are refused unread. Closing the connection
   // instead would make Envoy let all of its requests pass.
   virtual void set_short_of_memory(bool is_short) = 0;
+  // What is received next has waited for so long at least.
+  virtual void set_waited(base::Duration /*waited*/) {}
 };
 
 }  // namespace brigade::envoy

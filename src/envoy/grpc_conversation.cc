@@ -89,6 +89,9 @@ void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
     return;
   }
   const StreamId stream = call.stream;
+  // Its answer would come too late, and so would those of all calls behind it (protocol O3).
+  const bool stale = call.timeout && waited_ > *call.timeout / 3;
+  const api::TurningAway turning_away(service_.decisions(), stale);
   const auto ticket = service_.ask(
       *request, caller, [this, stream](const RateLimitReply& reply) { answer(stream, reply); });
   if (ticket == 0) {
@@ -98,7 +101,7 @@ void GrpcConversation::should_rate_limit(const GrpcSession::Call& call) {
   waiting_bytes_ += waiting.bytes;
   if (call.timeout) {
     // A third is for the way back: an answer that comes late is none.
-    waiting.deadline = deadlines_.emplace(now_ + *call.timeout / 3 * 2, stream);
+    waiting.deadline = deadlines_.emplace(now_ - waited_ + *call.timeout / 3 * 2, stream);
   }
   waiting_.emplace(stream, waiting);
 }

@@ -41,6 +41,8 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   [[nodiscard]] std::size_t held() const override;
   void set_short_of_memory(bool is_short) override { session_.set_short_of_memory(is_short); }
 
+  void set_waited(base::Duration waited) override { waited_ = waited; }
+
  private:
   using StreamId = GrpcSession::StreamId;
   using Deadlines = std::multimap<base::TimePoint, StreamId>;
@@ -81,6 +83,7 @@ class GrpcConversation final : public Conversation, private GrpcSession::Calls {
   Answered answered_;
   GrpcSession session_;
   base::TimePoint now_{};  // of what is received
+  base::Duration waited_{0};
   bool receiving_ = false;
   bool stopping_ = false;
   std::size_t requests_ = 0;

@@ -107,6 +107,8 @@ struct NobodyWaits final : api::DecisionReceiver {
 
 const char* why_undecided(node::Verdict verdict) {
   switch (verdict) {
+    case node::Verdict::kOverloaded:
+      return "this node is overloaded";
     case node::Verdict::kDraining:
       return "this node is drained: ask another one";
     case node::Verdict::kUnknownLimit:

@@ -22,13 +22,13 @@ namespace {
 
 constexpr std::uint64_t kFlushBytesMax = std::uint64_t{32} << 20U;
 
+}  // namespace
+
 bool must_last(const CommitBatch& turn) {
   return !turn.identity.empty() ||
          std::any_of(turn.groups.begin(), turn.groups.end(),
                      [](const GroupBatch& group) { return group.must_last; });
 }
-
-}  // namespace
 
 // Builds a turn's write batch and follows what it does to the extents of the logs.
 class Disk::Batch {

@@ -97,4 +97,7 @@ class Disk {
   std::vector<std::string> repaired_;
 };
 
+// Whether Disk::commit() syncs it.
+[[nodiscard]] bool must_last(const CommitBatch& turn);
+
 }  // namespace brigade::storage

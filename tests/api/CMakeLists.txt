@@ -34,6 +34,7 @@ brigade_test(api
     redis/redis_throttle_test.cc
     redis/redis_users_test.cc
     socket/connection_limiter_test.cc
+    socket/intake_queue_test.cc
     socket/memory_budget_test.cc
     report_test.cc
     told_waits_test.cc

@@ -105,6 +105,8 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
                            "than it has");
     case Verdict::kTooManyWaiting:
       return {.code = "too_many_waiting", .message = limit + ": too many requests wait"};
+    case Verdict::kOverloaded:
+      return {.code = "overloaded", .message = "this node is overloaded: nothing was charged"};
     case Verdict::kDraining:
       return {.code = "draining",
               .message =

@@ -55,6 +55,7 @@ void append_response(std::string& out, const HttpResponse& response, const Frami
 }  // namespace
 
 class HttpServer::Connection final : public ClientConnection,
+                                     public Intake::Member,
                                      public std::enable_shared_from_this<Connection> {
  public:
   // `client`: its address. `health_only`: it got one of the last places, for a health check.
@@ -81,6 +82,9 @@ class HttpServer::Connection final : public ClientConnection,
   void end() {
     if (!ended_) {
       ended_ = true;
+      if (is_queued()) {
+        limits_.intake->remove(*this);
+      }
       session_.end();
       timer_.cancel();
       socket_.close();
@@ -139,7 +143,8 @@ class HttpServer::Connection final : public ClientConnection,
   // ---- in ----
 
   void read() {
-    if (reading_ || ended_ || gone_ || (!lingering_ && pending_.size() > limits_.ahead)) {
+    if (reading_ || ended_ || gone_ || is_queued() ||
+        (!lingering_ && pending_.size() > limits_.ahead)) {
       return;
     }
     reading_ = true;
@@ -156,7 +161,7 @@ class HttpServer::Connection final : public ClientConnection,
     if (error) {
       // What is answered already is still sent: the client may have closed its sending side only.
       gone_ = true;
-      if (deciding_ || error != asio::error::eof || (!writing_ && out_.empty())) {
+      if (!is_queued() && (deciding_ || error != asio::error::eof || (!writing_ && out_.empty()))) {
         close();
       }
       return;
@@ -185,6 +190,12 @@ class HttpServer::Connection final : public ClientConnection,
         framing_ = {.keep_alive = false};
         answered(reader_.refusal());
       } else if (fed.state == HttpRequestReader::State::kRequest) {
+        if (must_wait()) {
+          constexpr std::size_t kRequestBytes = 200;
+          deciding_ = true;
+          limits_.intake->wait(*this, pending_.size() / kRequestBytes);
+          break;
+        }
         decide();
         reader_.release();
       }
@@ -192,6 +203,28 @@ class HttpServer::Connection final : public ClientConnection,
     processing_ = false;
     write();
   }
+
+  // Operators and health checks get through to an overloaded node.
+  bool must_wait() {
+    const std::string_view path = reader_.request().path;
+    return limits_.intake != nullptr &&
+           (path == "/v1/acquire" || path == "/v1/settle" || path == "/v1/renew" ||
+            path.starts_with("/v1/done") || is_check(path)) &&
+           !limits_.intake->lets_in();
+  }
+
+  void resume() override {
+    const auto keep = shared_from_this();
+    processing_ = true;
+    decide();
+    reader_.release();
+    if (gone_ && deciding_) {
+      return close();
+    }
+    process();
+    read();
+  }
+  [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
 
   void decide() {
     HttpRequest request = reader_.request();
@@ -247,7 +280,7 @@ class HttpServer::Connection final : public ClientConnection,
       return;
     }
     if (out_.empty()) {
-      if (gone_) {
+      if (gone_ && !is_queued()) {
         close();
       } else if (last_ && !lingering_) {
         linger();

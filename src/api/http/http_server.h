@@ -26,6 +26,7 @@
 #include "api/http/http_session.h"
 #include "api/socket/client_tls.h"
 #include "api/socket/connection_limiter.h"
+#include "api/socket/intake.h"
 #include "api/socket/listener.h"
 #include "api/socket/memory_budget.h"
 #include "base/time.h"
@@ -41,6 +42,7 @@ struct HttpLimits {
   base::Duration reading = base::seconds(60);   // one whole request, and idle between two
   base::Duration writing = base::seconds(10);   // one write
   ClientTls* tls = nullptr;                     // null: in the clear only; outlives the server
+  Intake* intake = nullptr;                     // null: no request waits; outlives the server
 };
 
 struct HttpServices {

@@ -42,12 +42,23 @@ ordered_json member_json(const node::MemberView& member) {
                  {"request_ms_p99_by_door",
                   {{"redis", member.load.redis_ms_p99}, {"http", member.load.http_ms_p99}}},
                  {"queue_ms", member.load.queue_ms},
-                 {"pressed", member.load.pressed}};
+                 {"pressed", member.load.pressed},
+                 {"sync_ms", member.load.sync_ms},
+                 {"clock_offset_ms", member.load.clock_offset_ms}};
   out["draining"] = member.draining;
   out["id"] = base::text(member.info.id);
   out["votes"] = member.votes;
   out["version"] = member.info.program.empty() ? ordered_json() : ordered_json(member.info.program);
   out["cluster_version"] = member.info.version;
+  out["troubles"] = ordered_json::array();
+  for (const auto& [name, has] : {std::pair{"overloaded", member.load.overloaded},
+                                  std::pair{"slow_disk", member.load.slow_disk},
+                                  std::pair{"slow_loop", member.load.slow_loop},
+                                  std::pair{"wrong_clock", member.load.has_wrong_clock()}}) {
+    if (has) {
+      out["troubles"].push_back(name);
+    }
+  }
   return out;
 }
 
@@ -69,6 +80,7 @@ ordered_json shard_json(const node::ShardView& shard) {
   for (const auto& [member, problem] : shard.problems) {
     out["problems"].push_back({{"member", member}, {"problem", problem}});
   }
+  out["caught_up"] = shard.caught_up;
   return out;
 }
 

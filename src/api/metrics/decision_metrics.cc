@@ -8,9 +8,9 @@ namespace brigade::api {
 namespace {
 
 constexpr std::string_view kOther = "other";
-constexpr std::array<std::string_view, 10> kResultNames{
+constexpr std::array<std::string_view, 11> kResultNames{
     "admitted",      "refused",          "never",     "unknown_limit", "bad_request", "no_rights",
-    "too_many_keys", "too_many_waiting", "uncertain", "draining"};
+    "too_many_keys", "too_many_waiting", "uncertain", "draining",      "overloaded"};
 constexpr std::array<std::string_view, 3> kProtocolNames{"redis", "http", "envoy"};
 constexpr std::array<std::string_view, 3> kDenialNames{"no_token", "wrong_token", "not_allowed"};
 
@@ -31,7 +31,9 @@ std::size_t index(Enum value) {
 
 // What is wrong with a request in detail is for whoever asked.
 std::size_t result_of(node::Verdict verdict) {
-  return index(verdict) < kResultNames.size() ? index(verdict) : index(node::Verdict::kBadRequest);
+  return verdict <= node::Verdict::kDraining     ? index(verdict)
+         : verdict == node::Verdict::kOverloaded ? kResultNames.size() - 1
+                                                 : index(node::Verdict::kBadRequest);
 }
 
 node::Source usual_source(bucket::LimitKind kind) {

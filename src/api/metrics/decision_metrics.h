@@ -80,7 +80,7 @@ class DecisionMetrics {
   static constexpr std::size_t kSamplesMax = 2000;
 
  private:
-  static constexpr std::size_t kResults = 10;
+  static constexpr std::size_t kResults = 11;
   static constexpr std::size_t kSources = 5;
   static constexpr std::size_t kProtocols = 3;
   static constexpr std::size_t kDenials = 3;

@@ -51,6 +51,8 @@ const char* refusal_text(node::Verdict verdict) {
     case node::Verdict::kUncertain:
       return "UNCERTAIN may have been charged, no answer came in time: repeat it with the same ID "
              "if it has one";
+    case node::Verdict::kOverloaded:
+      return "UNAVAILABLE this node is overloaded: this is not charged, ask another node";
     case node::Verdict::kTooManyWaiting:
       return "UNAVAILABLE too many requests wait for this limit: this is not charged, ask another "
              "node";

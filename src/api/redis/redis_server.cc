@@ -19,6 +19,7 @@ using Socket = Listener::Socket;
 }  // namespace
 
 class RedisServer::Connection final : public ClientConnection,
+                                      public Intake::Member,
                                       public std::enable_shared_from_this<Connection> {
  public:
   Connection(RedisServer& server, Socket socket)
@@ -29,7 +30,8 @@ class RedisServer::Connection final : public ClientConnection,
         part_(server.budget_) {}
 
   void read() {
-    if (reading_ || session_.closing() || session_.backlog() > RedisSession::kFrameMax ||
+    if (reading_ || is_queued() || session_.closing() ||
+        session_.backlog() > RedisSession::kFrameMax ||
         session_.unsent() > server_.limits_.unread_output) {
       return;
     }
@@ -38,11 +40,17 @@ class RedisServer::Connection final : public ClientConnection,
       if (self->alive_.expired() || !self->socket_.is_open()) {
         return;
       }
+      if (error && self->session_.paused()) {
+        self->gone_ = true;
+        self->reading_ = false;  // the next read fails too
+        return;
+      }
       if (error) {
         self->close();
         return;
       }
       self->read_ = size;
+      self->has_more_ = size == kReadBytes;
       if (!self->socket_.is_sealed()) {
         self->run();
       }
@@ -53,12 +61,30 @@ class RedisServer::Connection final : public ClientConnection,
   // The commands that were read, if they did not run yet: in the clear they run at once, while the
   // processor's cache holds them.
   void run() {
-    if (!read_ || !socket_.is_open()) {
+    if (!read_ || !socket_.is_open() || is_queued()) {
       return;
     }
-    const std::size_t size = *std::exchange(read_, std::nullopt);
-    reading_ = false;
+    intake_ == nullptr || intake_->lets_in() ? feed() : queue();
+  }
+
+  void resume() override {
+    server_.answer_soon(shared_from_this());
+    feed();
+  }
+  [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
+
+  void queue() {
+    constexpr std::size_t kCommandBytes = 200;
+    const std::size_t bytes =
+        read_.value_or(0) + session_.backlog() + (has_more_ ? socket_.unread() : 0);
+    intake_->wait(*this, bytes / kCommandBytes + session_.awaited() / 4);
+  }
+
+  void feed() {
+    reading_ = reading_ && !read_;
+    const std::size_t size = std::exchange(read_, std::nullopt).value_or(0);
     fed_ += size;
+    const TurningAway turning_away(server_.service_, gone_);
     session_.feed({buffer_.data(), size});
     report();
     if (part_.hold(held())) {
@@ -70,6 +96,9 @@ class RedisServer::Connection final : public ClientConnection,
 
   // Parked decisions append to the output between reads: flush() looks at those who wait for one.
   void await_decision() {
+    if (session_.paused() && !is_queued()) {
+      queue();
+    }
     if (session_.waiting() && !awaiting_) {
       awaiting_ = true;
       server_.awaiting_.push_back(shared_from_this());
@@ -107,11 +136,13 @@ class RedisServer::Connection final : public ClientConnection,
     if (!output.empty()) {
       std::error_code error;
       const std::size_t sent = socket_.write_some(output, error);
-      if (error && error != asio::error::would_block) {
+      const bool failed = error && error != asio::error::would_block;
+      if (failed && !is_queued() && !has_more_) {
         close();
         return;
       }
-      if (sent < output.size()) {
+      gone_ = gone_ || failed;
+      if (!failed && sent < output.size()) {
         write_later(sent);
         return;
       }
@@ -128,8 +159,8 @@ class RedisServer::Connection final : public ClientConnection,
 
   // Lets a client go that kept its connection busy without any progress since the time before.
   void look(std::chrono::steady_clock::time_point now) {
-    const bool stuck =
-        writing_ || socket_.is_shaking_hands() || (session_.backlog() > 0 && !session_.waiting());
+    const bool stuck = writing_ || socket_.is_shaking_hands() ||
+                       (session_.backlog() > 0 && !session_.waiting() && !is_queued());
     if (progress() != progress_) {
       progressed_at_ = now;
     }
@@ -149,16 +180,19 @@ class RedisServer::Connection final : public ClientConnection,
 
   // The server goes; what the loop still holds of this connection must not touch the gateway.
   void end() {
+    if (is_queued()) {
+      intake_->remove(*this);
+    }
     session_.end();
     socket_.close();
   }
 
   // As exact as looks are frequent; too late rather than too early.
   [[nodiscard]] std::optional<TimePoint> last_request(TimePoint now) const override {
-    if (progress() == 0) {
+    if (progress() == 0 && !is_queued()) {
       return std::nullopt;
     }
-    const bool busy = writing_ || session_.waiting();
+    const bool busy = writing_ || is_queued() || session_.waiting();
     return busy || progress() != progress_ ? now : progressed_at_;
   }
 
@@ -215,6 +249,7 @@ class RedisServer::Connection final : public ClientConnection,
   }
 
   RedisServer& server_;
+  Intake* intake_ = server_.limits_.intake;
   std::weak_ptr<int> alive_;
   ClientSocket socket_;
   RedisSession session_;
@@ -229,6 +264,8 @@ class RedisServer::Connection final : public ClientConnection,
   TimePoint stuck_since_ = std::chrono::steady_clock::now();
   bool reading_ = false;  // until the commands have run
   bool writing_ = false;
+  bool gone_ = false;      // the client is, but its settlements and charges have yet to run
+  bool has_more_ = false;  // the last read filled the buffer
   bool awaiting_ = false;
 };
 

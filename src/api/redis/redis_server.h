@@ -20,6 +20,7 @@
 #include "api/decision_service.h"
 #include "api/socket/client_tls.h"
 #include "api/socket/connection_limiter.h"
+#include "api/socket/intake.h"
 #include "api/socket/listener.h"
 #include "api/socket/memory_budget.h"
 
@@ -32,6 +33,7 @@ struct RedisLimits {
   // A client that neither ends its command nor takes its answers for so long is let go.
   std::chrono::steady_clock::duration patience = std::chrono::seconds(30);
   ClientTls* tls = nullptr;  // null: in the clear only; outlives the server
+  Intake* intake = nullptr;  // null: no request waits; outlives the server
 };
 
 class RedisServer {

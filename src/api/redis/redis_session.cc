@@ -14,6 +14,8 @@ namespace {
 
 // The longest line of put_line().
 constexpr std::size_t kLineMax = 24;
+// Awaited commands between two looks at the node's room.
+constexpr std::size_t kBegunAtOnce = 8;
 
 // A line of a whole number; returns its end.
 inline char* put_line(char* at, char kind, std::int64_t value) {
@@ -124,7 +126,16 @@ void RedisSession::run() {
 }
 
 void RedisSession::run_batch() {
+  paused_ = false;
+  std::size_t looks_at = awaited_.size() + kBegunAtOnce;
   while (!closing_ && awaited_.size() < kAwaitedMax && at_ < input_.size()) {
+    if (awaited_.size() >= looks_at) {
+      looks_at += kBegunAtOnce;
+      if (service_.room_taken() >= 1) {
+        paused_ = true;
+        return;
+      }
+    }
     const std::size_t begin = at_;
     const Parsed parsed = parse();
     if (parsed == Parsed::kIncomplete) {
@@ -293,6 +304,7 @@ void RedisSession::answer(std::uint64_t token, const Reply& reply) {
   reply(*command);
   resp3_ = resp3;
   out_ = next;
+  const bool was_full = awaited_.size() >= kAwaitedMax;
   while (!awaited_.empty() && awaited_.front().answered) {
     output_ += awaited_.front().answer;
     output_ += awaited_.front().behind;
@@ -301,7 +313,8 @@ void RedisSession::answer(std::uint64_t token, const Reply& reply) {
   if (awaited_.empty()) {
     out_ = &output_;
   }
-  if (backlog() > 0) {
+  paused_ = paused_ || (was_full && backlog() > 0 && service_.room_taken() >= 1);
+  if (backlog() > 0 && !paused_) {
     run();
   }
 }

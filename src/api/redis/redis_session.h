@@ -43,6 +43,8 @@ class RedisSession final : public DecisionReceiver {
 
   // Takes bytes from the client and runs what is complete, unless too many decisions are awaited.
   void feed(std::string_view bytes);
+  // It has stopped running commands, because the node has no room. feed() goes on.
+  [[nodiscard]] bool paused() const { return paused_; }
   // What to send; the caller clears what it took.
   std::string& output() { return output_; }
   // Nothing more will come: send the output, then close.
@@ -59,6 +61,7 @@ class RedisSession final : public DecisionReceiver {
   [[nodiscard]] std::size_t backlog() const { return input_.size() - at_; }
   // A decision is awaited.
   [[nodiscard]] bool waiting() const { return !awaited_.empty(); }
+  [[nodiscard]] std::size_t awaited() const { return awaited_.size(); }
   // Answers that the client does not have yet, in bytes: output(), and those whose turn comes
   // later.
   [[nodiscard]] std::size_t unsent() const;
@@ -172,6 +175,7 @@ class RedisSession final : public DecisionReceiver {
   std::string output_;
   std::string* out_ = &output_;  // where the next answer goes: output_, or behind an awaited one
   bool closing_ = false;
+  bool paused_ = false;
   bool met_http_ = false;
   bool met_unknown_ = false;
   bool resp3_ = false;

@@ -6,6 +6,7 @@
 #include <asio/post.hpp>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 
 #include "api/http/http_message.h"
 
@@ -209,6 +210,16 @@ void ClientSocket::close() {
   }
   std::error_code ignored;
   socket_.close(ignored);
+}
+
+std::size_t ClientSocket::unread() const {
+  std::error_code ignored;
+  return socket_.available(ignored);
+}
+
+bool ClientSocket::has_ended() {
+  pollfd asked{.fd = socket_.native_handle(), .events = POLLRDHUP, .revents = 0};
+  return ::poll(&asked, 1, 0) > 0;
 }
 
 }  // namespace brigade::api

@@ -88,6 +88,10 @@ class ClientSocket {
   // Under TLS.
   [[nodiscard]] bool is_sealed() const { return tls_ != nullptr; }
   [[nodiscard]] bool is_open() const { return socket_.is_open(); }
+  // Bytes that wait in the kernel. Like has_ended(), it costs a system call.
+  [[nodiscard]] std::size_t unread() const;
+  // The client sends nothing more, though some may be unread.
+  [[nodiscard]] bool has_ended();
   [[nodiscard]] auto get_executor() { return socket_.get_executor(); }
   [[nodiscard]] Remote remote() const { return remote_of(socket_); }
 

@@ -1,5 +1,6 @@
 #include "app/cluster/peers.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -35,6 +36,13 @@ constexpr std::size_t kBulkBytes = std::size_t{64} << 10U;
 
 net::Lane lane_of(const std::string& frame) {
   return frame.size() >= kBulkBytes ? net::Lane::kBulk : net::Lane::kUrgent;
+}
+
+bool is_heartbeat_or_vote(const raft::Body& body) {
+  return std::holds_alternative<raft::Heartbeat>(body) ||
+         std::holds_alternative<raft::HeartbeatReply>(body) ||
+         std::holds_alternative<raft::VoteRequest>(body) ||
+         std::holds_alternative<raft::VoteReply>(body);
 }
 
 std::string question(char kind, const std::string& bytes) {
@@ -102,6 +110,7 @@ void Peers::distrusted(const std::string& reason) {
 
 void Peers::need_version(node::ClusterVersion version) {
   mesh_.need_version(version);
+  has_control_lane_ = version >= node::kControlLaneVersion;
   packing_ = version < node::kPackedVersion ? wire::Packing::kPlain : wire::Packing::kPacked;
 }
 
@@ -121,13 +130,19 @@ bool Peers::send(const node::Send& send, base::TimePoint fast) {
 void Peers::send(const node::RaftSend& send) {
   std::string frame =
       wire::encode(wire::ShardMessage{.shard = send.shard, .message = send.message}, packing_);
-  const net::Lane lane = lane_of(frame);
+  const bool is_control = has_control_lane_ && is_heartbeat_or_vote(send.message.body);
+  const net::Lane lane = is_control ? net::Lane::kControl : lane_of(frame);
   mesh_.send(send.to, std::move(frame), lane);
+}
+
+base::Duration Peers::stretched(base::Duration patience) {
+  const auto steps = (std::chrono::steady_clock::now() - started_) / std::chrono::seconds(3);
+  return patience * std::min<std::int64_t>(1 + steps, inbox_.initial_cluster() ? 3 : 12);
 }
 
 void Peers::send(const std::string& address, const gossip::BootstrapMessage& message,
                  net::SingleRequest::Done done) {
-  mesh_.ask(address, question(kBootstrap, wire::encode(message)), kBootstrapPatience,
+  mesh_.ask(address, question(kBootstrap, wire::encode(message)), stretched(kBootstrapPatience),
             std::move(done));
 }
 
@@ -207,7 +222,7 @@ void Peers::asked(const net::Handshake& from, std::string_view question, net::An
     const auto message = wire::decode_bootstrap(aligned(question));
     if (message && message->from.id == from.node && gossip::well_formed(*message)) {
       // One word of a seed can end a start: it must be the seed's.
-      mesh_.check(from, message->from.address, kCheckPatience,
+      mesh_.check(from, message->from.address, stretched(kCheckPatience),
                   [this, message = *message,
                    answer = std::move(answer)](const std::optional<net::Refused>& refused) {
                     answer({});

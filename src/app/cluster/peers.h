@@ -42,6 +42,8 @@ class PeerInbox {
   virtual void requested(gossip::StreamMessage message, net::Answer answer) = 0;
   // Another process has this node's id (net::MeshEvents::duplicate_id).
   virtual void duplicate_id(const std::string& problem, net::DuplicateEvidence evidence) = 0;
+  // A member of another cluster takes this address for one of its own.
+  virtual void called_by_other_cluster(const std::string& /*address*/) {}
   // The initial cluster as this node has it, for one that wants to join.
   virtual std::optional<gossip::InitialCluster> initial_cluster() = 0;
 };
@@ -114,6 +116,11 @@ class Peers final : private net::MeshEvents {
   }
   void distrusted(const std::string& reason) override;
   std::optional<std::string> turn_away(const net::Handshake& from) override;
+  void called_by_other_cluster(const net::Handshake& from) override {
+    inbox_.called_by_other_cluster(from.advertised);
+  }
+  // The longer founding takes, the longer each of its messages may.
+  [[nodiscard]] base::Duration stretched(base::Duration patience);
   void datagram(const std::string& from, std::string_view bytes);
 
   PeerInbox& inbox_;
@@ -125,6 +132,8 @@ class Peers final : private net::MeshEvents {
   std::chrono::steady_clock::time_point old_release_until_;
   Counters counters_;
   wire::Packing packing_ = wire::Packing::kPlain;
+  bool has_control_lane_ = false;
+  std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   net::Mesh mesh_;
   net::GossipSocket gossip_;
 };

@@ -1,6 +1,7 @@
 #include "app/envoy/envoy_server.h"
 
 #include <array>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,6 +33,7 @@ base::TimePoint steady_now() {
 }  // namespace
 
 class EnvoyServer::Connection final : public api::ClientConnection,
+                                      public api::Intake::Member,
                                       public std::enable_shared_from_this<Connection> {
  public:
   Connection(EnvoyServer& server, api::Listener::Socket socket)
@@ -42,7 +44,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
         part_(server.budget_) {}
 
   void read() {
-    if (reading_ || writing_ || !socket_.is_open()) {
+    if (reading_ || writing_ || is_queued() || !socket_.is_open()) {
       return;
     }
     reading_ = true;
@@ -55,13 +57,43 @@ class EnvoyServer::Connection final : public api::ClientConnection,
         self->close();
         return;
       }
-      self->received({self->buffer_.data(), size});
-      self->read();
+      self->unfed_ = {self->buffer_.data(), size};
+      self->has_more_ = size == api::kReadBytes;
+      self->intake_ == nullptr || self->intake_->lets_in() ? self->resume() : self->queue();
     });
   }
 
+  void resume() override {
+    constexpr std::size_t kPieceBytes = 1024;  // about ten calls
+    const auto keep = shared_from_this();
+    double before = 0;
+    double taken = server_.decisions_.room_taken();
+    do {
+      while (!arrivals_.empty() && arrivals_.front().first <= fed_) {
+        arrivals_.pop_front();
+      }
+      const std::string_view piece = unfed_.substr(0, kPieceBytes);
+      unfed_.remove_prefix(piece.size());
+      fed_ += piece.size();
+      received(piece);
+      before = std::exchange(taken, server_.decisions_.room_taken());
+    } while (!unfed_.empty() && socket_.is_open() && (taken < 1 || taken <= before));
+    if (conversation_) {
+      await_deadline();
+      write();
+    }
+    if (unfed_.empty() && !has_more_ && !arrivals_.empty() && socket_.unread() == 0) {
+      arrivals_.clear();  // under TLS, the kernel has counted more bytes than are fed
+    }
+    !unfed_.empty() && socket_.is_open() ? queue() : read();
+  }
+  [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
+
   // The server goes; what the loop still holds of this connection must not touch it.
   void end() {
+    if (is_queued()) {
+      intake_->remove(*this);
+    }
     conversation_.reset();
     timer_.cancel();
     socket_.close();
@@ -83,7 +115,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     if (!conversation_ || last_ || conversation_->requests() == 0) {
       return std::nullopt;
     }
-    return writing_ || conversation_->busy() ? now : used_at_;
+    return writing_ || is_queued() || conversation_->busy() ? now : used_at_;
   }
 
   // Once in a while.
@@ -101,6 +133,15 @@ class EnvoyServer::Connection final : public api::ClientConnection,
   }
 
  private:
+  void queue() {
+    constexpr std::size_t kCallBytes = 200;
+    const std::size_t bytes = unfed_.size() + socket_.unread();
+    if (arrivals_.empty() || arrivals_.back().first < fed_ + bytes) {
+      arrivals_.emplace_back(fed_ + bytes, steady_now());
+    }
+    intake_->wait(*this, bytes / kCallBytes);
+  }
+
   void received(std::string_view bytes) {
     if (last_) {
       return;  // read so that the client reads the last answer
@@ -115,6 +156,8 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     }
     const std::size_t requests = conversation_->requests();
     conversation_->set_short_of_memory(server_.budget_->held() > server_.limits_.held / 2);
+    conversation_->set_waited(arrivals_.empty() ? base::Duration::zero()
+                                                : steady_now() - arrivals_.front().second);
     // Not as a batch: a clock reading from before a large call is parsed can be older than the
     // owner's authority, and the call would be charged and then fail (protocol 3.5).
     const bool goes_on = conversation_->receive(bytes, steady_now());
@@ -127,8 +170,6 @@ class EnvoyServer::Connection final : public api::ClientConnection,
       return;
     }
     ends_ = ends_ || !goes_on;
-    await_deadline();
-    write();
   }
 
   void begin() {
@@ -183,7 +224,9 @@ class EnvoyServer::Connection final : public api::ClientConnection,
       std::error_code error;
       const std::size_t sent = socket_.write_some(out_, error);
       if (error && error != asio::error::would_block) {
-        close();
+        if (unfed_.empty() && !has_more_) {  // else charges may have yet to be read
+          close();
+        }
         return;
       }
       if (sent < out_.size()) {
@@ -217,6 +260,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
   }
 
   EnvoyServer& server_;
+  api::Intake* intake_ = server_.limits_.intake;
   std::weak_ptr<int> alive_;
   api::ClientSocket socket_;
   asio::steady_timer timer_;
@@ -224,6 +268,11 @@ class EnvoyServer::Connection final : public api::ClientConnection,
   std::unique_ptr<envoy::Conversation> conversation_;  // none before the client has said which
   std::string first_;                                  // said until then
   std::array<char, api::kReadBytes> buffer_{};
+  std::string_view unfed_;  // of the buffer
+  std::size_t fed_ = 0;     // bytes
+  // While it waits for turns: so many bytes had arrived by that time.
+  std::deque<std::pair<std::size_t, base::TimePoint>> arrivals_;
+  bool has_more_ = false;  // the last read filled the buffer
   std::string out_;
   std::optional<TimePoint> used_at_;
   TimePoint stuck_since_ = SteadyClock::now();

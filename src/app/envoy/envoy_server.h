@@ -17,6 +17,7 @@
 #include "api/decision_service.h"
 #include "api/socket/client_tls.h"
 #include "api/socket/connection_limiter.h"
+#include "api/socket/intake.h"
 #include "api/socket/listener.h"
 #include "api/socket/memory_budget.h"
 #include "envoy/rate_limit_service.h"
@@ -30,6 +31,7 @@ struct EnvoyLimits {
   // A client that does not take its answers for so long is let go.
   std::chrono::steady_clock::duration patience = std::chrono::seconds(30);
   api::ClientTls* tls = nullptr;  // null: in the clear only; outlives the server
+  api::Intake* intake = nullptr;  // null: no request waits; outlives the server
 };
 
 class EnvoyServer {

@@ -57,6 +57,20 @@ function nodesMark(all, history) {
       `${up} of ${members.length} nodes ${up === 1 ? 'is' : 'are'} up`, ...someOf(told));
 }
 
+/** @param {Member[]} members */
+function troublesMark(members) {
+  const told = members.flatMap(({name, load, troubles}) => troubles.map((trouble) => name + {
+    overloaded: ' is overloaded',
+    slow_disk: ` has a slow disk (${exact(Math.round(load.sync_ms))} ms a sync)`,
+    slow_loop: ' has a slow event loop',
+    wrong_clock: ` has a clock that is ${exact(Math.round(Math.abs(load.clock_offset_ms) / 1000))} s ` +
+        (load.clock_offset_ms > 0 ? 'ahead' : 'behind'),
+  }[trouble]));
+  const troubled = members.filter(({troubles}) => troubles.length).length;
+  return troubled ? healthMark('warn', count(troubled, 'node needs attention', 'nodes need attention'),
+      ...someOf(told)) : '';
+}
+
 /** @param {Shard[]} shards */
 function answersMark(shards) {
   const lost = shards.filter((shard) => !shard.leader).length;
@@ -109,7 +123,7 @@ function quotasMark({names, withheld, unchecked, unlisted, at, fresh}) {
  */
 export function drawHealth(status, history, checked, limits) {
   update(by('health'), nodesMark(status.cluster.members, history), answersMark(status.shards),
-      limits ? refusalsMark(limits) : '', quotasMark(checked));
+      limits ? refusalsMark(limits) : '', quotasMark(checked), troublesMark(status.cluster.members));
 }
 
 /** A link to the same view at another member. @param {Member} member */

@@ -12,7 +12,9 @@ export interface Member {
   region: string;
   zone: string;
   addresses: {http: string};
-  load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number};
+  load: {cpu: number, memory_bytes: number, request_ms_p99: number, offered_per_s: number,
+         sync_ms: number, clock_offset_ms: number};
+  troubles: ('overloaded' | 'slow_disk' | 'slow_loop' | 'wrong_clock')[];
 }
 
 export interface Shard {
