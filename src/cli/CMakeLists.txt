@@ -6,6 +6,7 @@ brigade_room(cli
     backup_commands.cc
     backup_contents.cc
     ban_commands.cc
+    cluster_health.cc
     command_tree.cc
     commands.cc
     completions.cc
@@ -19,6 +20,7 @@ brigade_room(cli
     json_read.cc
     key_commands.cc
     keys_status.cc
+    leave_command.cc
     limit_bodies.cc
     limit_changes.cc
     limit_commands.cc

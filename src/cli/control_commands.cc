@@ -11,6 +11,7 @@
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
+#include "cli/leave_command.h"
 
 namespace brigade::cli {
 namespace {
@@ -319,14 +320,7 @@ void add_leaving(CLI::App& app, int& exit_code) {
     exit_code =
         run(*drain_flags, post("/v1/drain", json{{"undo", *undo}}, what), base::seconds(10));
   });
-  CLI::App* leave =
-      app.add_subcommand("leave", "remove a running node from the cluster permanently");
-  const auto leave_flags = add_node_flags(*leave);
-  leave->callback([leave_flags, &exit_code] {
-    exit_code =
-        run(*leave_flags, post("/v1/leave", json::object(), "left the cluster"), base::seconds(30));
-  });
-
+  add_leave_command(app, exit_code);
   add_recover_command(app, exit_code);
 
   CLI::App* remove =

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "cli/answer_text.h"
+#include "cli/cluster_health.h"
 #include "cli/commands.h"
 #include "cli/explain_text.h"
 #include "cli/flags.h"
@@ -119,7 +120,16 @@ void add_show_commands(CLI::App& app, int& exit_code) {
   CLI::App* health =
       app.add_subcommand("health", "whether a node is ready: exit code 0, else why not");
   const auto health_flags = add_node_flags(*health);
-  health->callback([health_flags, &exit_code] {
+  const CLI::Option* const whole =
+      health->add_flag("--cluster")
+          ->description("exit code 0 only if it is safe to stop one more node");
+  health->callback([health_flags, whole, &exit_code] {
+    if (*whole) {
+      exit_code = run(*health_flags, {.ask = {.target = "/v1/status?top=1"},
+                                      .show = &cluster_health,
+                                      .unavailable_is_negative = true});
+      return;
+    }
     exit_code = run(*health_flags, {.ask = {.target = "/readyz"},
                                     .show = {},
                                     .unavailable_is_negative = true,

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "cli/adaptation_table.h"
+#include "cli/cluster_health.h"
 #include "cli/rate_unit.h"
 #include "cli/table.h"
 
@@ -329,6 +330,11 @@ std::string status_text(const json& status) {
   const auto& limits = list_at(status, "limits");
   std::string out = node_line(status);
   out += '\n' + members_text(list_at(at(status, "cluster"), "members"));
+  for (const json& member : list_at(at(status, "cluster"), "members")) {
+    for (const std::string& trouble : troubles_of(member)) {
+      out += "warning: " + trouble + '\n';
+    }
+  }
   out += '\n' + shards_text(list_at(status, "shards"));
   out += throttle_text(at(status, "throttle"));
   out += '\n' + limits_text(limits);

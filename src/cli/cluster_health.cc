@@ -1,0 +1,84 @@
+#include "cli/cluster_health.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+
+namespace brigade::cli {
+namespace {
+
+// Why a voter cannot be counted on; empty: it can.
+std::string why_unfit(const std::string& voter, const json& shard,
+                      const std::vector<json>& members) {
+  const auto caught_up = texts_at(shard, "caught_up");
+  const auto member = std::ranges::find_if(members, [&](const json& one) {
+    return text_at(one, "name") == voter && text_at(one, "state") == "alive";
+  });
+  if (member == members.end()) {
+    return voter + " is not alive";
+  }
+  if (std::ranges::find(caught_up, voter) == caught_up.end()) {
+    return voter + " does not answer, or has not caught up";
+  }
+  const auto troubles = troubles_of(*member);
+  return flag_at(*member, "draining") ? voter + " is draining"
+         : troubles.empty()           ? ""
+                                      : troubles.front();
+}
+
+}  // namespace
+
+std::vector<std::string> troubles_of(const json& member) {
+  const json& load = at(member, "load");
+  const auto whole = [](double value) { return std::to_string(std::llround(std::abs(value))); };
+  const double offset_ms = number_at(load, "clock_offset_ms");
+  const std::map<std::string, std::string> sentences{
+      {"overloaded", " is overloaded"},
+      {"slow_disk", " has a slow disk: " + whole(number_at(load, "sync_ms")) + " ms a sync"},
+      {"slow_loop", " has a slow event loop"},
+      {"wrong_clock", " has a wrong clock: " + whole(offset_ms / 1000) +
+                          (offset_ms > 0 ? " s ahead" : " s behind")}};
+  std::vector<std::string> all;
+  for (const std::string& trouble : texts_at(member, "troubles")) {
+    const auto known = sentences.find(trouble);
+    all.push_back(text_at(member, "name") +
+                  (known != sentences.end() ? known->second : ": " + trouble));
+  }
+  return all;
+}
+
+Outcome cluster_health(const json& status) {
+  const auto& shards = list_at(status, "shards");
+  if (shards.empty() || !at(shards.front(), "caught_up").is_array()) {
+    return failed("this node runs an older release, and cannot tell: ask one that is upgraded");
+  }
+  std::set<std::string> reasons;
+  for (const json& shard : shards) {
+    const auto voters = texts_at(shard, "voters");
+    std::set<std::string> unfit;
+    for (const std::string& voter : voters) {
+      unfit.insert(why_unfit(voter, shard, list_at(at(status, "cluster"), "members")));
+    }
+    unfit.erase("");
+    if (text_at(shard, "leader").empty()) {
+      reasons.emplace("a shard has no leader");
+    } else if (!list_at(shard, "outgoing").empty()) {
+      reasons.emplace("a shard is changing its voters");
+    } else if (voters.size() < 3) {
+      reasons.emplace("a shard has fewer than three voters");
+    }
+    if (2 * (unfit.size() + 1) >= voters.size()) {
+      reasons.merge(unfit);
+    }
+  }
+  Outcome outcome{.exit_code = reasons.empty() ? kOk : kNegative,
+                  .out = reasons.empty() ? "safe to stop one node\n" : "not safe to stop a node:\n",
+                  .err = {}};
+  for (const std::string& reason : reasons) {
+    outcome.out += "  " + reason + '\n';
+  }
+  return outcome;
+}
+
+}  // namespace brigade::cli
