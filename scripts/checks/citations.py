@@ -1,5 +1,5 @@
 """Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in docs/internals/protocol.md, and
-every other page that a comment names is there."""
+every other page that a comment names is there. So is each exception that the simulator's model names."""
 import re
 
 from common import ROOT, report, sources
@@ -50,6 +50,11 @@ def violations(root=ROOT):
         # Links between pages are checked by tests/e2e/docs.
         for offset, problem in problems(text, defined, None if path.suffix == ".md" else pages):
             found.append(f"{path.relative_to(root)}:{text.count(chr(10), 0, offset) + 1}: {problem}")
+    rows = re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/guarantee.md").read_text(), re.M)
+    for path in sorted(root.glob("src/sim/model/*.cc")):
+        for row in re.findall(r'\b(?:excused|may_exceed)\(\s*"([^"]*)"|(?<!::)\bmay_forget\(', path.read_text()):
+            if row not in rows:
+                found.append(f"{path.relative_to(root)}: an excess needs a row of docs/guarantee.md, and '{row}' is none")
     return found
 
 

@@ -21,8 +21,10 @@ void list_use(World& world, const std::shared_ptr<OpenListings>& open, std::size
   world.at_node(turn % world.machines(), [&](node::Node& node, Instant now) {
     const node::Ticket ticket = world.new_ticket();
     open->emplace(ticket, world.checkers().usage().taken());
-    // With so early a time, the listing is of the latest window that any shard has begun.
-    node.admin(node::ListUsage{.limit = kMetered, .top = turn % 2 * 10, .wall_ms = 1}, ticket, now);
+    node.admin(
+        node::ListUsage{
+            .limit = kMetered, .top = turn % 2 * 10, .wall_ms = node.agreed_time().ms_at(now)},
+        ticket, now);
   });
 }
 

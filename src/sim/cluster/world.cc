@@ -216,12 +216,15 @@ void World::perform(Machine& machine, node::Actions& actions, Instant now) {
     }
     note_traffic(machine, send);
     checkers_->sent(machine, send);
+    const auto* const requests = std::get_if<node::DecisionRequests>(&send.message);
+    const std::size_t parts = requests != nullptr ? requests->all.size() : 1;
     deliver(
         machine.id, send.to, Kind::kNode,
         [this, from = machine.id, message = std::move(send.message)](Machine& to, Instant when) {
           to.node->received(from, message, when);
           checkers_->reservations().received(to, message);
-        });
+        },
+        parts);
   }
   for (node::RaftSend& send : actions.raft) {
     note_traffic(machine, send);
@@ -268,7 +271,7 @@ void World::store(Machine& machine, std::vector<node::GroupWrite> writes) {
 
 void World::commit(Machine& machine) {
   machine.committing = true;
-  at(std::max(now_, machine.disk_hangs_until) + machine.takes,
+  at(std::max(now_, machine.disk_hangs_until) + machine.takes + machine.slow_disk,
      [this, &machine, life = machine.life, writes = std::exchange(machine.to_write, {})] {
        if (machine.life != life) {
          return;  // the process died first: nothing of it is durable
@@ -289,7 +292,7 @@ void World::commit(Machine& machine) {
 
 // `act` is what the receiver does when it comes.
 template <class Act>
-void World::deliver(NodeId from, NodeId to, Kind kind, Act act) {
+void World::deliver(NodeId from, NodeId to, Kind kind, Act act, std::size_t parts) {
   if (!to || to.value() > machines_.size() || (raft_cut_ && kind == Kind::kRaft)) {
     return;
   }
@@ -300,13 +303,13 @@ void World::deliver(NodeId from, NodeId to, Kind kind, Act act) {
     return;
   }
   if (rng_.below(1000) < config_.faults.double_permille) {
-    carry(sender, receiver, kind, act);
+    carry(sender, receiver, kind, act, parts);
   }
-  carry(sender, receiver, kind, std::move(act));
+  carry(sender, receiver, kind, std::move(act), parts);
 }
 
 template <class Act>
-void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act) {
+void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act, std::size_t parts) {
   const bool slow = rng_.below(1000) < config_.faults.slow_permille &&
                     (kind == Kind::kNode || config_.faults.slow_raft);
   const Duration most = slow ? config_.faults.slow_max : config_.faults.delay_max;
@@ -318,6 +321,11 @@ void World::carry(const Machine& sender, Machine& receiver, Kind kind, Act act) 
   if (!slow && sender.region != receiver.region) {
     TimePoint& last = receiver.last_arrival[sender.number];
     arrives = last = std::max(last, arrives);
+  }
+  if (config_.message_cost > Duration::zero()) {
+    receiver.busy_until = std::max(receiver.busy_until, now_) +
+                          config_.message_cost * static_cast<std::int64_t>(parts);
+    arrives = std::max(arrives, receiver.busy_until);
   }
   at(arrives, [this, &receiver, act = std::move(act)] {
     if (!receiver.node) {
@@ -341,6 +349,12 @@ void World::gossip() {
   for (const auto& machine : machines_) {
     if (!machine->node || now_ < machine->paused_until) {
       continue;
+    }
+    if (now_ >= machine->sampled_at + base::seconds(1)) {
+      machine->sampled_at = now_;
+      const std::chrono::duration<double, std::milli> sync =
+          machine->slow_disk + config_.faults.disk_max / 2;
+      machine->node->loaded({.sync_ms = sync.count()}, clock(*machine));
     }
     const node::NodeDigest digest = machine->node->digest(clock(*machine));
     for (const auto& other : machines_) {

@@ -69,6 +69,8 @@ struct WorldConfig {
   // round trip apart.
   std::size_t regions = 1;
   bool regional_throttle = false;
+  // Each message, and each request in one, keeps its receiver busy for so long.
+  Duration message_cost{0};
 };
 
 class Checkers;
@@ -153,10 +155,11 @@ class World {
   // From now on wall clocks show a day in so much time, and some of them jump now and then. They
   // start at this Unix time.
   void run_wall_clocks(Duration day, std::int64_t wall_ms);
-  // All wall clocks show this now, also those of machines that are down, and go on in true time.
+  // Time passes at once, until all wall clocks show this, also those of machines that are down.
   void set_wall_clocks(std::int64_t wall_ms);
-  // The same with a time for each machine.
-  void set_wall_clocks(const std::vector<std::int64_t>& wall_ms);
+  // The same with a time for each machine. Of the step, `skipped_ms` count as time that has passed.
+  // The rest is a jump, on which the nodes must agree.
+  void set_wall_clocks(const std::vector<std::int64_t>& wall_ms, std::int64_t skipped_ms = 0);
   // Who leads this shard now, if anybody.
   [[nodiscard]] const node::Replica* leading(node::ShardId shard) const;
   [[nodiscard]] std::optional<std::size_t> leader(node::ShardId shard) const;
@@ -198,6 +201,8 @@ class World {
   void set_weather(const Faults& faults) { config_.faults = faults; }
   // For so long nothing that its process writes becomes durable.
   void hang_disk(std::size_t machine, Duration lasts);
+  // From now on each of its commits takes so much longer.
+  void slow_disk(std::size_t machine, Duration more);
   // From now on the network, the disks and the processes are well; what fell comes back.
   void end_faults();
   // From now on Raft's messages are lost, or not: no shard keeps its leader for long.
@@ -257,9 +262,9 @@ class World {
   void commit(Machine& machine);
   enum class Kind : std::uint8_t { kNode, kRaft };
   template <class Act>
-  void deliver(node::NodeId from, node::NodeId to, Kind kind, Act act);
+  void deliver(node::NodeId from, node::NodeId to, Kind kind, Act act, std::size_t parts = 1);
   template <class Act>
-  void carry(const Machine& sender, Machine& receiver, Kind kind, Act act);
+  void carry(const Machine& sender, Machine& receiver, Kind kind, Act act, std::size_t parts = 1);
   void gossip();
   void inject_faults();
   void every(Duration mean, const std::function<void()>& act);
@@ -307,7 +312,7 @@ class World {
   void assigned(Proxy& proxy);
   void arrive(Proxy& proxy);
   // world_windows.cc
-  void show_wall_clock(Machine& machine, std::int64_t wall_ms);
+  void show_wall_clock(Machine& machine, std::int64_t wall_ms, std::int64_t skipped_ms = 0);
   Instant clock(const Machine& machine) const;
   TimePoint truly(const Machine& machine, TimePoint local) const;
   Duration exponential(Duration mean);

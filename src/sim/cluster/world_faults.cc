@@ -121,4 +121,8 @@ void World::hang_disk(std::size_t machine, Duration lasts) {
   machines_.at(machine)->disk_hangs_until = now_ + lasts;
 }
 
+void World::slow_disk(std::size_t machine, Duration more) {
+  machines_.at(machine)->slow_disk = more;
+}
+
 }  // namespace brigade::sim

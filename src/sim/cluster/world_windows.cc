@@ -29,19 +29,22 @@ void World::run_wall_clocks(Duration day, std::int64_t wall_ms) {
 
 void World::set_wall_clocks(std::int64_t wall_ms) {
   for (const auto& machine : machines_) {
-    show_wall_clock(*machine, wall_ms);
+    show_wall_clock(*machine, wall_ms, wall_ms - machine->wall_clock.ms_at(clock(*machine)));
   }
 }
 
-void World::set_wall_clocks(const std::vector<std::int64_t>& wall_ms) {
+void World::set_wall_clocks(const std::vector<std::int64_t>& wall_ms, std::int64_t skipped_ms) {
   for (const auto& machine : machines_) {
-    show_wall_clock(*machine, wall_ms[machine->number]);
+    show_wall_clock(*machine, wall_ms[machine->number], skipped_ms);
   }
 }
 
-void World::show_wall_clock(Machine& machine, std::int64_t wall_ms) {
+void World::show_wall_clock(Machine& machine, std::int64_t wall_ms, std::int64_t skipped_ms) {
   machine.wall_clock = {.read_ms = wall_ms, .read_at = clock(machine).slow};
   if (machine.node) {
+    if (skipped_ms != 0) {
+      machine.node->skip_wall_time(skipped_ms, clock(machine));
+    }
     machine.node->wall_clock(wall_ms, clock(machine));
     settle(machine);
   }

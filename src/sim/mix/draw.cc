@@ -18,7 +18,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 58> kFeatures{{
+constexpr std::array<Feature, 60> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -82,6 +82,9 @@ constexpr std::array<Feature, 58> kFeatures{{
     // see spread_over_regions()
     {"regions", 0},
     {"regional", 0},
+    // see add_bad_parts()
+    {"slow_disk", 0, true},
+    {"wrong_clock", 0, true},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -161,11 +164,36 @@ void spread_over_regions(Story& story, Dice dice, Features& used) {
   }
 }
 
+// Any story can have one slow disk and one wrong clock.
+void add_bad_parts(Story& story, Dice dice, Features& used) {
+  constexpr std::uint64_t kPercent = 12;
+  const auto add = [&](const char* verb) -> Fields* {
+    if (!dice.allowed.contains(verb) && !dice.chance(kPercent)) {
+      return nullptr;
+    }
+    used.emplace(verb);
+    const std::int64_t at_ms = 500 + dice.between(0, story.back().at_ms / 2);
+    const auto later = std::ranges::upper_bound(story, at_ms, {}, &Step::at_ms);
+    Fields& fields = story.insert(later, Step{.at_ms = at_ms, .verb = verb})->fields;
+    fields.set("leader", dice.between(0, 2));
+    fields.set("for", dice.pick({5000, 14'000, 20'000}));
+    return &fields;
+  };
+  if (Fields* const disk = add("slow_disk")) {
+    disk->set("sync", dice.pick({40, 100, 250}));
+  }
+  // A recovery can leave one node, which has no other clock to go by.
+  if (Fields* const clock = used.contains("recover") ? nullptr : add("wrong_clock")) {
+    clock->set("days", dice.pick({1, 31, 365, -365}));
+  }
+}
+
 class Author {
  public:
   Author(std::uint64_t seed, const DrawOptions& options)
       : dice_{.rng = base::Prng(seed), .allowed = options.wanted},
-        ends_ms_(options.seconds * 1000) {
+        ends_ms_(options.seconds * 1000),
+        calm_(options.calm) {
     const bool themed = dice_.chance(50);
     if (themed) {
       dice_.allowed.merge(Features(dice_.any(kThemes)));
@@ -200,6 +228,10 @@ class Author {
     }
     spread_over_regions(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                         dice_.used);
+    if (!calm_) {
+      add_bad_parts(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                    dice_.used);
+    }
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 
@@ -286,7 +318,7 @@ class Author {
     maybe(cluster, "disk", dice_.chance(40), {12});
     maybe(cluster, "spare", dice_.allowed.contains("members"));
     maybe(cluster, "memory_max", dice_.uses("memory_cap"), {30'000, 200'000});
-    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9});
+    maybe(cluster, "version", dice_.uses("upgrades"), {5, 9, 10});
     if (changes_around_crashes_ && dice_.chance(40)) {  // the released rules stay in the program
       dice_.used.emplace("upgrades");
       cluster.set("version", 9);
@@ -510,6 +542,7 @@ class Author {
 
   Dice dice_;
   std::int64_t ends_ms_;
+  bool calm_;
   std::int64_t now_ms_ = 0;
   Story story_;
   std::vector<Fields> limits_;

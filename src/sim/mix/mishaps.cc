@@ -13,6 +13,8 @@ constexpr double kHandoverTakes = 0.1;
 // A window has not begun if the clock is set back before its leader has logged it.
 constexpr double kWindowIsLogged = 0.05;
 constexpr double kFarWindowIsLogged = 0.7;
+constexpr double kClocksAgree = 2;
+constexpr double kSlowDiskNoticed = 4;
 
 }  // namespace
 
@@ -55,6 +57,10 @@ bool Mishaps::perform(const Step& step) {
     begin_weather(step.fields);
   } else if (step.verb == "skew") {
     begin_skew(machine, step.fields.seconds("by"), lasts);
+  } else if (step.verb == "wrong_clock") {
+    begin_wrong_clock(machine, static_cast<double>(step.fields.number("days")) * 86'400, lasts);
+  } else if (step.verb == "slow_disk") {
+    begin_slow_disk(machine, base::milliseconds(step.fields.number("sync", 100)), lasts);
   } else if (step.verb == "midnight") {
     jump_to_midnight(step.fields);
   } else {
@@ -119,7 +125,7 @@ void Mishaps::jump_to_midnight(const Fields& step) {
   for (auto& [bucket, saved] : stage_.saved_keys) {
     saved.age(jump);
   }
-  show_wall_clocks();
+  show_wall_clocks(jump);
 }
 
 // The model takes a window as begun once all clocks show it, so none falls behind until it is
@@ -140,26 +146,76 @@ void Mishaps::skew(std::size_t machine, double error) {
   stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
   stage_.conditions.wall_jumped_at = stage_.conditions.now;
   stage_.clock_errors[machine] = error;
+  stage_.agreed_error.widen(model::Range::of(error));
   show_wall_clocks();
 }
 
-void Mishaps::show_wall_clocks() {
+bool Mishaps::has_three_voters() const {
+  for (std::uint32_t shard = 0; shard < stage_.config.shards; ++shard) {
+    const std::vector<std::size_t> voters = stage_.world.voters(node::ShardId(shard));
+    if (voters.size() < 3 || !std::ranges::all_of(voters, [&](std::size_t voter) {
+          return stage_.running(static_cast<std::int64_t>(voter)) == voter;
+        })) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// This is no fault to the model: it expects every answer and bill to be as with a right clock.
+void Mishaps::begin_wrong_clock(std::size_t machine, double error, double lasts) {
+  if (stage_.has_wrong_clock || stage_.conditions.below_version_11 || !has_three_voters()) {
+    return;
+  }
+  stage_.has_wrong_clock = true;
+  wrong_clock_[machine] = error;
+  show_wall_clocks();
+  stage_.after(lasts, [this] {
+    wrong_clock_.clear();
+    show_wall_clocks();
+    stage_.after(kClocksAgree, [this] { stage_.has_wrong_clock = false; });
+  });
+}
+
+// This is a fault only until the node has handed its shards over, and it may cost no tokens.
+void Mishaps::begin_slow_disk(std::size_t machine, Duration sync, double lasts) {
+  if (slow_disk_ || stage_.conditions.below_version_11) {
+    return;
+  }
+  slow_disk_ = machine;
+  stage_.trouble(std::min(lasts, kSlowDiskNoticed));
+  stage_.world.slow_disk(machine, sync);
+  stage_.after(lasts, [this, machine] {
+    stage_.world.slow_disk(machine, Duration::zero());
+    slow_disk_.reset();
+  });
+}
+
+void Mishaps::show_wall_clocks(double skipped) {
   stage_.read_clocks();
   std::vector<std::int64_t> shown;
   shown.reserve(stage_.world.machines());
   for (std::size_t machine = 0; machine < stage_.world.machines(); ++machine) {
-    shown.push_back(static_cast<std::int64_t>(stage_.wall_of(machine) * 1000));
+    shown.push_back(
+        static_cast<std::int64_t>((stage_.wall_of(machine) + wrong_clock_[machine]) * 1000));
   }
-  stage_.world.set_wall_clocks(shown);
+  stage_.world.set_wall_clocks(shown, static_cast<std::int64_t>(skipped * 1000));
 }
 
 // A change of leader may cost tokens only if a fault came before it, and no Handover did.
 void Mishaps::watch_leaders() {
   const model::Conditions& conditions = stage_.conditions;
+  // With a voter missing, the others need the slow disk. After a restart it must be noticed again.
+  if (slow_disk_ && conditions.now > conditions.handing_over_until + 1 && !has_three_voters()) {
+    stage_.trouble(kSlowDiskNoticed);
+  }
   for (std::uint32_t number = 0; number < stage_.config.shards; ++number) {
     const node::ShardId shard(number);
     const node::Replica* const leader = stage_.world.leading(shard);
     led_at_[shard] = leader != nullptr ? conditions.now : led_at_[shard];
+    if (slow_disk_ && !conditions.troubled() && stage_.world.leader(shard) == slow_disk_) {
+      stage_.fail("a disk is slow", "its node still leads");
+    }
     if (leader != nullptr && leader->hands_over()) {
       stage_.conditions.handing_over_until = conditions.now + kHandoverTakes;
     }

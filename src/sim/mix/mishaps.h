@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "sim/mix/stage.h"
 
@@ -19,7 +20,7 @@ class Mishaps {
   bool perform(const Step& step);
   // Call it before the answers of each turn are heard.
   void watch_leaders();
-  void show_wall_clocks();
+  void show_wall_clocks(double skipped = 0);
 
  private:
   [[nodiscard]] std::size_t victim(const Fields& step) const;
@@ -28,11 +29,17 @@ class Mishaps {
   void jump_to_midnight(const Fields& step);
   void begin_skew(std::size_t machine, double error, double lasts);
   void skew(std::size_t machine, double error);
+  void begin_wrong_clock(std::size_t machine, double error, double lasts);
+  void begin_slow_disk(std::size_t machine, Duration sync, double lasts);
+  // Whether every shard has a leader and three voters, and all of those take requests.
+  [[nodiscard]] bool has_three_voters() const;
 
   Stage& stage_;
   std::map<node::ShardId, raft::Term> terms_;  // of the latest leaders
   std::map<node::ShardId, double> led_at_;
   int weathers_ = 0;
+  std::map<std::size_t, double> wrong_clock_;  // its error, by machine
+  std::optional<std::size_t> slow_disk_;
 };
 
 }  // namespace brigade::sim::mix

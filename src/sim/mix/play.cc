@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <string>
 #include <utility>
 
+#include "sim/mix/census.h"
 #include "sim/mix/changes.h"
 #include "sim/mix/clients.h"
 #include "sim/mix/inquiries.h"
@@ -38,6 +40,8 @@ class Play {
     run_until_idle(last);
     audit();
     run_until_idle(stage_.conditions.now);
+    // Last, since a wrong answer says more about the cause.
+    stage_.fail("W <= b must hold", excess_);
     stage_.outcome.wrong = stage_.world.broken();
     stage_.outcome.ended = stage_.conditions.now;
     stage_.outcome.events = stage_.world.totals().events;
@@ -69,6 +73,9 @@ class Play {
     clients_.look_after_calls();
     console_.look_after_calls();
     stage_.each_key("", [](const Bucket&, model::Key& key) { key.update(); });
+    if (excess_.empty()) {
+      excess_ = find_excess(stage_);
+    }
     upkeep_.follow_backup();
     stage_.after(kTick, [this] { tick(); });
   }
@@ -175,6 +182,7 @@ class Play {
   Upkeep upkeep_{stage_, console_};
   Mishaps mishaps_{stage_};
   std::deque<const Step*> waiting_;  // for the operator
+  std::string excess_;               // the first
   bool operating_ = false;
   int ticks_ = 0;
 };

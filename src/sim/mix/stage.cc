@@ -55,7 +55,8 @@ Stage::Stage(const Fields& cluster, RunOptions run_options)
       world(config, codec),
       conditions{.calm_from = -kBoot,
                  .memory_cap = config.memory_max > 0,
-                 .old_version = config.version < node::kNewestVersion,
+                 .old_version = config.version < node::kCountersVersion,
+                 .below_version_11 = config.version < node::kOwnRateVersion,
                  .began_below_version_9 = config.version < node::kCustomersVersion,
                  .has_regions = config.regions > 1},
       wall_at_start(kFirstWall),
@@ -105,6 +106,15 @@ void Stage::read_clocks() {
   for (std::size_t machine = 0; machine < world.machines(); ++machine) {
     conditions.wall.widen({wall_of(machine) - kWallError, wall_of(machine) + kWallError});
   }
+  agreed_error = conditions.troubled() ? agreed_error : model::Range();
+  const double wall = wall_at_start + conditions.now;
+  // The node with the wrong clock has the others' time, less what their messages took.
+  const double lag = !has_wrong_clock         ? 0
+                     : conditions.troubled()  ? 1
+                     : conditions.has_regions ? 0.11
+                                              : 0.02;
+  conditions.wall.widen({wall + agreed_error.least - kWallError - lag,
+                         wall + agreed_error.most + (has_wrong_clock ? 2 : 1) * kWallError});
 }
 
 double Stage::wall_of(std::size_t machine) const {

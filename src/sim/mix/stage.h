@@ -91,8 +91,11 @@ class Stage {
   double crowd_at = -model::kEndless;
   double wall_at_start;  // Unix time
   std::map<std::size_t, double> clock_errors;
-  bool copying = false;  // a backup or a restore is under way
-  double withheld = 0;   // the part of each burst that a recovery takes
+  // The largest of those errors, which nodes may have agreed on until the cluster is calm.
+  model::Range agreed_error;
+  bool has_wrong_clock = false;  // one, of which the model knows no more
+  bool copying = false;          // a backup or a restore is under way
+  double withheld = 0;           // the part of each burst that a recovery takes
   Outcome outcome;
 
  private:

@@ -252,9 +252,11 @@ void Upkeep::upgrade(std::size_t machine, const Done& done) {
     await(
         "the cluster version rises", [&world] { return world.version() == node::kNewestVersion; },
         [=, this] {
-          stage_.each_key("", [](const Bucket&, model::Key& key) { key.upgrade(); });
-          stage_.conditions.old_version = false;
-          stage_.estimates = true;
+          if (stage_.conditions.old_version) {
+            stage_.each_key("", [](const Bucket&, model::Key& key) { key.upgrade(); });
+            stage_.estimates = true;
+          }
+          stage_.conditions.old_version = stage_.conditions.below_version_11 = false;
           done();
         });
     return;

@@ -19,7 +19,7 @@ constexpr double kSharesSettle = 4;
 // A node keeps its share until the entry that shrinks it has arrived (protocol 4.2).
 constexpr double kSharesShrink = 1;
 constexpr double kSharesSlow = 0.3;
-// "What a crash costs" in docs/concepts.md.
+// "What a crash costs" in docs/guarantee.md.
 constexpr double kCrashPart = 0.05;
 constexpr double kAllowancePart = 0.005;
 constexpr double kAllowanceRefill = 10;
@@ -127,7 +127,7 @@ void Balance::pass(double seconds, double in_flight) {
     return;
   }
   if (missed_window_ && conditions_->now < std::max(changed_at_, conditions_->calm_from) + 1) {
-    may_forget(kEndless);
+    may_forget_as_released(kEndless);
   }
   // A blocked quota drains at its average rate, which is at most that of a daily one.
   const double rate = bucket_.quota && misses_windows() ? tables_.largest / 86'400 : rate_.most;
@@ -201,7 +201,7 @@ void Balance::follow_calendar(const Settings& before, double wall, double in_fli
   // Counters outlast the limit's windows, in case it gets them back.
   if (next != nullptr && !next->has("window") && (bucket_.quota || counted_)) {
     shelved_ = std::max(shelved_, spent_.most + in_flight);
-    may_forget(kEndless);
+    may_exceed("window-removed", kEndless);
   } else if (next != nullptr && next->has("window") && !had) {
     may_lose(shelved_);
     debt_.most += shelved_;
@@ -233,12 +233,12 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   idle_ = !terms_.has_bucket() && (idle_ || !terms_.grouped || from.own_terms || from.grouped);
   // What a fault took from the key may or may not come along.
   lacks_ = std::min(lacks_, spent_.least);
-  may_forget(missed_window_ ? kEndless : 0);
+  may_forget_as_released(missed_window_ ? kEndless : 0);
   if (forgot_hidden || forgets_hidden_) {
     spent_.least = lacks_ = std::min(lacks_, bucket_.depth());
   }
   if (before.limit && next.limit && before.limit->has("per") != next.limit->has("per")) {
-    may_forget(kEndless);
+    may_regain(kEndless);
   }
   if (!key_.empty() && terms_of({.limit = before.limit}, "").kind == Kind::kSpread) {
     unspread_at_ = conditions_->now;
@@ -251,9 +251,10 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   tables_.windows = tables_.windows || (before.limit && before.limit->has("window"));
   // Protocol 4.9: without a rate of the limit, the key drains at that of whichever key came first.
   const bool leaves_own = from.own_terms && !terms_.own_terms;
-  if (leaves_own && tables_.lacks_own && !terms_.has_bucket() && !bucket_.quota) {
+  if (conditions_->below_version_11 && leaves_own && tables_.lacks_own && !terms_.has_bucket() &&
+      !bucket_.quota) {
     tables_.rate.widen(Range::of(0));
-    may_forget(kEndless);
+    may_forget_as_released(kEndless);
   }
   // A record that has yet to move may lie in the smallest table, and refill there.
   debt_.least = terms_.has_bucket() ? debt_.least : 0;
@@ -261,7 +262,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
     lacks_ = std::min(lacks_, tables_.smallest);
   }
   rate_ = lags_ ? rate_ : Range::none();
-  rate_.widen(lags_ ? tables_.rate : Range::none());
+  rate_.widen(lags_ ? excused("match-rate", tables_.rate) : Range::none());
   if (conditions_->old_version && !terms_.has_bucket()) {
     drain_as_before_version_10(from);
   }
@@ -294,7 +295,7 @@ void Balance::drain_as_before_version_10(const Terms& from) {
     rate_.widen(Range::of(0));
   }
   if (from.own_terms && terms_.grouped && !bucket_.quota) {
-    may_forget(kEndless);
+    may_forget_as_released(kEndless);
   }
 }
 
@@ -317,7 +318,7 @@ void Balance::note_quota() {
 }
 
 void Balance::may_omit(double present, double before) {
-  may_forget(present);
+  may_exceed("lowered-quota", present);
   used_.add(-present, 0);
   previous_.add(-before, 0);
 }
@@ -328,7 +329,7 @@ void Balance::upgrade() {
     counted_ = true;
     may_lose(parts_ * bucket_.burst);
     if (idle_ || missed_window_ || miscounts_) {
-      may_forget(kEndless);
+      may_forget_as_released(kEndless);
       may_lose(kEndless);
       may_lose(std::min(used_.most, largest_quota_));
     }
@@ -344,7 +345,7 @@ void Balance::may_inherit_emptiness() {
 void Balance::convert(const Terms& from, double in_flight) {
   const double burst = terms_.burst;
   if (bucket_.quota && !terms_.quota) {
-    may_forget(kEndless);
+    may_exceed("window-removed", kEndless);
     debt_ = {};
     uncounted_at_ = conditions_->now;
   }
@@ -352,26 +353,27 @@ void Balance::convert(const Terms& from, double in_flight) {
   if (terms_.quota && !bucket_.quota && bucket_.burst > 0) {
     const bool fills_soon = bucket_.burst <= kFillsSoon * bucket_.rate;
     const double kept = fills_soon ? 0 : std::min(burst, bucket_.burst) / tables_.largest;
-    may_forget(withheld_ * std::max(bucket_.depth(), tables_.largest) * (1 - kept));
+    may_exceed("window-after-recover",
+               withheld_ * std::max(bucket_.depth(), tables_.largest) * (1 - kept));
   }
   // Protocol 4.11: a key at a recovery's default level has no record to take to another group.
   if (!terms_.quota && !bucket_.quota && tables_.several) {
-    may_forget(withheld_ * bucket_.depth());
+    may_exceed("recover", withheld_ * bucket_.depth());
   }
   // Protocol 6.19: a nearly empty key can regain its chunk.
   const double chunk = std::max(crash_cost(bucket_), bucket_.rate);
   if (conditions_->old_version && conditions_->began_below_version_9 && !bucket_.quota &&
       bucket_.kind == Kind::kSlow && spent_.most + chunk > bucket_.burst) {
-    may_forget(chunk);
+    may_forget_as_released(chunk);
   }
   if (losses_ > 0 && burst < bucket_.burst && lags_) {
-    may_forget(losses_ * crash_cost(bucket_));
+    may_exceed("match-burst", losses_ * crash_cost(bucket_));
   }
   const bool same = from.has_bucket() && from.kind == terms_.kind && from.burst == burst &&
                     from.rate == terms_.rate;
   if (!same && (bucket_.kind == Kind::kSpread || terms_.kind == Kind::kSpread)) {
     // A lowering keeps the tokens that fit, and a raise may add none.
-    may_forget(std::max(0.0, bucket_.burst - burst));
+    may_regain(std::max(0.0, bucket_.burst - burst));
     spent_.least = lacks_;
     may_lose(bucket_.burst > 0 ? std::max(burst, bucket_.burst) : 0);
     shares_moved_at_ = bucket_.burst > 0 ? conditions_->now : shares_moved_at_;
@@ -411,7 +413,7 @@ void Balance::note_slower_shares() {
 }
 
 void Balance::reset() {
-  spent_ = debt_ = {};
+  spent_ = debt_ = excused("reset", Range());
   lacks_ = hidden_ = 0;
   ++era_.resets;
   parts_ = bucket_.quota && !conditions_->old_version ? 0 : parts_;
@@ -466,10 +468,10 @@ void Balance::may_return(double amount) {
 
 void Balance::may_refund(double amount, Era first, Era last) {
   if (era_ <= last || missed_window_) {
-    may_forget(amount);
+    may_regain(amount);
     may_return(amount);
   } else if (era_.window == last.window + 1 && carried_ > 0) {
-    may_forget(std::min(amount, carried_));
+    may_regain(std::min(amount, carried_));
     used_.add(-amount, 0);
     miscounts_ = true;
   }
@@ -533,7 +535,7 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     const bool in_memory = bucket_.kind == Kind::kInMemory || (lags_ && tables_.in_memory);
     // Protocol 6.12: it restarts no deeper in debt than its limit allows now.
     if (in_memory && tables_.charges && !bucket_.charges) {
-      may_forget(std::max(0.0, spent_.least - bucket_.burst));
+      may_regain(std::max(0.0, spent_.least - bucket_.burst));
     }
     // Protocol 4.4: every key then owes what a lowering has hidden of any key.
     if (in_memory && conditions_->old_version && bucket_.burst > 0) {

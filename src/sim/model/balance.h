@@ -16,6 +16,13 @@ constexpr double kAdvanceLasts = 32;
 // An override ends "to within about a second".
 constexpr double kExpiryLag = 1.5;
 
+// An excess over the bound, under the id of its row in docs/guarantee.md. The static checks know
+// those ids.
+template <class Excess>
+constexpr Excess excused(const char* /*row*/, Excess excess) {
+  return excess;
+}
+
 // What all keys share. Times are in seconds.
 struct Conditions {
   double now = 0;
@@ -31,6 +38,7 @@ struct Conditions {
   // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
   // lists what they get wrong.
   bool old_version = false;
+  bool below_version_11 = false;
   bool began_below_version_9 = false;
   bool has_regions = false;  // up to 200 ms apart
 
@@ -127,10 +135,15 @@ class Balance {
   void may_inherit_emptiness();
   // So much more may be missing. Endless: the bucket may be as empty as it can be.
   void may_lose(double tokens);
-  // So much of what was spent may be forgotten.
-  void may_forget(double tokens);
+  // So much of what was spent may come back within the bound: by a refund, refill or a new burst.
+  void may_regain(double tokens) { may_forget(tokens); }
+  // The same beyond the bound. See excused().
+  void may_exceed(const char* row, double tokens) { may_forget(excused(row, tokens)); }
 
  private:
+  void may_forget(double tokens);
+  // By a fault that an earlier cluster version keeps (protocol 4.9, 6.19).
+  void may_forget_as_released(double tokens) { may_forget(tokens); }
   [[nodiscard]] bool misses_windows() const;
   void follow_calendar(const Settings& before, double wall, double in_flight);
   void drain_as_before_version_10(const Terms& from);

@@ -57,6 +57,17 @@ bool Key::is_quiet() const {
          !conditions_->troubled();
 }
 
+double Key::most_spendable() {
+  const bool unheard =
+      has_just_changed() ||
+      (conditions_->troubled() && changed_at_ + change_spreads_ > conditions_->troubled_since);
+  double most = unheard || conditions_->restoring ? kEndless : 0;
+  branches_.each([&](const Balance& balance) {
+    most = std::max(most, balance.terms().has_bucket() ? balance.left().most : kEndless);
+  });
+  return most;
+}
+
 Key::Moved Key::moved_since(double time) const {
   Moved sum;
   for (const Moved& one : moved_) {
@@ -410,7 +421,7 @@ void Key::settle(RequestId id, double cost) {
     if (cost < one.cost) {
       balance.may_refund(one.cost - cost, one.first, one.last);
       balance.purse().may_give_back(one.drawn, one.cost - cost);
-      balance.may_forget(one.priced ? kEndless : 0);
+      balance.may_regain(one.priced ? kEndless : 0);
     }
   });
   update();
@@ -505,7 +516,7 @@ void Key::save_to(Key& saved) {
 }
 
 void Key::age(double seconds) {
-  branches_.each([&](Balance& balance) { balance.may_forget(seconds * balance.fastest_rate()); });
+  branches_.each([&](Balance& balance) { balance.may_regain(seconds * balance.fastest_rate()); });
 }
 
 void Key::restore(const Key& saved) {
@@ -523,7 +534,7 @@ void Key::restore(const Key& saved) {
   has_place_ = false;
   // A restore refills by a timed override until then, also if that has ended.
   branches_.each([&](Balance& balance) {
-    balance.may_forget(saved.expires_ ? kEndless : 0);
+    balance.may_exceed("restore", saved.expires_ ? kEndless : 0);
     balance.may_lose(saved.expires_ ? conditions_->now * balance.fastest_rate() : 0);
     balance.may_inherit_emptiness();
   });
@@ -582,7 +593,7 @@ void Key::may_be_recovered(double lag_from) {
   update();
   const Moved moved = moved_since(lag_from);
   branches_.each([&](Balance& balance) {
-    balance.may_forget(moved.spent);
+    balance.may_exceed("recover", moved.spent);
     balance.may_lose(moved.refunded);
     // The copy may also lack a top-up, or a removal.
     const bool changed = changed_at_ >= lag_from;

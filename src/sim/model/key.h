@@ -73,6 +73,10 @@ class Key {
     return conditions_->now < std::max(changed_at_, lent_until_) + change_spreads_;
   }
   [[nodiscard]] bool may_have_advances() const { return conditions_->now < advances_until_; }
+  // Whether advances of an earlier window, or of earlier terms, may still be held.
+  [[nodiscard]] bool may_have_outdated_advances() const;
+  // Endless while it may have no bucket, and while nodes may not have heard of a change.
+  [[nodiscard]] double most_spendable();
   // Whether its quota was ever lowered below what it may have used.
   [[nodiscard]] bool was_above_quota() const { return was_above_quota_; }
   // The earliest that is possible, by the wall clock.
@@ -150,8 +154,9 @@ class Key {
   void restore_requests();
   // What an advance may still hold back of the admissions from it.
   [[nodiscard]] double unsettled();
-  // Whether the admission may come from an advance of an earlier window, or of earlier terms.
-  [[nodiscard]] bool may_be_outdated(const Told& told) const;
+  [[nodiscard]] bool may_be_outdated(const Told& told) const {
+    return told.borrowed && told.outcome == "admitted" && may_have_outdated_advances();
+  }
   // A request is served without tokens. Returns whether its use is surely counted.
   bool count_free_use(const Open& open);
   // An admission has been answered.

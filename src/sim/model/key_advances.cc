@@ -88,12 +88,12 @@ double Key::unsettled() {
 
 // A clock that jumps ends a window early. A block or a lower rate does not wait for a holder that
 // is cut off, or that only a crashed leader knew of.
-bool Key::may_be_outdated(const Told& told) const {
+bool Key::may_have_outdated_advances() const {
   const double since = conditions_->now - kAdvanceLasts;
-  return told.borrowed && told.outcome == "admitted" && may_have_advances() &&
+  return may_have_advances() &&
          ((window_began_ > since &&
            conditions_->wall_jumped_at >= std::max(since, advances_from_)) ||
-          (changed_at_ > since && conditions_->calm_from > std::max(0.0, since)));
+          excused("advance", changed_at_ > since && conditions_->calm_from > std::max(0.0, since)));
 }
 
 }  // namespace brigade::sim::model
