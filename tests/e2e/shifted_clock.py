@@ -52,13 +52,13 @@ def can_shift(program: str) -> bool:
         return b"/ld-" in file.read(4096)
 
 
-def library() -> str:
+def library(source: str = SOURCE) -> str:
     cache = os.environ.get("BRIGADE_CACHE") or f"{os.environ.get('XDG_CACHE_HOME') or pathlib.Path.home() / '.cache'}/brigade"
-    path = pathlib.Path(cache, f"clock-shift-{zlib.crc32(SOURCE.encode()):08x}.so")
+    path = pathlib.Path(cache, f"clock-shift-{zlib.crc32(source.encode()):08x}.so")
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=path.parent) as folder:  # other tests may build it at the same time
-            subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", f"{folder}/new", "-xc", "-"], input=SOURCE, text=True, check=True)
+            subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-o", f"{folder}/new", "-xc", "-"], input=source, text=True, check=True)
             os.replace(f"{folder}/new", path)
     return str(path)
 
