@@ -249,13 +249,11 @@ base::Status Runtime::open() {
   if (options_.redis_cluster) {
     gateway_.offer_hash_slots(client_listeners_.redis_address());
   }
-  if (auto status = client_listeners_.open(io_, options_,
-                                           {.host = net::parse_host_port(advertised_)->host,
-                                            .connections_max = connections_max(files_),
-                                            .tls = certificate_ ? &certificate_->tls() : nullptr,
-                                            .wall_clock = [this] { return admin_.wall_ms(); }},
-                                           gateway_, admin_);
-      !status) {
+  const ClientListeners::Place place{.host = net::parse_host_port(advertised_)->host,
+                                     .connections_max = connections_max(files_),
+                                     .tls = certificate_ ? &certificate_->tls() : nullptr,
+                                     .wall_clock = [this] { return admin_.wall_ms(); }};
+  if (auto status = client_listeners_.open(io_, options_, place, gateway_, admin_); !status) {
     return status;
   }
   exit_code_ = 0;

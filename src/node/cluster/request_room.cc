@@ -31,8 +31,10 @@ void RequestRoom::set_base(base::Duration sync, base::Duration round_trip) {
 // A commit passes through about three times as many queues, and must be in time beside a flood that
 // needs none. The cap keeps a few stuck requests from counting for all.
 void RequestRoom::note_delay(base::Duration took, bool logged) {
-  ++answers_;
-  delays_ += std::clamp((took - base_) * (logged ? 1 : 3), base::Duration::zero(), 10 * kTarget);
+  Answers& answers = logged ? logged_ : others_;
+  ++answers.count;
+  answers.delays +=
+      std::clamp((took - base_) * (logged ? 1 : 3), base::Duration::zero(), 10 * kTarget);
 }
 
 std::int64_t RequestRoom::taken() const {
@@ -56,19 +58,21 @@ void RequestRoom::advance(base::TimePoint now) {
 }
 
 void RequestRoom::resize() {
-  const base::Duration allowed = answers_ * kTarget;
-  if (delays_ > allowed) {
-    size_ -= size_ / (delays_ > 2 * allowed ? 5 : 16);
+  const bool by_logged =
+      3 * logged_.count >= others_.count || logged_.delays > logged_.count * kTarget;
+  const auto [count, delays] = by_logged ? logged_ : others_;
+  const base::Duration allowed = count * kTarget;
+  if (delays > allowed) {
+    size_ -= size_ / (delays > 2 * allowed ? 5 : 16);
   } else if (was_busy_) {
-    size_ += size_ / (2 * delays_ < allowed ? 4 : 16);
+    size_ += size_ / (2 * delays < allowed ? 8 : 16);
   } else {
     // So that a sudden flood finds no large room, and a stall leaves no small one.
     size_ += (kUsual - size_) / 16;
   }
   size_ = std::clamp(size_, kLeast, kMost);
   was_busy_ = false;
-  answers_ = 0;
-  delays_ = {};
+  logged_ = others_ = {};
 }
 
 }  // namespace brigade::node

@@ -17,7 +17,7 @@ class RequestRoom {
  public:
   static constexpr base::Duration kTarget = base::milliseconds(20);
   static constexpr base::Duration kInterval = base::milliseconds(25);
-  static constexpr std::int64_t kLeast = 32;
+  static constexpr std::int64_t kLeast = 64;
   static constexpr std::int64_t kUsual = 256;
   static constexpr std::int64_t kMost = 4096;
 
@@ -36,6 +36,11 @@ class RequestRoom {
   [[nodiscard]] std::int64_t size() const { return size_; }
 
  private:
+  struct Answers {
+    std::int64_t count = 0;
+    base::Duration delays{0};
+  };
+
   void advance(base::TimePoint now);
   void resize();
   [[nodiscard]] std::int64_t taken() const;
@@ -46,8 +51,8 @@ class RequestRoom {
   std::array<std::int64_t, 4> entered_{};  // and not left, by age in intervals
   // Of this interval:
   bool was_busy_ = false;  // half of it was taken
-  std::int64_t answers_ = 0;
-  base::Duration delays_{0};
+  Answers logged_;
+  Answers others_;
 };
 
 }  // namespace brigade::node
