@@ -23,6 +23,10 @@ void Bootstrap::on(const Founder& from, const Prepare& prepare, TimePoint now,
     send(from.address, BallotRejected{record_.promised}, out);
     return;
   }
+  // A write for each copy would pile up on a slow disk, ahead of the next step.
+  if (prepare.ballot == record_.promised && !pending_.empty()) {
+    return yield(now);
+  }
   record_.promised = prepare.ballot;
   yield(now);
   persist(Pending::kVote,
@@ -45,6 +49,9 @@ void Bootstrap::on(const Founder& from, const Accept& accept, TimePoint now,
   if (std::none_of(founders.begin(), founders.end(),
                    [&](const Founder& one) { return one.id == config_.self.id; })) {
     return;
+  }
+  if (record_.accepted && record_.accepted->ballot == ballot && !pending_.empty()) {
+    return yield(now);
   }
   record_.promised = ballot;
   record_.accepted = accept.vote;

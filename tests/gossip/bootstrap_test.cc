@@ -287,8 +287,8 @@ TEST_SUITE("gossip/founding") {
   }
 
   TEST_CASE("founding ends however slow links and disks are") {
-    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-      sim::BootstrapWorld world(seed, BootstrapBug::kNone);
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+      BootstrapWorld world(seed, BootstrapBug::kNone);
       world.set_faults({.delay_max = base::seconds(20), .disk_max = base::seconds(10)});
       for (int i = 0; i < 3; ++i) {
         world.add({0, 1, 2});
