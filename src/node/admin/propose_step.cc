@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "node/admin/version_check.h"
 #include "node/decide/sessions.h"
 
 namespace brigade::node {
@@ -42,6 +43,10 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
   }
   if (reply.outcome.is_premature()) {
     premature_ = reply.outcome.reason;
+    if (waiting_.size() == 1 && versions_.empty() &&
+        !refusal_below(kLateCopiesVersion, context_.node, {})) {
+      repeated_ = false;  // no earlier copy can follow this one into the log (protocol 4.13)
+    }
     return;
   }
   waiting_.erase(shard);
