@@ -11,6 +11,8 @@ namespace brigade::node {
 namespace {
 
 constexpr Duration kCommitTimeout = base::seconds(10);
+// A change that was put off until the timeout waits so much longer for the answer to its last copy.
+constexpr Duration kLastAnswer = base::seconds(2);
 constexpr Duration kRetryUnanswered = base::milliseconds(300);
 constexpr Duration kRetryRedirected = base::milliseconds(30);
 
@@ -42,7 +44,9 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
     return;
   }
   if (reply.outcome.is_premature()) {
-    premature_ = reply.outcome.reason;
+    if (std::exchange(premature_, reply.outcome.reason).empty()) {
+      timer_.deadline += kLastAnswer;
+    }
     if (waiting_.size() == 1 && versions_.empty() &&
         !refusal_below(kLateCopiesVersion, context_.node, {})) {
       repeated_ = false;  // no earlier copy can follow this one into the log (protocol 4.13)
@@ -89,7 +93,8 @@ std::optional<AdminReply> ProposeStep::result(Instant now) {
   if (waiting_.empty()) {
     return done_;
   }
-  if (timer_.expired(now) && !premature_.empty() && asked_.empty() && !repeated_) {
+  if (!premature_.empty() && asked_.empty() && !repeated_ &&
+      now.slow + kLastAnswer >= timer_.deadline) {
     return Refusal::conflict(premature_);
   }
   if (timer_.expired(now)) {
