@@ -2,11 +2,13 @@
 
 import signal
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from browser import CHROMIUM, Page, browser
 from decisions import decided
 from nodes import Node, cluster, until
+from test_bad_nodes import await_safe, three
 
 MARKUP = '<img src=x onerror="alert(1)">' + "x" * 100
 LIMITS = """limits:
@@ -78,3 +80,15 @@ def test_the_page_says_which_quotas_it_left_out(page: Page) -> None:
         assert "No quota is withheld" not in page.text()
         asked = page.run("performance.getEntriesByType('resource').map(({name}) => name)")
         assert sum("/v1/usage/" in path and "top=" in path for path in asked) == 10
+
+
+def test_the_page_names_a_slow_disk_and_a_wrong_clock(page: Page, tmp_path: Path) -> None:
+    with three(tmp_path) as (first, second, third):
+        first.cli("limit", "apply", "-", stdin=LIMITS)
+        await_safe(first)
+        second.slow.touch()
+        third.clock.set("2027-02-10T13:00:00")
+        for i in range(20):
+            spend(first, "exports", f"customer-{i}", 1)
+        page.open(f"http://{first.http}/")
+        page.shows("2 nodes need attention", "n2 has a slow disk", "n3 has a clock that is", "s ahead")
