@@ -22,7 +22,7 @@ struct SelectorRules {
 
 using Field = std::vector<std::unique_ptr<Predictor>>;
 
-// Models for a series without a known season: cheap enough for every node of every limit.
+// Models for a series without a known season.
 Field quick_field();
 // These, and the seasonal ones. Requires: 1 <= season <= Season::kSeasonMax.
 Field seasonal_field(std::size_t season);
