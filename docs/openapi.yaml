@@ -1553,6 +1553,7 @@ components:
             threshold_low: {type: number, default: 0.5}
             growth: {type: number, default: 1.5}
             shrink: {type: number, default: 0.7}
+            predict: {type: boolean, default: false}
         lend:
           type: object
           properties:

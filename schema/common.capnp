@@ -110,6 +110,7 @@ struct LimitSpec {
   notifyAt @28 :List(UInt16);
   countAll @29 :Bool;
   regional @30 :Bool;
+  predict @31 :Bool;  # not in Sizing, where it would make every stored limit longer
 
   struct Adapt {
     minSlots @0 :UInt32;

@@ -293,6 +293,9 @@ Status meaningful(const LimitSpec& spec) {
         "spread: expected only without `overdraft: charge` and `window`: no node has a share of "
         "that"};
   }
+  if (spec.sizing.predict && spec.per_key) {
+    return Error{"bucket.predict: expected only without `per: key`: no node has a share of a key"};
+  }
   const bool shares = spec.tunes_shares() && !spec.has_slots();
   if (shares && (spec.charges || spec.mode == Mode::kStrict)) {
     return Error{

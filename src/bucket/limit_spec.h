@@ -37,6 +37,7 @@ struct SizingSpec {
   Permille threshold_low = 500;
   Permille growth = 1500;
   Permille shrink = 700;
+  bool predict = false;  // nodes ask for their shares before periodic load comes (protocol 7.5)
   friend bool operator==(const SizingSpec&, const SizingSpec&) = default;
 };
 

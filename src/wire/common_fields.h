@@ -235,6 +235,7 @@ void put(EncodeOptions options, Builder to, const bucket::LimitSpec& spec) {
   put_numbers(spec.notify_at, [&](unsigned size) { return to.initNotifyAt(size); });
   to.setCountAll(spec.count_all);
   to.setRegional(spec.regional);
+  to.setPredict(spec.sizing.predict);
   to.setCharges(spec.charges);
   to.setKeepWhenIsolated(spec.keep_when_isolated);
   to.setWindow(static_cast<decltype(to.getWindow())>(spec.window));
@@ -282,6 +283,7 @@ void get(Reader from, bucket::LimitSpec& spec, Checks& checks) {
   get_numbers(from.getNotifyAt(), spec.notify_at, checks);
   spec.count_all = from.getCountAll();
   spec.regional = from.getRegional();
+  spec.sizing.predict = from.getPredict();
   spec.charges = from.getCharges();
   spec.keep_when_isolated = from.getKeepWhenIsolated();
   spec.window = checks.choice(from.getWindow(), bucket::kLastWindow, "window");

@@ -167,7 +167,8 @@ Reader::Fields sizing_fields(Reader& reader, bucket::SizingSpec& sizing) {
           {"threshold_high", reader.fraction(sizing.threshold_high)},
           {"threshold_low", reader.fraction(sizing.threshold_low)},
           {"growth", reader.fraction(sizing.growth)},
-          {"shrink", reader.fraction(sizing.shrink)}};
+          {"shrink", reader.fraction(sizing.shrink)},
+          {"predict", reader.flag(sizing.predict)}};
 }
 
 LimitSpec read_one(Reader& reader, const YamlNode& node) {

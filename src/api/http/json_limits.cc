@@ -398,6 +398,9 @@ ordered_json limit_json(const LimitSpec& spec, Audience audience) {
   sizing["threshold_low"] = fraction(spec.sizing.threshold_low);
   sizing["growth"] = fraction(spec.sizing.growth);
   sizing["shrink"] = fraction(spec.sizing.shrink);
+  if (spec.sizing.predict) {
+    sizing["predict"] = true;
+  }
   limit["lend"] = {{"enabled", spec.lend.enabled},
                    {"max_share", fraction(spec.lend.max_share)},
                    {"reserve", number(spec.lend.reserve)}};

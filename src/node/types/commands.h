@@ -372,23 +372,28 @@ using Command =
 
 // Whether the command uses anything that kBillingVersion introduced.
 [[nodiscard]] bool needs_billing_version(const Command& command);
+// It declares a limit with `bucket.predict`.
+bool predicts(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
-  if (const auto* batch = std::get_if<StrictBatch>(&command); batch && batch->saves_memory()) {
+  if (predicts(command)) {
+    return kPredictVersion;
+  }
+  const auto* batch = std::get_if<StrictBatch>(&command);
+  if (batch != nullptr && batch->saves_memory()) {
     return kMemoryVersion;
   }
-  if (const auto* batch = std::get_if<StrictBatch>(&command);
-      batch != nullptr &&
+  if (batch != nullptr &&
       std::any_of(batch->takes.begin(), batch->takes.end(),
                   [](const StrictTake& take) { return !take.priority.empty(); })) {
     return kStrictClassVersion;
   }
-  if (const auto* entry = std::get_if<Configure>(&command);
-      std::holds_alternative<LogCounters>(command) ||
-      (entry != nullptr &&
-       (!entry->counted.empty() || (entry->restore && !entry->restore->counters.empty())))) {
+  const auto* change = std::get_if<Configure>(&command);
+  if (std::holds_alternative<LogCounters>(command) ||
+      (change != nullptr &&
+       (!change->counted.empty() || (change->restore && !change->restore->counters.empty())))) {
     return kCountersVersion;
   }
   if (needs_billing_version(command)) {
@@ -399,7 +404,6 @@ inline ClusterVersion needed_version(const Command& command) {
       (!last->charges.empty() || !last->forgotten.empty() || !last->waiting.empty())) {
     return kHandedChargesVersion;
   }
-  const auto* change = std::get_if<Configure>(&command);
   const auto names_layer = [](const KeyChange& one) { return one.rule.layer != KeyLayer::kNone; };
   if (change != nullptr && std::any_of(change->keys.begin(), change->keys.end(), names_layer)) {
     return kLayersVersion;

@@ -1,4 +1,4 @@
-// Which commands need kCustomersVersion or kBillingVersion (protocol 8.5).
+// Which commands need kCustomersVersion or a later one (protocol 8.5).
 #include <algorithm>
 #include <variant>
 
@@ -72,6 +72,12 @@ bool needs_customers_version(const Command& command) {
            std::any_of(change->limits.begin(), change->limits.end(), limit_needs_customers_version);
   }
   return false;
+}
+
+bool predicts(const Command& command) {
+  const auto* change = std::get_if<Configure>(&command);
+  return change != nullptr &&
+         std::ranges::any_of(change->limits, [](const auto& spec) { return spec.sizing.predict; });
 }
 
 bool needs_billing_version(const Command& command) {

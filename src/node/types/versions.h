@@ -76,5 +76,7 @@ constexpr ClusterVersion kOwnRateVersion = 11;
 constexpr ClusterVersion kDatedCopiesVersion = 11;
 // From this one on nodes tell their sync time, and a slow one leads nothing.
 constexpr ClusterVersion kSlowNodesVersion = 11;
+// From this one on limits may have `bucket.predict`.
+constexpr ClusterVersion kPredictVersion = 11;
 
 }  // namespace brigade::node
