@@ -26,7 +26,16 @@ bool exceeds(Rate demand, Rate rate) {
 
 }  // namespace
 
-Tokens expected_level(const BucketState& told, Duration age, bool load_moved) {
+Reserves reserves_of(const LimitSpec& spec, std::size_t class_index) {
+  Reserves reserves;
+  for (std::size_t i = 0; i < spec.priorities.size(); ++i) {
+    reserves.own = i + 1 == class_index ? spec.priorities[i].reserved : reserves.own;
+    reserves.largest = std::max(reserves.largest, spec.priorities[i].reserved);
+  }
+  return reserves;
+}
+
+Tokens expected_level(const BucketState& told, Duration age, bool load_moved, Reserves reserves) {
   const Rate demand = load_moved && age > kJustNow ? Rate{} : told.demand;
   const Rate gains = told.rate - demand;
   // The difference of two numbers that are nearly the same is noise.
@@ -34,7 +43,10 @@ Tokens expected_level(const BucketState& told, Duration age, bool load_moved) {
                         : gains < Rate{} ? -(demand - told.rate).over(age)
                                          : gains.over(age);
   const Tokens kept = load_moved ? Tokens{} : told.demand.over(kKept);
-  return std::clamp(told.level + gained - kept, Tokens{}, std::max(Tokens{}, told.most));
+  const Tokens most = std::max(Tokens{}, told.most);
+  const Tokens untouched = std::min(told.level, most.scaled(reserves.largest, kOne));
+  const Tokens level = std::clamp(told.level + gained - kept, untouched, most);
+  return std::max(Tokens{}, level - most.scaled(reserves.own, kOne));
 }
 
 Duration borrow_ahead(Rate rate, Tokens burst) {

@@ -26,10 +26,19 @@ struct BucketState {
   base::Rate demand;   // what it is asked for
 };
 
+// The parts of a bucket that are kept from priority classes (protocol 6.14).
+struct Reserves {
+  Permille own = 0;      // from the class that asks
+  Permille largest = 0;  // from the limit's lowest class
+};
+Reserves reserves_of(const LimitSpec& spec, std::size_t class_index);
+
 // The level of a bucket that was told `age` ago: no growth is expected where more than half of what
 // is minted is used. `load_moved`: somebody's load has just jumped, so what others said of their
-// demand counts as zero.
-base::Tokens expected_level(const BucketState& told, base::Duration age, bool load_moved);
+// demand counts as zero. Only tokens above the asking class's reserve count, and the bucket's own
+// demand is assumed to be of the lowest class.
+base::Tokens expected_level(const BucketState& told, base::Duration age, bool load_moved,
+                            Reserves reserves = {});
 
 // How much demand a borrower covers in advance: a tenth of the time that the limit takes to fill,
 // within 5 to 15 ms. Longer means fewer messages, and more tokens in the wrong place when load

@@ -25,7 +25,7 @@ WaitingQueue::WaitingQueue(std::size_t classes, std::size_t max_waiting)
 bool WaitingQueue::push(const Waiting& request) {
   BRIGADE_CHECK(request.priority < lines_.size());
   BRIGADE_CHECK(!index_.contains(request.ticket));
-  if (index_.size() >= max_waiting_) {
+  if (full()) {
     return false;
   }
   Line& line = lines_[request.priority];
@@ -97,11 +97,11 @@ void WaitingQueue::expire(TimePoint now, std::vector<Waiting>& out) {
   }
 }
 
-void WaitingQueue::give_up_loans(Tokens reach, std::vector<Waiting>& out) {
+void WaitingQueue::give_up_loans(Tokens reach, std::vector<Waiting>& out, Classes spared) {
   const std::size_t before = out.size();
   for (const Line& line : lines_) {
     for (const auto& [arrival, request] : line.requests) {
-      if (request.for_loan && reach - request.cost < line.floor) {
+      if (request.for_loan && !spared[request.priority] && reach - request.cost < line.floor) {
         out.push_back(request);
       }
     }
@@ -109,6 +109,11 @@ void WaitingQueue::give_up_loans(Tokens reach, std::vector<Waiting>& out) {
   for (std::size_t i = before; i < out.size(); ++i) {
     remove(out[i].ticket);
   }
+}
+
+std::optional<Waiting> WaitingQueue::pop_newest(std::size_t priority) {
+  const auto& requests = lines_[priority].requests;
+  return requests.empty() ? std::nullopt : std::optional(remove(requests.rbegin()->second.ticket));
 }
 
 bool WaitingQueue::cancel(Ticket ticket) {

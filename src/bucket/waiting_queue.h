@@ -10,6 +10,7 @@
 // Source: Goyal, Vin, Cheng 1996 (start-time fair queueing).
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -39,6 +40,8 @@ struct Waiting {
 
 class WaitingQueue {
  public:
+  using Classes = std::bitset<32>;  // by index
+
   // Requires: at least one class.
   WaitingQueue(std::size_t classes, std::size_t max_waiting);
 
@@ -51,8 +54,10 @@ class WaitingQueue {
   // Takes out all whose deadline has come (deadline <= now), earliest first.
   void expire(base::TimePoint now, std::vector<Waiting>& out);
   // Takes out those that wait only for a loan, when a level of `reach` is all that loans can bring
-  // and no such level serves them. In no order.
-  void give_up_loans(base::Tokens reach, std::vector<Waiting>& out);
+  // and no such level serves them. In no order. Those of the `spared` classes stay.
+  void give_up_loans(base::Tokens reach, std::vector<Waiting>& out, Classes spared = {});
+  // Takes out the newest request of this class, if one waits.
+  std::optional<Waiting> pop_newest(std::size_t priority);
   // Takes a request out. False if it is not here (any more).
   bool cancel(Ticket ticket);
   // Each class may spend only what lies above its floor, which changes with the bucket's size.
@@ -63,6 +68,7 @@ class WaitingQueue {
   [[nodiscard]] base::TimePoint next_deadline() const;
   [[nodiscard]] bool empty() const { return index_.empty(); }
   [[nodiscard]] std::size_t size() const { return index_.size(); }
+  [[nodiscard]] bool full() const { return index_.size() >= max_waiting_; }
   // How many wait only for a loan.
   [[nodiscard]] std::size_t for_loan() const { return for_loan_; }
   // The sum of all costs that wait, at most the largest amount: what a newcomer has before it at

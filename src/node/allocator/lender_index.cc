@@ -31,7 +31,8 @@ void LenderIndex::answer(const Question& question, base::TimePoint now, LeaseRep
     if (id == question.from) {
       continue;
     }
-    const Tokens has = bucket::expected_level(known.state, now - known.at, question.load_moved);
+    const Tokens has =
+        bucket::expected_level(known.state, now - known.at, question.load_moved, question.reserves);
     all += has;
     if (has >= std::max(question.unit, Tokens::micro(1))) {
       rich.emplace_back(-has, id);

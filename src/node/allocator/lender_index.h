@@ -35,6 +35,7 @@ class LenderIndex {
     bool load_moved = false;  // the requester's load has just jumped
     // More is asked for than there is, and the requester has its fair share: it waits for its own.
     bool served = false;
+    bucket::Reserves reserves = {};
   };
   // Adds who has tokens, most first, and whether nobody does.
   void answer(const Question& question, base::TimePoint now, LeaseReply& reply);

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coverage.h"
+#include "bucket/lease_policy.h"
 #include "node/types/injected_bugs.h"
 
 namespace brigade::node {
@@ -47,6 +48,7 @@ void ShareBucket::adopt(Account account, const Rights& rights, Instant now, Drif
   const bool divides = evenly_ && rights.size < bucket_.size();
   if (divides && bucket_.held() > Tokens{} && bug_ != Bug::kDividedAroundLeases) {
     COVERED("a bucket that is divided by classes shrinks when its leases are over");
+    postponed_at_ = postponed_ ? postponed_at_ : now.slow;
     postponed_ = rights;
     return;
   }
@@ -160,7 +162,10 @@ const bucket::GivenLeases::Lease* ShareBucket::lend(const LeaseOffer& offer, Ins
   const bool drifts = bug_ != Bug::kLeaseWithoutDrift;
   const base::Duration counted = drifts ? drift_.outlast(offer.lasts) : offer.lasts;
   const bool outlives = now.fast + counted > valid_until() && bug_ != Bug::kLeaseOutlivesSession;
-  if (!valid(now) || outlives || postponed_ || given_.full() || offer.amount <= Tokens{}) {
+  // Higher classes need not wait for leases that others are slow to spend.
+  const bool paused = postponed_ && !(offer.outranks && !given_.empty() &&
+                                      now.slow < postponed_at_ + bucket::kLeaseLasts);
+  if (!valid(now) || outlives || paused || given_.full() || offer.amount <= Tokens{}) {
     return nullptr;
   }
   if (bug_ != Bug::kLeaseNotDeducted && !bucket_.take(offer.amount, Tokens{})) {

@@ -27,6 +27,7 @@ struct LeaseOffer {
   std::uint64_t request = 0;  // the holder's number
   Tokens amount;
   base::Duration lasts{0};
+  bool outranks = false;  // it is for a class above the lowest
 };
 
 class ShareBucket {
@@ -48,7 +49,7 @@ class ShareBucket {
   // Takes over absolute rights if the account matches and they are not older than what is held.
   // Cuts the level where it no longer fits, or in proportion; the cut is frozen until reported by
   // shrunk(). It shrinks to no less than its leases take, and reports that size (L11). Where a part
-  // is kept from some class it waits for its leases, and lends no more until then.
+  // is kept from some class it waits for its leases, and soon lends no more until then (L19).
   void adopt(Account account, const Rights& rights, Instant now, Drift drift);
   // From now on a shrink hands over the tokens of the room that it gives up, in proportion: where a
   // part of every room is kept from a class, tokens that stayed in less room would be free for it.
@@ -151,6 +152,7 @@ class ShareBucket {
   Bug bug_;
   bucket::GivenLeases given_;
   std::optional<Rights> postponed_;  // a shrink that waits for its leases to end
+  TimePoint postponed_at_;           // slow line
   Reservations reservations_;
   BucketTotals totals_;
 };

@@ -11,6 +11,8 @@ namespace {
 
 // Rounds in a row that bring little before requests stop waiting for loans.
 constexpr int kTries = 3;
+// A higher class goes on while peers say that they have tokens: they may be about to shrink (L19).
+constexpr int kTriesOfHigherClass = 12;
 // After the leader has said that nobody has tokens: doubled each time.
 constexpr base::Duration kDryMin = base::milliseconds(5);
 constexpr base::Duration kDryMax = base::milliseconds(160);
@@ -25,6 +27,10 @@ constexpr base::Duration kLongAgo = base::milliseconds(250);
 
 bool is_little(Tokens got, Tokens want) {
   return got <= Tokens{} || got < want.scaled(1, 4);
+}
+
+int most_tries(bucket::Reserves reserves) {
+  return reserves.own < reserves.largest ? kTriesOfHigherClass : kTries;
 }
 
 }  // namespace
@@ -43,13 +49,13 @@ void TokenBorrower::heard(NodeId peer, const bucket::BucketState& state, base::D
 bool TokenBorrower::hopeful(Tokens lacks, Rate demand, TimePoint now) const {
   return awaited_ > 0 || collection_.active() || now >= next_round_ ||
          demand > demand_.scaled(2, 1) ||
-         (!dry_ && tries_ < kTries && promised(lacks, next_round_));
+         (!dry_ && tries_ < most_tries(reserves_) && promised(lacks, next_round_));
 }
 
 bool TokenBorrower::promised(Tokens amount, TimePoint now) const {
   Tokens all;
   for (const auto& [id, known] : known_) {
-    all += bucket::expected_level(known.state, now - known.at, false);
+    all += bucket::expected_level(known.state, now - known.at, false, reserves_);
   }
   return known_.empty() || all >= std::max(amount, Tokens::micro(1));
 }
@@ -74,7 +80,7 @@ std::vector<bucket::Candidate> TokenBorrower::candidates(const PeerTable& peers,
   const bool moved = now < load_moved_ + kDoubtful;
   for (const auto& [id, known] : known_) {
     if (auto one = peers.candidate(id, now)) {
-      one->expected = bucket::expected_level(known.state, now - known.at, moved);
+      one->expected = bucket::expected_level(known.state, now - known.at, moved, reserves_);
       list.push_back(*one);
     }
   }
@@ -94,6 +100,7 @@ void TokenBorrower::begin(const Needs& needs, Tokens want, TimePoint now) {
   got_ = Tokens{};
   first_ = needs.first;
   unit_ = needs.unit;
+  reserves_ = {.own = needs.reserve, .largest = needs.largest_reserve};
   demand_ = std::max(needs.own.demand, needs.own.rate.scaled(1, 100));
   dry_ = dry_ && collection_.active() && collection_.crowded(now);
 }
@@ -131,6 +138,13 @@ void TokenBorrower::consider(const Needs& needs, bucket::HeldLeases& held, PeerT
                              Instant now, std::vector<Send>& sends) {
   if (awaited_ > 0) {
     return;
+  }
+  if (needs.first > Tokens{} && outranks_last(needs.reserve)) {
+    COVERED("a higher class borrows although a lower one got nothing");
+    reserves_.own = needs.reserve;
+    fell_short_at_ = TimePoint::min();
+    collection_.stop();
+    end_pause(now.slow);
   }
   const TokenCollection::Shortage& shortage = needs.shortage;
   const bool lacks = needs.first > Tokens{};
@@ -196,7 +210,7 @@ void TokenBorrower::borrow(const Needs& needs, bucket::HeldLeases& held, PeerTab
   }
   const Tokens want = bucket::borrow_want({.has = needs.has,
                                            .waiting = needs.waiting,
-                                           .demand = needs.own.demand,
+                                           .demand = needs.own.demand - needs.lower_demand,
                                            .rate = needs.own.rate,
                                            .rtt = peers.rtt_p99(),
                                            .ahead = needs.ahead});
@@ -294,9 +308,13 @@ Tokens TokenBorrower::on(NodeId from, const LeaseReply& reply, bucket::HeldLease
 
 void TokenBorrower::on(const TokensFound& found, Instant now) {
   heard(found.peer.node, found.peer.state, found.peer.age, now.slow);
-  dry_ = false;
-  next_round_ = now.slow;
   pause_ = base::Duration::zero();
+  end_pause(now.slow);
+}
+
+void TokenBorrower::end_pause(TimePoint now) {
+  dry_ = false;
+  next_round_ = now;
   tries_ = 0;
 }
 
@@ -334,8 +352,10 @@ void TokenBorrower::pause(TimePoint now) {
   }
   next_round_ = now + pause_;
   ++tries_;
+  given_up_reserve_ = reserves_.own;
   // What is minted here meanwhile is for whoever comes then: waiting is for what others have.
-  gave_up_ = dry_ || tries_ >= kTries || !promised(first_ > Tokens{} ? first_ : unit_, next_round_);
+  gave_up_ = dry_ || tries_ >= most_tries(reserves_) ||
+             !promised(first_ > Tokens{} ? first_ : unit_, next_round_);
 }
 
 void TokenBorrower::expire(PeerTable& peers, Instant now) {

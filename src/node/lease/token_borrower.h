@@ -4,7 +4,7 @@
 // A round asks several peers at once and ends with the last answer or after borrow_timeout. A round
 // that brings little is repeated a few times; then requests that wait for a loan are refused until
 // the pause is over, demand doubles, or the shard's leader says who has tokens. A quiet node
-// first collects from all its peers (TokenCollection).
+// first collects from all its peers (TokenCollection). A pause does not hold a higher class back.
 //
 // Threads: single-threaded (owner: node). Limits: kOpenMost requests whose answers are accepted.
 #pragma once
@@ -42,13 +42,15 @@ class TokenBorrower {
   // What a node has and needs of the limit now.
   struct Needs {
     bucket::BucketState own;
-    Tokens has;                    // in its bucket and in leases, for whom it is needed
-    Tokens waiting;                // cost of the requests that wait
-    Tokens first;                  // what the one in front lacks
-    Tokens unit;                   // the usual cost of a request
-    std::uint8_t priority = 0;     // the class that asks
-    bucket::Permille reserve = 0;  // what is kept from it
-    NodeId leader;                 // of the limit's shard; zero: unknown
+    Tokens has;                            // in its bucket and in leases, for whom it is needed
+    Tokens waiting;                        // cost of the requests that wait
+    Tokens first;                          // what the one in front lacks
+    Tokens unit;                           // the usual cost of a request
+    std::uint8_t priority = 0;             // the class that asks
+    bucket::Permille reserve = 0;          // what is kept from it
+    bucket::Permille largest_reserve = 0;  // of all classes
+    Rate lower_demand;                     // of the classes below the one that asks
+    NodeId leader;                         // of the limit's shard; zero: unknown
     Account account;
     Version version;
     base::Duration ahead{0};             // bucket::borrow_ahead()
@@ -81,6 +83,10 @@ class TokenBorrower {
   [[nodiscard]] bool asking() const { return awaited_ > 0; }
   // Whether it is worth waiting for a loan of so much: one is asked for, or may be soon.
   [[nodiscard]] bool hopeful(Tokens lacks, Rate demand, TimePoint now) const;
+  // The last round was for a lower class, so its failure says nothing about this one.
+  [[nodiscard]] bool outranks_last(bucket::Permille reserve) const {
+    return reserve < reserves_.own;
+  }
   [[nodiscard]] const TokenCollection& collection() const { return collection_; }
   [[nodiscard]] TokenCollection& collection() { return collection_; }
   // What peers were last heard to lack before they lend: each keeps `reserve` of its bucket, and at
@@ -88,6 +94,8 @@ class TokenBorrower {
   [[nodiscard]] Tokens below_reserves(bucket::Permille reserve, Tokens least) const;
   // Whether the last rounds brought nothing: who waits for loans only is refused. Said once.
   [[nodiscard]] bool take_gave_up() { return std::exchange(gave_up_, false); }
+  // What is kept from the class that those rounds were for.
+  [[nodiscard]] bucket::Permille given_up_reserve() const { return given_up_reserve_; }
   // When the next round may begin, if one is wanted.
   [[nodiscard]] TimePoint next_round() const { return next_round_; }
   [[nodiscard]] TimePoint next_deadline() const {
@@ -126,6 +134,7 @@ class TokenBorrower {
   [[nodiscard]] bool promised(Tokens amount, TimePoint now) const;
   void end_round(TimePoint now);
   void pause(TimePoint now);
+  void end_pause(TimePoint now);
 
   LedgerId ledger_;
   std::uint64_t next_request_;
@@ -139,13 +148,15 @@ class TokenBorrower {
   TimePoint answers_by_{};
   Tokens want_;
   Tokens got_;
-  Tokens first_;      // what the request in front lacked
-  Tokens unit_;       // the usual cost of a request
-  Rate demand_;       // when it began
+  Tokens first_;  // what the request in front lacked
+  Tokens unit_;   // the usual cost of a request
+  Rate demand_;   // when it began
+  bucket::Reserves reserves_;
   bool dry_ = false;  // the leader said that nobody has tokens
 
   int tries_ = 0;  // rounds in a row that brought little
   bool gave_up_ = false;
+  bucket::Permille given_up_reserve_ = 0;
   base::Duration pause_{0};
   TimePoint next_round_ = TimePoint::min();
   TimePoint load_moved_ = TimePoint::min();
