@@ -150,6 +150,9 @@ struct DemandReport {
   lent @4 :Int64;
   borrowed @5 :Int64;
   pressed @6 :Bool;
+  classes @7 :List(Int64);
+  hasForecast @8 :Bool;
+  forecast @9 :Int64;
 }
 
 struct RenewReply {

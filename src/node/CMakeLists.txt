@@ -33,7 +33,7 @@ brigade_room(node
     admin/version_check.cc
     allocator/fairness_meter.cc
     allocator/lender_index.cc
-    allocator/load_forecasts.cc
+    allocator/planned_loads.cc
     allocator/planned_shares.cc
     allocator/session_expiry.cc
     allocator/session_server.cc
@@ -73,6 +73,8 @@ brigade_room(node
     leader/change_queue.cc
     leader/leader_memory.cc
     leader/service_watchers.cc
+    lease/demand_forecast.cc
+    lease/limit_demand.cc
     lease/peer_table.cc
     lease/quota_share.cc
     lease/session_client.cc

@@ -58,6 +58,14 @@ void put(EncodeOptions options, Builder to, const node::DemandReport& report) {
   put(options, to.initOwn(), report.own);
   put_totals(to, report.totals);
   to.setPressed(report.pressed);
+  if (!report.classes.empty()) {
+    auto classes = to.initClasses(size_of(report.classes));
+    for (unsigned i = 0; i < classes.size(); ++i) {
+      classes.set(i, report.classes[i].nano_per_second());
+    }
+  }
+  to.setHasForecast(report.forecast.has_value());
+  to.setForecast(report.forecast.value_or(base::Rate{}).nano_per_second());
 }
 template <class Reader>
 void get(Reader from, node::DemandReport& report, Checks& checks) {
@@ -65,6 +73,16 @@ void get(Reader from, node::DemandReport& report, Checks& checks) {
   get(from.getOwn(), report.own, checks);
   report.totals = get_totals(from);
   report.pressed = from.getPressed();
+  const auto demand = [&](std::int64_t nano) {
+    checks.expect(nano >= 0, "a rate is negative");
+    return checks.rate(nano);
+  };
+  std::vector<std::int64_t> classes;
+  get_numbers(from.getClasses(), classes, checks);
+  report.classes.resize(classes.size());
+  std::ranges::transform(classes, report.classes.begin(), demand);
+  report.forecast =
+      from.getHasForecast() ? std::optional(demand(from.getForecast())) : std::nullopt;
 }
 
 // Most renewals say nothing new. An empty list would still take 7 bytes.

@@ -13,7 +13,7 @@ brigade_test(node
     admin/usage_test.cc
     allocator/fairness_meter_test.cc
     allocator/lender_index_test.cc
-    allocator/load_forecasts_test.cc
+    allocator/planned_loads_test.cc
     allocator/session_expiry_test.cc
     allocator/share_division_test.cc
     cluster/lag_detector_test.cc
@@ -36,6 +36,7 @@ brigade_test(node
     decide/waits_test.cc
     decide/windows_test.cc
     decide/zones_test.cc
+    lease/demand_forecast_test.cc
     lease/key_borrower_test.cc
     lease/quota_share_test.cc
     lease/session_client_test.cc

@@ -19,11 +19,12 @@ constexpr std::int64_t kRate = 2000;
 // Demand that wanders from one machine to another and back, 85 % of the limit together.
 Totals run_ramps(std::uint64_t seed, bool predicts, std::string& broken) {
   const wire::StoreCodec codec;
-  World world({.machines = 3, .shards = 1, .seed = seed, .predicts = predicts}, codec);
+  World world({.machines = 3, .shards = 1, .seed = seed}, codec);
   bucket::LimitSpec limit;
   limit.name = "api";
   limit.rate = base::Rate::per_second(kRate);
   limit.burst = Tokens::whole(kRate / 4);
+  limit.sizing.predict = predicts;
   world.declare(limit);
   const TimePoint begin = world.now() + base::seconds(4);
   constexpr int kPieces = 240;
@@ -58,7 +59,7 @@ TEST_CASE("on ramps as much is admitted with prediction as without") {
   }
 }
 
-TEST_CASE("the comparison of prediction follows a series, and its switch changes the run") {
+TEST_CASE("the comparison of prediction follows a series") {
   std::vector<double> wave(60);
   for (std::size_t i = 0; i < wave.size(); ++i) {
     wave[i] = 10 + std::abs(static_cast<double>(i) - 30);
@@ -75,8 +76,18 @@ TEST_CASE("the comparison of prediction follows a series, and its switch changes
     const PredictionRun off = run_prediction(setting, wave, 1, false);
     CHECK(on.broken + off.broken == "");
     CHECK(std::min(on.percent, off.percent) > 70);
-    if (!has_proxies) {
-      CHECK(on.messages != off.messages);
+  }
+}
+
+TEST_CASE("where reacting is slow, a periodic job is refused or waits half as often") {
+  for (const PredictionSetting& setting : prediction_settings()) {
+    if (setting.job_period > Duration::zero() && !setting.name.starts_with("jobs, one site") &&
+        !setting.name.starts_with("jobs each minute")) {
+      CAPTURE(setting.name);
+      const PredictionRun on = run_prediction(setting, {}, 1, true);
+      const PredictionRun off = run_prediction(setting, {}, 1, false);
+      CHECK(on.broken + off.broken == "");
+      CHECK(on.slowed < off.slowed / 2);
     }
   }
 }

@@ -16,8 +16,6 @@ constexpr base::Duration kSizingPace = base::milliseconds(20);
 constexpr base::Duration kApart = base::milliseconds(2);
 // A report of load that is older than this says nothing any more.
 constexpr base::Duration kReportAgeMax = base::seconds(4);
-// Load that jumped so lately is followed, not foreseen: a model would average what comes and goes.
-constexpr base::Duration kSteady = base::seconds(15);
 // Assignments of proxies take seconds to end: an account that has some is asked again after this.
 constexpr base::Duration kAssignmentsAgain = base::seconds(1);
 // How long a lowering waits for nodes to say what they have. They report when they hear of it.
@@ -118,7 +116,9 @@ void ShareAllocator::reported(NodeId from, Account account, const DemandReport& 
   }
   heard(from, account, report.ledger, report.own, now);
   Limit& limit = limits_[report.ledger];
-  if (std::exchange(limit.reports[account].pressed, report.pressed) != report.pressed) {
+  Reported& known = limit.reports[account];
+  const bool moved = note_details(known, report, store_.ledger(report.ledger)->rate());
+  if (std::exchange(known.pressed, report.pressed) != report.pressed || moved) {
     limit.active = true;
     look_soon(report.ledger, limit, now);
   }
@@ -152,7 +152,8 @@ void ShareAllocator::asked(NodeId from, const LeaseRequest& request, base::TimeP
                       .rate = config->spec.rate,
                       .unit = request.wants.unit,
                       .load_moved = request.load_moved,
-                      .served = limit.plan.overloaded && fair},
+                      .served = limit.plan.overloaded && fair,
+                      .reserves = bucket::reserves_of(config->spec, request.priority)},
                      now, reply);
 }
 
@@ -347,9 +348,7 @@ SharePlan ShareAllocator::plan(const LedgerId& id, Limit& limit, const Ledger& l
     const bool idle = reported.load == Rate{} && !lingers(account);
     if (idle || now - reported.at <= kReportAgeMax) {
       Reported& one = fresh.emplace(account, reported).first->second;
-      const bool steady = now > reported.jumped + kSteady;
-      one.predicted =
-          steady ? forecasts_.expected(id, account, reported.load, ledger.rate()) : reported.load;
+      one.predicted = reported.load;
       const NodeId node = store_.sessions().at(account).node;
       const auto found = store_.overrides().find({id.limit, node});
       const bool none = found == store_.overrides().end() || lingers(account);
@@ -419,14 +418,9 @@ void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now,
                  ledger.pool().size != Tokens{};
 }
 
-// Samples are equidistant, whatever made a sizing come early.
 void ShareAllocator::observe_load(base::TimePoint now, SessionExpiry& sessions,
                                   std::vector<Send>& sends) {
   next_sample_ = std::max(next_sample_ + kSizingEvery, now + kSizingEvery / 2);
-  forecasts_.forget([&](const LedgerId& id, Account account) {
-    const auto limit = limits_.find(id);
-    return limit == limits_.end() || !limit->second.reports.contains(account);
-  });
   // Not all in one turn: of a limit with a thousand nodes it takes more than a millisecond.
   const auto active = std::count_if(limits_.begin(), limits_.end(),
                                     [](const auto& one) { return one.second.active; });
@@ -440,13 +434,6 @@ void ShareAllocator::observe_load(base::TimePoint now, SessionExpiry& sessions,
     }
     look_soon(id, limit, next);
     next += apart;
-    // Limits that nobody asks for must not take the places of the forecasts.
-    const bool predicts = rules_.predicts && limit.has_load();
-    for (const auto& [account, reported] : limit.reports) {
-      if (predicts && now - reported.at <= kReportAgeMax) {
-        forecasts_.observe(id, account, reported.load);
-      }
-    }
     for (const auto& [account, since] : limit.shrinking_since) {
       if (now - since > rules_.tau && !limit.proposed.contains(account)) {
         COVERED("a shrink unconfirmed for tau stops the session's renewal");

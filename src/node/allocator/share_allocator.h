@@ -17,7 +17,6 @@
 #include "base/time.h"
 #include "node/allocator/fairness_meter.h"
 #include "node/allocator/lender_index.h"
-#include "node/allocator/load_forecasts.h"
 #include "node/allocator/session_expiry.h"
 #include "node/allocator/share_division.h"
 #include "node/store/token_store.h"
@@ -116,7 +115,6 @@ class ShareAllocator {
   Rules rules_;
   const TokenStore& store_;
   std::map<LedgerId, Limit> limits_;
-  LoadForecasts forecasts_;
   std::set<std::pair<base::TimePoint, LedgerId>> due_;
   // Of each account that has renewed here: the ledgers in which it may have something to confirm.
   std::map<Account, std::set<LedgerId>> unconfirmed_;

@@ -6,6 +6,7 @@
 
 #include "base/water_fill.h"
 #include "bucket/sizing.h"
+#include "node/allocator/planned_loads.h"
 
 namespace brigade::node {
 namespace {
@@ -20,6 +21,8 @@ constexpr base::Duration kDeep = base::seconds(10);
 constexpr base::Duration kJustJumped = base::milliseconds(100);
 // At most this part of a limit is on its way between nodes.
 constexpr std::int64_t kMoves = 300;  // of 1000
+// A change of load below this part of the rate is noise.
+constexpr std::int64_t kNoise = 2;  // of 1000
 // Less than this part of the rate is not worth a step.
 constexpr std::int64_t kDust = 3;  // of 1000
 
@@ -218,28 +221,39 @@ void judge(Target& target, const PlanInput& in, const Load& load, Account accoun
   }
 }
 
+bool has_jumped(Rate load, Rate demand, Rate noise) {
+  return demand > load.scaled(2, 1) + noise || demand + noise < load.scaled(1, 2);
+}
+
+// Smooths a demand. True: the load has changed noticeably.
+bool follow(Rate& load, Rate demand, Rate noise) {
+  const Rate before = load;
+  load = has_jumped(load, demand, noise) ? demand : load + (demand - load).scaled(3, 10);
+  load = demand == Rate{} && load < noise ? Rate{} : load;
+  const Rate little = before.scaled(50, 1000) + noise;
+  return load > before + little || load + little < before;
+}
+
 }  // namespace
 
 bool note(Reported& reported, const bucket::BucketState& own, Rate rate, base::TimePoint now) {
   const bool first = reported.at == base::TimePoint{};
-  const Rate before = reported.load;
-  const Rate demand = own.demand;
-  const Rate noise = rate.scaled(2, 1000);
-  const bool jumped =
-      demand > reported.load.scaled(2, 1) + noise || demand + noise < reported.load.scaled(1, 2);
-  if (jumped) {
-    const Rate much = rate.scaled(50, 1000);
-    const bool far = demand > reported.load + much || demand + much < reported.load;
-    reported.jumped = far ? now : reported.jumped;
-    reported.load = demand;
-  } else {
-    reported.load += (demand - reported.load).scaled(3, 10);
-    reported.load = demand == Rate{} && reported.load < noise ? Rate{} : reported.load;
-  }
+  const Rate noise = rate.scaled(kNoise, 1000);
+  const Rate much = rate.scaled(50, 1000);
+  const bool far = own.demand > reported.load + much || own.demand + much < reported.load;
+  reported.jumped = far && has_jumped(reported.load, own.demand, noise) ? now : reported.jumped;
   reported.own = own;
   reported.at = now;
-  const Rate little = before.scaled(50, 1000) + noise;
-  return first || reported.load > before + little || reported.load + little < before;
+  return follow(reported.load, own.demand, noise) || first;
+}
+
+bool note_details(Reported& reported, const DemandReport& report, Rate rate) {
+  bool moved = std::exchange(reported.forecast, report.forecast) != report.forecast;
+  reported.classes.resize(report.classes.size());
+  for (std::size_t i = 0; i < report.classes.size(); ++i) {
+    moved = follow(reported.classes[i], report.classes[i], rate.scaled(kNoise, 1000)) || moved;
+  }
+  return moved;
 }
 
 namespace {
@@ -320,14 +334,7 @@ void keep_tokens(SharePlan& plan, const PlanInput& in) {
   }
 }
 
-}  // namespace
-
-SharePlan plan_shares(const PlanInput& in) {
-  SharePlan plan;
-  if (in.reports.empty() || in.ledger.rate() <= Rate{}) {
-    return plan;
-  }
-  plan.targets = fixed_targets(in);
+SharePlan divide_rest(const PlanInput& in, SharePlan plan) {
   const Load load = load_of(in, plan.targets);
   plan.overloaded = load.overloaded();
   plan.silent = load.silent();
@@ -376,6 +383,35 @@ SharePlan plan_shares(const PlanInput& in) {
     target.spares = target.spares || (!target.lacks && ((exact && above) || (badly && well)));
   }
   return plan;
+}
+
+}  // namespace
+
+SharePlan plan_shares(const PlanInput& in) {
+  if (in.reports.empty() || in.ledger.rate() <= Rate{}) {
+    return {};
+  }
+  SharePlan plan{.targets = fixed_targets(in), .rest = {}};
+  if (!in.spec.sizing.predict && !bucket::reserves(in.spec)) {
+    return divide_rest(in, std::move(plan));
+  }
+  std::map<Account, Reported> reports = in.reports;
+  std::vector<Reported*> free;
+  for (auto& [account, reported] : reports) {
+    if (!plan.targets.contains(account)) {
+      free.push_back(&reported);
+    }
+  }
+  const Rate supply = divisible(in, plan.targets);
+  plan.by_class = cut_lower_classes(free, in.spec, supply);
+  add_forecasts(free, supply);
+  return divide_rest({.spec = in.spec,
+                      .ledger = in.ledger,
+                      .reports = reports,
+                      .leader = in.leader,
+                      .nodes = in.nodes,
+                      .now = in.now},
+                     std::move(plan));
 }
 
 SharePlan plan_return(const Ledger& ledger) {

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/time.h"
@@ -25,12 +26,16 @@ struct Reported {
   Rate load;             // its demand, smoothed; follows at once when it doubles or halves
   base::TimePoint jumped = base::TimePoint::min();  // when it last did
   Rate predicted;                                   // what to plan for
+  std::vector<Rate> classes = {};     // the load of each priority class; empty: not told
+  std::optional<Rate> forecast = {};  // the node's own
   const OverrideRule* rule = nullptr;
   bool begins = false;  // its first share comes in parts, and lacks some
 };
 // Takes over what an account says of its bucket. `rate`: the limit's, beside which small changes
 // are no jump. True: its load has changed noticeably, or this is its first report.
 bool note(Reported& reported, const bucket::BucketState& own, Rate rate, base::TimePoint now);
+// The same for the classes and the forecast of a report.
+bool note_details(Reported& reported, const DemandReport& report, Rate rate);
 
 struct Target {
   Rate rate;
@@ -44,6 +49,7 @@ struct SharePlan {
   Account rest;             // gets what nobody needs, and lends it. Zero: the pool keeps it
   bool overloaded = false;  // more is asked for than the limit's rate
   bool silent = false;      // hardly anything is asked for
+  bool by_class = false;    // overloaded, and higher classes got their loads first
 };
 
 struct PlanInput {

@@ -62,6 +62,7 @@ AssignmentReply QuotaLimits::assign(const AssignmentRequest& request, Instant no
     return {.kind = Kind::kNotOffered};
   }
   QuotaShare& share = share_of(request.limit, now);
+  share.set_predicts(config->second.spec.sizing.predict);
   if (const auto factor = factors_.find(request.limit); factor != factors_.end()) {
     share.set_factor(factor->second);
   }

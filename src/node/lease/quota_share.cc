@@ -154,6 +154,9 @@ bool QuotaShare::report(ProxyId id, const ProxyUsage& usage, Rate limit, Instant
   const auto fresh = std::count_if(proxies_.begin(), proxies_.end(),
                                    [](const auto& one) { return !one.second.demand; });
   guess_ = adapted(limit).scaled(kGuess, 1000 * std::max<std::int64_t>(1, fresh));
+  if (forecast_) {
+    forecast_->set_demand(lacking(now), now.slow);
+  }
   add_up(share_.totals().admitted, usage.admitted);
   add_up(share_.totals().refused, usage.refused);
   return true;
@@ -196,7 +199,8 @@ Assignment QuotaShare::target(const Proxy& proxy, Instant now) const {
   const auto proxies = static_cast<std::int64_t>(proxies_.size());
   const Rate evenly = all.scaled(kEvenly, 1000 * proxies) + Rate::nano_per_second(1);
   const Rate asked = lacking(now) + (has_enough(proxy, now) ? demand_of(proxy) : Rate{});
-  const std::int64_t part = 1000 - (asked > all.scaled(1, 2) ? kSpareBusy : kSpare);
+  const bool busy = std::max(asked, expected_.value_or(Rate{})) > all.scaled(1, 2);
+  const std::int64_t part = 1000 - (busy ? kSpareBusy : kSpare);
   const std::int64_t weight = (demand_of(proxy) + evenly).nano_per_second();
   const std::int64_t weights = (asked + evenly.scaled(proxies, 1)).nano_per_second();
   const Tokens size =
@@ -284,6 +288,15 @@ void QuotaShare::set_factor(double factor) {
   factor_ = std::max<std::int64_t>(1, static_cast<std::int64_t>(factor * kWholeFactor));
 }
 
+// A report tells of demand late, and another node's assignments must end before this one has more.
+void QuotaShare::set_predicts(bool predicts) {
+  if (predicts != bool(forecast_)) {
+    const base::Duration lead = 2 * kReportsEvery + rules_.assignment + rules_.assignment_way;
+    forecast_ = predicts ? std::make_unique<DemandForecast>(lead) : nullptr;
+    expected_.reset();
+  }
+}
+
 // ---- state ----
 
 ProxyUsage QuotaShare::usage_over(base::Duration elapsed) const {
@@ -303,14 +316,21 @@ DemandReport QuotaShare::demand_report(Instant now) {
   forget_the_silent(now);
   share_.mint(now);
   expire(now);
+  if (forecast_) {
+    forecast_->set_demand(lacking(now), now.slow);
+    expected_ = forecast_->expected(now.slow);
+  }
+  const auto priced = [&](Rate rate) {
+    return std::min(rate.scaled(kWholeFactor, factor_), Rate::nano_per_second(Rate::kMaxNano / 2));
+  };
   const bool valid = share_.valid(now);
   return {.ledger = ledger_,
           .own = {.level = valid ? share_.bucket().level() : Tokens{},
                   .most = valid ? share_.bucket().size() - share_.bucket().held() : Tokens{},
                   .rate = valid ? share_.rate() : Rate{},
-                  .demand = std::min(lacking(now).scaled(kWholeFactor, factor_),
-                                     Rate::nano_per_second(Rate::kMaxNano / 2))},
-          .totals = share_.totals()};
+                  .demand = priced(lacking(now))},
+          .totals = share_.totals(),
+          .forecast = expected_ ? std::optional(priced(*expected_)) : std::nullopt};
 }
 
 void QuotaShare::check_invariants() const {

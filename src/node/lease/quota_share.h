@@ -9,9 +9,11 @@
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
+#include "node/lease/demand_forecast.h"
 #include "node/lease/share_bucket.h"
 #include "node/types/assignment.h"
 #include "node/types/rules.h"
@@ -35,6 +37,8 @@ class QuotaShare {
   // While the limit's rate adapts, proxies are assigned only this part of the share, and the share
   // is asked for accordingly more (protocol 10.1). Requires: 0 < factor <= 1.
   void set_factor(double factor);
+  // Whether it forecasts the demand of all its proxies together.
+  void set_predicts(bool predicts);
 
   // What the proxies admit and refuse in this time, if their demand is as last reported.
   [[nodiscard]] ProxyUsage usage_over(base::Duration elapsed) const;
@@ -98,6 +102,8 @@ class QuotaShare {
   Assignment all_;           // that counts, of all
   std::int64_t factor_ = kWholeFactor;
   TimePoint next_end_ = base::kNever;
+  std::unique_ptr<DemandForecast> forecast_;
+  std::optional<Rate> expected_;  // as last reported
 };
 
 }  // namespace brigade::node

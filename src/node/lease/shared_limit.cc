@@ -33,7 +33,7 @@ SharedLimit::SharedLimit(const ConfigRecord& config, NodeId self, const Rules& r
       share_(rng.next() >> 1U, rules.drift, rules.bug),
       held_(lease_bug(rules.bug)),
       borrower_(ledger_, rng.next() >> 1U, rules.bug),
-      meter_(now.slow),
+      demand_(config.spec, now.slow),
       queue_(queue_of(config.spec)) {
   divide_by_classes();
 }
@@ -121,12 +121,11 @@ TokenCollection::Shortage SharedLimit::shortage(Tokens cost, std::size_t index, 
 
 // ---- requests ----
 
-void SharedLimit::wanted(const AcquireRequest& request, Instant now) {
+void SharedLimit::wanted(Tokens cost, std::size_t index, Instant now) {
   wake();
   asked_at_ = now.slow;
-  meter_.offer(request.cost, now.slow);
-  recent_.offer(request.cost, now.slow);
-  unit_ += Tokens::micro((request.cost - unit_).micro() / 8);
+  demand_.offer(cost, index, now.slow);
+  unit_ += Tokens::micro((cost - unit_).micro() / 8);
 }
 
 SharedLimit::Status SharedLimit::acquire(const AcquireRequest& request, Instant now, Decision& out,
@@ -187,7 +186,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
   // No demand either: one client with a wrong number would draw the whole limit to its node.
   const bool never = request.cost > config_.spec.largest_cost(request.priority);
   if (!request.peek && !never && !again) {
-    wanted(request, now);
+    wanted(request.cost, index, now);
   }
   share_.mint(now);
   held_.expire(now.fast);
@@ -203,7 +202,7 @@ SharedLimit::Status SharedLimit::decide(const AcquireRequest& request, Instant n
     fill(out, request.cost, index, now);
     return Status::kDecided;
   }
-  if (queue_.empty() && take(request.cost, index, now, out)) {
+  if (may_pass(index) && take(request.cost, index, now, out)) {
     fill(out, request.cost, index, now);
     return Status::kDecided;
   }
@@ -225,7 +224,8 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
     return false;
   }
   const auto lacking = shortage(request.cost, config_.spec.class_of(request.priority), now);
-  return borrower_.hopeful(request.cost - lacking.has, recent_.rate(now.slow), now.slow) ||
+  return borrower_.outranks_last(lacking.reserve) ||
+         borrower_.hopeful(request.cost - lacking.has, demand_.rate(now.slow), now.slow) ||
          now.slow >= borrower_.collection().due(lacking);
 }
 
@@ -264,6 +264,9 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
                                 .priority = index,
                                 .deadline = deadline,
                                 .for_loan = !first && !minted_in_time};
+  if (queue_.full()) {
+    displace_below(index);
+  }
   if (!queue_.push(waiting)) {
     share_.totals().refused += request.cost;
     out.verdict = Verdict::kTooManyWaiting;
@@ -271,6 +274,30 @@ bool SharedLimit::hopeful(const AcquireRequest& request, const PeerTable& peers,
   }
   wake();
   return true;
+}
+
+void SharedLimit::displace_below(std::size_t index) {
+  std::size_t lowest = index;
+  for (const bucket::Waiting* one : queue_.firsts()) {
+    lowest = reserve_of(one->priority) > reserve_of(lowest) ? one->priority : lowest;
+  }
+  if (const auto newest = lowest == index ? std::nullopt : queue_.pop_newest(lowest)) {
+    COVERED("a request takes the place of a lower class in a full queue");
+    displaced_.push_back(*newest);
+  }
+}
+
+Tokens SharedLimit::waiting_within(bucket::Permille reserve) const {
+  Tokens waiting;
+  for (std::size_t i = 0; i <= config_.spec.priorities.size(); ++i) {
+    const Tokens cost = reserve_of(i) <= reserve ? queue_.cost_of(i) : Tokens{};
+    waiting = std::min(Tokens::micro(Tokens::kMaxMicro), waiting + cost);
+  }
+  return waiting;
+}
+
+bool SharedLimit::outranks_waiting(std::size_t index) const {
+  return waiting_within(reserve_of(index)) == Tokens{} && queue_.cost() > Tokens{};
 }
 
 void SharedLimit::wish(const AcquireRequest& request, TimePoint until) {
@@ -283,9 +310,9 @@ void SharedLimit::wish(const AcquireRequest& request, TimePoint until) {
 bool SharedLimit::is_short(const AcquireRequest& request, Instant now) {
   share_.mint(now);
   held_.expire(now.fast);
+  const std::size_t index = config_.spec.class_of(request.priority);
   return !config_.spec.shadow &&
-         ((!queue_.empty() && !request.peek) ||
-          !covers(request.cost, config_.spec.class_of(request.priority), now));
+         ((!may_pass(index) && !request.peek) || !covers(request.cost, index, now));
 }
 
 bool SharedLimit::can_undo(const AcquireRequest& request) const {
@@ -302,7 +329,8 @@ void SharedLimit::undo(const Decision& decision, Account account, Tokens cost) {
 }
 
 bool SharedLimit::cancel(Ticket ticket) {
-  return queue_.cancel(bucket::Ticket(ticket));
+  const auto is_it = [&](const bucket::Waiting& one) { return one.ticket.value() == ticket; };
+  return queue_.cancel(bucket::Ticket(ticket)) || std::erase_if(displaced_, is_it) > 0;
 }
 
 // ---- turns ----
@@ -322,7 +350,7 @@ void SharedLimit::wake() {
 }
 
 bool SharedLimit::stays_awake(Instant now) {
-  awake_ = busy() || reported_ != Rate{} || meter_.surge(now.slow) != Rate{} ||
+  awake_ = busy() || demand_.reported() != Rate{} || demand_.average().surge(now.slow) != Rate{} ||
            now.slow < wished_until_ || !held_.empty() || held_.has_urgent() || owes_reports() ||
            !share_.given().empty();
   return awake_;
@@ -376,7 +404,20 @@ void SharedLimit::refuse(const std::vector<bucket::Waiting>& parked, Instant now
   }
 }
 
-// What nobody waits for is borrowed for the class that most is kept from: all others may use it.
+// The highest class that this node's share cannot serve. If there is none, the lowest, whose
+// leases all others may use.
+std::size_t SharedLimit::class_ahead(Instant now) const {
+  const auto rank = [&](std::size_t index) {
+    const bool unserved = demand_.rate_within(reserve_of(index), now.slow) > share_.rate();
+    return std::pair(unserved, unserved ? -reserve_of(index) : reserve_of(index));
+  };
+  std::size_t best = 0;
+  for (std::size_t i = 1; i <= config_.spec.priorities.size(); ++i) {
+    best = rank(i) > rank(best) ? i : best;
+  }
+  return best;
+}
+
 TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
   std::size_t index = 0;
   Tokens first;
@@ -391,26 +432,24 @@ TokenBorrower::Needs SharedLimit::needs(NodeId leader, Instant now) const {
     const bucket::Waiting& one = lacks == next.rend() ? *next.front() : **lacks;
     index = one.priority;
     first = one.cost;
-    for (std::size_t i = 0; i <= config_.spec.priorities.size(); ++i) {
-      const Tokens cost = reserve_of(i) <= reserve_of(index) ? queue_.cost_of(i) : Tokens{};
-      waiting = std::min(Tokens::micro(Tokens::kMaxMicro), waiting + cost);
-    }
+    waiting = waiting_within(reserve_of(index));
   } else if (now.slow < wished_until_) {
     index = wished_class_;
     first = waiting = wished_;
   } else {
-    for (std::size_t i = 1; i <= config_.spec.priorities.size(); ++i) {
-      index = reserve_of(i) > reserve_of(index) ? i : index;
-    }
+    index = class_ahead(now);
   }
   const Tokens has = available(index, now);
-  return {.own = state(now),
+  const bucket::BucketState own = state(now);
+  return {.own = own,
           .has = has,
           .waiting = waiting,
           .first = std::max(Tokens{}, first - has),
           .unit = unit_,
           .priority = static_cast<std::uint8_t>(index),
           .reserve = reserve_of(index),
+          .largest_reserve = bucket::reserves_of(config_.spec, index).largest,
+          .lower_demand = own.demand - demand_.rate_within(reserve_of(index), now.slow),
           .leader = leader,
           .account = share_.account(),
           .version = config_.version,
@@ -429,13 +468,29 @@ std::vector<const bucket::Waiting*> SharedLimit::next_served() const {
   return next;
 }
 
+void SharedLimit::give_up_loans(Instant now, Actions& out) {
+  COVERED("nobody has enough to lend: who waits for that is refused early");
+  bucket::WaitingQueue::Classes higher;
+  for (std::size_t i = 0; i <= config_.spec.priorities.size(); ++i) {
+    higher[i] = reserve_of(i) < borrower_.given_up_reserve();
+  }
+  expired_.clear();
+  queue_.give_up_loans(available(0, now), expired_, higher);
+  heard_ = true;
+  serve(now, out);
+  queue_.give_up_loans(Tokens{}, expired_, higher);
+  refuse(expired_, now, out);
+  serve(now, out);
+}
+
 void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& out) {
   turned_at_ = now.slow;
   borrower_.expire(peers, now);
   peer_count_ = peers.size();
   heard_ = heard_ || borrower_.collection().active() || queue_.next_deadline() <= now.slow;
   serve(now, out);
-  expired_.clear();
+  expired_.assign(displaced_.begin(), displaced_.end());
+  displaced_.clear();
   queue_.expire(stopped_ ? base::kNever : now.slow, expired_);
   refuse(expired_, now, out);
   if (!expired_.empty()) {
@@ -448,14 +503,7 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
     borrower_.stop_collecting();
   }
   if (borrower_.take_gave_up() && queue_.for_loan() > 0) {
-    COVERED("nobody has enough to lend: who waits for that is refused early");
-    expired_.clear();
-    queue_.give_up_loans(available(0, now), expired_);
-    heard_ = true;
-    serve(now, out);
-    queue_.give_up_loans(Tokens{}, expired_);
-    refuse(expired_, now, out);
-    serve(now, out);
+    give_up_loans(now, out);
   }
   if (now.slow >= next_look_) {
     give_back(now, out);
@@ -464,7 +512,7 @@ void SharedLimit::turn(PeerTable& peers, NodeId leader, Instant now, Actions& ou
   }
   if (next_look_ == base::kNever) {
     const bool leases = !held_.empty() || held_.has_urgent();
-    const bool news = reported_ != Rate{} || load_moved(now) || owes_reports();
+    const bool news = demand_.reported() != Rate{} || load_moved(now) || owes_reports();
     next_look_ = leases ? now.slow + kLeasesEvery : news ? now.slow + kLoadEvery : base::kNever;
   }
 }
@@ -478,7 +526,7 @@ bool SharedLimit::owes_reports() const {
 
 // What its load does not need any more goes home before it expires.
 void SharedLimit::give_back(Instant now, Actions& out) {
-  const Rate demand = recent_.rate(now.slow);
+  const Rate demand = demand_.rate(now.slow);
   const base::Duration ahead = bucket::borrow_ahead(config_.spec.rate, config_.spec.burst);
   const Tokens soon = demand.over(ahead) + unit_;
   const Tokens left = held_.available(0);
@@ -503,7 +551,7 @@ void SharedLimit::give_back(Instant now, Actions& out) {
 }
 
 void SharedLimit::tell_load(NodeId leader, Instant now, Actions& out) {
-  if (leader && share_.account() && load_moved(now) && now.slow >= reported_at_ + kLoadEvery) {
+  if (leader && share_.account() && load_moved(now) && now.slow >= reported_at() + kLoadEvery) {
     out.sends.push_back(
         {.to = leader, .message = LoadNotice{.account = share_.account(), .report = report(now)}});
   }
@@ -535,7 +583,7 @@ void SharedLimit::configure(const ConfigRecord& config, Instant now, Actions& ou
       config.spec.priorities != config_.spec.priorities || config.spec.queue != config_.spec.queue;
   if (classes_change) {
     // Those who wait, wait under classes that are gone: they are told to come again.
-    expired_.clear();
+    expired_ = std::exchange(displaced_, {});
     queue_.expire(base::kNever, expired_);
     refuse(expired_, now, out);
     queue_ = queue_of(config.spec);
@@ -543,6 +591,7 @@ void SharedLimit::configure(const ConfigRecord& config, Instant now, Actions& ou
     wished_until_ = TimePoint{};
   }
   config_ = config;
+  demand_.configure(config.spec);
   divide_by_classes();
 }
 
@@ -554,22 +603,14 @@ bucket::BucketState SharedLimit::state(Instant now) const {
   return {.level = valid ? bucket.level() : Tokens{},
           .most = valid ? bucket.size() - bucket.held() : Tokens{},
           .rate = valid ? share_.rate() : Rate{},
-          .demand = recent_.rate(now.slow)};
+          .demand = demand_.rate(now.slow)};
 }
 
 DemandReport SharedLimit::report(Instant now) {
   share_.mint(now);
-  const DemandReport report{.ledger = ledger_, .own = state(now), .totals = share_.totals()};
-  reported_ = report.own.demand;
-  reported_at_ = now.slow;
+  DemandReport report{.ledger = ledger_, .own = state(now), .totals = share_.totals()};
+  demand_.complete(report, now.slow);
   return report;
-}
-
-// It doubled or halved, beyond noise.
-bool SharedLimit::load_moved(Instant now) const {
-  const Rate demand = recent_.rate(now.slow);
-  const Rate noise = config_.spec.rate.scaled(1, 100);
-  return demand > reported_.scaled(2, 1) + noise || demand + noise < reported_.scaled(1, 2);
 }
 
 FreeReport SharedLimit::free_report(Instant now) {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/prng.h"
-#include "bucket/demand.h"
 #include "bucket/waiting_queue.h"
+#include "node/lease/limit_demand.h"
 #include "node/lease/peer_table.h"
 #include "node/lease/share_bucket.h"
 #include "node/lease/token_borrower.h"
@@ -82,12 +82,12 @@ class SharedLimit {
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 
-  [[nodiscard]] Rate offered(Instant now) const { return meter_.rate(now.slow); }
+  [[nodiscard]] Rate offered(Instant now) const { return demand_.average().rate(now.slow); }
   [[nodiscard]] bucket::BucketState state(Instant now) const;
   // What the shard's leader should know; `load_moved` when it is worth telling ahead of time.
   DemandReport report(Instant now);
-  [[nodiscard]] bool load_moved(Instant now) const;
-  [[nodiscard]] TimePoint reported_at() const { return reported_at_; }
+  [[nodiscard]] bool load_moved(Instant now) { return demand_.moved(now.slow); }
+  [[nodiscard]] TimePoint reported_at() const { return demand_.reported_at(); }
   [[nodiscard]] FreeReport free_report(Instant now);
   [[nodiscard]] BucketReport bucket_report(Instant now);
   void set_totals(Tokens admitted, Tokens refused, Tokens shadowed) {
@@ -102,7 +102,9 @@ class SharedLimit {
   [[nodiscard]] const TokenBorrower& borrower() const { return borrower_; }
   [[nodiscard]] const ConfigRecord& config() const { return config_; }
   [[nodiscard]] const LedgerId& ledger() const { return ledger_; }
-  [[nodiscard]] bool busy() const { return !queue_.empty() || borrower_.asking(); }
+  [[nodiscard]] bool busy() const {
+    return !queue_.empty() || !displaced_.empty() || borrower_.asking();
+  }
   void check_invariants() const;
 
  private:
@@ -117,6 +119,17 @@ class SharedLimit {
   // Who may be served next: the request in turn, then those that may pass it. Each has a smaller
   // reserve than all before it.
   [[nodiscard]] std::vector<const bucket::Waiting*> next_served() const;
+  // The cost of the waiting requests from whose classes no more than this is kept.
+  [[nodiscard]] Tokens waiting_within(bucket::Permille reserve) const;
+  // No request waits, or only those of lower classes do.
+  [[nodiscard]] bool may_pass(std::size_t index) const {
+    return queue_.empty() || outranks_waiting(index);
+  }
+  [[nodiscard]] bool outranks_waiting(std::size_t index) const;
+  // Takes the newest request of the lowest class below this one out of the queue, to be refused.
+  void displace_below(std::size_t index);
+  // The class to borrow for while no request waits.
+  [[nodiscard]] std::size_t class_ahead(Instant now) const;
   // Its session is not open yet, or its first share is on the way. Worth waiting for, once: where a
   // share does not come, requests must not wait one after the other.
   [[nodiscard]] bool awaits_share(Instant now) const {
@@ -126,7 +139,7 @@ class SharedLimit {
   [[nodiscard]] Tokens available(std::size_t index, Instant now) const;
   [[nodiscard]] bool covers(Tokens cost, std::size_t index, Instant now) const;
   // Counts a request, whatever becomes of it.
-  void wanted(const AcquireRequest& request, Instant now);
+  void wanted(Tokens cost, std::size_t index, Instant now);
   // What acquire() makes of it, enforced or not.
   Status decide(const AcquireRequest& request, Instant now, Decision& out, bool again);
   // Takes the cost and says so, or changes nothing. Requires: minted, leases expired.
@@ -151,6 +164,8 @@ class SharedLimit {
   void wake();
   void serve(Instant now, Actions& out);
   void refuse(const std::vector<bucket::Waiting>& parked, Instant now, Actions& out);
+  // Refuses the requests that wait for a loan which the last rounds did not bring.
+  void give_up_loans(Instant now, Actions& out);
   void refresh_floors(Instant now);
   void divide_by_classes();
   void give_back(Instant now, Actions& out);
@@ -165,19 +180,16 @@ class SharedLimit {
   ShareBucket share_;
   bucket::HeldLeases held_;
   TokenBorrower borrower_;
-  bucket::DemandMeter meter_;
-  bucket::RecentDemand recent_;
+  LimitDemand demand_;
   Tokens shadowed_;  // refused in shadow only, in total
   Tokens unit_;      // the usual cost of a request
   bucket::WaitingQueue queue_;
   Tokens wished_;
   std::size_t wished_class_ = 0;
   TimePoint wished_until_{};
-  Rate reported_;                             // demand
-  TimePoint reported_at_ = TimePoint::min();  // slow line
-  TimePoint turned_at_ = TimePoint::min();    // slow line
-  TimePoint next_look_ = base::kNever;        // at leases and load, slow line
-  TimePoint first_share_by_ = base::kNever;   // slow line; from the first request that waits for it
+  TimePoint turned_at_ = TimePoint::min();   // slow line
+  TimePoint next_look_ = base::kNever;       // at leases and load, slow line
+  TimePoint first_share_by_ = base::kNever;  // slow line; from the first request that waits for it
   TimePoint pulled_until_ = TimePoint::min();  // an operator wants the leases here, slow line
   TimePoint asked_at_ = TimePoint::min();      // the last request, slow line
   TimePoint admitted_at_ = TimePoint::min();   // the last admission, slow line
@@ -188,7 +200,8 @@ class SharedLimit {
   std::vector<std::size_t>* waking_ = nullptr;  // where to report
   std::size_t number_ = 0;
   bool awake_ = false;
-  std::vector<bucket::Waiting> expired_;  // reused
+  std::vector<bucket::Waiting> expired_;    // reused
+  std::vector<bucket::Waiting> displaced_;  // by a higher class, in this turn
 };
 
 }  // namespace brigade::node

@@ -49,16 +49,16 @@ Tokens SharedLimit::spare(NodeId borrower, const LeaseRequest& request, const Pe
   if (!request.by_hand) {
     // Demand fades slowly. What an idle node kept for it would be missing for a client's retry.
     const bool collected = request.waits && request.wants.least == Tokens{};
-    lender.demand = collected && idle(now) ? Rate{} : recent_.rate(now.slow);
+    lender.demand = collected && idle(now) ? Rate{} : demand_.rate_within(kept, now.slow);
     if (config_.spec.is_max_min()) {
       // Who asks for little is not to lack it for those who ask for much.
       lender.reserve = std::max(lender.reserve, lender.demand.over(kSpared));
     }
-    // Its own requests come first, but not those that may not spend what the borrower's may.
-    const bool ours_first = !queue_.empty() && reserve_of(next_served().back()->priority) <= kept;
-    lender.waiting = ours_first ? queue_.cost() : Tokens{};
+    // Its own requests come first, but not those of a lower class than the borrower's.
+    lender.waiting = waiting_within(kept);
     const bool lacks = lender.waiting > available(0, now);
-    if (lacks && request.waits && self_ > borrower) {
+    const bool outranks = waiting_within(kept - 1) > Tokens{};
+    if (lacks && !outranks && request.waits && self_ > borrower) {
       COVERED("of two nodes that lack tokens one lets the other collect them");
       lender.waiting = Tokens{};
       lender.demand = Rate{};
@@ -79,10 +79,12 @@ LeaseReply SharedLimit::lend(NodeId borrower, const LeaseRequest& request, PeerT
   const auto* lease = share_.given().answer_to(borrower, request.number);
   const bool lends = config_.spec.lend.enabled && !no_lend_ && !stopped_ && borrower != self_;
   if (lease == nullptr && lends && request.version == config_.version && share_.valid(now)) {
+    const bucket::Reserves reserves = bucket::reserves_of(config_.spec, request.priority);
     lease = share_.lend({.holder = borrower,
                          .request = request.number,
                          .amount = spare(borrower, request, peers, now),
-                         .lasts = lasts},
+                         .lasts = lasts,
+                         .outranks = reserves.own < reserves.largest},
                         now);
     peers.lent(borrower, lease != nullptr ? lease->amount : Tokens{});
   }

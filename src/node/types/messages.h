@@ -55,7 +55,9 @@ struct DemandReport {
   LedgerId ledger;
   bucket::BucketState own;
   BucketTotals totals;
-  bool pressed = false;  // too busy to be given more
+  bool pressed = false;               // too busy to be given more
+  std::vector<Rate> classes = {};     // the demand of each, if the limit has reserves
+  std::optional<Rate> forecast = {};  // the most that it expects soon (protocol 7.5)
 };
 // A bucket that the node has, and which of its rights were adopted; none: the epoch is 0.
 struct Confirmation {

@@ -18,9 +18,6 @@ struct Rules {
   // How long a proxy uses what it was assigned, and how long that may be on its way to it.
   base::Duration assignment = base::seconds(15);
   base::Duration assignment_way = base::seconds(5);
-  // Whether shares are planned with load forecasts. Only the simulator turns this on, to measure
-  // it: forecasts have shown no gain (docs/internals/forecasting.md).
-  bool predicts = false;
   Bug bug = {};
 };
 

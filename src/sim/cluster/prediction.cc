@@ -15,15 +15,36 @@ constexpr std::int64_t kPredictedRate = 300;
 constexpr const char* kPredictedLimit = "api";
 // The load is constant for so long.
 constexpr Duration kLoadPiece = base::milliseconds(250);
-// Forecasts are believed after 50 samples, and not for 15 s after a load has begun.
-constexpr Duration kLearning = base::seconds(30);
 
 using ZoneLoads = std::array<double, kZones>;
+
+// Nothing is measured until the nodes can have found a period.
+Duration learning_time(const PredictionSetting& setting) {
+  return std::max<Duration>(base::seconds(30), 3 * setting.job_period);
+}
+
+std::size_t pieces_of(const PredictionSetting& setting) {
+  return static_cast<std::size_t>((learning_time(setting) + setting.lasts) / kLoadPiece);
+}
+
+// A job takes 70 % of the limit for a twelfth of the period. Each node has 3 % besides.
+std::vector<ZoneLoads> job_loads(const PredictionSetting& setting, Prng& rng) {
+  const auto period = static_cast<std::size_t>(setting.job_period / kLoadPiece);
+  const std::size_t phase = rng.below(period);
+  std::vector<ZoneLoads> loads(pieces_of(setting));
+  for (std::size_t i = 0; i < loads.size(); ++i) {
+    for (std::size_t zone = 0; zone < kZones; ++zone) {
+      const bool runs = (i + phase + zone * period / kZones) % period < period / 12;
+      loads[i].at(zone) = kPredictedRate * (runs ? 0.73 : 0.03);
+    }
+  }
+  return loads;
+}
 
 // Requests per second, for each piece of time.
 std::vector<ZoneLoads> zone_loads(const PredictionSetting& setting, std::span<const double> series,
                                   Prng& rng) {
-  std::vector<ZoneLoads> loads(static_cast<std::size_t>((kLearning + setting.lasts) / kLoadPiece));
+  std::vector<ZoneLoads> loads(pieces_of(setting));
   const double pace =
       static_cast<double>(kLoadPiece.count()) / static_cast<double>(setting.sample.count());
   double sum = 0;
@@ -89,6 +110,41 @@ std::vector<PredictionSetting> prediction_settings() {
        milliseconds(100), seconds(60)},
       {"quota assignments, 1 sample/5s", kNear, seconds(1), true, seconds(5), seconds(180)},
       {"quota assignments, 2 samples/s", kNear, seconds(1), true, milliseconds(500), seconds(180)},
+      {"no lending, 1 sample/s", kNear, seconds(1), false, seconds(1), seconds(60), false},
+      {"jobs, one site", kNear, seconds(1), false, {}, seconds(120), true, seconds(60)},
+      {"jobs, zones 150 ms apart",
+       milliseconds(150),
+       seconds(1),
+       false,
+       {},
+       seconds(120),
+       true,
+       seconds(60)},
+      {"jobs, no lending", kNear, seconds(1), false, {}, seconds(120), false, seconds(60)},
+      {"jobs, 150 ms apart, no lending",
+       milliseconds(150),
+       seconds(1),
+       false,
+       {},
+       seconds(120),
+       false,
+       seconds(60)},
+      {"jobs each minute, assignments",
+       kNear,
+       seconds(1),
+       true,
+       {},
+       seconds(120),
+       true,
+       seconds(60)},
+      {"jobs each 5 minutes, assignments",
+       kNear,
+       seconds(1),
+       true,
+       {},
+       seconds(300),
+       true,
+       seconds(300)},
   };
 }
 
@@ -100,7 +156,6 @@ PredictionRun run_prediction(const PredictionSetting& setting, std::span<const d
        .founders = kZones,
        .shards = 1,
        .seed = seed,
-       .predicts = predicts,
        .looks_every = 256,
        .faults = {.delay_min = setting.round_trip / 2, .delay_max = std::chrono::microseconds(20)}},
       codec);
@@ -109,23 +164,28 @@ PredictionRun run_prediction(const PredictionSetting& setting, std::span<const d
   spec.rate = base::Rate::per_second(kPredictedRate);
   spec.burst = spec.rate.over(setting.burst);
   spec.spread = bucket::Spread::kYes;
+  spec.sizing.predict = predicts;
+  spec.lend.enabled = setting.lends;
   world.declare(spec);
   const TimePoint begin = world.now() + base::seconds(8);
+  const TimePoint learnt = begin + learning_time(setting);
   world.run(begin);
 
   Prng rng(seed);
-  const std::vector<ZoneLoads> loads = zone_loads(setting, series, rng);
+  const std::vector<ZoneLoads> loads = setting.job_period > Duration::zero()
+                                           ? job_loads(setting, rng)
+                                           : zone_loads(setting, series, rng);
   for (std::size_t zone = 0; setting.has_proxies && zone < kZones; ++zone) {
     world.add_proxy({.machine = zone,
                      .limit = kPredictedLimit,
                      .per_second = loads.front().at(zone),
                      .from = begin + static_cast<int>(zone) * base::seconds(1),
-                     .until = begin + kLearning + setting.lasts});
+                     .until = learnt + setting.lasts});
   }
   Totals before;
   TimePoint until = begin;
   for (const ZoneLoads& piece : loads) {
-    if (until == begin + kLearning) {
+    if (until == learnt) {
       before = world.totals();
     }
     offer_piece(world, setting, piece, until, rng);
@@ -134,11 +194,14 @@ PredictionRun run_prediction(const PredictionSetting& setting, std::span<const d
     }
   }
   const Totals& after = world.totals();
+  const double requests = std::max(1.0, static_cast<double>(after.requests - before.requests));
+  const auto at_once = static_cast<double>(after.admissions - after.late_admissions -
+                                           (before.admissions - before.late_admissions));
   return {.broken = world.broken(),
           .percent = 100 * (after.admitted - before.admitted).as_double() /
                      std::max(1.0, (after.central - before.central).as_double()),
-          .messages = static_cast<double>(after.messages - before.messages) /
-                      std::max(1.0, static_cast<double>(after.requests - before.requests))};
+          .slowed = 100 * (1 - at_once / requests),
+          .messages = static_cast<double>(after.messages - before.messages) / requests};
 }
 
 }  // namespace brigade::sim

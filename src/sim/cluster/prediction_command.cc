@@ -52,6 +52,8 @@ void print_pairs(const std::string& name, const std::vector<RunPair>& pairs) {
   for (const RunPair& pair : pairs) {
     mean.off.percent += pair.off.percent / count;
     mean.on.percent += pair.on.percent / count;
+    mean.off.slowed += pair.off.slowed / count;
+    mean.on.slowed += pair.on.slowed / count;
     mean.off.messages += pair.off.messages / count;
     mean.on.messages += pair.on.messages / count;
   }
@@ -61,8 +63,9 @@ void print_pairs(const std::string& name, const std::vector<RunPair>& pairs) {
     squares += std::pow(pair.on.percent - pair.off.percent - gain, 2);
   }
   const double error = std::sqrt(squares / std::max(1.0, count - 1) / count);
-  std::printf("%-36s %7.2f%% %7.2f%% %+7.2f %7.2f %9.3f %9.3f\n", name.c_str(), mean.off.percent,
-              mean.on.percent, gain, error, mean.off.messages, mean.on.messages);
+  std::printf("%-36s %7.2f%% %7.2f%% %+7.2f %7.2f %9.2f%% %9.2f%% %9.3f %9.3f\n", name.c_str(),
+              mean.off.percent, mean.on.percent, gain, error, mean.off.slowed, mean.on.slowed,
+              mean.off.messages, mean.on.messages);
   std::fflush(stdout);
 }
 
@@ -71,7 +74,8 @@ bool compare(const PredictionSetting& setting, const SeriesByName& all,
              const PredictionOptions& options) {
   std::vector<RunPair> pairs;
   std::uint64_t seed = 0;
-  for (const auto& [name, series] : all) {
+  const SeriesByName none{{"jobs", {}}};
+  for (const auto& [name, series] : setting.job_period > base::Duration::zero() ? none : all) {
     std::vector<RunPair> own;
     while (own.size() < options.seeds) {
       ++seed;
@@ -113,8 +117,8 @@ int run(const PredictionOptions& options) {
     std::fprintf(stderr, "%s\n", all ? "no row has such a name" : all.error().message.c_str());
     return 2;
   }
-  std::printf("%-36s %8s %8s %7s %7s %9s %9s\n", "admitted, of one bucket's", "off", "on", "gain",
-              "error", "msgs off", "msgs on");
+  std::printf("%-36s %8s %8s %7s %7s %10s %10s %9s %9s\n", "admitted, of one bucket's", "off", "on",
+              "gain", "error", "slowed off", "slowed on", "msgs off", "msgs on");
   const bool held =
       std::all_of(settings.begin(), settings.end(),
                   [&](const PredictionSetting& one) { return compare(one, *all, options); });

@@ -24,7 +24,8 @@ struct Totals {
   std::uint64_t requests = 0;
   std::uint64_t answers = 0;  // to requests of one limit that reserved nothing
   std::uint64_t admissions = 0;
-  std::uint64_t messages = 0;  // between nodes, without Raft's and gossip
+  std::uint64_t late_admissions = 0;  // of these, after waiting
+  std::uint64_t messages = 0;         // between nodes, without Raft's and gossip
   Tokens offered;
   Tokens admitted;
   Tokens central;  // what one bucket without delay would have admitted
@@ -54,6 +55,7 @@ struct Totals {
   std::uint64_t listings = 0;     // of use by key, that were checked
   std::uint64_t exact_listings = 0;
   std::map<std::string, Counted> limits;
+  std::map<std::string, Counted> classes;  // of requests for one limit that reserved nothing
 };
 
 }  // namespace brigade::sim

@@ -102,17 +102,15 @@ void World::boot(Machine& machine) {
   machine.stopping = false;
   machine.to_write.clear();
   const Instant now = clock(machine);
-  node::NodeConfig config{.id = machine.id,
-                          .boot = {rng_.next(), rng_.next()},
-                          .name = machine.name,
-                          .home = machine.home(),
-                          .shards = config_.shards,
-                          .bms_term = config_.bms_term,
-                          .start = machine.life,
-                          .rules = {.tau = config_.tau,
-                                    .assignment = config_.assignment,
-                                    .predicts = config_.predicts,
-                                    .bug = config_.bug}};
+  node::NodeConfig config{
+      .id = machine.id,
+      .boot = {rng_.next(), rng_.next()},
+      .name = machine.name,
+      .home = machine.home(),
+      .shards = config_.shards,
+      .bms_term = config_.bms_term,
+      .start = machine.life,
+      .rules = {.tau = config_.tau, .assignment = config_.assignment, .bug = config_.bug}};
   config.key_seed = config_.key_seed;
   config.regional_throttle = config_.regional_throttle;
   config.version = machine.version;
@@ -420,7 +418,7 @@ void World::arrive(Demand& demand) {
   totals_.limits[demand.limit].offered += cost;
   const Bucket bucket{.limit = demand.limit, .key = demand.key};
   if (!demand.charge) {
-    offer_central(demand.limit, demand.key, cost, demand.wait);
+    offer_central(demand.limit, demand.key, cost, demand.wait, demand.priority);
   }
   if (!machine.node || now_ < machine.paused_until) {
     return;
@@ -456,6 +454,7 @@ void World::arrive(Demand& demand) {
     checkers_->admissions().charged(bucket, cost - decision->overdraft.value_or(cost), now_);
   } else if (decision->admitted() && now.fast < decision->valid_until) {
     admitted(machine, demand.limit, cost);
+    totals_.classes[demand.priority].admitted += cost;
     checkers_->spent_by(demand.priority, bucket, price, now_);
     if (!bucket.key.empty() && decision->source == node::Source::kBorrowed) {
       totals_.in_advance += cost;
@@ -491,6 +490,8 @@ void World::answered(Machine& machine, const node::Answer& answer) {
     }
   } else if (answer.decision.admitted() && clock(machine).fast < answer.decision.valid_until) {
     admitted(machine, asked.limit, asked.cost);
+    totals_.classes[asked.priority].admitted += asked.cost;
+    ++totals_.late_admissions;
     if (!counted) {
       checkers_->spent_by(asked.priority, bucket, asked.price, asked.at);
     } else if (!answer.decision.decided_by) {  // decided here, for the first time or again
@@ -505,7 +506,7 @@ void World::answered(Machine& machine, const node::Answer& answer) {
 // What one bucket without any delay would have admitted of the same requests. Who waits may have
 // what will be minted until then: it is as if the bucket held that much more for it alone.
 void World::offer_central(const std::string& limit, const std::string& key, Tokens cost,
-                          Duration wait) {
+                          Duration wait, const std::string& priority) {
   const bucket::LimitSpec* spec = checkers_->limits().find(limit);
   if (spec == nullptr) {
     return;
@@ -515,7 +516,10 @@ void World::offer_central(const std::string& limit, const std::string& key, Toke
   const auto [it, fresh] =
       central_.try_emplace({limit, key}, bucket::TokenBucket(spec->rate, size, size, now_));
   it->second.mint(now_);
-  if (it->second.take(cost, spec->rate.over(most - std::min(wait, most)))) {
+  totals_.classes[priority].offered += cost;
+  const Tokens reserve = spec->kept_from(priority, spec->burst);
+  if (it->second.take(cost, reserve + spec->rate.over(most - std::min(wait, most)))) {
+    totals_.classes[priority].central += cost;
     totals_.central += cost;
     totals_.limits[limit].central += cost;
   }

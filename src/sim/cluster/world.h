@@ -52,7 +52,6 @@ struct WorldConfig {
   Duration tau = base::seconds(3);
   Duration assignment = base::seconds(15);  // of proxies
   Duration bms_term{0};
-  bool predicts = node::Rules{}.predicts;
   Duration replace_after = std::chrono::minutes(10);
   Duration gossip_every = base::milliseconds(500);
   Duration check_every{0};  // that replicas compare what they keep; 0: never
@@ -276,7 +275,8 @@ class World {
   Tokens cost_of(const Demand& demand);
   // What the checkers count for a request: its price (protocol 10.1), and at least its cost.
   static Tokens counted_for(const Machine& machine, const node::AcquireRequest& request);
-  void offer_central(const std::string& limit, const std::string& key, Tokens cost, Duration wait);
+  void offer_central(const std::string& limit, const std::string& key, Tokens cost, Duration wait,
+                     const std::string& priority = {});
   void answered(Machine& machine, const node::Answer& answer);
   void admitted(Machine& machine, const std::string& limit, Tokens cost);
   // A request for one limit that reserves nothing, until it is decided.

@@ -604,6 +604,43 @@ TEST_CASE(
   CHECK(one.limit.next_deadline() > at(1).slow);
 }
 
+TEST_CASE("a higher class passes those that wait for a lower one, and takes a place from them") {
+  Limit one(20);
+  for (const Ticket ticket : {1U, 2U, 3U}) {
+    REQUIRE(one.park(1, ticket, base::seconds(1), at(0), "low"));
+  }
+  CHECK(one.acquire(20, at(0)).admitted());
+  CHECK_FALSE(one.park(1, 4, base::seconds(1), at(0), "low"));
+  REQUIRE(one.park(10, 5, base::seconds(1), at(0)));
+  const std::vector<Answer> answers = one.turn(at(0));
+  REQUIRE(answers.size() == 1);
+  CHECK(answers[0].ticket == 3);
+  CHECK(answers[0].decision.verdict == Verdict::kRefused);
+}
+
+TEST_CASE("a higher class borrows, although the rounds for a lower one brought nothing") {
+  Limit one(0);
+  one.knows(500, at(0));
+  REQUIRE(one.park(10, 1, Duration::zero(), at(0), "low"));
+  std::int64_t ms = 0;
+  for (; ms < 49 && one.turn(at(ms)).empty(); ++ms) {
+    for (const LeaseRequest& request : one.requests()) {
+      one.answer(request, 0, at(ms));
+    }
+  }
+  one.knows(500, at(ms));
+  REQUIRE(one.park(10, 2, Duration::zero(), at(ms)));
+  CHECK(one.turn(at(ms)).empty());
+  REQUIRE(one.requests().size() == 1);
+  CHECK(one.requests()[0].priority == 0);
+}
+
+TEST_CASE("what a lower class waits for here is lent to a higher one") {
+  Limit one(20);
+  REQUIRE(one.park(10, 1, base::seconds(1), at(0), "low"));
+  CHECK(one.limit.lend(kPeer, request_for(20), one.peers, at(0)).amount == whole(20));
+}
+
 TEST_CASE("who waited behind a request that is given up is served at once") {
   Limit one(10);
   one.knows(500, at(0));
