@@ -74,7 +74,7 @@ brigade_room(sim_model
 # The cluster with all features, judged by that model.
 brigade_room(sim_mix
   SOURCES
-    mix/census.cc
+    mix/additions.cc mix/census.cc
     mix/changes.cc
     mix/clients.cc
     mix/command.cc

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/mix/additions.h"
 #include "sim/mix/declaration.h"
 #include "sim/mix/dice.h"
 #include "sim/mix/stage.h"
@@ -18,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 60> kFeatures{{
+constexpr std::array<Feature, 61> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -85,6 +86,8 @@ constexpr std::array<Feature, 60> kFeatures{{
     // see add_bad_parts()
     {"slow_disk", 0, true},
     {"wrong_clock", 0, true},
+    // see add_forecasts()
+    {"predict", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -98,95 +101,6 @@ const std::array<Features, 7> kThemes{{
     {"windows", "credit", "overage", "reserve", "hot", "changes", "one_key"},
     {"windows", "billing_days", "reserve", "hot", "changes", "crashes", "one_key"},
 }};
-
-// A key gets an advance in one region, perhaps beside a refund. Later two regions empty it at once,
-// which alone shows whether advance and bucket add up to more than the burst.
-void add_rush(Story& story, const Step& apply, Dice& dice) {
-  const std::int64_t burst = model::Amounts(apply.fields.text("terms")).burst;
-  const std::int64_t cost =
-      std::max<std::int64_t>(1, burst / (apply.fields.has("window") ? 100 : 20));
-  const std::int64_t node = dice.between(0, 4);
-  const std::string key = dice.pick({"bob", "t-dan"});
-  std::int64_t at_ms = apply.at_ms + dice.between(1500, 9000);
-  const auto ask = [&](std::int64_t at_node, std::int64_t each, std::int64_t times) -> Fields& {
-    const auto later = std::ranges::upper_bound(story, at_ms, {}, &Step::at_ms);
-    Fields& fields = story.insert(later, Step{.at_ms = at_ms, .verb = "ask"})->fields;
-    fields.all = {{"limit", apply.fields.text("limit")}, {"key", key}};
-    fields.set("node", at_node);
-    fields.set("cost", each);
-    fields.set("times", times);
-    return fields;
-  };
-  if (dice.chance(40)) {
-    ask(node + 1, burst * 2 / 5, 1).all.insert({{"used", "0"}, {"after", "600"}});
-    at_ms += 300;
-  }
-  ask(node, cost, 1);
-  at_ms += dice.pick({1500, 3200, 4000});
-  ask(node, cost, 10);
-  ask(node + 1, std::max(cost, burst / 20), 20);
-}
-
-// Any story can play in several regions, and any of its limits be regional that may be.
-void spread_over_regions(Story& story, Dice dice, Features& used) {
-  constexpr std::uint64_t kPercent = 12;
-  if (!dice.allowed.contains("regions") && !dice.chance(kPercent)) {
-    return;
-  }
-  used.emplace("regions");
-  Fields& cluster = story.front().fields;
-  cluster.set("regions", dice.pick({2, 3, 3}));
-  if (dice.chance(70)) {
-    cluster.set("regional_throttle", "");
-  }
-  std::optional<Step> first;  // regional limit
-  bool is_regional = true;
-  bool is_old = cluster.has("version");
-  for (Step& step : story) {
-    is_old = is_old && step.verb != "upgrade";
-    if (step.verb == "cut" && !step.fields.has("from") && dice.chance(60)) {
-      step.fields.set("region", "");
-    } else if (step.verb == "apply" && step.fields.text("limit") != kThrottle && !is_old) {
-      is_regional =
-          step.at_ms == 0 || !dice.chance(is_regional ? 5 : 40) ? is_regional : !is_regional;
-      Fields regional = step.fields;
-      regional.all.erase("node");
-      regional.set("regional", "");
-      if (is_regional && spec_of(regional)) {
-        step.fields.set("regional", "");
-        used.emplace("regional");
-        first = first.value_or(step);
-      }
-    }
-  }
-  if (first && dice.chance(60)) {
-    add_rush(story, *first, dice);
-  }
-}
-
-// Any story can have one slow disk and one wrong clock.
-void add_bad_parts(Story& story, Dice dice, Features& used) {
-  constexpr std::uint64_t kPercent = 12;
-  const auto add = [&](const char* verb) -> Fields* {
-    if (!dice.allowed.contains(verb) && !dice.chance(kPercent)) {
-      return nullptr;
-    }
-    used.emplace(verb);
-    const std::int64_t at_ms = 500 + dice.between(0, story.back().at_ms / 2);
-    const auto later = std::ranges::upper_bound(story, at_ms, {}, &Step::at_ms);
-    Fields& fields = story.insert(later, Step{.at_ms = at_ms, .verb = verb})->fields;
-    fields.set("leader", dice.between(0, 2));
-    fields.set("for", dice.pick({5000, 14'000, 20'000}));
-    return &fields;
-  };
-  if (Fields* const disk = add("slow_disk")) {
-    disk->set("sync", dice.pick({40, 100, 250}));
-  }
-  // A recovery can leave one node, which has no other clock to go by.
-  if (Fields* const clock = used.contains("recover") ? nullptr : add("wrong_clock")) {
-    clock->set("days", dice.pick({1, 31, 365, -365}));
-  }
-}
 
 class Author {
  public:
@@ -232,6 +146,8 @@ class Author {
       add_bad_parts(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                     dice_.used);
     }
+    add_forecasts(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
+                  dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 

@@ -1,0 +1,16 @@
+// Features that are added to a finished story. Each has its own dice, so it changes no other draw.
+#pragma once
+
+#include "sim/mix/dice.h"
+#include "sim/mix/story.h"
+
+namespace brigade::sim::mix {
+
+// Any story can play in several regions, and any of its limits be regional that may be.
+void spread_over_regions(Story& story, Dice dice, Features& used);
+// Any story can have one slow disk and one wrong clock.
+void add_bad_parts(Story& story, Dice dice, Features& used);
+// Any spread limit of a new cluster can predict. The first one gets a job at two nodes in turn.
+void add_forecasts(Story& story, Dice dice, Features& used);
+
+}  // namespace brigade::sim::mix
