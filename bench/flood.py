@@ -59,7 +59,7 @@ class Connection:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.setblocking(False)
         self.kind = kind
-        self.unanswered = 0
+        self.unanswered = self.settled = 0
         self.unsent = b""
         self.rest = b""
 
@@ -76,6 +76,7 @@ class Connection:
         lines += newline
         if self.kind.settles:
             self.unsent += b"".join(b"*3\r\n$14\r\nBRIGADE.SETTLE\r\n%s$1\r\n1\r\n" % one for one in SLOT.findall(lines))
+            self.settled += lines.count(b"*2\r\n")
         return sum(map(lines.count, self.kind.decided)), lines.count(b"-UN") + lines.count(b"HTTP/1.1 503")
 
 
@@ -130,10 +131,11 @@ class Flood(contextlib.ExitStack):
             self.poll.register(one.socket, select.EPOLLIN)
         self.idle = collections.deque(self.all.values())
         self.decided = self.undecided = 0
+        self.settles = kind.settles
 
     def offer(self, rate: float, seconds: float) -> float:
         """Returns the decisions a second. A request that finds no idle connection waits for one."""
-        began, before, sent = time.monotonic(), self.decided, 0
+        began, before, sent = time.monotonic(), self.done(), 0
         while (elapsed := time.monotonic() - began) < seconds:
             while self.idle and sent <= rate * elapsed:
                 one, batch = self.idle.popleft(), next(self.batches)
@@ -142,7 +144,11 @@ class Flood(contextlib.ExitStack):
                 one.add(batch)
                 one.flush()
             self.receive()
-        return (self.decided - before) / elapsed
+        return (self.done() - before) / elapsed
+
+    def done(self) -> float:
+        """A slot's decision and its settlement count half each, since deep pipelines send seconds of each in turn."""
+        return (self.decided + sum(one.settled for one in self.all.values())) / 2 if self.settles else self.decided
 
     def receive(self) -> None:
         for descriptor, _ in self.poll.poll(0.002):

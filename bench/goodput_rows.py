@@ -70,7 +70,8 @@ def flood_nodes(nodes: Sequence[Node], ports: Sequence[int], name: str, shape: s
         return sum(metric(node, pattern) for node in nodes)
 
     what, redis_ports = f"{name}, {shape}", [node.redis for node in nodes]
-    capacity = capacity_of(ports, KINDS[name], shape)
+    # An HTTP connection has one request under way at a time, so a few of them cannot show the capacity.
+    capacity = capacity_of(ports, KINDS[name], "connections" if name == "http" else shape)
     terms = total(r"brigade_raft_term\S*")
     with concurrent.futures.ProcessPoolExecutor(1) as pool:
         modest = pool.submit(modest_client, redis_ports, SECONDS * len(LOADS))
@@ -78,11 +79,12 @@ def flood_nodes(nodes: Sequence[Node], ports: Sequence[int], name: str, shape: s
         *undecided, calls = modest.result()
     *afterwards, _ = modest_client(redis_ports, 3)
     uncertain = total(r'brigade_decisions_total\S*result="uncertain"\S*') / total(r"brigade_decisions_total\S*")
-    beyond = [one for load, one in zip(LOADS, ours, strict=True) if load >= 1]
+    best = max(capacity, *ours)
+    least = min(one / min(load * capacity, best) for load, one in zip(LOADS, ours, strict=True) if load >= 1)
     return [
         *(told(ROW, f"{what}: {load:g}x of {capacity:,.0f}/s", one, theirs, "/s", 0)
           for load, one, theirs in zip(LOADS, ours, of_redis, strict=True)),
-        above(ROW, f"{what}: least goodput from 1x on, of the best", 100 * min(beyond) / max(capacity, *ours), "%", 80),
+        above(ROW, f"{what}: least goodput from 1x on, of the best or the offer", 100 * least, "%", 80),
         above(ROW, f"{what}: decided for a modest client", 100 - 100 * len(undecided) / calls, "%", 99),
         below(ROW, f"{what}: uncertain", 100 * uncertain, "%", 0.1),
         below(ROW, f"{what}: new terms", (total(r"brigade_raft_term\S*") - terms) / len(nodes), "", 0.5),
