@@ -7,9 +7,9 @@
 
 namespace brigade::node {
 
-void RequestRoom::enter(base::TimePoint now) {
+void RequestRoom::enter(base::TimePoint now, base::Duration age) {
   advance(now);
-  ++entered_.front();
+  ++entered_.at(static_cast<std::size_t>(age / kInterval));
   was_busy_ = was_busy_ || 2 * taken() >= size_;
 }
 

@@ -21,9 +21,14 @@ class RequestRoom {
   static constexpr std::int64_t kUsual = 256;
   static constexpr std::int64_t kMost = 4096;
 
-  // A request is sent to a leader or to another node.
-  void enter(base::TimePoint now);
-  // The request that entered at `since` needs its room no more. Call at most once for each.
+  // A request that may queue at its leader enters as if it were this old. It then holds room only
+  // until the interval ends, since no reply tells when the leader has queued it.
+  static constexpr base::Duration kAgeOfWaiters = 3 * kInterval;
+
+  // A request is sent to a leader or to another node. Requires: age is 0 or kAgeOfWaiters.
+  void enter(base::TimePoint now, base::Duration age = {});
+  // The request that entered at `since`, less its age, needs its room no more. Call at most once
+  // for each.
   void leave(base::TimePoint since, base::TimePoint now);
   // An answer took so long, apart from the distance between regions. `logged`: it needed a commit.
   void note_delay(base::Duration took, bool logged);

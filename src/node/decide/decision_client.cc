@@ -60,7 +60,9 @@ bool DecisionClient::resolve(const Question& question, Ticket ticket, Instant no
   pending.client = ticket;
   pending.may_use_leases = LocalDecisions::may_use_leases(question) && !question.spec.ban.enabled();
   const auto refusal = begin(std::move(pending), now);
-  out.verdict = refusal.value_or(out.verdict);
+  if (refusal) {
+    out = *refusal;
+  }
   return refusal.has_value();
 }
 
@@ -158,8 +160,7 @@ std::optional<Decision> DecisionClient::begin_part(const Question& question, con
   pending.multi = part.multi;
   pending.part = part.index;
   pending.request.ticket = part.ticket;
-  const auto refusal = begin(std::move(pending), now);
-  return refusal ? std::optional(Decision{.verdict = *refusal}) : std::nullopt;
+  return begin(std::move(pending), now);
 }
 
 void DecisionClient::abandon(Ticket ticket, Instant now) {
@@ -178,7 +179,7 @@ void DecisionClient::cancel(Ticket request, Instant now) {
     while (!given_up_.empty() && given_up_.begin()->second.begun + kPendingPatience < now.slow) {
       given_up_.erase(given_up_.begin());
     }
-    given_up_[request] = {.begun = pending.begun, .strict = pending.request.strict};
+    given_up_.emplace(request, pending);
   }
   if (pending.refundable() && pending.may_be_charged()) {
     COVERED("a client went away while its acquire was decided");
@@ -220,6 +221,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
     pending.deadline = std::max(pending.deadline, pending.wait_until + kPendingPatience);
   }
   pending.regional = regions_.is_regional(spec, implicit != nullptr);
+  pending.in_memory = bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
   pending.clients_id = !request.id.empty();
   if (pending.clients_id) {
     // The same id has one effect on each bucket: a shard keeps the ids of many.
@@ -239,25 +241,26 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
   return pending;
 }
 
-std::optional<Verdict> DecisionClient::begin(PendingDecision&& pending, Instant now) {
+std::optional<Decision> DecisionClient::begin(PendingDecision&& pending, Instant now) {
   // What may have to be called off needs room to remember that.
   const bool full = pending.refundable() && reservations_.full();
   if (pending_.size() >= kPendingMax || full) {
-    return Verdict::kTooManyWaiting;
+    return Decision{.verdict = Verdict::kTooManyWaiting};
   }
   Unheard& unheard = unheard_.at(pending.request.shard.value());
   // A request in a queue for slots gets no reply from a healthy leader either.
-  const bool may_queue = pending.request.slot.wanted && pending.wait_until > now.slow;
+  const Duration age = InRoom(pending).age;
+  const bool may_queue = age > Duration::zero();
   unheard.since = may_queue ? unheard.since : std::min(unheard.since, now.slow);
   if (now.slow >= unheard.counted_from + kPendingPatience) {
     unheard = {.since = unheard.since, .counted_from = now.slow};
   }
   pending.has_room = now.slow - kAskAgain - 3 * limits_.peers().farthest() < unheard.since;
   if (pending.has_room) {
-    node_.outbox.room().enter(now.slow);
+    node_.outbox.room().enter(now.slow, age);
   } else if (!pending.request.charge && !may_queue && ++unheard.count > kUnheardMax) {
     COVERED("a shard that decides nothing is sent no more requests");
-    return Verdict::kNoRights;
+    return pending.unanswered_decision();
   }
   if (pending.multi == 0) {
     pending.request.ticket = node_.outbox.new_ticket();
@@ -269,7 +272,16 @@ std::optional<Verdict> DecisionClient::begin(PendingDecision&& pending, Instant 
   return std::nullopt;
 }
 
-void DecisionClient::note_reply(PendingDecision& pending, const DecisionReply& reply, Instant now) {
+DecisionClient::InRoom::InRoom(const PendingDecision& pending)
+    : begun(pending.begun),
+      age(pending.request.slot.wanted && pending.wait_until > begun ? RequestRoom::kAgeOfWaiters
+                                                                    : Duration::zero()),
+      shard(pending.request.shard),
+      strict(pending.request.strict),
+      in_memory(pending.in_memory) {}
+
+void DecisionClient::note_reply(PendingDecision& pending, NodeId from, const DecisionReply& reply,
+                                Instant now) {
   const bool decided = !reply.elsewhere && !reply.unknown;
   if (decided) {
     unheard_[pending.request.shard.value()] = {};
@@ -279,16 +291,18 @@ void DecisionClient::note_reply(PendingDecision& pending, const DecisionReply& r
     const bool was_queued = reply.slots.allowed > 0 && reply.slots.free == 0 &&
                             pending.wait_until > pending.begun &&
                             reply.verdict != Verdict::kTooManyWaiting;
-    leave_room({.begun = pending.begun, .strict = pending.request.strict}, decided && !was_queued,
-               now);
+    leave_room(InRoom(pending), from, decided && !was_queued, now);
   }
 }
 
-void DecisionClient::leave_room(const InRoom& request, bool tells_load, Instant now) {
-  node_.outbox.room().leave(request.begun, now.slow);
+void DecisionClient::leave_room(const InRoom& request, NodeId from, bool tells_load, Instant now) {
+  node_.outbox.room().leave(request.begun - request.age, now.slow);
   if (tells_load) {
-    node_.outbox.room().note_delay(now.slow - request.begun - 3 * limits_.peers().farthest(),
-                                   request.strict);
+    unheard_[request.shard.value()] = {};
+    // A commit may have gone to another region, however near its leader is.
+    const Duration far =
+        request.in_memory ? limits_.peers().distance(from) : limits_.peers().farthest();
+    node_.outbox.room().note_delay(now.slow - request.begun - 3 * far, request.strict);
   }
 }
 
@@ -381,12 +395,12 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   const auto found = pending_.find(reply.ticket);
   if (found == pending_.end()) {
     if (const auto request = given_up_.extract(reply.ticket)) {
-      leave_room(request.mapped(), !reply.elsewhere && !reply.unknown, now);
+      leave_room(request.mapped(), from, !reply.elsewhere && !reply.unknown, now);
     }
     return;
   }
   PendingDecision& pending = found->second;
-  note_reply(pending, reply, now);
+  note_reply(pending, from, reply, now);
   if (pending.request.slot.wanted && !slots_.heard(pending, reply, now)) {
     return ask_at(pending, now.slow);
   }

@@ -98,8 +98,13 @@ class DecisionClient {
  private:
   using State = PendingDecision::State;
   struct InRoom {
+    explicit InRoom(const PendingDecision& pending);
+
     TimePoint begun;
-    bool strict = false;
+    Duration age;  // with which it entered
+    ShardId shard;
+    bool strict;
+    bool in_memory;
   };
   // The requests that went to a shard since its last decision.
   struct Unheard {
@@ -123,12 +128,12 @@ class DecisionClient {
                        Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
   // Asks the leader, or returns why it does not.
-  std::optional<Verdict> begin(PendingDecision&& pending, Instant now);
+  std::optional<Decision> begin(PendingDecision&& pending, Instant now);
   std::optional<Decision> begin_part(const Question& question, const PartId& part, Instant now);
   void ask(PendingDecision& pending, Instant now);
   // Notes what the reply tells of the load, and of its shard.
-  void note_reply(PendingDecision& pending, const DecisionReply& reply, Instant now);
-  void leave_room(const InRoom& request, bool tells_load, Instant now);
+  void note_reply(PendingDecision& pending, NodeId from, const DecisionReply& reply, Instant now);
+  void leave_room(const InRoom& request, NodeId from, bool tells_load, Instant now);
   void await_new_leader(PendingDecision& pending, Instant now) const;
   void ask_at(PendingDecision& pending, TimePoint at);
   // `closed`: a leader has refused the request's round, so it charges no copy.

@@ -121,8 +121,10 @@ void Deputies::on(NodeId from, const DeputyReply& reply, Instant now) {
   }
   if (!std::exchange(found->second.is_heard, true)) {
     node_.outbox.room().leave(found->second.since, now.slow);
-    node_.outbox.room().note_delay(now.slow - found->second.since - 3 * limits_.peers().farthest(),
-                                   false);
+    const bool from_advance =
+        reply.state == DeputyReply::State::kDecided && reply.source == Source::kBorrowed;
+    const Duration far = from_advance ? Duration::zero() : limits_.peers().farthest();
+    node_.outbox.room().note_delay(now.slow - found->second.since - 3 * far, false);
   }
   if (reply.state == DeputyReply::State::kWaiting) {
     return;

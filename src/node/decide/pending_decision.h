@@ -36,6 +36,7 @@ struct PendingDecision {
   std::uint32_t unanswered = 0;  // requests of which nobody said that nothing was taken for them
   std::uint32_t misses = 0;      // copies since a leader last decided one
   bool has_room = false;         // it is in the RequestRoom, until its first reply
+  bool in_memory = false;        // its limit's owner answers without the log
   bool dated = true;             // its copies say when they were sent
   bool pointed = false;          // asked where the last answer pointed to
   bool regional = false;         // advances may hold some of its key's tokens

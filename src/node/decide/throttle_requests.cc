@@ -65,7 +65,7 @@ bool DecisionClient::throttle(const ThrottleRequest& request, Ticket ticket, Ins
     pending.client = ticket;
     const auto refusal = begin(std::move(pending), now);
     decided = refusal.has_value();
-    out.verdict = refusal.value_or(out.verdict);
+    out.verdict = refusal ? refusal->verdict : out.verdict;
   } else {
     decided = resolve(question, ticket, now, out);
   }
