@@ -84,6 +84,19 @@ def test_charges_of_a_client_that_leaves_are_carried_out(nodes):
     until(lambda: billed(nodes[0], "used") == 300, "all are charged")
 
 
+def test_a_charge_that_is_still_unread_when_its_client_leaves_is_carried_out(nodes):
+    before = billed(nodes[0], "used")
+    with flood.Flood([nodes[0].ports["redis"]], flood.redis("BRIGADE.ACQUIRE calls KEY {key}"), 20, 500) as clients:
+        for _ in range(10):
+            with socket.create_connection(nodes[0].redis) as leaving:
+                leaving.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                leaving.sendall(b"PING\r\n" + b"BRIGADE.ACQUIRE calls KEY leaves\r\n" * 100)
+                clients.offer(1e12, 0.02)
+                leaving.sendall(b"BRIGADE.ACQUIRE used CHARGE\r\n")
+        clients.finish(3 * PATIENCE)
+    until(lambda: billed(nodes[0], "used") == before + 10, "all are charged")
+
+
 @pytest.mark.parametrize("rate", ["once", "strict_once"])
 def test_repeated_refusals_are_not_logged(rate):
     with cluster(1, "--shards", "1", limits=LIMITS) as (node,):

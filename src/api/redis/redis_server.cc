@@ -137,7 +137,7 @@ class RedisServer::Connection final : public ClientConnection,
       std::error_code error;
       const std::size_t sent = socket_.write_some(output, error);
       const bool failed = error && error != asio::error::would_block;
-      if (failed && !is_queued() && !has_more_) {
+      if (failed && !has_input()) {
         close();
         return;
       }
@@ -223,6 +223,10 @@ class RedisServer::Connection final : public ClientConnection,
   }
   // Grows with every command that is run and every write that is finished.
   [[nodiscard]] std::size_t progress() const { return fed_ - session_.backlog() + written_; }
+  // The client may have sent commands that did not run yet. Some may be charges or settlements.
+  [[nodiscard]] bool has_input() const {
+    return reading_ || is_queued() || has_more_ || socket_.unread() > 0;
+  }
   [[nodiscard]] std::size_t held() const { return session_.held() + sending_.capacity(); }
 
   void write_later(std::size_t sent) {
@@ -235,10 +239,11 @@ class RedisServer::Connection final : public ClientConnection,
                     if (self->alive_.expired()) {
                       return;
                     }
-                    if (error) {
+                    if (error && !self->has_input()) {
                       self->close();
                       return;
                     }
+                    self->gone_ = self->gone_ || error;
                     ++self->written_;
                     if (self->sending_.capacity() > 2 * RedisSession::kArgMax) {
                       std::string().swap(self->sending_);

@@ -224,7 +224,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
       std::error_code error;
       const std::size_t sent = socket_.write_some(out_, error);
       if (error && error != asio::error::would_block) {
-        if (unfed_.empty() && !has_more_) {  // else charges may have yet to be read
+        if (!has_input()) {
           close();
         }
         return;
@@ -235,6 +235,11 @@ class EnvoyServer::Connection final : public api::ClientConnection,
     }
   }
 
+  // The proxy may have sent calls that did not run yet. Some may be charges.
+  [[nodiscard]] bool has_input() const {
+    return reading_ || !unfed_.empty() || has_more_ || socket_.unread() > 0;
+  }
+
   void write_later(std::size_t sent) {
     writing_ = true;
     socket_.write(std::string_view(out_).substr(sent),
@@ -243,7 +248,7 @@ class EnvoyServer::Connection final : public api::ClientConnection,
                     if (self->alive_.expired() || !self->conversation_) {
                       return;
                     }
-                    if (error) {
+                    if (error && !self->has_input()) {
                       self->close();
                       return;
                     }
