@@ -205,10 +205,16 @@ void Node::loaded(const LoadReport& load, Instant now) {
   std::vector<LoadReport> others;
   for (const auto& [id, peer] : members_.peers()) {
     const NodeDigest* const digest = members_.digest(id);
+    if (digest == nullptr || config_.rules.bug == Bug::kSlowNodeLeads ||
+        !(replicas_.empty() ? digest->replicas > 0 : voters.contains(id))) {
+      continue;
+    }
     // An older program tells no sync time, and would hand the shards back.
-    if (digest != nullptr && peer.version >= kSlowNodesVersion &&
-        config_.rules.bug != Bug::kSlowNodeLeads &&
-        (replicas_.empty() ? digest->replicas > 0 : voters.contains(id))) {
+    if (peer.version < kSlowNodesVersion && peer.live) {
+      others.clear();
+      break;
+    }
+    if (peer.version >= kSlowNodesVersion) {
       others.push_back(digest->load);
     }
   }
