@@ -356,7 +356,8 @@ void Runtime::duplicate_id(const std::string& problem, net::DuplicateEvidence ev
 }
 
 // A sole seed that has lost its disk founds a second cluster, and its former peers soon call. A
-// cluster that is in use, or was started twice, is left alone.
+// cluster that has got limits, or was started twice, is left alone. So is one that has served a
+// request, unless the caller has proved with a key that it is no stranger.
 void Runtime::called_by_other_cluster(const std::string& address) {
   const base::TimePoint now = clock_.now().slow;
   if (!node_ || !node_->peers().empty() || facts_.initial_cluster->founders.size() > 1) {
@@ -364,7 +365,8 @@ void Runtime::called_by_other_cluster(const std::string& address) {
   }
   if (mistaken_until_ == base::kNever) {
     if (facts_.starts > 1 || now - started_ > kJustFounded ||
-        node_->limits().size() > own_limits_ || node_->decided() > 0) {
+        node_->limits().size() > own_limits_ ||
+        (node_->decided() > 0 && peers_->keys().accepts_plain())) {
       return;
     }
     const std::string reason =
