@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/cluster/campaign.h"
+#include "sim/cluster/machine.h"
 #include "sim/cluster/world.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
@@ -77,6 +78,49 @@ struct Members {
   World world;
   TimePoint begin;
 };
+
+TEST_CASE(
+    "a machine that leaves just after another was removed leaves no shard to the removed one") {
+  for (const std::uint64_t seed : seeds(1, 24)) {
+    CAPTURE(seed);
+    const wire::StoreCodec codec;
+    World world({.machines = 3, .founders = 3, .shards = kShards, .seed = seed}, codec);
+    const std::size_t stays = seed % 3;
+    const std::size_t removed = (stays + 1 + seed / 3 % 2) % 3;
+    const auto run = [&](Duration time) {
+      world.at(world.now() + time, [] {});
+      REQUIRE_MESSAGE(world.run(world.now() + time), world.broken());
+    };
+    run(base::milliseconds(4000 + 70 * static_cast<std::int64_t>(seed)));
+    world.stop(removed);
+    while (!world.stopped(removed)) {
+      run(base::milliseconds(20));
+    }
+    world.destroy(removed);
+    const Machine& gone = world.machine(removed);
+    for (std::size_t other = 0; other < 3; ++other) {  // a real node says that it has left
+      world.at_node(other, [&](node::Node& node, Instant now) {
+        node.seen({.id = gone.id,
+                   .name = gone.name,
+                   .state = "left",
+                   .addresses = {},
+                   .home = {},
+                   .live = false},
+                  now);
+      });
+    }
+    for (int tries = 0; !world.forgotten(removed); ++tries) {
+      REQUIRE(tries < 500);
+      world.ask(stays, node::Remove{.node = world.machine(removed).name});
+      run(base::milliseconds(20));
+    }
+    world.leave(3 - stays - removed);
+    run(base::seconds(10));
+    for (std::uint32_t shard = 0; shard < kShards; ++shard) {
+      CHECK(world.voters(ShardId(shard)) == std::vector{stays});
+    }
+  }
+}
 
 TEST_CASE("a removed machine's voters are replaced through every fault, and W holds") {
   for (const std::uint64_t seed : seeds(1, 2)) {

@@ -116,8 +116,9 @@ bool VoterChanges::keeps_quorum(const raft::ConfChange& change) const {
       voters.erase(one.replica);
     }
   }
-  const auto there =
-      std::count_if(voters.begin(), voters.end(), [&](auto id) { return is_there(id); });
+  // A node can be removed within the second for which it still counts as heard from.
+  const auto there = std::ranges::count_if(
+      voters, [&](auto id) { return is_there(id) && !store_.removed(node_of(id)); });
   return 2 * static_cast<std::size_t>(there) > voters.size();
 }
 
