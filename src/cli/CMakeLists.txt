@@ -37,6 +37,7 @@ brigade_room(cli
     recover_command.cc
     show_commands.cc
     show_tables.cc
+    status_text.cc
     table.cc
     terminal.cc
     top_command.cc
@@ -48,6 +49,7 @@ brigade_room(cli
     usage_listing.cc
     user_commands.cc
     users_edit.cc
+    verdict.cc
     forecast/backtest.cc
     forecast/command.cc
     forecast/report.cc

@@ -29,6 +29,10 @@ std::string why_unfit(const std::string& voter, const json& shard,
 
 }  // namespace
 
+bool has_left_for_good(const json& member) {
+  return text_at(member, "state") == "left" && number_at(member, "votes") == 0;
+}
+
 std::vector<std::string> troubles_of(const json& member) {
   const json& load = at(member, "load");
   const auto whole = [](double value) { return std::to_string(std::llround(std::abs(value))); };

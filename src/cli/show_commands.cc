@@ -7,6 +7,7 @@
 #include "cli/explain_text.h"
 #include "cli/flags.h"
 #include "cli/show_tables.h"
+#include "cli/status_text.h"
 
 namespace brigade::cli {
 namespace {
@@ -46,13 +47,14 @@ void add_show(CLI::App& app, int& exit_code, const Show& shown) {
 
 void add_status(CLI::App& app, int& exit_code) {
   CLI::App* command =
-      app.add_subcommand("status", "one screen: members, shards, the 10 busiest limits");
+      app.add_subcommand("status", "whether the cluster is well, its busiest limits and its nodes");
   const auto all = std::make_shared<bool>(false);
-  command->add_flag("--all", *all, "every limit, with its buckets per node; --json has all, too");
+  command->add_flag("--all", *all,
+                    "all limits, their buckets, and the shards; --json has all, too");
   const auto flags = add_node_flags(*command);
   command->callback([flags, all, &exit_code] {
     const char* target = *all || flags->as_json ? "/v1/status" : "/v1/status?top=10";
-    exit_code = run(*flags, show(target, &status_text));
+    exit_code = run(*flags, show(target, *all ? &whole_status_text : &status_text));
   });
 }
 

@@ -1,4 +1,4 @@
-// What the show commands print: the JSON of /v1/status and its parts as tables.
+// What the show commands print: limits and their buckets as tables.
 #pragma once
 
 #include <string>
@@ -7,11 +7,9 @@
 
 namespace brigade::cli {
 
-// One screen: this node, members, shards, limits, buckets.
-std::string status_text(const json& status);
-// `members`, `shards` and `limits` are lists, as inside the status.
-std::string members_text(const std::vector<json>& members);
-std::string shards_text(const std::vector<json>& shards);
+// An empty line and a row for each limit and node, or nothing if there is no bucket.
+std::string all_buckets_text(const std::vector<json>& limits);
+// `limits` is a list, as inside the status.
 std::string limits_text(const std::vector<json>& limits);
 // One limit of the status: its line, its pool, and a row per node.
 std::string refused_text(const json& answer);

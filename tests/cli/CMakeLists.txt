@@ -10,6 +10,7 @@ brigade_test(cli WITH_PROGRAMS
     limit_changes_test.cc
     rate_unit_test.cc
     show_tables_test.cc
+    status_text_test.cc
     table_test.cc
     top_test.cc
     usage_errors_test.cc

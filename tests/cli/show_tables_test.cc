@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "cli/flags.h"
+#include "cli/status_text.h"
 
 namespace brigade::cli::show_tables_test {
 
@@ -31,17 +32,10 @@ const char* const kStatus = R"({
                 "borrowed_total":2.0,"admitted_total":3.0,"refused_total":4.0}]}]
 })";
 
-TEST_CASE("status is one screen of this node, members, shards, limits and buckets") {
-  CHECK(status_text(json::parse(kStatus)) ==
-        R"(node n1 in eu/a, cluster prod, up 3m12s, version 1.2.3
-
-MEMBER  STATE    VOTES  PEER      REDIS  HTTP      PLACE    CPU   MEMORY  P99 MS  OFFERED/S  BUSY
-n1      alive        2  a.b:7420  off    a.b:7422  eu/a   12.5%  1.5 MiB     0.5     1234.6  yes
-n2      suspect      8  -         -      -         -          -        -       -          -  -
-
-SHARD  LEADER  TERM  LEADER FOR  VOTERS      LEARNERS  OUTGOING  COMMIT  APPLIED
-    0  n1         3        1m1s  n1, n2, n3  -         -             12       11
-    1  none       4           -  n2          n3        n1             -        -
+TEST_CASE("status --all has the verdict, then limits, buckets, members and shards") {
+  const std::string text = whole_status_text(json::parse(kStatus));
+  CHECK(text.starts_with("node n1 in eu/a, cluster prod, up 3m12s, version 1.2.3\nfailing: "));
+  CHECK(text.substr(text.find("\n\n")) == R"(
 
 LIMIT  MODE    PER   RATE  BURST  EFF. RATE  EFF. BURST  SHARD  POOL LEVEL
 api    shared  -    100/s    200       60/s         120      1         2.5
@@ -51,6 +45,14 @@ api     n1    50/s   100  12.25     1         2         3        4
 
 FAIRNESS OF  POLICY   JAIN  MAX-MIN GAP  LEND BALANCE
 api          maxmin  0.993         0.25           0.5
+
+MEMBER  STATE    VOTES  PEER      REDIS  HTTP      PLACE    CPU   MEMORY  P99 MS  OFFERED/S  BUSY
+n1      alive        2  a.b:7420  off    a.b:7422  eu/a   12.5%  1.5 MiB     0.5     1234.6  yes
+n2      suspect      8  -         -      -         -          -        -       -          -  -
+
+SHARD  LEADER  TERM  LEADER FOR  VOTERS      LEARNERS  OUTGOING  COMMIT  APPLIED
+    0  n1         3        1m1s  n1, n2, n3  -         -             12       11
+    1  none       4           -  n2          n3        n1             -        -
 )");
 }
 
@@ -136,6 +138,7 @@ TEST_CASE("answers of another shape are shown as far as they go, never thrown ov
         R"({"cluster":{"members":[1,{"name":2,"addresses":3,"load":{"cpu":"x"}}]}})",
         R"({"shards":[{"voters":[1,null],"leader":4}],"limits":[{"buckets":[{}]}]})"}) {
     CHECK(!status_text(json::parse(text)).empty());
+    CHECK(!whole_status_text(json::parse(text)).empty());
     CHECK(!buckets_text(json::parse(text)).empty());
   }
 }

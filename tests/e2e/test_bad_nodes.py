@@ -46,7 +46,7 @@ def await_safe(node):
 
 
 def await_trouble(asked, text):
-    until(lambda: text in asked.cli("status"), text)
+    until(lambda: "\ndegraded: " in (said := asked.cli("status")) and text in said, text)
     code, said, _ = asked.run("health", "--cluster")
     assert (code, said.splitlines()[0]) == (1, "not safe to stop a node:")
 

@@ -1,0 +1,266 @@
+#include "cli/status_text.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+
+#include "cli/adaptation_table.h"
+#include "cli/cluster_health.h"
+#include "cli/show_tables.h"
+#include "cli/table.h"
+#include "cli/verdict.h"
+
+namespace brigade::cli {
+namespace {
+
+std::string number_cell(const json& object, const char* key) {
+  return at(object, key).is_number() ? number_text(number_at(object, key)) : "-";
+}
+
+// "eu-1/a", "eu-1", "-".
+std::string place(const json& object) {
+  const std::string region = text_at(object, "region");
+  const std::string zone = text_at(object, "zone");
+  return or_dash(region + (zone.empty() ? "" : "/" + zone));
+}
+
+std::string node_line(const json& status) {
+  const json& node = at(status, "node");
+  const json& cluster = at(status, "cluster");
+  const std::string where = place(node);
+  const std::string version = text_at(node, "version");
+  return printable("node " + text_at(node, "name") + (where == "-" ? "" : " in " + where) +
+                   ", cluster " + text_at(cluster, "name") + ", up " +
+                   span_text(number_at(node, "uptime_s")) +
+                   (version.empty() ? "" : ", version " + version) +
+                   (at(cluster, "version").is_number()
+                        ? ", cluster version " + number_cell(cluster, "version")
+                        : "")) +
+         '\n';
+}
+
+// What gossip thinks of it; a live one may have been told to hand its rights back.
+std::string state_text(const json& member) {
+  const std::string state = text_at(member, "state");
+  return state == "alive" && flag_at(member, "draining") ? "draining" : state;
+}
+
+Table members_table(const std::vector<json>& members) {
+  Table table({{"MEMBER"},
+               {"STATE"},
+               {"VOTES", Align::kRight},
+               {"PEER"},
+               {"REDIS"},
+               {"HTTP"},
+               {"PLACE"},
+               {"CPU", Align::kRight},
+               {"MEMORY", Align::kRight},
+               {"P99 MS", Align::kRight},
+               {"OFFERED/S", Align::kRight},
+               {"BUSY"}});
+  static const json kGone;
+  for (const json& member : members) {
+    const json& addresses = at(member, "addresses");
+    const std::string state = text_at(member, "state");
+    const json& load = state == "dead" || state == "left" ? kGone : at(member, "load");
+    table.row(
+        {text_at(member, "name"), state_text(member), number_cell(member, "votes"),
+         or_dash(text_at(addresses, "peer")), or_dash(text_at(addresses, "redis")),
+         or_dash(text_at(addresses, "http")), place(member),
+         at(load, "cpu").is_number() ? percent_text(number_at(load, "cpu")) : "-",
+         at(load, "memory_bytes").is_number() ? bytes_text(number_at(load, "memory_bytes")) : "-",
+         number_cell(load, "request_ms_p99"), number_cell(load, "offered_per_s"),
+         flag_at(load, "pressed") ? "yes" : "-"});
+  }
+  return table;
+}
+
+// Whose program keeps the cluster from its next version.
+std::string older_programs(const std::vector<json>& members) {
+  double newest = 0;
+  for (const json& member : members) {
+    newest = std::max(newest, number_at(member, "cluster_version"));
+  }
+  std::string text;
+  for (const json& member : members) {
+    if (!has_left_for_good(member) && number_at(member, "cluster_version") < newest) {
+      text += printable(text_at(member, "name") +
+                        " has an older program: the cluster version cannot rise until that node is "
+                        "upgraded or removed") +
+              '\n';
+    }
+  }
+  return text;
+}
+
+Table shards_table(const std::vector<json>& shards) {
+  Table table({{"SHARD", Align::kRight},
+               {"LEADER"},
+               {"TERM", Align::kRight},
+               {"LEADER FOR", Align::kRight},
+               {"VOTERS"},
+               {"LEARNERS"},
+               {"OUTGOING"},
+               {"COMMIT", Align::kRight},
+               {"APPLIED", Align::kRight}});
+  for (const json& shard : shards) {
+    const std::string leader = text_at(shard, "leader");
+    table.row(
+        {number_cell(shard, "id"), leader.empty() ? "none" : leader, number_cell(shard, "term"),
+         leader.empty() ? "-" : span_text(number_at(shard, "leader_since_s")),
+         or_dash(joined(texts_at(shard, "voters"))), or_dash(joined(texts_at(shard, "learners"))),
+         or_dash(joined(texts_at(shard, "outgoing"))), number_cell(shard, "commit"),
+         number_cell(shard, "applied")});
+  }
+  return table;
+}
+
+Table fairness_table(const std::vector<json>& limits) {
+  Table table({{"FAIRNESS OF"},
+               {"POLICY"},
+               {"JAIN", Align::kRight},
+               {"MAX-MIN GAP", Align::kRight},
+               {"LEND BALANCE", Align::kRight}});
+  for (const json& limit : limits) {
+    const json& fairness = at(limit, "fairness");
+    if (fairness.is_object() && at(limit, "spread") != false) {  // one owner is fair to all
+      table.row({text_at(limit, "name"), text_at(fairness, "policy"), number_cell(fairness, "jain"),
+                 number_cell(fairness, "max_min_gap"), number_cell(fairness, "lend_balance")});
+    }
+  }
+  return table;
+}
+
+// Empty until a client has used CL.THROTTLE.
+std::string throttle_text(const json& throttle) {
+  Table table({{"CL.THROTTLE AT"},
+               {"OFFERED/S", Align::kRight},
+               {"ADMITTED", Align::kRight},
+               {"REFUSED", Align::kRight}});
+  double asked = 0;
+  for (const json& node : list_at(throttle, "buckets")) {
+    asked += number_at(node, "admitted_total") + number_at(node, "refused_total");
+    table.row({text_at(node, "node"), number_cell(node, "offered_per_s"),
+               number_cell(node, "admitted_total"), number_cell(node, "refused_total")});
+  }
+  const auto older = texts_at(throttle, "uncounted");
+  const std::string note =
+      older.empty() ? "" : printable("not counted on " + joined(older) + " (older program)") + '\n';
+  return asked > 0 ? '\n' + table.text() + note : "";
+}
+
+// Each limit as declared, with the sums over its nodes.
+Table traffic_table(const std::vector<json>& limits) {
+  std::vector<Column> columns{{"LIMIT"}, {"MODE"}, {"PER"}};
+  for (const char* title : {"RATE", "BURST", "OFFERED/S", "ADMITTED", "REFUSED", "BORROWED"}) {
+    columns.push_back({title, Align::kRight});
+  }
+  Table table(std::move(columns));
+  for (const json& limit : limits) {
+    const bool only_slots = text_at(limit, "rate") == "none";
+    std::vector<std::string> cells{
+        text_at(limit, "name"),
+        text_at(limit, "mode") + (flag_at(limit, "shadow") ? ", shadow" : ""),
+        or_dash(text_at(limit, "per")), only_slots ? "-" : or_dash(text_at(limit, "rate")),
+        only_slots ? "-" : number_cell(at(limit, "configured"), "burst")};
+    for (const char* key : {"offered_per_s", "admitted_total", "refused_total", "borrowed_total"}) {
+      double sum = 0;
+      for (const json& bucket : list_at(limit, "buckets")) {
+        sum += number_at(bucket, key);
+      }
+      cells.push_back(list_at(limit, "buckets").empty() ? "-"
+                                                        : number_text(std::round(10 * sum) / 10));
+    }
+    table.row(std::move(cells));
+  }
+  return table;
+}
+
+std::string paragraph_of(const Table& table) {
+  return table.empty() ? "" : '\n' + table.text();
+}
+
+std::string region_warnings(const std::vector<json>& shards) {
+  std::map<std::string, std::vector<std::string>> needs;
+  for (const json& shard : shards) {
+    if (shard.contains("needs_region")) {
+      needs[text_at(shard, "needs_region")].push_back(number_cell(shard, "id"));
+    }
+  }
+  std::string text;
+  for (const auto& [region, ids] : needs) {
+    text += printable("warning: losing " +
+                      (region.empty() ? "the nodes without --region" : "region " + region) +
+                      " would stop " + (ids.size() == 1 ? "shard " : "shards ") + joined(ids) +
+                      "; voters spread by themselves once three regions have nodes") +
+            '\n';
+  }
+  return text;
+}
+
+std::string brief_limits(const json& status) {
+  const auto& limits = list_at(status, "limits");
+  if (limits.empty()) {
+    return limits_text(limits);
+  }
+  std::string text = traffic_table(limits).text();
+  if (const auto total = static_cast<std::size_t>(number_at(status, "limits_total"));
+      total > limits.size()) {
+    text += "the " + std::to_string(limits.size()) + " busiest of " + std::to_string(total) +
+            " limits\n";
+  }
+  return text + paragraph_of(adaptation_table(limits));
+}
+
+// Of many members, those that need attention are kept.
+std::string brief_members(std::vector<json> members) {
+  constexpr std::size_t kShown = 10;
+  std::erase_if(members, has_left_for_good);
+  const std::size_t total = members.size();
+  if (total <= kShown) {
+    return members_text(members);
+  }
+  std::ranges::stable_partition(members, [](const json& member) {
+    return state_text(member) != "alive" || !list_at(member, "troubles").empty();
+  });
+  const std::string older = older_programs(members);
+  members.resize(kShown);
+  return members_table(members).text() + std::to_string(kShown) + " of " + std::to_string(total) +
+         " members\n" + older;
+}
+
+}  // namespace
+
+std::string members_text(const std::vector<json>& members) {
+  return members_table(members).text() + older_programs(members);
+}
+
+std::string shards_text(const std::vector<json>& shards) {
+  std::string text = shards_table(shards).text();
+  for (const json& shard : shards) {
+    for (const json& one : list_at(shard, "problems")) {
+      text += printable("shard " + number_cell(shard, "id") + " on " + text_at(one, "member") +
+                        ": " + text_at(one, "problem")) +
+              '\n';
+    }
+  }
+  return text + region_warnings(shards);
+}
+
+std::string status_text(const json& status) {
+  return node_line(status) + verdict_text(status) + region_warnings(list_at(status, "shards")) +
+         '\n' + brief_limits(status) + throttle_text(at(status, "throttle")) + '\n' +
+         brief_members(list_at(at(status, "cluster"), "members")) +
+         "\n`brigade status --all` adds each node's buckets, fairness and the shards\n";
+}
+
+std::string whole_status_text(const json& status) {
+  const auto& limits = list_at(status, "limits");
+  return node_line(status) + verdict_text(status) + '\n' + limits_text(limits) +
+         all_buckets_text(limits) + paragraph_of(fairness_table(limits)) +
+         throttle_text(at(status, "throttle")) + '\n' +
+         members_text(list_at(at(status, "cluster"), "members")) + '\n' +
+         shards_text(list_at(status, "shards"));
+}
+
+}  // namespace brigade::cli

@@ -1,0 +1,205 @@
+#include "cli/verdict.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "cli/cluster_health.h"
+#include "cli/table.h"
+
+namespace brigade::cli {
+namespace {
+
+constexpr const char* kForLostShards =
+    "Their limits and keys get no decision. Start the missing nodes, or repair the network.\n"
+    "If their disks are gone, `brigade recover --all` says what a recovery would lose.";
+constexpr const char* kForElections = "Ask again in a few seconds.";
+constexpr const char* kForBrokenReplicas = "`brigade shards` gives the reason.";
+constexpr const char* kForDead =
+    "Start it again. If it is gone for good, add a node and run `brigade remove NAME`.";
+constexpr const char* kForReplaced = "Run `brigade remove NAME`: it removes only the dead one.";
+constexpr const char* kForSilent = "If this lasts, check its process, its log and the network.";
+constexpr const char* kForDraining =
+    "Stop it, or put it back with `brigade drain --undo --node ADDRESS`.";
+
+std::string remedy_for(const std::string& trouble) {
+  const std::map<std::string, std::string> remedies{
+      {"overloaded",
+       "Find the busiest limit with `brigade top`. Slow its caller down, or add nodes."},
+      {"slow_disk", "Look for used-up IOPS, or another writer on that disk."},
+      {"slow_loop", "Look for CPU throttling, swapping or a hot key."},
+      {"wrong_clock", "Repair NTP on that machine before a second clock fails."}};
+  const auto known = remedies.find(trouble);
+  return known != remedies.end() ? known->second : "Read its log.";
+}
+
+// Problems in the order in which they were added. Those with one remedy stand together.
+class Findings {
+ public:
+  void add(std::string problem, const std::string& remedy) {
+    auto group = std::ranges::find(groups_, remedy, &Group::remedy);
+    if (group == groups_.end()) {
+      group = groups_.insert(group, Group{.remedy = remedy, .problems = {}});
+    }
+    group->problems.push_back(std::move(problem));
+  }
+
+  [[nodiscard]] bool empty() const { return groups_.empty(); }
+
+  [[nodiscard]] std::string text() const {
+    constexpr std::size_t kNamed = 4;
+    std::string out;
+    for (const auto& [remedy, problems] : groups_) {
+      for (std::size_t i = 0; i < std::min(problems.size(), kNamed); ++i) {
+        out += "  " + printable(problems[i]) + '\n';
+      }
+      if (problems.size() > kNamed) {
+        out += "  and " + std::to_string(problems.size() - kNamed) + " more\n";
+      }
+      out += "    ";
+      for (const char c : remedy) {
+        out += c;
+        out += c == '\n' ? "    " : "";
+      }
+      out += '\n';
+    }
+    return out;
+  }
+
+ private:
+  struct Group {
+    std::string remedy;
+    std::vector<std::string> problems;
+  };
+  std::vector<Group> groups_;
+};
+
+struct ShardCensus {
+  std::size_t lost = 0;           // without a leader, and without a majority that could elect one
+  std::size_t electing = 0;       // without a leader for now
+  std::set<std::string> broken;   // members with a broken replica
+  std::set<std::string> behind;   // living members that have not caught up in some shard
+  std::set<std::string> current;  // members that have in some shard
+};
+
+ShardCensus census_of(const std::vector<json>& shards, const std::set<std::string>& alive) {
+  ShardCensus census;
+  for (const json& shard : shards) {
+    const auto voters = texts_at(shard, "voters");
+    // An older release does not say who has caught up.
+    const auto caught_up =
+        at(shard, "caught_up").is_array() ? texts_at(shard, "caught_up") : voters;
+    std::size_t ready = 0;
+    for (const std::string& voter : voters) {
+      if (std::ranges::find(caught_up, voter) != caught_up.end()) {
+        ready += alive.count(voter);
+        census.current.insert(voter);
+      } else if (alive.contains(voter)) {
+        census.behind.insert(voter);
+      }
+    }
+    for (const json& problem : list_at(shard, "problems")) {
+      census.broken.insert(text_at(problem, "member"));
+    }
+    if (text_at(shard, "leader").empty()) {
+      ++(2 * ready > voters.size() ? census.electing : census.lost);
+    }
+  }
+  return census;
+}
+
+void add_member_findings(const json& member, const std::set<std::string>& alive,
+                         const ShardCensus& census, Findings& findings) {
+  const std::string name = text_at(member, "name");
+  const std::string state = text_at(member, "state");
+  if (state == "suspect") {
+    findings.add(name + " does not answer", kForSilent);
+    return;
+  }
+  if (state != "alive") {
+    if (alive.contains(name)) {
+      findings.add("a former " + name + " is still a member", kForReplaced);
+    } else {
+      findings.add(name + (state == "left" ? " is stopped" : " is " + state), kForDead);
+    }
+    return;
+  }
+  if (census.broken.contains(name)) {
+    findings.add(name + " has a broken replica", kForBrokenReplicas);
+  } else if (census.behind.contains(name)) {
+    findings.add(name + " does not answer, or has not caught up", kForSilent);
+  }
+  if (flag_at(member, "draining")) {
+    findings.add(name + " is draining", kForDraining);
+  }
+  const auto troubles = texts_at(member, "troubles");
+  const auto sentences = troubles_of(member);
+  for (std::size_t i = 0; i < troubles.size(); ++i) {
+    findings.add(sentences[i], remedy_for(troubles[i]));
+  }
+}
+
+std::string nodes_up_text(std::size_t up, std::size_t all) {
+  return std::to_string(up) + (up == all ? "" : " of " + std::to_string(all)) +
+         (all == 1 ? " node" : " nodes") + (up == 1 ? " is up" : " are up");
+}
+
+// What one more failure would do to a cluster that has no problem.
+std::string reserve_text(const json& status, std::size_t nodes) {
+  if (cluster_health(status).exit_code == kOk) {
+    return ", and any one of them may fail";
+  }
+  return nodes < 3 ? "; it takes three to survive a failure" : ", and every shard has a leader";
+}
+
+}  // namespace
+
+std::string verdict_text(const json& status) {
+  const auto& shards = list_at(status, "shards");
+  std::vector<json> members = list_at(at(status, "cluster"), "members");
+  std::erase_if(members, has_left_for_good);
+  if (members.empty()) {
+    return "";
+  }
+  std::set<std::string> alive;
+  for (const json& member : members) {
+    if (text_at(member, "state") == "alive") {
+      alive.insert(text_at(member, "name"));
+    }
+  }
+  const ShardCensus census = census_of(shards, alive);
+  const auto of_shards = [&shards](std::size_t count) {
+    return std::to_string(count) + " of " + std::to_string(shards.size()) + " shards";
+  };
+  Findings findings;
+  if (census.lost > 0) {
+    findings.add("no leader and no majority in " + of_shards(census.lost), kForLostShards);
+  }
+  for (const json& member : members) {
+    add_member_findings(member, alive, census, findings);
+  }
+  if (census.electing > 0) {
+    findings.add("an election is under way in " + of_shards(census.electing), kForElections);
+  }
+  // Gossip takes some seconds to miss a node.
+  const auto silent = std::ranges::count_if(census.behind, [&census](const std::string& name) {
+    return !census.current.contains(name) && !census.broken.contains(name);
+  });
+  const std::string up =
+      nodes_up_text(alive.size() - static_cast<std::size_t>(silent), members.size());
+  if (findings.empty()) {
+    return "healthy: " + up + reserve_text(status, alive.size()) + '\n';
+  }
+  if (census.lost > 0) {
+    return "failing: " + up + ", and some requests get no decision\n" + findings.text();
+  }
+  return "degraded: " + up + (census.electing == 0 ? ", and every shard has a leader\n" : "\n") +
+         findings.text() +
+         (alive.size() > 1 && cluster_health(status).exit_code == kNegative
+              ? "  Stop no other node until `brigade health --cluster` says that it is safe.\n"
+              : "");
+}
+
+}  // namespace brigade::cli
