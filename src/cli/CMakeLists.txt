@@ -15,6 +15,7 @@ brigade_room(cli
     document_commands.cc
     event_groups.cc
     flags.cc
+    help.cc
     http_client.cc
     http_reply.cc
     json_read.cc

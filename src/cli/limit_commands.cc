@@ -1,4 +1,4 @@
-// limit apply, get, delete.
+// limit apply, list, get, delete.
 #include <span>
 #include <utility>
 #include <vector>
@@ -178,9 +178,10 @@ void add_delete(CLI::App& limit, int& exit_code) {
 }  // namespace
 
 void add_limit_commands(CLI::App& app, int& exit_code) {
-  CLI::App* limit = app.add_subcommand("limit", "declare, print and delete limits");
+  CLI::App* limit = app.add_subcommand("limit", "declare, list, print and delete limits");
   limit->require_subcommand(1);
   add_apply(*limit, exit_code);
+  add_limit_list(*limit, "list", exit_code);
   add_get(*limit, exit_code);
   add_delete(*limit, exit_code);
 }

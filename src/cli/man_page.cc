@@ -2,6 +2,8 @@
 
 #include <string_view>
 
+#include "cli/help.h"
+
 namespace brigade::cli {
 namespace {
 
@@ -102,6 +104,9 @@ std::string man_page(const CommandText& brigade, const std::string& version) {
     }
     page += ".SS " + roff(command->path) + "\n" + usage(*command) + ".PP\n" +
             roff(command->description) + "\n";
+    for (const std::string_view example : examples_of(command->path)) {
+      page += ".IP\n.B " + roff(example) + "\n";
+    }
     for (const FlagText& argument : command->arguments) {
       page += entry(argument);
     }

@@ -95,6 +95,16 @@ void add_explain(CLI::App& app, int& exit_code) {
 
 }  // namespace
 
+void add_limit_list(CLI::App& parent, const std::string& name, int& exit_code) {
+  CLI::App* limits = parent.add_subcommand(name, "declared limits, configured and effective");
+  const auto flags = add_node_flags(*limits);
+  limits->callback([flags, &exit_code] {
+    // The table shows what is effective; JSON has the declared fields.
+    const char* target = flags->as_json ? "/v1/limits" : "/v1/status";
+    exit_code = run(*flags, show(target, &shown_limits));
+  });
+}
+
 void add_show_commands(CLI::App& app, int& exit_code) {
   add_status(app, exit_code);
   add_show(app, exit_code,
@@ -105,14 +115,7 @@ void add_show_commands(CLI::App& app, int& exit_code) {
       app, exit_code,
       {"events", "changes of limits and overrides: when, who, from what to what", &events_text});
 
-  CLI::App* limits = app.add_subcommand("limits", "declared limits, configured and effective");
-  const auto limits_flags = add_node_flags(*limits);
-  limits->callback([limits_flags, &exit_code] {
-    // The table shows what is effective; JSON has the declared fields.
-    const char* target = limits_flags->as_json ? "/v1/limits" : "/v1/status";
-    exit_code = run(*limits_flags, show(target, &shown_limits));
-  });
-
+  add_limit_list(app, "limits", exit_code);
   add_show_of_limit(app, exit_code, {"buckets", "one limit's tokens, node by node", &buckets_text});
   add_show_of_limit(
       app, exit_code,

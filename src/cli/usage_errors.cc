@@ -30,12 +30,6 @@ void add_flags(const CLI::App& app, std::vector<std::string>& flags) {
   }
 }
 
-// "brigade limit".
-std::string called(const CLI::App& app) {
-  const CLI::App* parent = app.get_parent();
-  return parent == nullptr ? "brigade" : called(*parent) + " " + app.get_name();
-}
-
 std::string with_hint(const CLI::App& app, const std::string& message) {
   return printable(message + " (`" + called(app) + " --help` lists what there is)");
 }
@@ -59,6 +53,11 @@ std::string message_of(const CLI::App& at, const CLI::ParseError& error) {
 }
 
 }  // namespace
+
+std::string called(const CLI::App& app) {
+  const CLI::App* parent = app.get_parent();
+  return parent == nullptr ? "brigade" : called(*parent) + " " + app.get_name();
+}
 
 std::string told(const CLI::App& app, const CLI::ParseError& error) {
   const CLI::App* at = &app;

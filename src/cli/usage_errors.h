@@ -9,6 +9,9 @@
 
 namespace brigade::cli {
 
+// "brigade limit".
+std::string called(const CLI::App& app);
+
 // The first word that is no command, or no flag of the command before it; nullopt when each is one.
 // `words` are the arguments without the program's name.
 std::optional<std::string> mistake_in(const CLI::App& app, const std::vector<std::string>& words);

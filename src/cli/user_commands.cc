@@ -1,4 +1,4 @@
-// user new.
+// user new, list.
 #include <array>
 #include <cstring>
 #include <filesystem>
@@ -11,9 +11,11 @@
 
 #include "api/config/input_file.h"
 #include "api/config/users_file.h"
+#include "base/printable.h"
 #include "base/text_encoding.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
+#include "cli/table.h"
 #include "cli/users_edit.h"
 #include "host/entropy.h"
 
@@ -101,6 +103,54 @@ int make_user(const NewUser& wanted) {
                       "5 s. The token is shown this once.\n"});
 }
 
+// Hashes of tokens are only counted.
+Outcome users_outcome(const access::Users& users, bool as_json) {
+  const auto anonymous = access::names_of(users.anonymous()->may);
+  json listed = {{"users", json::array()}, {"anonymous", anonymous}};
+  Table table({{"USER"}, {"MAY"}, {"LIMITS"}, {"KEYS"}, {"TOKENS", Align::kRight}});
+  const auto or_all = [](const std::vector<std::string>& patterns) {
+    return patterns.empty() ? "*" : joined(patterns);
+  };
+  for (const auto& user : users.all()) {
+    const auto may = access::names_of(user->may);
+    table.row({user->name, joined(may), or_all(user->limits), or_all(user->keys),
+               std::to_string(user->secrets.size())});
+    listed["users"].push_back({{"name", user->name},
+                               {"may", may},
+                               {"limits", user->limits},
+                               {"keys", user->keys},
+                               {"tokens", user->secrets.size()}});
+  }
+  if (!anonymous.empty()) {
+    table.row({"(anonymous)", joined(anonymous), "*", "*", "-"});
+  }
+  return {.exit_code = kOk,
+          .out = as_json ? base::escaped_lines(
+                               listed.dump(-1, ' ', false, json::error_handler_t::replace)) +
+                               '\n'
+                         : table.text(),
+          .err = {}};
+}
+
+Outcome list_users(const std::string& path, bool as_json) {
+  const auto bytes = api::read_input_file(path, api::kUsersFileMaxMib);
+  if (!bytes) {
+    return failed(bytes.error().message + "; name the file that the nodes have in --users");
+  }
+  const auto users = api::read_users(base::decode_text(*bytes), path);
+  return users ? users_outcome(*users, as_json) : failed_file(users.error());
+}
+
+void add_user_list(CLI::App& parent, int& exit_code) {
+  CLI::App* command =
+      parent.add_subcommand("list", "the users of a users file, and what each may do");
+  const auto path = std::make_shared<std::string>("/etc/brigade/users.yaml");
+  command->add_option("FILE", *path, "the users file")->capture_default_str();
+  const CLI::Option* const as_json = command->add_flag("--json")->description("print JSON");
+  command->callback(
+      [path, as_json, &exit_code] { exit_code = tell(list_users(*path, as_json->count() > 0)); });
+}
+
 }  // namespace
 
 void add_user_commands(CLI::App& app, int& exit_code) {
@@ -127,6 +177,7 @@ void add_user_commands(CLI::App& app, int& exit_code) {
       ->delimiter(',')
       ->allow_extra_args(false);
   command->callback([wanted, &exit_code] { exit_code = make_user(*wanted); });
+  add_user_list(*parent, exit_code);
 }
 
 }  // namespace brigade::cli

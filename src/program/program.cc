@@ -18,6 +18,7 @@
 #include "base/printable.h"
 #include "cli/commands.h"
 #include "cli/forecast/command.h"
+#include "cli/help.h"
 #include "cli/replay/command.h"
 #include "cli/simulate/command.h"
 #include "cli/usage_errors.h"
@@ -43,7 +44,8 @@ int run_program(int argc, char** argv, const std::string& version) {
   // nsswitch.conf may name modules of the machine, which another C library than theirs cannot run.
   __nss_configure_lookup("hosts", "files dns");
 #endif
-  CLI::App app("Brigade: a distributed rate limiter");
+  CLI::App app("Brigade: a distributed rate limiter", "brigade");
+  cli::format_help(app);
   app.set_version_flag("--version", version);
   app.require_subcommand(1);
   app::NodeOptions options;

@@ -4,6 +4,7 @@ brigade_test(cli WITH_PROGRAMS
     api_call_test.cc
     backup_contents_test.cc
     command_tree_test.cc
+    help_test.cc
     http_reply_test.cc
     keys_status_test.cc
     limit_bodies_test.cc
@@ -25,4 +26,4 @@ brigade_test(cli WITH_PROGRAMS
     replay/target_test.cc
     simulate/search_test.cc
     simulate/trial_test.cc
-  DEPS brigade_cli)
+  DEPS brigade_cli brigade_app)
