@@ -33,19 +33,27 @@ CLOCK_SHIFT = round(unix_time("2027-01-13T12:05:00") - time.time())
 stop_cleanly_at_signals()
 
 
+def claim_port(port):
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as lock, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        lock.bind(f"\0brigade-test-port-{port}")  # like a port, an abstract name is unique in its network namespace
+        udp.bind((HOST, port))
+        socket.create_server((HOST, port)).close()
+        lock.detach()
+        return True
+    return False
+
+
+def free_port_row(count):
+    """The first of so many ports in a row that no other test gets while this process lives, even if nothing listens on
+    them. They are below the range from which the system takes those of clients."""
+    while True:
+        first = random.randrange(10_000, 32_000)
+        if all(claim_port(port) for port in range(first, first + count)):
+            return first
+
+
 def free_ports(count):
-    """Ports that no other test gets while this process lives, even if nothing listens on them. They are below the range
-    from which the system takes those of clients."""
-    ports = []
-    while len(ports) < count:
-        port = random.randrange(10_000, 32_000)
-        with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as lock, socket.socket(type=socket.SOCK_DGRAM) as udp:
-            lock.bind(f"\0brigade-test-port-{port}")  # like a port, an abstract name is unique in its network namespace
-            udp.bind((HOST, port))
-            socket.create_server((HOST, port)).close()
-            lock.detach()
-            ports.append(port)
-    return ports
+    return [free_port_row(1) for _ in range(count)]
 
 
 def wall_time():
