@@ -1,0 +1,66 @@
+"""Runs the commands of docs/tour.md on real nodes. Each must print the lines that the page shows, with any numbers.
+What the page says about those numbers is in CLAIMS. tests/e2e/readme checks the demo and the simulator."""
+
+import re
+
+from walkthrough import ROOT, by_node, column, n1_has_borrowed_from_both, sections, shares_are_equal_and_full, terminal
+
+TOUR = "docs/tour.md"
+ELSEWHERE = ("The demo", "The simulator")
+
+
+def is_bounded_and_largest_at_n2(text):
+    sizes = by_node(text, "SIZE")
+    return max(sizes, key=sizes.get) == "n2" and all(50 <= size <= 150 for size in sizes.values())
+
+
+def serves_quiet_nodes_first(text):
+    offered, admitted = column(text, "node", "offered"), column(text, "node", "admitted")
+    return (admitted["n2"] + admitted["n3"]) / (offered["n2"] + offered["n3"]) > 1.5 * admitted["n1"] / offered["n1"]
+
+
+def has_waited(text):
+    first, _, last = re.findall(r"^\d\d:\d\d:\d\d$", text, re.MULTILINE)
+    return first != last
+
+
+def follows_the_workers(text):
+    slots = column(text, "second", "slots")
+    return min(slots[second] for second in "678") < min(slots["4"], slots["12"])
+
+
+def has_leaders_at_several_nodes(text):
+    return len(set(re.findall(r"^ +\d+  (n\d) ", text, re.MULTILINE))) > 1
+
+
+CLAIMS = {
+    "Initial buckets": [("brigade buckets", shares_are_equal_and_full)],
+    "Borrowing tokens": [("brigade buckets", n1_has_borrowed_from_both)],
+    "Sizing by demand": [("brigade buckets", lambda text: by_node(text, "SIZE")["n1"] > 150)],
+    "Thresholds, minimum and maximum": [("brigade buckets", is_bounded_and_largest_at_n2)],
+    "Manual rules and transfers": [("brigade buckets", lambda text: by_node(text, "SIZE")["n3"] == 120),
+                                   ("brigade transfer", lambda text: text == "moved 10 tokens\n")],
+    "Fairness": [("scripts/workload", serves_quiet_nodes_first)],
+    "Queue and refill": [("for ", has_waited)],
+    "Sizing by a server's load": [("scripts/slow_service", follows_the_workers)],
+    "Management service and token store": [("brigade shards", has_leaders_at_several_nodes),
+                                           ("brigade acquire", lambda text: "remaining 600," in text),
+                                           ("brigade status", lambda text: "2 of 3 nodes" in text and "n2 is dead" in text),
+                                           ("brigade acquire", lambda text: "remaining 200," in text)],
+    "Regions": [("brigade explain", lambda text: len(set(re.findall(r"went to n\d in (\w+)", text))) > 1)],
+}
+
+
+def test_the_table_has_each_section_in_order_and_names_folders_that_exist():
+    rows = re.findall(r"^\| \[(.*?)\]\(#.*\| (`.*`) \|$", (ROOT / TOUR).read_text().split("\n## ")[0], re.MULTILINE)
+    assert [title for title, _ in rows] == [title for title in sections(TOUR) if title not in (*ELSEWHERE, "From an application")]
+    for _, folders in rows:
+        assert all((ROOT / "src" / folder).is_dir() for folder in re.findall(r"`(.*?)`", folders)), folders
+
+
+def test_the_commands_do_what_the_tour_says():
+    assert set(CLAIMS) <= set(sections(TOUR))
+    with terminal() as shell:
+        for title, text in sections(TOUR).items():
+            if title not in ELSEWHERE:
+                assert shell.follow(text, CLAIMS.get(title, ())) > 0, title
