@@ -41,6 +41,7 @@ CLAIMS = {
     "Manual rules and transfers": [("brigade buckets", lambda text: by_node(text, "SIZE")["n3"] == 120),
                                    ("brigade transfer", lambda text: text == "moved 10 tokens\n")],
     "Fairness": [("scripts/workload", serves_quiet_nodes_first)],
+    "Weighted tokens": [("scripts/batch_flood", lambda text: column(text, "class", "passed")["important"] > 90)],
     "Queue and refill": [("for ", has_waited)],
     "Sizing by a server's load": [("scripts/slow_service", follows_the_workers)],
     "Management service and token store": [("brigade shards", has_leaders_at_several_nodes),
