@@ -38,7 +38,7 @@ Breaker::Window& Breaker::window(TimePoint now) {
 }
 
 bool Breaker::too_bad(TimePoint now) const {
-  if (in_a_row_ >= kFailuresInARow) {
+  if (in_a_row_ >= settings_.failures) {
     return true;
   }
   std::uint64_t requests = 0;
@@ -51,8 +51,9 @@ bool Breaker::too_bad(TimePoint now) const {
       slow += window.slow;
     }
   }
-  return (requests >= kRequestsMin && 2 * failures > requests) ||
-         (requests >= kRequestsMinForP99 && 100 * slow > requests);
+  const std::uint64_t n = settings_.failures;
+  return (requests >= 4 * n && 2 * failures > requests) ||
+         (requests >= 20 * n && 100 * slow > requests);
 }
 
 void Breaker::succeeded(Duration latency, TimePoint now) {
@@ -98,7 +99,8 @@ void Breaker::open(TimePoint now) {
   // A peer that stayed well for a while starts over; one that only passed a probe does not.
   const bool was_well =
       state_ == State::kClosed && now - closed_at_ >= static_cast<int>(kWindows) * kWindow;
-  backoff_ = was_well ? kBackoffMin : std::clamp(2 * backoff_, kBackoffMin, kBackoffMax);
+  backoff_ =
+      was_well ? settings_.open : std::clamp(2 * backoff_, settings_.open, settings_.open_max);
   state_ = State::kOpen;
   retry_at_ = now + backoff_;
 }

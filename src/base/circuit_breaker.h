@@ -1,9 +1,9 @@
 // Circuit breaker of one peer: stops asking a peer that does not answer (protocol 5.5).
 //
-// Closed: requests pass. Opens on 5 failures in a row, or when more than half of at least 20
-// requests of the last 10 s failed, or when more than 1 % of at least 100 of them took longer than
-// the timeout. Open: nothing passes until the back-off is over (0.1 s, doubled at each opening up
-// to 10 s). Half-open: one probe passes; its success closes, its failure opens again.
+// Closed: requests pass. Opens on N failures in a row, or when more than half of at least 4 N
+// requests of the last 10 s failed, or when more than 1 % of at least 20 N of them took longer than
+// the timeout. Open: nothing passes until the back-off is over, which doubles at each opening.
+// Half-open: one probe passes; its success closes, its failure opens again.
 // "No surplus" is an answer, not a failure: the caller reports success.
 //
 // Threads: single-threaded (owner: whoever asks). Time: never goes backwards. Source: Nygard,
@@ -17,19 +17,21 @@
 
 namespace brigade::base {
 
+struct BreakerSettings {
+  std::uint32_t failures = 5;         // N
+  Duration open = milliseconds(100);  // the first back-off
+  Duration open_max = seconds(10);    // the longest; at least `open`
+};
+
 class Breaker {
  public:
-  static constexpr std::uint32_t kFailuresInARow = 5;
-  static constexpr std::uint32_t kRequestsMin = 20;
-  static constexpr std::uint32_t kRequestsMinForP99 = 100;
   static constexpr std::size_t kWindows = 10;
   static constexpr Duration kWindow = seconds(1);
-  static constexpr Duration kBackoffMin = milliseconds(100);
-  static constexpr Duration kBackoffMax = seconds(10);
 
   enum class State : std::uint8_t { kClosed, kOpen, kHalfOpen };
 
-  explicit Breaker(Duration timeout) : timeout_(timeout) {}
+  explicit Breaker(Duration timeout, const BreakerSettings& settings = {})
+      : timeout_(timeout), settings_(settings) {}
 
   // True if a request may be sent now. In half-open this hands out the probe, so call it only to
   // send, and report what became of it. A probe never reported is replaced after one back-off.
@@ -42,6 +44,10 @@ class Breaker {
   // Hands out nothing: what allow() would meet.
   [[nodiscard]] State state(TimePoint now) const;
   [[nodiscard]] bool closed() const { return state_ == State::kClosed; }
+  // Until the next probe; zero unless it is open.
+  [[nodiscard]] Duration open_for(TimePoint now) const {
+    return state(now) == State::kOpen ? retry_at_ - now : Duration::zero();
+  }
 
  private:
   struct Window {
@@ -57,6 +63,7 @@ class Breaker {
   void close(TimePoint now);
 
   Duration timeout_;
+  BreakerSettings settings_;
   State state_ = State::kClosed;
   std::uint32_t in_a_row_ = 0;
   std::array<Window, kWindows> windows_;

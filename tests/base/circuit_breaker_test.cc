@@ -42,6 +42,22 @@ bool opens_until(const Breaker& breaker, TimePoint probe) {
 }  // namespace
 
 TEST_SUITE("base/breaker") {
+  TEST_CASE("its settings say after how many failures it opens, and for how long") {
+    Breaker breaker(kTimeout, {.failures = 30, .open = seconds(2), .open_max = seconds(5)});
+    fail(breaker, 29, kStart);
+    CHECK(breaker.closed());
+    CHECK(breaker.open_for(kStart) == Duration::zero());
+    breaker.failed(kStart);
+    TimePoint now = kStart;
+    for (const int lasts : {2, 4, 5, 5}) {
+      CHECK(breaker.open_for(now) == seconds(lasts));
+      now += seconds(lasts);
+      CHECK(opens_until(breaker, now));
+      REQUIRE(breaker.allow(now));
+      breaker.failed(now);
+    }
+  }
+
   TEST_CASE("five failures in a row open it, four and a success do not") {
     Breaker breaker(kTimeout);
     fail(breaker, 4, kStart);
