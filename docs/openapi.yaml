@@ -1849,7 +1849,9 @@ components:
                   admitted_total: {type: number}
                   refused_total: {type: number}
                   offered_per_s: {type: number}
+                  requests: {$ref: "#/components/schemas/RequestTotals"}
             uncounted: {type: array, items: {type: string}, description: Members whose older program does not count it.}
+        breakers: {$ref: "#/components/schemas/Breakers"}
         limits_total: {type: integer, description: Only with `top` or `search`. How many limits match.}
         limits: {type: array, items: {$ref: "#/components/schemas/LimitState"}}
         events: {type: array, items: {$ref: "#/components/schemas/Event"}}
@@ -1975,6 +1977,7 @@ components:
             max_min_gap: {type: number}
             lend_balance: {type: number}
         buckets: {type: array, items: {$ref: "#/components/schemas/Bucket"}}
+        breakers: {$ref: "#/components/schemas/Breakers"}
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}
     SlotsState:
@@ -2051,6 +2054,42 @@ components:
         would_refuse_total: {type: number}
         lent_total: {type: number}
         borrowed_total: {type: number}
+        requests: {$ref: "#/components/schemas/RequestTotals"}
+        lent_to:
+          description: The live nodes that it has lent most to, at most 16. Missing if there are none.
+          type: array
+          items:
+            type: object
+            required: [node, total]
+            properties:
+              node: {type: string}
+              total: {type: number, description: Tokens that were lent and not returned.}
+    RequestTotals:
+      description: Decided requests since the node started, whatever their costs. Missing if there are none.
+      type: object
+      required: [admitted_total, refused_total, would_refuse_total]
+      properties:
+        admitted_total: {type: integer, format: int64}
+        refused_total: {type: integer, format: int64}
+        would_refuse_total: {type: integer, format: int64}
+    Breakers:
+      description: The circuit breakers between nodes, in the status and in the buckets of a spread limit. Missing for a user with `limits` or `keys`.
+      type: object
+      required: [opened, unknown]
+      properties:
+        opened:
+          description: The breakers that have ever opened. All others are closed.
+          type: array
+          items:
+            type: object
+            required: [node, peer, state, opened_total, probe_in_ms]
+            properties:
+              node: {type: string, description: The borrower.}
+              peer: {type: string, description: The lender.}
+              state: {type: string, enum: [closed, open, half_open]}
+              opened_total: {type: integer, format: int64}
+              probe_in_ms: {type: integer, format: int64, nullable: true, description: Null unless it is open and the peer is not dead.}
+        unknown: {type: array, items: {type: string}, description: Live members that did not answer or run an earlier release.}
     Bans:
       type: object
       required: [bans, next]
@@ -2268,6 +2307,18 @@ components:
               cause: {type: string, nullable: true, example: demand}
               why: {type: string}
               override: {$ref: "#/components/schemas/ExplainedOverride"}
+              forecast: {type: number, nullable: true, description: The tokens per second that the node expects to be asked for.}
+              load: {type: object, nullable: true, description: As the `load` of a member.}
+              last_resize:
+                type: object
+                nullable: true
+                required: [at_ms, from, to, reason, why]
+                properties:
+                  at_ms: {$ref: "#/components/schemas/UnixMs"}
+                  from: {type: number}
+                  to: {type: number}
+                  reason: {type: string, example: threshold_high}
+                  why: {type: string}
         slots: {$ref: "#/components/schemas/SlotsState"}
         adapt: {$ref: "#/components/schemas/AdaptState"}
     ExplainedOverride:
@@ -2357,6 +2408,29 @@ components:
               admitted_per_s: {type: number}
               refused_per_s: {type: number}
               would_refuse_per_s: {type: number}
+              requests:
+                description: The same in requests instead of tokens.
+                type: object
+                required: [admitted_per_s, refused_per_s, would_refuse_per_s]
+                properties:
+                  admitted_per_s: {type: number}
+                  refused_per_s: {type: number}
+                  would_refuse_per_s: {type: number}
+        shares:
+          description: Only for a spread limit.
+          type: object
+          required: [nodes, samples]
+          properties:
+            nodes: {type: array, items: {type: string}}
+            samples:
+              type: array
+              items:
+                type: object
+                required: [at_ms, burst, sizes]
+                properties:
+                  at_ms: {$ref: "#/components/schemas/UnixMs"}
+                  burst: {type: number}
+                  sizes: {type: array, items: {type: number}, description: In the order of `nodes`. It is 0 for a node that did not answer.}
         levels:
           description: Only for a limit with slots or `adapt`. Amounts are slots, or tokens per second.
           type: array

@@ -15,6 +15,7 @@ struct ExplainReport {
   shares @5 :List(PlannedShare);
   purse @6 :Common.Purse;
   advances @7 :List(Advances.OpenAdvance);
+  resizes @8 :List(ShareResize);
 
   struct PlannedShare {
     node @0 :UInt64;
@@ -22,7 +23,39 @@ struct ExplainReport {
     hasRest @2 :Bool;
     size @3 :Int64;
     demand @4 :Int64;
+    byPriority @5 :Bool;  # the cause is kPriority, which programs before cluster version 11 refuse
+    hasForecast @6 :Bool;
+    forecast @7 :Int64;
   }
+  struct ShareResize {
+    node @0 :UInt64;
+    trigger @1 :UInt16;  # node::ResizeTrigger
+    cause @2 :UInt16;  # node::ShareCause
+    from @3 :Int64;
+    to @4 :Int64;
+    rate @5 :Int64;
+    demand @6 :Int64;
+    threshold @7 :Int32;
+    ago @8 :Int64;
+  }
+}
+
+struct RequestCounts {
+  admitted @0 :UInt64;
+  refused @1 :UInt64;
+  wouldRefuse @2 :UInt64;
+}
+
+struct Loan {
+  to @0 :UInt64;
+  amount @1 :Int64;
+}
+
+struct Breaker {
+  peer @0 :UInt64;
+  state @1 :UInt16;  # base::Breaker::State
+  opened @2 :UInt64;
+  openFor @3 :Int64;
 }
 
 struct UsersReport {

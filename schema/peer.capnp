@@ -255,6 +255,7 @@ struct LeaseReply {
   own @6 :Common.BucketState;
   dry @7 :Bool;
   others @8 :List(PeerBucket);
+  refusal @9 :UInt16;  # node::LoanRefusal
 }
 
 struct LeaseReturn {
@@ -499,6 +500,8 @@ struct SurveyReply {
   keysEnd @17 :Common.LedgerId;  # null: no key is left out
   bans @18 :List(Bans.BanRecord);
   notices @19 :List(Counters.ShardNotices);
+  throttleRequests @20 :History.RequestCounts;  # null: none
+  breakers @21 :List(History.Breaker);
 
   struct Refused {
     key @0 :Text;
@@ -517,6 +520,8 @@ struct SurveyReply {
     refused @7 :Int64;
     offered @8 :Int64;
     shadowed @9 :Int64;
+    requests @10 :History.RequestCounts;  # null: none
+    loans @11 :List(History.Loan);
   }
   struct Change {
     atMs @0 :Int64;

@@ -1,22 +1,15 @@
 #include "api/adapt_events.h"
 
-#include <array>
-#include <cstdio>
 #include <utility>
 
 #include "adapt/round.h"
+#include "api/rounded_text.h"
 
 namespace brigade::api {
 namespace {
 
 // A limit that a new leader finds at its floor for this long was reported by an earlier leader.
 constexpr base::Duration kOldNews = base::seconds(3);
-
-std::string rounded_text(double number) {
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), number < 100 ? "%.3g" : "%.0f", number);
-  return text.data();
-}
 
 std::string unloaded_text(base::Duration latency) {
   return "unloaded latency " + rounded_text(1000 * adapt::to_seconds(latency)) + " ms";

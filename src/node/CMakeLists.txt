@@ -35,6 +35,7 @@ brigade_room(node
     allocator/lender_index.cc
     allocator/planned_loads.cc
     allocator/planned_shares.cc
+    allocator/resize_log.cc
     allocator/session_expiry.cc
     allocator/session_server.cc
     allocator/share_allocator.cc

@@ -176,12 +176,16 @@ void Node::seen(const MemberInfo& peer, Instant now) {
     limits_.left(peer.id);
     outbox_.leaders().left(peer.id);
   }
+  if (peer.state == "left") {
+    limits_.peers().forget(peer.id);
+  }
 }
 
 void Node::forgotten(NodeId peer) {
   members_.forgotten(peer);
   regions_.heard(peer, base::kNever);
   limits_.left(peer);
+  limits_.peers().forget(peer);
   outbox_.leaders().left(peer);
 }
 
@@ -414,9 +418,7 @@ void Node::received(NodeId from, const PeerMessage& message, Instant now) {
       [&](const LeaseRequest& m) {
         is_of_key(m.ledger) ? to_leader(from, home_of(m.ledger), m, now) : on(from, m, now);
       },
-      [&](const LeaseReply& m) {
-        is_of_key(m.ledger) ? key_borrower_.on(from, m, now) : limits_.on(from, m, now);
-      },
+      [&](const LeaseReply& m) { on(from, m, now); },
       [&](const LeaseReturn& m) {
         is_of_key(m.ledger) ? to_leader(from, home_of(m.ledger), m, now) : limits_.on(from, m, now);
       },
@@ -471,6 +473,14 @@ void Node::on(NodeId from, const LeaseRequest& request, Instant now) {
     replica->second->leading()->add_lender_hints(from, request, reply, now);
   }
   outbox_.send(from, std::move(reply));
+}
+
+void Node::on(NodeId from, const LeaseReply& reply, Instant now) {
+  if (is_of_key(reply.ledger)) {
+    return key_borrower_.on(from, reply, now);
+  }
+  admin_.on(from, reply, now);
+  limits_.on(from, reply, now);
 }
 
 // ---- turns ----

@@ -189,6 +189,7 @@ class Node {
   [[nodiscard]] LeaderHint other_leader(ShardId shard) const;
   void on(NodeId from, const RenewReply& reply, Instant now);
   void on(NodeId from, const LeaseRequest& request, Instant now);
+  void on(NodeId from, const LeaseReply& reply, Instant now);
   void on(NodeId from, const LeaderHint& hint, Instant now);
   void on(NodeId from, const ClockQuery& query, Instant now);
   void on(NodeId from, const ClockReply& reply, Instant now);

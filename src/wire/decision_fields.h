@@ -304,6 +304,10 @@ void put(EncodeOptions options, Builder to, const node::BucketReport& report) {
   put_totals(to, report.totals);
   to.setOffered(report.offered.nano_per_second());
   to.setShadowed(report.shadowed.micro());
+  if (report.requests != node::RequestCounts{}) {
+    put(options, to.initRequests(), report.requests);
+  }
+  put_if_any(options, report.loans, [&](unsigned size) { return to.initLoans(size); });
 }
 template <class Reader>
 void get(Reader from, node::BucketReport& report, Checks& checks) {
@@ -314,6 +318,8 @@ void get(Reader from, node::BucketReport& report, Checks& checks) {
   report.totals = get_totals(from);
   report.offered = checks.rate(from.getOffered());
   report.shadowed = checks.tokens(from.getShadowed());
+  get(from.getRequests(), report.requests, checks);
+  get_each(from.getLoans(), report.loans, checks);
 }
 
 template <class Builder>
@@ -429,6 +435,10 @@ void put(EncodeOptions options, Builder to, const node::SurveyReply& message) {
   to.setThrottleAdmitted(message.throttle.admitted.micro());
   to.setThrottleRefused(message.throttle.refused.micro());
   to.setThrottleOffered(message.throttle.offered.nano_per_second());
+  if (message.throttle.requests != node::RequestCounts{}) {
+    put(options, to.initThrottleRequests(), message.throttle.requests);
+  }
+  put_if_any(options, message.breakers, [&](unsigned size) { return to.initBreakers(size); });
   put_each(options, to.initSlots(size_of(message.slots)), message.slots);
   put_each(options, to.initWatches(size_of(message.watches)), message.watches);
   put_if_any(options, message.notices, [&](unsigned size) { return to.initNotices(size); });
@@ -460,6 +470,8 @@ void get(Reader from, node::SurveyReply& message, Checks& checks) {
   message.throttle = {.admitted = checks.tokens(from.getThrottleAdmitted()),
                       .refused = checks.tokens(from.getThrottleRefused()),
                       .offered = checks.rate(from.getThrottleOffered())};
+  get(from.getThrottleRequests(), message.throttle.requests, checks);
+  get_each(from.getBreakers(), message.breakers, checks);
   get_each(from.getSlots(), message.slots, checks);
   get_each(from.getWatches(), message.watches, checks);
   get_each(from.getAdapting(), message.adapting, checks);

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "node/types/history_reports.h"
+#include "node/types/loans.h"
 #include "wire/advance_fields.h"
 #include "wire/report_fields.h"
 
@@ -12,10 +13,15 @@ namespace brigade::wire {
 template <class Builder>
 void put(EncodeOptions, Builder to, const node::PlannedShare& share) {
   to.setNode(share.node.value());
-  to.setCause(static_cast<std::uint16_t>(share.cause));
+  const bool by_priority = share.cause == node::ShareCause::kPriority;
+  to.setCause(
+      static_cast<std::uint16_t>(by_priority ? node::ShareCause::kProportional : share.cause));
+  to.setByPriority(by_priority);
   to.setHasRest(share.has_rest);
   to.setSize(share.size.micro());
   to.setDemand(share.demand.nano_per_second());
+  to.setHasForecast(share.forecast.has_value());
+  to.setForecast(share.forecast.value_or(base::Rate{}).nano_per_second());
 }
 template <class Reader>
 void get(Reader from, node::PlannedShare& share, Checks& checks) {
@@ -24,6 +30,75 @@ void get(Reader from, node::PlannedShare& share, Checks& checks) {
            .has_rest = from.getHasRest(),
            .size = checks.tokens(from.getSize()),
            .demand = checks.rate(from.getDemand())};
+  if (from.getByPriority()) {
+    share.cause = node::ShareCause::kPriority;
+  }
+  if (from.getHasForecast()) {
+    share.forecast = checks.rate(from.getForecast());
+  }
+}
+
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::ShareResize& resize) {
+  to.setNode(resize.node.value());
+  to.setTrigger(static_cast<std::uint16_t>(resize.trigger));
+  to.setCause(static_cast<std::uint16_t>(resize.cause));
+  to.setFrom(resize.from.micro());
+  to.setTo(resize.to.micro());
+  to.setRate(resize.rate.nano_per_second());
+  to.setDemand(resize.demand.nano_per_second());
+  to.setThreshold(resize.threshold);
+  to.setAgo(resize.ago.count());
+}
+template <class Reader>
+void get(Reader from, node::ShareResize& resize, Checks& checks) {
+  resize = {.node = base::NodeId(from.getNode()),
+            .trigger = checks.choice(from.getTrigger(), node::ResizeTrigger::kRoom, "trigger"),
+            .cause = checks.choice(from.getCause(), node::ShareCause::kPriority, "cause"),
+            .from = checks.tokens(from.getFrom()),
+            .to = checks.tokens(from.getTo()),
+            .rate = checks.rate(from.getRate()),
+            .demand = checks.rate(from.getDemand()),
+            .threshold = from.getThreshold(),
+            .ago = checks.span(from.getAgo())};
+}
+
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::RequestCounts& counts) {
+  to.setAdmitted(counts.admitted);
+  to.setRefused(counts.refused);
+  to.setWouldRefuse(counts.would_refuse);
+}
+template <class Reader>
+void get(Reader from, node::RequestCounts& counts, Checks&) {
+  counts = {.admitted = from.getAdmitted(),
+            .refused = from.getRefused(),
+            .would_refuse = from.getWouldRefuse()};
+}
+
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::Loan& loan) {
+  to.setTo(loan.to.value());
+  to.setAmount(loan.amount.micro());
+}
+template <class Reader>
+void get(Reader from, node::Loan& loan, Checks& checks) {
+  loan = {.to = base::NodeId(from.getTo()), .amount = checks.tokens(from.getAmount())};
+}
+
+template <class Builder>
+void put(EncodeOptions, Builder to, const node::BreakerReport& report) {
+  to.setPeer(report.peer.value());
+  to.setState(static_cast<std::uint16_t>(report.state));
+  to.setOpened(report.opened);
+  to.setOpenFor(report.open_for.count());
+}
+template <class Reader>
+void get(Reader from, node::BreakerReport& report, Checks& checks) {
+  report = {.peer = base::NodeId(from.getPeer()),
+            .state = checks.choice(from.getState(), base::Breaker::State::kHalfOpen, "state"),
+            .opened = from.getOpened(),
+            .open_for = checks.span(from.getOpenFor())};
 }
 
 template <class Builder>
@@ -36,6 +111,7 @@ void put(EncodeOptions options, Builder to, const node::ExplainReport& report) {
   put_each(options, to.initShares(size_of(report.shares)), report.shares);
   put_purse(to, report.purse);
   put_each(options, to.initAdvances(size_of(report.advances)), report.advances);
+  put_each(options, to.initResizes(size_of(report.resizes)), report.resizes);
 }
 template <class Reader>
 void get(Reader from, node::ExplainReport& report, Checks& checks) {
@@ -48,6 +124,7 @@ void get(Reader from, node::ExplainReport& report, Checks& checks) {
   get_each(from.getShares(), report.shares, checks);
   report.purse = get_purse(from, checks);
   get_each(from.getAdvances(), report.advances, checks);
+  get_each(from.getResizes(), report.resizes, checks);
 }
 
 template <class Builder>

@@ -82,6 +82,7 @@ void put(EncodeOptions options, Builder to, const node::LeaseReply& message) {
   put(options, to.initOwn(), message.own);
   to.setDry(message.dry);
   put_each(options, to.initOthers(size_of(message.others)), message.others);
+  to.setRefusal(static_cast<std::uint16_t>(message.refusal));
 }
 template <class Reader>
 void get(Reader from, node::LeaseReply& message, Checks& checks) {
@@ -94,6 +95,7 @@ void get(Reader from, node::LeaseReply& message, Checks& checks) {
   get(from.getOwn(), message.own, checks);
   message.dry = from.getDry();
   get_each(from.getOthers(), message.others, checks);
+  message.refusal = checks.choice(from.getRefusal(), node::LoanRefusal::kNothingToSpare, "refusal");
 }
 
 template <class Builder>

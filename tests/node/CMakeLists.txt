@@ -10,10 +10,12 @@ brigade_test(node
     admin/own_terms_test.cc
     admin/plans_test.cc
     admin/status_test.cc
+    admin/transfer_test.cc
     admin/usage_test.cc
     allocator/fairness_meter_test.cc
     allocator/lender_index_test.cc
     allocator/planned_loads_test.cc
+    allocator/resize_log_test.cc
     allocator/session_expiry_test.cc
     allocator/share_division_test.cc
     cluster/lag_detector_test.cc

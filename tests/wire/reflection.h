@@ -57,6 +57,8 @@ inline constexpr std::size_t kFields<node::SettlementRequest> = 10;
 template <>
 inline constexpr std::size_t kFields<node::UsageRow> = 10;
 template <>
+inline constexpr std::size_t kFields<node::PlannedShare> = 6;
+template <>
 inline constexpr std::size_t kFields<node::ProposeRequest> = 5;
 template <>
 inline constexpr std::size_t kFields<raft::Message> = 4;

@@ -56,7 +56,16 @@ constexpr auto last(node::Reason) {
   return node::Reason::kUnavailable;
 }
 constexpr auto last(node::ShareCause) {
-  return node::ShareCause::kPressed;
+  return node::ShareCause::kPriority;
+}
+constexpr auto last(node::ResizeTrigger) {
+  return node::ResizeTrigger::kRoom;
+}
+constexpr auto last(node::LoanRefusal) {
+  return node::LoanRefusal::kNothingToSpare;
+}
+constexpr auto last(base::Breaker::State) {
+  return base::Breaker::State::kHalfOpen;
 }
 constexpr auto last(node::SettleVerdict) {
   return node::SettleVerdict::kNoWay;

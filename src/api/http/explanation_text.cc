@@ -1,41 +1,128 @@
 #include "api/http/explanation_text.h"
 
+#include <optional>
+
+#include "api/rounded_text.h"
+
 namespace brigade::api {
 namespace {
 
 struct CauseWords {
   const char* name;
-  const char* sentence;
+  const char* text;     // a sentence, or the name of a bound
+  const char* resized;  // why it made the share change
 };
 
 CauseWords words_of(node::ShareCause cause) {
   using node::ShareCause;
   switch (cause) {
     case ShareCause::kDemand:
-      return {"demand", "The limit has enough for all, so the share follows the node's demand."};
+      return {"demand", "The limit has enough for all, so the share follows the node's demand.",
+              "it followed the node's demand"};
     case ShareCause::kIdle:
-      return {"idle", "The limit is hardly used, so the node keeps its share."};
+      return {"idle", "The node has hardly any demand, and keeps its share.",
+              "there was hardly any demand to follow"};
     case ShareCause::kProportional:
-      return {"proportional",
-              "Demand exceeds the limit, which is divided in proportion to demand."};
+      return {"proportional", "Demand exceeds the limit, which is divided in proportion to demand.",
+              "demand exceeded the limit, which was divided in proportion to demand"};
     case ShareCause::kMaxMin:
-      return {"maxmin", "Demand exceeds the limit, so nodes get equal shares, up to their demand."};
+      return {"maxmin", "Demand exceeds the limit, so nodes get equal shares, up to their demand.",
+              "demand exceeded the limit, so nodes got equal shares, up to their demand"};
+    case ShareCause::kPriority:
+      return {"priority", "Demand exceeds the limit, and a higher class gets its demand first.",
+              "demand exceeded the limit, and a higher class got its demand first"};
     case ShareCause::kPinned:
-      return {"pinned", "An override pins the share."};
+      return {"pinned", "An override pins the share.", "an override pinned it"};
     case ShareCause::kFrozen:
-      return {"frozen", "An override freezes the share."};
+      return {"frozen", "An override freezes the share.", "an override froze it"};
     case ShareCause::kOverrideMin:
-      return {"override_min", "The share is at the minimum of an override."};
+      return {"override_min", "the minimum of an override", "it was below an override's minimum"};
     case ShareCause::kOverrideMax:
-      return {"override_max", "The share is at the maximum of an override."};
+      return {"override_max", "the maximum of an override", "an override's maximum bounded it"};
     case ShareCause::kLimitMin:
-      return {"limit_min", "The share is at the limit's bucket.min."};
+      return {"limit_min", "the limit's bucket.min", "it was below bucket.min"};
     case ShareCause::kLimitMax:
-      return {"limit_max", "The share is at the limit's bucket.max."};
+      return {"limit_max", "the limit's bucket.max", "bucket.max bounded it"};
     case ShareCause::kPressed:
       break;
   }
-  return {"pressed", "The node is overloaded, so its share does not grow."};
+  return {"pressed", "The node is overloaded, so its share does not grow.",
+          "an overloaded node keeps only enough to go on"};
+}
+
+struct ResizeWords {
+  const char* name;
+  std::string clause;
+};
+
+ResizeWords words_of(const node::ShareResize& resize) {
+  using node::ResizeTrigger;
+  const auto crossed = [&](const std::string& what, const char* side, const char* field) {
+    return "its " + what + ", " + rounded_text(resize.demand.as_double()) + "/s, was " + side +
+           " " + rounded_text(resize.threshold / 10.0) + "% of its rate, " +
+           rounded_text(resize.rate.as_double()) + "/s (bucket." + field + ")";
+  };
+  switch (resize.trigger) {
+    case ResizeTrigger::kFirst:
+      return {"first", "it is the node's first share"};
+    case ResizeTrigger::kAboveHigh:
+      return {"threshold_high", crossed("demand", "above", "threshold_high")};
+    case ResizeTrigger::kForecast:
+      return {"forecast", crossed("forecast", "above", "threshold_high")};
+    case ResizeTrigger::kBelowLow:
+      return {"threshold_low",
+              crossed("demand", "below", "threshold_low") + ", and another node needed more"};
+    case ResizeTrigger::kNeededElsewhere:
+      return {"needed_elsewhere", "another node needed more"};
+    case ResizeTrigger::kLowered:
+      return {"lowered", "the limit was lowered"};
+    case ResizeTrigger::kEvened:
+      return {"evened", "with hardly any demand to follow, the node got an even share"};
+    case ResizeTrigger::kRest:
+      return {"rest", "it got what no node needed, to lend it"};
+    case ResizeTrigger::kRoom:
+      return {"rate", "its size followed its rate"};
+    case ResizeTrigger::kPlan:
+      break;
+  }
+  return {words_of(resize.cause).name, words_of(resize.cause).resized};
+}
+
+// The bound that set the planned size, if one did.
+std::optional<base::Tokens> bound_of(const node::ExplainedShare& share,
+                                     const bucket::SizingSpec& sizing) {
+  const node::OverrideRule rule = share.by_hand.value_or(node::OverrideRule());
+  switch (share.planned->cause) {
+    case node::ShareCause::kOverrideMin:
+      return rule.min.value_or(share.planned->size);
+    case node::ShareCause::kOverrideMax:
+      return rule.max.value_or(share.planned->size);
+    case node::ShareCause::kLimitMin:
+      return sizing.min;
+    case node::ShareCause::kLimitMax:
+      return sizing.max;
+    default:
+      return std::nullopt;
+  }
+}
+
+// A share is moved only when that is worth a log entry, so it may stay beside its bound.
+std::string bound_sentence(const node::ExplainedShare& share, base::Tokens bound) {
+  const std::string name = words_of(share.planned->cause).text;
+  const std::string named = name + ", " + rounded_text(bound.as_double());
+  const base::Tokens slack = bound.scaled(1, 1000);
+  if (share.size >= bound - slack && share.size <= bound + slack) {
+    return "The share is at " + name + ".";
+  }
+  if (share.planned->size < bound - slack) {
+    return "The limit has too little to give the node " + named + ".";
+  }
+  if (share.size > bound) {
+    return "The plan is " + named + ". The node keeps more until another node needs it.";
+  }
+  return "The plan is " + named +
+         (share.size < bound.scaled(2, 3) ? ". The node has less so far."
+                                          : ". The node has less: the gap is not worth a resize.");
 }
 
 std::string undecided_sentence(const node::Explanation& explanation) {
@@ -103,11 +190,14 @@ std::string summary_sentence(const node::Explanation& explanation) {
                            : "Each key has its own bucket. Name a key to see what it has left.";
 }
 
-std::string share_sentence(const node::ExplainedShare& share) {
+std::string share_sentence(const node::ExplainedShare& share, const bucket::SizingSpec& sizing) {
   if (!share.planned) {
     return "The shard's leader has reported no plan for this node.";
   }
-  std::string text = words_of(share.planned->cause).sentence;
+  if (const auto bound = bound_of(share, sizing)) {
+    return bound_sentence(share, *bound);
+  }
+  std::string text = words_of(share.planned->cause).text;
   if (share.planned->has_rest && share.planned->cause == node::ShareCause::kDemand) {
     text += " It also holds what no node needs, and lends it.";
   }
@@ -122,6 +212,14 @@ std::string share_sentence(const node::ExplainedShare& share) {
 
 const char* cause_name(node::ShareCause cause) {
   return words_of(cause).name;
+}
+
+std::string resize_clause(const node::ShareResize& resize) {
+  return words_of(resize).clause;
+}
+
+const char* resize_reason_name(const node::ShareResize& resize) {
+  return words_of(resize).name;
 }
 
 }  // namespace brigade::api

@@ -185,6 +185,7 @@ struct ReplyFilter {
     for (node::MemberView& member : status.members) {
       member.load = {};
     }
+    status.breakers.reset();
     for (node::ShardView& shard : status.shards) {
       shard.commit = shard.applied = std::nullopt;
     }
@@ -225,6 +226,9 @@ struct ReplyFilter {
     }
     if (explanation.view) {
       filter(*explanation.view);
+    }
+    for (node::ExplainedShare& share : explanation.shares) {
+      share.load.reset();
     }
     if (explanation.pin) {
       filter_shared(*explanation.pin);

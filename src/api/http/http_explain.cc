@@ -172,7 +172,16 @@ ordered_json last_refusal_json(const Explanation& explanation) {
           {"shadow", last.shadow}};
 }
 
-ordered_json explained_share_json(const node::ExplainedShare& share) {
+ordered_json resize_json(const node::ShareResize& resize, std::int64_t as_of_ms) {
+  return {{"at_ms", as_of_ms - resize.ago / base::milliseconds(1)},
+          {"from", resize.from.as_double()},
+          {"to", resize.to.as_double()},
+          {"reason", resize_reason_name(resize)},
+          {"why", resize_clause(resize)}};
+}
+
+ordered_json explained_share_json(const node::ExplainedShare& share,
+                                  const Explanation& explanation) {
   ordered_json out;
   out["node"] = share.node;
   out["size"] = share.size.as_double();
@@ -182,8 +191,14 @@ ordered_json explained_share_json(const node::ExplainedShare& share) {
   out["planned_size"] =
       share.planned ? ordered_json(share.planned->size.as_double()) : ordered_json();
   out["cause"] = share.planned ? ordered_json(cause_name(share.planned->cause)) : ordered_json();
-  out["why"] = share_sentence(share);
+  out["why"] = share_sentence(
+      share, explanation.view ? explanation.view->spec.sizing : bucket::SizingSpec());
   out["override"] = override_or_null(share.by_hand);
+  const auto forecast = share.planned ? share.planned->forecast : std::nullopt;
+  out["forecast"] = forecast ? ordered_json(forecast->as_double()) : ordered_json();
+  out["load"] = share.load ? load_json(*share.load) : ordered_json();
+  out["last_resize"] =
+      share.resize ? resize_json(*share.resize, explanation.as_of_ms) : ordered_json();
   return out;
 }
 
@@ -217,7 +232,7 @@ ordered_json explanation_json(const Explanation& explanation) {
                        {"leader", name_or_null(explanation.leader)}};
   out["shares"] = ordered_json::array();
   for (const node::ExplainedShare& share : explanation.shares) {
-    out["shares"].push_back(explained_share_json(share));
+    out["shares"].push_back(explained_share_json(share, explanation));
   }
   for (const node::OpenAdvance& advance : explanation.advances) {
     out["advances"].push_back(

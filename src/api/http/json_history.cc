@@ -82,12 +82,26 @@ ordered_json limit_history_json(const ClusterHistory& history, const std::string
   out["points"] = ordered_json::array();
   for (const ClusterHistory::Point& point : history.points(limit)) {
     const double seconds = static_cast<double>(point.until_ms - point.from_ms) / 1000;
+    const node::RequestCounts& requests = point.amount.requests;
+    const auto per_s = [&](std::uint64_t count) { return static_cast<double>(count) / seconds; };
     out["points"].push_back(
         {{"from_ms", point.from_ms},
          {"until_ms", point.until_ms},
          {"admitted_per_s", point.amount.admitted.as_double() / seconds},
          {"refused_per_s", point.amount.refused.as_double() / seconds},
-         {"would_refuse_per_s", point.amount.would_refuse.as_double() / seconds}});
+         {"would_refuse_per_s", point.amount.would_refuse.as_double() / seconds},
+         {"requests",
+          {{"admitted_per_s", per_s(requests.admitted)},
+           {"refused_per_s", per_s(requests.refused)},
+           {"would_refuse_per_s", per_s(requests.would_refuse)}}}});
+  }
+  if (const LimitShares* const shares = history.shares(limit)) {
+    ordered_json samples = ordered_json::array();
+    for (const LimitShares::Sample& sample : shares->samples()) {
+      samples.push_back(
+          {{"at_ms", sample.at_ms}, {"burst", sample.burst}, {"sizes", sample.sizes}});
+    }
+    out["shares"] = {{"nodes", shares->nodes()}, {"samples", std::move(samples)}};
   }
   for (const LimitLevels::Sample& sample : history.levels(limit)) {
     out["levels"].push_back({{"at_ms", sample.at_ms},

@@ -32,19 +32,7 @@ ordered_json member_json(const node::MemberView& member) {
   out["addresses"] = addresses_json(member.info.addresses);
   out["region"] = member.info.home.region;
   out["zone"] = member.info.home.zone;
-  out["load"] = {{"cpu", member.load.cpu},
-                 {"memory_bytes", member.load.memory_bytes},
-                 {"net_in_bps", member.load.net_in_bps},
-                 {"net_out_bps", member.load.net_out_bps},
-                 {"request_ms_p99", member.load.request_ms_p99},
-                 {"offered_per_s", member.load.offered_per_s},
-                 {"memory_limit_bytes", member.load.memory_limit_bytes},
-                 {"request_ms_p99_by_door",
-                  {{"redis", member.load.redis_ms_p99}, {"http", member.load.http_ms_p99}}},
-                 {"queue_ms", member.load.queue_ms},
-                 {"pressed", member.load.pressed},
-                 {"sync_ms", member.load.sync_ms},
-                 {"clock_offset_ms", member.load.clock_offset_ms}};
+  out["load"] = load_json(member.load);
   out["draining"] = member.draining;
   out["id"] = base::text(member.info.id);
   out["votes"] = member.votes;
@@ -84,17 +72,57 @@ ordered_json shard_json(const node::ShardView& shard) {
   return out;
 }
 
-ordered_json bucket_json(const std::string& node, const node::BucketReport& bucket) {
-  return {{"node", node},
-          {"rate_per_s", bucket.rate.as_double()},
-          {"size", bucket.size.as_double()},
-          {"level", bucket.level.as_double()},
-          {"lent_total", bucket.totals.lent.as_double()},
-          {"borrowed_total", bucket.totals.borrowed.as_double()},
-          {"admitted_total", bucket.totals.admitted.as_double()},
-          {"refused_total", (bucket.totals.refused - bucket.shadowed).as_double()},
-          {"would_refuse_total", bucket.shadowed.as_double()},
-          {"offered_per_s", bucket.offered.as_double()}};
+// Thousands of idle limits are not to make the status longer.
+void add_request_counts(ordered_json& bucket, const node::RequestCounts& counts) {
+  if (counts != node::RequestCounts{}) {
+    bucket["requests"] = {{"admitted_total", counts.admitted},
+                          {"refused_total", counts.refused},
+                          {"would_refuse_total", counts.would_refuse}};
+  }
+}
+
+ordered_json bucket_json(const node::BucketView& view) {
+  const node::BucketReport& bucket = view.report;
+  ordered_json out{{"node", view.node},
+                   {"rate_per_s", bucket.rate.as_double()},
+                   {"size", bucket.size.as_double()},
+                   {"level", bucket.level.as_double()},
+                   {"lent_total", bucket.totals.lent.as_double()},
+                   {"borrowed_total", bucket.totals.borrowed.as_double()},
+                   {"admitted_total", bucket.totals.admitted.as_double()},
+                   {"refused_total", (bucket.totals.refused - bucket.shadowed).as_double()},
+                   {"would_refuse_total", bucket.shadowed.as_double()},
+                   {"offered_per_s", bucket.offered.as_double()}};
+  add_request_counts(out, bucket.requests);
+  for (const auto& [borrower, amount] : view.lent_to) {
+    out["lent_to"].push_back({{"node", borrower}, {"total", amount.as_double()}});
+  }
+  return out;
+}
+
+const char* breaker_state_name(base::Breaker::State state) {
+  switch (state) {
+    case base::Breaker::State::kOpen:
+      return "open";
+    case base::Breaker::State::kHalfOpen:
+      return "half_open";
+    case base::Breaker::State::kClosed:
+      break;
+  }
+  return "closed";
+}
+
+ordered_json breakers_json(const node::BreakersView& breakers) {
+  ordered_json opened = ordered_json::array();
+  for (const auto& [node, peer, report] : breakers.opened) {
+    const auto probe_in = std::chrono::ceil<std::chrono::milliseconds>(report.open_for).count();
+    opened.push_back({{"node", node},
+                      {"peer", peer},
+                      {"state", breaker_state_name(report.state)},
+                      {"opened_total", report.opened},
+                      {"probe_in_ms", probe_in > 0 ? ordered_json(probe_in) : ordered_json()}});
+  }
+  return {{"opened", std::move(opened)}, {"unknown", breakers.unknown}};
 }
 
 ordered_json limit_view_json(const node::LimitView& limit) {
@@ -123,7 +151,7 @@ ordered_json limit_view_json(const node::LimitView& limit) {
                      {"lend_balance", limit.lend_balance / 1000.0}};
   out["buckets"] = ordered_json::array();
   for (const node::BucketView& bucket : limit.buckets) {
-    out["buckets"].push_back(bucket_json(bucket.node, bucket.report));
+    out["buckets"].push_back(bucket_json(bucket));
   }
   add_adaptation(out, limit);
   return out;
@@ -136,6 +164,7 @@ ordered_json throttle_json(const node::ThrottleView& throttle) {
                        {"admitted_total", report.admitted.as_double()},
                        {"refused_total", report.refused.as_double()},
                        {"offered_per_s", report.offered.as_double()}});
+    add_request_counts(buckets.back(), report.requests);
   }
   return {{"name", bucket::kThrottleName},
           {"buckets", std::move(buckets)},
@@ -143,6 +172,21 @@ ordered_json throttle_json(const node::ThrottleView& throttle) {
 }
 
 }  // namespace
+
+ordered_json load_json(const node::LoadReport& load) {
+  return {{"cpu", load.cpu},
+          {"memory_bytes", load.memory_bytes},
+          {"net_in_bps", load.net_in_bps},
+          {"net_out_bps", load.net_out_bps},
+          {"request_ms_p99", load.request_ms_p99},
+          {"offered_per_s", load.offered_per_s},
+          {"memory_limit_bytes", load.memory_limit_bytes},
+          {"request_ms_p99_by_door", {{"redis", load.redis_ms_p99}, {"http", load.http_ms_p99}}},
+          {"queue_ms", load.queue_ms},
+          {"pressed", load.pressed},
+          {"sync_ms", load.sync_ms},
+          {"clock_offset_ms", load.clock_offset_ms}};
+}
 
 ordered_json members_json(const node::StatusView& status) {
   ordered_json out;
@@ -203,6 +247,9 @@ std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
   if (status.throttle) {
     out["throttle"] = throttle_json(*status.throttle);
   }
+  if (status.breakers) {
+    out["breakers"] = breakers_json(*status.breakers);
+  }
   if (status.limits_total) {
     out["limits_total"] = *status.limits_total;
   }
@@ -219,7 +266,11 @@ std::string status_text(const node::StatusView& status, std::int64_t as_of_ms) {
 std::optional<ordered_json> buckets_json(const node::StatusView& status, std::string_view limit) {
   for (const node::LimitView& view : status.limits) {
     if (view.spec.name == limit) {
-      return limit_view_json(view);
+      ordered_json out = limit_view_json(view);
+      if (status.breakers && bucket::has_shares(bucket::kind_of(view.spec))) {
+        out["breakers"] = breakers_json(*status.breakers);
+      }
+      return out;
     }
   }
   return std::nullopt;

@@ -16,12 +16,14 @@ namespace brigade::api {
 
 // GET /v1/status and `brigade status --json`.
 std::string status_text(const node::StatusView& status, std::int64_t as_of_ms);
+nlohmann::ordered_json load_json(const node::LoadReport& load);
 // {"members":[...]} and {"shards":[...]}, as inside the status.
 nlohmann::ordered_json members_json(const node::StatusView& status);
 nlohmann::ordered_json shards_json(const node::StatusView& status);
 // {"events":[...]}, likewise: changes of limits and overrides, oldest first.
 nlohmann::ordered_json events_json(const node::StatusView& status);
-// The entry of `limits` in the status; nullopt when there is no such limit.
+// The entry of `limits` in the status, with `breakers` if the limit is spread. Nullopt when there
+// is no such limit.
 std::optional<nlohmann::ordered_json> buckets_json(const node::StatusView& status,
                                                    std::string_view limit);
 nlohmann::ordered_json override_json(const node::Override& override_);

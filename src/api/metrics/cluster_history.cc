@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "bucket/limit_kind.h"
+
 namespace brigade::api {
 namespace {
 
@@ -14,8 +16,15 @@ constexpr double kKnownDeadInS = 3;
 constexpr std::int64_t kCountsEveryMs = 900;
 
 // A node that started again counts from zero.
-node::Tokens grown(node::Tokens now, node::Tokens before) {
+template <class Total>
+Total grown(Total now, Total before) {
   return now < before ? now : now - before;
+}
+
+node::RequestCounts grown(const node::RequestCounts& now, const node::RequestCounts& before) {
+  return {.admitted = grown(now.admitted, before.admitted),
+          .refused = grown(now.refused, before.refused),
+          .would_refuse = grown(now.would_refuse, before.would_refuse)};
 }
 
 void add_totals(LimitTotals& sum, const LimitTotals& more) {
@@ -23,12 +32,16 @@ void add_totals(LimitTotals& sum, const LimitTotals& more) {
   sum.admitted = std::min(kMost, sum.admitted + more.admitted);
   sum.refused = std::min(kMost, sum.refused + more.refused);
   sum.would_refuse += more.would_refuse;
+  sum.requests.admitted += more.requests.admitted;
+  sum.requests.refused += more.requests.refused;
+  sum.requests.would_refuse += more.requests.would_refuse;
 }
 
 LimitTotals counted_by(const node::BucketReport& bucket) {
   return {.admitted = bucket.totals.admitted,
           .refused = bucket.totals.refused - bucket.shadowed,
-          .would_refuse = bucket.shadowed};
+          .would_refuse = bucket.shadowed,
+          .requests = bucket.requests};
 }
 
 bool has_tokens(const LimitTotals& totals) {
@@ -193,6 +206,7 @@ void ClusterHistory::saw(const node::StatusView& status, std::int64_t wall_ms) {
   }
   std::erase_if(limits_, [](const auto& limit) { return !limit.second.declared; });
   std::erase_if(levels_, [this](const auto& limit) { return !limits_.contains(limit.first); });
+  std::erase_if(shares_, [this](const auto& limit) { return !limits_.contains(limit.first); });
 }
 
 // It begins where the last one ended.
@@ -216,8 +230,9 @@ LimitTotals ClusterHistory::count(Series& series, const std::string& node, const
   const LimitTotals before = std::exchange(known->second, now);
   const LimitTotals more{.admitted = grown(now.admitted, before.admitted),
                          .refused = grown(now.refused, before.refused),
-                         .would_refuse = grown(now.would_refuse, before.would_refuse)};
-  if (has_tokens(more)) {
+                         .would_refuse = grown(now.would_refuse, before.would_refuse),
+                         .requests = grown(now.requests, before.requests)};
+  if (has_tokens(more) || more.requests != node::RequestCounts()) {
     series.amounts.resize(spans_.size());
     add_totals(series.amounts[current_], more);
   }
@@ -227,7 +242,10 @@ LimitTotals ClusterHistory::count(Series& series, const std::string& node, const
 void ClusterHistory::count(const node::ThrottleView& throttle) {
   for (const auto& [node, report] : throttle.nodes) {
     count(throttled_, node,
-          {.admitted = report.admitted, .refused = report.refused, .would_refuse = {}},
+          {.admitted = report.admitted,
+           .refused = report.refused,
+           .would_refuse = {},
+           .requests = report.requests},
           node == self_);
   }
   if (throttled_.counted.size() > members_.size()) {
@@ -257,6 +275,23 @@ void ClusterHistory::count(const node::LimitView& limit, bool settled, std::int6
   } else if (levels_.size() < kLevelsMost || levels_.contains(limit.spec.name)) {
     levels_[limit.spec.name].add(limit, admitted, wall_ms);
   }
+  keep_shares(limit, series, wall_ms);
+}
+
+void ClusterHistory::keep_shares(const node::LimitView& limit, const Series& series,
+                                 std::int64_t wall_ms) {
+  const std::string& name = limit.spec.name;
+  const bool wanted = limits_.size() <= kFewLimits || has_tokens(series.sum());
+  if (!wanted || !bucket::has_shares(bucket::kind_of(limit.spec))) {
+    shares_.erase(name);
+  } else if (shares_.contains(name) || (shares_.size() + 1) * limit.buckets.size() <= kSharesMost) {
+    shares_[name].add(limit, wall_ms);
+  }
+}
+
+const LimitShares* ClusterHistory::shares(const std::string& limit) const {
+  const auto found = shares_.find(limit);
+  return found == shares_.end() ? nullptr : &found->second;
 }
 
 std::vector<LimitLevels::Sample> ClusterHistory::levels(const std::string& limit) const {

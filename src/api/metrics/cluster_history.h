@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "api/metrics/limit_levels.h"
+#include "api/metrics/limit_shares.h"
 #include "node/types/admin.h"
 
 namespace brigade::api {
@@ -28,11 +29,12 @@ struct ClusterEvent {
   std::string to;
 };
 
-// Tokens of one limit, of all nodes together.
+// Tokens and requests of one limit, of all nodes together.
 struct LimitTotals {
   node::Tokens admitted;
   node::Tokens refused;
   node::Tokens would_refuse;  // in shadow
+  node::RequestCounts requests = {};
 };
 
 class ClusterHistory {
@@ -41,7 +43,9 @@ class ClusterHistory {
   static constexpr std::size_t kPoints = 60;  // whole ones, and one that is under way
   static constexpr std::size_t kEventsKept = 100;
   static constexpr std::size_t kLimitsMost = 10'000;
-  static constexpr std::size_t kLevelsMost = 500;  // limits whose levels are kept
+  static constexpr std::size_t kLevelsMost = 500;   // limits whose levels are kept
+  static constexpr std::size_t kSharesMost = 2000;  // limits times nodes whose shares are kept
+  static constexpr std::size_t kFewLimits = 100;    // with more, only of limits that are in use
 
   struct SeenMember {
     std::string name;
@@ -72,6 +76,8 @@ class ClusterHistory {
   [[nodiscard]] std::vector<Point> points(const std::string& limit) const;
   // Likewise; empty for a limit without slots and `adapt`.
   [[nodiscard]] std::vector<LimitLevels::Sample> levels(const std::string& limit) const;
+  // Null unless the limit is spread, and its shares are kept.
+  [[nodiscard]] const LimitShares* shares(const std::string& limit) const;
 
  private:
   struct Span {
@@ -97,6 +103,7 @@ class ClusterHistory {
   LimitTotals count(Series& series, const std::string& node, const LimitTotals& now,
                     bool from_zero);
   void count(const node::ThrottleView& throttle);
+  void keep_shares(const node::LimitView& limit, const Series& series, std::int64_t wall_ms);
   void keep(ClusterEvent event);
 
   std::int64_t started_ms_ = 0;  // 0: nothing was seen yet
@@ -110,6 +117,7 @@ class ClusterHistory {
   std::map<std::string, Series> limits_;
   Series throttled_;
   std::map<std::string, LimitLevels> levels_;
+  std::map<std::string, LimitShares> shares_;
 };
 
 }  // namespace brigade::api

@@ -35,21 +35,7 @@ void LimitLevels::add(const node::LimitView& limit, node::Tokens admitted, std::
   if (sample.limit > 0) {  // else no leader has answered, or no key is in use
     samples_.push_back(sample);
   }
-  thin_out(wall_ms);
-}
-
-void LimitLevels::thin_out(std::int64_t wall_ms) {
-  constexpr std::int64_t kMinuteMs = 60'000;
-  std::size_t kept = 0;
-  for (const Sample& sample : samples_) {
-    const std::int64_t age_ms = wall_ms - sample.at_ms;
-    const bool new_minute =
-        kept == 0 || samples_[kept - 1].at_ms / kMinuteMs != sample.at_ms / kMinuteMs;
-    if (age_ms <= 5 * kMinuteMs || (new_minute && age_ms <= 60 * kMinuteMs)) {
-      samples_[kept++] = sample;
-    }
-  }
-  samples_.resize(kept);
+  thin_out(samples_, wall_ms);
 }
 
 }  // namespace brigade::api

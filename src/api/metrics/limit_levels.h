@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "node/types/admin.h"
@@ -15,7 +16,23 @@ struct AdaptRange {
 };
 [[nodiscard]] AdaptRange adapt_range(const bucket::LimitSpec& spec);
 
-// Keeps every sample of the last five minutes, and one a minute before that.
+// Keeps every sample of the last five minutes, and one a minute for the hour before now.
+template <class Sample>
+void thin_out(std::vector<Sample>& samples, std::int64_t wall_ms) {
+  constexpr std::int64_t kMinuteMs = 60'000;
+  std::int64_t kept_minute = -1;
+  auto kept = samples.begin();
+  for (Sample& sample : samples) {
+    const std::int64_t age_ms = wall_ms - sample.at_ms;
+    const std::int64_t minute = sample.at_ms / kMinuteMs;
+    if (age_ms <= 5 * kMinuteMs || (minute != kept_minute && age_ms <= 60 * kMinuteMs)) {
+      kept_minute = minute;
+      std::swap(*kept++, sample);
+    }
+  }
+  samples.erase(kept, samples.end());
+}
+
 class LimitLevels {
  public:
   struct Sample {
@@ -36,8 +53,6 @@ class LimitLevels {
   [[nodiscard]] const std::vector<Sample>& samples() const { return samples_; }  // oldest first
 
  private:
-  void thin_out(std::int64_t wall_ms);
-
   std::vector<Sample> samples_;
   std::int64_t last_ms_ = 0;
   bool of_slots_ = false;

@@ -17,7 +17,7 @@ AdminOperations::AdminOperations(const NodeContext& node, Sessions& sessions, Lo
                                  Lifecycle& lifecycle, Traffic traffic)
     : recovery_(node, lifecycle.host(), limits, sessions),
       responder_(node.replicas, limits, changes_, traffic.history),
-      transfers_(node.outbox, limits),
+      transfers_(node, limits),
       peeks_(node.outbox, std::move(traffic.acquire)),
       context_{.node = node,
                .sessions = sessions,

@@ -44,6 +44,8 @@ class AdminOperations {
   void on(const UsageReply& reply);
   void on(NodeId from, const TransferRequest& request, Instant now);
   void on(const TransferReply& reply, Instant now);
+  // Requires: the limit has not seen this reply yet.
+  void on(NodeId from, const LeaseReply& reply, Instant now) { transfers_.on(from, reply, now); }
   // Takes the answers to the commands' own peeks out of `answers`.
   void collect_peeks(std::vector<Answer>& answers) { peeks_.collect(answers); }
   // A member serves a version of a shard's limits.

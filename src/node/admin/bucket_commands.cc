@@ -208,7 +208,7 @@ class TransferCommand final : public ProposingCommand {
       return Refusal::conflict(reply_->reason.empty() ? "nothing could be moved" : reply_->reason);
     }
     if (timer_.expired(now)) {
-      return Refusal::unavailable("the receiving node did not answer in time");
+      return Refusal::unavailable(request_.to + ", which was to get the tokens, did not answer");
     }
     timer_.poll(now);
     return std::nullopt;

@@ -143,6 +143,28 @@ ThrottleView throttle_view(const Surveys& surveys, const std::vector<MemberView>
   return view;
 }
 
+BreakersView breakers_view(const Surveys& surveys, const std::vector<MemberView>& members,
+                           const Members& known) {
+  BreakersView view;
+  for (const MemberView& member : members) {
+    const auto survey = surveys.find(member.info.id);
+    if (survey == surveys.end() || member.info.version < kBreakersVersion) {
+      if (member.info.live) {
+        view.unknown.push_back(member.info.name);
+      }
+      continue;
+    }
+    for (const BreakerReport& report : survey->second.breakers) {
+      const auto peer = known.peers().find(report.peer);
+      if (peer == known.peers().end() || !known.succeeded(peer->second)) {
+        view.opened.push_back(
+            {.node = member.info.name, .peer = known.name_of(report.peer), .report = report});
+      }
+    }
+  }
+  return view;
+}
+
 }  // namespace
 
 SurveyRequest survey_for(const MemberInfo& member, SurveyRequest request) {
@@ -182,6 +204,7 @@ StatusView status_of(const Surveys& surveys, const Members& members, const OwnSt
   view.shards = shard_views(surveys, members);
   view.cluster_version = version_of(surveys);
   view.throttle = throttle_view(surveys, view.members);
+  view.breakers = breakers_view(surveys, view.members, members);
   return view;
 }
 

@@ -278,12 +278,13 @@ class ExplainCommand final : public SurveyingCommand {
     const Members& members = context_.node.members;
     const SurveyReply no_reply;
     const SurveyReply& plan = leader != nullptr ? *leader : no_reply;
-    for (const auto& [node, report] : out.view->buckets) {
+    for (const auto& [node, report, lent_to] : out.view->buckets) {
       ExplainedShare& share = out.shares.emplace_back(ExplainedShare{.node = node,
                                                                      .size = report.size,
                                                                      .rate = report.rate,
                                                                      .level = report.level,
                                                                      .offered = report.offered});
+      add_load_and_resize(share);
       for (const PlannedShare& planned : plan.explained.shares) {
         if (members.name_of(planned.node) == node) {
           share.planned = planned;
@@ -292,6 +293,24 @@ class ExplainCommand final : public SurveyingCommand {
       for (const SetOverride& one : plan.overrides) {
         if (one.limit == request_.limit && one.node && members.name_of(one.node) == node) {
           share.by_hand = one.rule;
+        }
+      }
+    }
+  }
+
+  // Leaders rotate, so any member may have made the last resize.
+  void add_load_and_resize(ExplainedShare& share) const {
+    const Members& members = context_.node.members;
+    const NodeId node = members.named(share.node);
+    if (node == members.self().id) {
+      share.load = context_.load;
+    } else if (const NodeDigest* const digest = members.digest(node)) {
+      share.load = digest->load;
+    }
+    for (const auto& [id, survey] : survey_.replies()) {
+      for (const ShareResize& one : survey.explained.resizes) {
+        if (one.node == node && (!share.resize || one.ago < share.resize->ago)) {
+          share.resize = one;
         }
       }
     }

@@ -144,6 +144,9 @@ void LimitViews::add(const bucket::LimitSpec& spec) {
     const bucket::LendFlow flow{.lent = bucket->totals.lent, .borrowed = bucket->totals.borrowed};
     limit.lend_balance = std::max(limit.lend_balance, bucket::lend_imbalance(flow));
     limit.buckets.push_back({.node = members_.name_of(id), .report = *bucket});
+    for (const Loan& loan : bucket->loans) {
+      limit.buckets.back().lent_to.emplace_back(members_.name_of(loan.to), loan.amount);
+    }
   }
   std::sort(limit.buckets.begin(), limit.buckets.end(),
             [](const BucketView& a, const BucketView& b) { return a.node < b.node; });

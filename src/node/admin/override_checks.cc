@@ -75,7 +75,14 @@ std::optional<Refusal> mistake_in(const Transfer& move, const bucket::LimitSpec*
   if (from == to) {
     return Refusal::bad_request(move.from + " is both --from and --to: expected two members");
   }
-  return without_buckets(*spec, " to move tokens from or to");
+  if (auto mistake = without_buckets(*spec, " to move tokens from or to")) {
+    return mistake;
+  }
+  if (!spec->lend.enabled) {
+    return Refusal::conflict(move.limit +
+                             " has `lend.enabled: false`, so no node lends its tokens");
+  }
+  return std::nullopt;
 }
 
 std::optional<Refusal> mistake_in_pin(const Override& pin, const bucket::LimitSpec* spec) {

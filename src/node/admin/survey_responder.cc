@@ -85,6 +85,8 @@ void SurveyResponder::report_history(const SurveyRequest& request, Instant now,
     if (replica->serves() && replica->store().is_home(request.explain)) {
       answer.explained.shares = replica->leading()->shares().planned(request.explain);
     }
+    std::ranges::move(replica->resizes(request.explain, now),
+                      std::back_inserter(answer.explained.resizes));
     if (replica->serves()) {
       std::ranges::move(replica->leading()->advances().list(request.only.key, now),
                         std::back_inserter(answer.explained.advances));
@@ -104,6 +106,8 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
   report_history(request, now, answer);
   answer.changes = changes_.events();
   answer.throttle = limits_.throttled().report(now.slow);
+  answer.throttle.requests = history_.throttle_requests();
+  answer.breakers = limits_.peers().breakers(now.slow);
   if (!request.refused.empty()) {
     answer.refused = limits_.refused_keys().report(request.refused, now.slow);
   }

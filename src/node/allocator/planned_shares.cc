@@ -1,4 +1,4 @@
-// Tells operators why the allocator's last plan gives each node its share.
+// Tells operators why the allocator's last plan gives each node its share, and why it resizes one.
 #include <algorithm>
 
 #include "node/allocator/share_allocator.h"
@@ -47,38 +47,55 @@ ShareCause cause_of(const ShareFacts& facts) {
 
 }  // namespace
 
-std::vector<PlannedShare> ShareAllocator::planned(const std::string& name) const {
-  const auto found = limits_.find({.limit = name, .key = {}});
+std::optional<PlannedShare> ShareAllocator::planned(const std::string& name, const Limit& limit,
+                                                    Account account) const {
   const ConfigRecord* const config = store_.limit(name);
-  if (found == limits_.end() || config == nullptr) {
-    return {};
+  const auto target = limit.plan.targets.find(account);
+  const auto session = store_.sessions().find(account);
+  const auto report = limit.reports.find(account);
+  if (config == nullptr || target == limit.plan.targets.end() ||
+      session == store_.sessions().end() || report == limit.reports.end() || lingers(account)) {
+    return std::nullopt;
   }
-  const Limit& limit = found->second;
-  const bool all_pressed =
-      std::ranges::all_of(limit.reports, [](const auto& one) { return one.second.pressed; });
+  const auto is_pressed = [](const auto& one) { return one.second.pressed; };
+  const NodeId node = session->second.node;
+  const auto by_hand = store_.overrides().find({name, node});
   const OverrideRule no_rule;
-  std::vector<PlannedShare> shares;
-  for (const auto& [account, target] : limit.plan.targets) {
-    const auto session = store_.sessions().find(account);
-    const auto report = limit.reports.find(account);
-    if (session == store_.sessions().end() || report == limit.reports.end() || lingers(account)) {
-      continue;
-    }
-    const NodeId node = session->second.node;
-    const auto by_hand = store_.overrides().find({name, node});
-    const ShareFacts facts{
-        .spec = config->spec,
-        .plan = limit.plan,
-        .rule = by_hand == store_.overrides().end() ? no_rule : by_hand->second.rule,
-        .target = target,
-        .held_back = report->second.pressed && !all_pressed};
-    shares.push_back({.node = node,
+  const ShareFacts facts{
+      .spec = config->spec,
+      .plan = limit.plan,
+      .rule = by_hand == store_.overrides().end() ? no_rule : by_hand->second.rule,
+      .target = target->second,
+      .held_back = is_pressed(*report) && !std::ranges::all_of(limit.reports, is_pressed)};
+  return PlannedShare{.node = node,
                       .cause = cause_of(facts),
                       .has_rest = account == limit.plan.rest,
-                      .size = target.size,
-                      .demand = report->second.load});
+                      .size = target->second.size,
+                      .demand = report->second.load};
+}
+
+std::vector<PlannedShare> ShareAllocator::planned(const std::string& name) const {
+  std::vector<PlannedShare> shares;
+  if (const auto found = limits_.find({.limit = name, .key = {}}); found != limits_.end()) {
+    for (const auto& [account, target] : found->second.plan.targets) {
+      if (const auto share = planned(name, found->second, account)) {
+        shares.push_back(*share);
+      }
+    }
   }
   return shares;
+}
+
+void ShareAllocator::note_resize(const LedgerId& id, const Limit& limit, const Ledger& ledger,
+                                 Account account, const ShareChange& step) {
+  if (const auto share = planned(id.limit, limit, account)) {
+    resizes_.proposed(id.limit, account,
+                      resize_of(step, account,
+                                {.sizing = store_.limit(id.limit)->spec.sizing,
+                                 .ledger = ledger,
+                                 .target = limit.plan.targets.at(account),
+                                 .planned = *share}));
+  }
 }
 
 }  // namespace brigade::node

@@ -58,6 +58,7 @@ void ShareAllocator::look_anew(const LedgerId& id, base::TimePoint now) {
 }
 
 void ShareAllocator::forget(const LedgerId& id) {
+  resizes_.forget(id.limit);
   if (const auto limit = limits_.find(id); limit != limits_.end()) {
     due_.erase({limit->second.due, id});
     limits_.erase(limit);
@@ -66,6 +67,7 @@ void ShareAllocator::forget(const LedgerId& id) {
 
 void ShareAllocator::follow_store(base::TimePoint now) {
   forget_the_gone();
+  resizes_.forget_outdated(store_);
   for (const auto& [id, ledger] : store_.ledgers()) {
     look_anew(id, now);
   }
@@ -215,6 +217,7 @@ void ShareAllocator::applied(const ChangeShares& command, const Outcome& outcome
       look_soon(id, limit, now);
       continue;
     }
+    resizes_.applied(id.limit, account, *ledger, now);
     if (std::holds_alternative<ShrinkShare>(command.changes[i])) {
       limit.shrinking_since[account] = now;
     }
@@ -408,6 +411,7 @@ void ShareAllocator::size(const LedgerId& id, Limit& limit, base::TimePoint now,
     if (const auto report = limit.reports.find(account); first && report != limit.reports.end()) {
       report->second.begins = true;
     }
+    note_resize(id, limit, ledger, account, step);
     limit.proposed.insert(account);
     changes.push_back(std::move(step));
   }

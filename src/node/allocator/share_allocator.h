@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "base/time.h"
 #include "node/allocator/fairness_meter.h"
 #include "node/allocator/lender_index.h"
+#include "node/allocator/resize_log.h"
 #include "node/allocator/session_expiry.h"
 #include "node/allocator/share_division.h"
 #include "node/store/token_store.h"
@@ -65,6 +67,7 @@ class ShareAllocator {
   [[nodiscard]] FairnessMeter::Figures fairness(const LedgerId& id) const;
   // What the last plan gives each node of this limit, and why.
   [[nodiscard]] std::vector<PlannedShare> planned(const std::string& name) const;
+  [[nodiscard]] const ResizeLog& resizes() const { return resizes_; }
 
  private:
   struct Limit {
@@ -103,6 +106,11 @@ class ShareAllocator {
   [[nodiscard]] std::vector<Account> busy(const LedgerId& id, const Limit& limit,
                                           const SessionExpiry& sessions, base::TimePoint now) const;
   [[nodiscard]] Account own_account() const;
+  // Nullopt: the last plan has nothing for this account, or it is not a node's own.
+  [[nodiscard]] std::optional<PlannedShare> planned(const std::string& name, const Limit& limit,
+                                                    Account account) const;
+  void note_resize(const LedgerId& id, const Limit& limit, const Ledger& ledger, Account account,
+                   const ShareChange& step);
   // Proxies have parts of its shares: it lends nothing.
   [[nodiscard]] bool lingers(Account account) const {
     return store_.linger_of(account) > base::Duration::zero();
@@ -121,6 +129,7 @@ class ShareAllocator {
   base::TimePoint next_slice_ = base::TimePoint::min();  // after a tick that left limits due
   bool changed_ = true;                                  // the store has, since follow_store()
   base::TimePoint next_sample_;
+  ResizeLog resizes_;
 };
 
 }  // namespace brigade::node

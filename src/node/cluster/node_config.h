@@ -37,6 +37,7 @@ struct NodeConfig {
   // been given it, or will be (protocol 9.5, S10).
   std::optional<SlotsReport> held_slots = {};
   bool regional_throttle = false;  // CL.THROTTLE's limits count as `regional`
+  base::BreakerSettings breaker = {};
 };
 
 }  // namespace brigade::node

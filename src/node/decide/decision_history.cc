@@ -29,6 +29,11 @@ std::uint64_t DecisionHistory::id_of(const base::HashedName& limit, std::string_
     }
   }
   const Reason reason = decision.why();
+  if (decision.overdraft || (decision.admitted() && reason == Reason::kNone)) {
+    ++history.requests.admitted;
+  } else if (reason != Reason::kNone && reason != Reason::kUnavailable) {
+    ++(decision.admitted() ? history.requests.would_refuse : history.requests.refused);
+  }
   if (reason == Reason::kNone || decision.overdraft) {
     return;  // a mistake in the request, or a charge
   }

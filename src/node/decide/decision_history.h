@@ -57,6 +57,7 @@ class DecisionHistory {
   [[nodiscard]] ExplainReport last_refusal(std::string_view limit, std::uint64_t key, Instant now);
   [[nodiscard]] UsersReport largest_users(std::string_view limit, std::int64_t since_ms,
                                           Instant now);
+  [[nodiscard]] const RequestCounts& throttle_requests() const { return throttle_.requests; }
 
  private:
   static constexpr std::size_t kKeyBytes = bucket::kKeyMax + 1;
@@ -84,7 +85,10 @@ class DecisionHistory {
         decision.admitted() && decision.source != Source::kShadow && !decision.overdraft;
     if (!plain) [[unlikely]] {
       note_unusual(history, limit, use, decision, now);
-    } else if (history.counts_keys && !history.sampler.skips(use.cost, now.slow)) [[unlikely]] {
+      return;
+    }
+    ++history.requests.admitted;
+    if (history.counts_keys && !history.sampler.skips(use.cost, now.slow)) [[unlikely]] {
       sample(history, limit, use, now);
     }
   }

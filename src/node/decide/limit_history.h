@@ -6,11 +6,13 @@
 
 #include "bucket/cost_sampler.h"
 #include "node/decide/last_refusals.h"
+#include "node/types/history_reports.h"
 
 namespace brigade::node {
 
 struct LimitHistory {
   bool counts_keys = false;  // its largest users are estimated
+  RequestCounts requests;
   bucket::CostSampler sampler;
   RefusalNote last;                     // of any key
   std::int64_t crowded_ms = INT64_MIN;  // when LargestUsers last had no room for it; wall clock

@@ -1,6 +1,7 @@
 #include "node/decide/local_limits.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <set>
 #include <tuple>
@@ -10,6 +11,51 @@
 #include "bucket/limit_kind.h"
 
 namespace brigade::node {
+namespace {
+
+// Requires: the limit has just lent nothing for this transfer, and the node does not drain.
+LoanRefusal why_nothing_was_lent(const SharedLimit& limit, const LeaseRequest& request, Drift drift,
+                                 Instant now) {
+  const ShareBucket& share = limit.share();
+  const Tokens reserve = limit.config().spec.lend.reserve;
+  if (limit.lending_forbidden()) {
+    return LoanRefusal::kNoLend;
+  }
+  if (request.version != limit.config().version) {
+    return LoanRefusal::kOtherVersion;
+  }
+  if (!share.valid(now) || share.bucket().size() == Tokens{}) {
+    return LoanRefusal::kNoShare;
+  }
+  if (reserve > Tokens{} && share.bucket().level() <= reserve) {
+    return LoanRefusal::kReserved;
+  }
+  if (now.fast + drift.outlast(kByHand * bucket::kLeaseLasts) > share.valid_until()) {
+    return LoanRefusal::kSessionEnds;
+  }
+  return LoanRefusal::kNothingToSpare;
+}
+
+// Call after whatever the peer said: `before` is what the bucket had lent in all until then.
+void count_loan(ServedLimit& served, NodeId peer, Tokens before) {
+  if (const Tokens more = served.shared->share().totals().lent - before; more != Tokens{}) {
+    served.lent_to[peer] += more;
+  }
+}
+
+std::vector<Loan> largest_loans(const ServedLimit& served) {
+  std::vector<Loan> loans;
+  for (const auto& [peer, amount] : served.lent_to) {
+    if (amount > Tokens{}) {
+      loans.push_back({.to = peer, .amount = amount});
+    }
+  }
+  std::ranges::stable_sort(loans, std::greater(), &Loan::amount);
+  loans.resize(std::min(loans.size(), Loan::kListedMax));
+  return loans;
+}
+
+}  // namespace
 
 Rate ServedLimit::offered(Instant now) const {
   if (costs) {
@@ -22,7 +68,7 @@ Rate ServedLimit::offered(Instant now) const {
 }
 
 LocalLimits::LocalLimits(const NodeContext& node, Sessions& sessions)
-    : node_(node), sessions_(sessions), peers_(node.config.home) {}
+    : node_(node), sessions_(sessions), peers_(node.config.home, node.config.breaker) {}
 
 // ---- requests ----
 
@@ -154,7 +200,9 @@ void LocalLimits::on(NodeId from, const LeaseReply& reply, Instant now) {
 
 void LocalLimits::on(NodeId from, const LeaseReturn& back, Instant now) {
   if (SharedLimit* limit = bucket(back.ledger)) {
+    const Tokens lent = limit->share().totals().lent;
     limit->on(from, back, now);
+    count_loan(*find(back.ledger.limit), from, lent);
   }
 }
 
@@ -167,10 +215,21 @@ void LocalLimits::on(const TokensFound& found, Instant now) {
 LeaseReply LocalLimits::lend(NodeId from, const LeaseRequest& request, Instant now) {
   SharedLimit* const limit = bucket(request.ledger);
   // Leases would keep the shares of a limit that is no longer spread from going back.
-  const ServedLimit* const served = find(request.ledger.limit);
-  return limit != nullptr && !served->dropped && !served->has_owner
-             ? limit->lend(from, request, peers_, now)
-             : LeaseReply{.ledger = request.ledger, .number = request.number};
+  ServedLimit* const served = find(request.ledger.limit);
+  if (limit == nullptr || served->dropped || served->has_owner) {
+    return {.ledger = request.ledger,
+            .number = request.number,
+            .refusal = request.by_hand ? LoanRefusal::kOtherVersion : LoanRefusal::kUnstated};
+  }
+  const Tokens lent = limit->share().totals().lent;
+  LeaseReply reply = limit->lend(from, request, peers_, now);
+  count_loan(*served, from, lent);
+  if (request.by_hand && reply.amount == Tokens{}) {
+    reply.refusal = draining_
+                        ? LoanRefusal::kDraining
+                        : why_nothing_was_lent(*limit, request, node_.config.rules.drift, now);
+  }
+  return reply;
 }
 
 void LocalLimits::heard(NodeId peer, const NodeDigest& digest, Instant now) {
@@ -186,6 +245,7 @@ void LocalLimits::left(NodeId peer) {
   peers_.left(peer);
   for (const Bucket& one : buckets_) {
     one.limit->left(peer);  // it has no tokens to lend any more
+    find(one.limit->ledger().limit)->lent_to.erase(peer);
   }
 }
 
@@ -433,6 +493,8 @@ std::optional<BucketReport> LocalLimits::bucket_report(std::string_view limit, I
     report.offered = served->offered(now);
     report.shadowed = costs->shadowed;
   }
+  report.requests = served->history.requests;
+  report.loans = largest_loans(*served);
   return report;
 }
 

@@ -37,6 +37,7 @@ struct ServedLimit {
   Tokens refused;
   Tokens shadowed;  // of these, let through in shadow
   LimitHistory history;
+  std::map<NodeId, Tokens> lent_to;  // by live peer, less what came back
 
   void count(const Decision& decision, Tokens cost) {
     const bool taken = decision.admitted() && decision.source != Source::kShadow;

@@ -15,7 +15,10 @@ void PeerTable::joined(NodeId peer, const Location& where) {
   const auto [it, fresh] = peers_.try_emplace(peer);
   const bool far = where.region != home_.region;
   if (fresh || it->second.far != far) {
-    it->second = {.far = far, .traded = it->second.traded};
+    it->second = {.far = far,
+                  .breaker = base::Breaker(kBorrowTimeout, breaker_),
+                  .traded = it->second.traded};
+    count_trip(peer, it->second.breaker);
     it->second.rtt = far ? kRttFar : it->second.rtt;
     update_rtt_p99();
   }
@@ -62,6 +65,7 @@ void PeerTable::answered(NodeId peer, base::Duration rtt, base::TimePoint now) {
     one.rtt = std::min(rtt, one.rtt);
   }
   one.breaker.succeeded(std::max(base::Duration::zero(), rtt - distance(peer)), now);
+  count_trip(peer, one.breaker);
   const base::Duration error = rtt - one.rtt;
   one.rtt += error / 8;
   one.deviation += ((error < base::Duration::zero() ? -error : error) - one.deviation) / 4;
@@ -73,8 +77,32 @@ void PeerTable::answered(NodeId peer, base::Duration rtt, base::TimePoint now) {
 void PeerTable::failed(NodeId peer, base::TimePoint now) {
   if (const auto found = peers_.find(peer); found != peers_.end()) {
     found->second.breaker.failed(now);
+    count_trip(peer, found->second.breaker);
     update_rtt_p99();
   }
+}
+
+void PeerTable::count_trip(NodeId peer, const base::Breaker& breaker) {
+  if (!breaker.closed()) {
+    Trips& trips = trips_[peer];
+    trips.count += std::exchange(trips.open, true) ? 0 : 1;
+  } else if (const auto trips = trips_.find(peer); trips != trips_.end()) {
+    trips->second.open = false;
+  }
+}
+
+std::vector<BreakerReport> PeerTable::breakers(base::TimePoint now) const {
+  using State = base::Breaker::State;
+  std::vector<BreakerReport> reports;
+  for (const auto& [id, trips] : trips_) {
+    BreakerReport& report = reports.emplace_back(BreakerReport{
+        .peer = id, .state = trips.open ? State::kOpen : State::kClosed, .opened = trips.count});
+    if (const auto peer = peers_.find(id); peer != peers_.end()) {
+      report.state = peer->second.breaker.state(now);
+      report.open_for = peer->second.breaker.open_for(now);
+    }
+  }
+  return reports;
 }
 
 std::optional<bucket::Candidate> PeerTable::candidate(NodeId peer, base::TimePoint now) const {

@@ -24,11 +24,14 @@ constexpr base::Duration kBorrowTimeout = base::milliseconds(50);
 
 class PeerTable {
  public:
-  explicit PeerTable(Location home) : home_(std::move(home)) {}
+  explicit PeerTable(Location home, const base::BreakerSettings& breaker = {})
+      : home_(std::move(home)), breaker_(breaker) {}
 
   // ---- what is learnt ----
   void joined(NodeId peer, const Location& where);
   void left(NodeId peer);
+  // It is no member any more: how often its breaker opened is of no interest.
+  void forget(NodeId peer) { trips_.erase(peer); }
   void answered(NodeId peer, base::Duration rtt, base::TimePoint now);
   void failed(NodeId peer, base::TimePoint now);
 
@@ -61,6 +64,9 @@ class PeerTable {
     Tokens borrowed;
   };
   [[nodiscard]] LeaseTotals traded(NodeId peer) const;
+  // The breakers that have ever opened; all others are closed. One that was not closed when its
+  // peer went away counts as open until the peer is back.
+  [[nodiscard]] std::vector<BreakerReport> breakers(base::TimePoint now) const;
 
   // The name by which digests speak of a limit.
   static std::uint64_t hash_of(const LedgerId& ledger);
@@ -82,12 +88,21 @@ class PeerTable {
     [[nodiscard]] base::Duration bound() const { return std::min(rtt + 3 * deviation, kRttMax); }
   };
 
+  struct Trips {
+    std::uint64_t count = 0;
+    bool open = false;  // when it was last looked at
+  };
+
+  // After every outcome that the breaker is told.
+  void count_trip(NodeId peer, const base::Breaker& breaker);
   // After every change of a round trip, or of whether a breaker is closed: rtt_p99() is asked for
   // far more often.
   void update_rtt_p99();
 
   Location home_;
+  base::BreakerSettings breaker_;
   std::map<NodeId, Peer> peers_;
+  std::map<NodeId, Trips> trips_;  // outlasts a peer's absence
   base::Duration rtt_p99_ = kRttMin;
   base::Duration farthest_{0};
 };

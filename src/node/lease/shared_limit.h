@@ -79,6 +79,7 @@ class SharedLimit {
   // An operator's transfer: borrows from this lender. False while another round is under way.
   bool pull(NodeId lender, Tokens amount, const PeerTable& peers, Instant now, Actions& out);
   void forbid_lending(bool forbidden) { no_lend_ = forbidden; }
+  [[nodiscard]] bool lending_forbidden() const { return no_lend_; }
   // The node drains: what it holds of others goes back, it lends no more, and nobody waits here.
   void stop_leasing(bool stop);
 

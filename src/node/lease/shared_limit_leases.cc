@@ -7,8 +7,6 @@
 namespace brigade::node {
 namespace {
 
-// An operator's transfer lasts so many times as long as other leases.
-constexpr int kByHand = 10;
 // With `fairness: maxmin` a lender keeps what it needs for so long.
 constexpr base::Duration kSpared = base::milliseconds(50);
 

@@ -113,6 +113,8 @@ void Replica::stop_leading() {
   core_.apply_before_durable(false);
   if (leader_) {
     leader_->stop();
+    former_resizes_.add(leader_->shares().resizes());
+    former_resizes_.forget_outdated(store_);
     leader_.reset();
   }
   for (const auto& [who, held] : std::exchange(awaiting_election_, {})) {
@@ -391,6 +393,19 @@ void Replica::add_slots(std::map<std::string, SlotsStatus>& by_limit) const {
       }
     }
   }
+}
+
+std::vector<ShareResize> Replica::resizes(const std::string& limit, Instant now) const {
+  const Ledger* const ledger = store_.ledger({.limit = limit, .key = {}});
+  if (ledger == nullptr) {
+    return {};
+  }
+  std::vector<ShareResize> all = former_resizes_.last(limit, *ledger, now.slow);
+  if (leader_) {
+    const auto own = leader_->shares().resizes().last(limit, *ledger, now.slow);
+    all.insert(all.end(), own.begin(), own.end());
+  }
+  return all;
 }
 
 void Replica::check_invariants() const {

@@ -133,6 +133,8 @@ class Replica {
   }
   // Adds the slots that are owned here, and the totals of this replica's terms, by limit.
   void add_slots(std::map<std::string, SlotsStatus>& by_limit) const;
+  // The last resizes of this limit's shares, as far as this replica made them, in whatever term.
+  [[nodiscard]] std::vector<ShareResize> resizes(const std::string& limit, Instant now) const;
   void check_invariants() const;
 
  private:
@@ -185,6 +187,7 @@ class Replica {
   WallClock wall_clock_;
   StepDown step_down_;
   LeaderCounters counters_;
+  ResizeLog former_resizes_;  // of its earlier terms as the leader
   HeldRequests awaiting_election_;
   std::optional<LastHandover> handover_;  // until an entry after its successor's first is applied
   std::uint64_t uncompacted_bytes_ = 0;

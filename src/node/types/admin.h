@@ -67,6 +67,7 @@ struct ShardView {
 struct BucketView {
   std::string node;
   BucketReport report;
+  std::vector<std::pair<std::string, Tokens>> lent_to = {};  // its loans, by the borrower's name
 };
 struct LimitView {
   bucket::LimitSpec spec;
@@ -82,6 +83,15 @@ struct LimitView {
 struct ThrottleView {
   std::vector<std::pair<std::string, ThrottleReport>> nodes;  // by name
   std::vector<std::string> uncounted;                         // members with an older program
+};
+struct BreakerView {
+  std::string node;
+  std::string peer;
+  BreakerReport report;
+};
+struct BreakersView {
+  std::vector<BreakerView> opened;   // those that ever did; the others are closed
+  std::vector<std::string> unknown;  // members that did not answer, or have an older program
 };
 struct StatusView {
   std::int64_t as_of_ms = 0;  // wall clock, filled by the caller
@@ -99,6 +109,7 @@ struct StatusView {
   std::vector<ChangeEvent> changes;  // of limits and overrides, oldest first
   // CL.THROTTLE, unless the request or the user's permissions leave it out.
   std::optional<ThrottleView> throttle = {};
+  std::optional<BreakersView> breakers = {};  // unless the user's permissions leave them out
 };
 
 struct Explanation {

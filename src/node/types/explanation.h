@@ -8,6 +8,7 @@
 
 #include "bucket/limit_spec.h"
 #include "node/types/history_reports.h"
+#include "node/types/published.h"
 
 namespace brigade::node {
 
@@ -52,6 +53,8 @@ struct ExplainedShare {
   Rate offered;
   std::optional<PlannedShare> planned = {};  // missing if the leader has no plan for this node
   std::optional<OverrideRule> by_hand = {};
+  std::optional<LoadReport> load = {};
+  std::optional<ShareResize> resize = {};  // missing if the node that made it does not answer
 };
 
 }  // namespace brigade::node

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,14 @@
 #include "node/types/rights.h"
 
 namespace brigade::node {
+
+// The decided requests of one limit at one node, since its process started. Peeks do not count.
+struct RequestCounts {
+  std::uint64_t admitted = 0;
+  std::uint64_t refused = 0;
+  std::uint64_t would_refuse = 0;  // admitted only by shadow mode
+  friend bool operator==(const RequestCounts&, const RequestCounts&) = default;
+};
 
 struct LastRefusal {
   Reason reason = Reason::kNone;  // kNone: no refusal is known
@@ -31,7 +40,8 @@ enum class ShareCause : std::uint8_t {
   kOverrideMax,
   kLimitMin,  // by the limit's `bucket`
   kLimitMax,
-  kPressed,  // the node is too busy to get more
+  kPressed,   // the node is too busy to get more
+  kPriority,  // the limit is overloaded, and a higher class gets its demand first
 };
 
 struct PlannedShare {
@@ -39,7 +49,35 @@ struct PlannedShare {
   ShareCause cause = ShareCause::kDemand;
   bool has_rest = false;  // it also holds what no node needs
   Tokens size;
-  Rate demand;  // what the plan assumes
+  Rate demand;                        // what the plan assumes
+  std::optional<Rate> forecast = {};  // the demand that the node expects, if it predicts
+};
+
+// What made the leader change a share. The numbers are sent between nodes.
+enum class ResizeTrigger : std::uint8_t {
+  kPlan,  // none of the others: the ShareCause tells
+  kFirst,
+  kAboveHigh,  // its demand was above `threshold_high` of its rate
+  kForecast,   // only its forecast was
+  kBelowLow,   // its demand was below `threshold_low`, and another node lacked
+  kNeededElsewhere,
+  kLowered,  // the limit was
+  kEvened,   // an idle limit is divided evenly
+  kRest,     // it got what no node needs
+  kRoom,     // its size followed its rate, which had moved while tokens were on loan
+};
+
+// The last change of a node's share.
+struct ShareResize {
+  NodeId node;
+  ResizeTrigger trigger = ResizeTrigger::kPlan;
+  ShareCause cause = ShareCause::kDemand;
+  Tokens from;
+  Tokens to;
+  Rate rate;                       // of the share, before
+  Rate demand;                     // with kForecast: the forecast
+  bucket::Permille threshold = 0;  // that was crossed, if any
+  base::Duration ago{0};
 };
 
 struct ExplainReport {
@@ -49,6 +87,7 @@ struct ExplainReport {
   std::vector<PlannedShare> shares;        // from the leader of a spread limit's shard
   bucket::Purse purse = {};                // from the leader of the key's shard
   std::vector<OpenAdvance> advances = {};  // likewise
+  std::vector<ShareResize> resizes = {};   // that this node made as a leader, now or earlier
 };
 
 // The tokens that one key was admitted with, apart from the error of sampling.

@@ -24,6 +24,7 @@
 #include "node/types/commands.h"
 #include "node/types/decision.h"
 #include "node/types/history_reports.h"
+#include "node/types/loans.h"
 #include "node/types/published.h"
 #include "node/types/records.h"
 #include "node/types/rights.h"
@@ -157,6 +158,7 @@ struct LeaseReply {
   bucket::BucketState own;  // the giver's, afterwards
   bool dry = false;         // the shard's leader says that nobody has tokens
   std::vector<PeerBucket> others;  // the shard's leader names who has
+  LoanRefusal refusal = LoanRefusal::kUnstated;
 };
 // What became of leases, for their giver.
 struct LeaseReturn {
@@ -424,12 +426,15 @@ struct BucketReport {
   BucketTotals totals;
   Rate offered;     // admitted, refused and waiting
   Tokens shadowed;  // of totals.refused: let through, since the limit was in shadow
+  RequestCounts requests = {};
+  std::vector<Loan> loans = {};
 };
 // The tokens that clients have asked of one node with CL.THROTTLE since it started.
 struct ThrottleReport {
   Tokens admitted;
   Tokens refused;
   Rate offered;
+  RequestCounts requests = {};
 };
 struct ReplicaReport {
   ShardId shard;
@@ -487,7 +492,8 @@ struct SurveyReply {
   UsersReport users = {};
   std::vector<BanRecord> bans = {};  // of the shards led here, if they were asked for
   LedgerId keys_end = {};  // `keys` may lack this one and later ones; no limit: it lacks none
-  std::vector<ShardNotices> notices = {};  // of the shards led here, if they were asked for
+  std::vector<ShardNotices> notices = {};    // of the shards led here, if they were asked for
+  std::vector<BreakerReport> breakers = {};  // those that have ever opened
 
   [[nodiscard]] bool has_more_keys() const { return !keys_end.limit.empty(); }
 };

@@ -78,5 +78,7 @@ constexpr ClusterVersion kDatedCopiesVersion = 11;
 constexpr ClusterVersion kSlowNodesVersion = 11;
 // From this one on limits may have `bucket.predict`.
 constexpr ClusterVersion kPredictVersion = 11;
+// From this one on nodes report their circuit breakers.
+constexpr ClusterVersion kBreakersVersion = 11;
 
 }  // namespace brigade::node

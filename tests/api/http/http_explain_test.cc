@@ -69,4 +69,59 @@ TEST_CASE("without a leader, an explanation says so and claims no terms") {
   CHECK(json["summary"].get<std::string>().starts_with("No leader of shard 3 answers"));
 }
 
+Explanation of_share(std::int64_t size, node::ShareCause cause, std::int64_t planned) {
+  Explanation explanation = of_key();
+  explanation.view.emplace().spec.sizing = {.min = Tokens::whole(20), .max = Tokens::whole(80)};
+  explanation.shares = {
+      {.node = "n1",
+       .size = Tokens::whole(size),
+       .planned = node::PlannedShare{.cause = cause, .size = Tokens::whole(planned)}}};
+  return explanation;
+}
+
+TEST_CASE("a share is said to be at a bound only if it is") {
+  using node::ShareCause;
+  const auto why = [](std::int64_t size, ShareCause cause, std::int64_t planned) {
+    return explanation_json(of_share(size, cause, planned))["shares"][0]["why"].get<std::string>();
+  };
+  CHECK(why(20, ShareCause::kLimitMin, 20) == "The share is at the limit's bucket.min.");
+  CHECK(why(80, ShareCause::kLimitMax, 80) == "The share is at the limit's bucket.max.");
+  CHECK(why(25, ShareCause::kLimitMin, 20)
+            .starts_with("The plan is the limit's bucket.min, 20. The node keeps more"));
+  CHECK(why(75, ShareCause::kLimitMax, 80)
+            .starts_with("The plan is the limit's bucket.max, 80. The node has less"));
+  CHECK(why(15, ShareCause::kLimitMin, 15).starts_with("The limit has too little"));
+  CHECK(why(50, ShareCause::kPriority, 50).ends_with("a higher class gets its demand first."));
+}
+
+TEST_CASE("a share has its node's forecast and load, and its last resize") {
+  Explanation explanation = of_share(60, node::ShareCause::kPriority, 60);
+  const auto told = [](const Explanation& one) { return explanation_json(one)["shares"][0]; };
+  for (const char* missing : {"forecast", "load", "last_resize"}) {
+    CHECK(told(explanation).at(missing).is_null());
+  }
+  node::ExplainedShare& share = explanation.shares[0];
+  share.planned->forecast = base::Rate::per_second(70);
+  share.load = node::LoadReport{.net_in_bps = 8000};
+  share.resize = node::ShareResize{.trigger = node::ResizeTrigger::kAboveHigh,
+                                   .from = Tokens::whole(30),
+                                   .to = Tokens::whole(60),
+                                   .rate = base::Rate::per_second(100).scaled(1, 3),
+                                   .demand = base::Rate::per_second(1250),
+                                   .threshold = 850,
+                                   .ago = base::seconds(4)};
+  auto json = told(explanation);
+  CHECK(json["cause"] == "priority");
+  CHECK(json["forecast"] == 70);
+  CHECK(json["load"]["net_in_bps"] == 8000);
+  CHECK(json["last_resize"].dump() ==
+        R"({"at_ms":6000,"from":30.0,"to":60.0,"reason":"threshold_high","why":"its demand, )"
+        R"-(1250/s, was above 85% of its rate, 33.3/s (bucket.threshold_high)"})-");
+
+  // The load follows the traffic of all limits.
+  const auto seen = std::get<Explanation>(seen_by({.name = "a", .limits = {"api"}}, explanation));
+  CHECK(told(seen).at("load").is_null());
+  CHECK(told(seen).at("last_resize").is_object());
+}
+
 }  // namespace brigade::api::http_explain_test

@@ -136,11 +136,14 @@ TEST_CASE("an hour of what a limit admitted and refused, of all nodes") {
   history.saw(status({{"n1", totals(6)}, {"n2", totals(500, 560, 30)}}), kStart + kMinute + 2000);
   const json points = told(history, "api");
   REQUIRE(points.size() == 2);
-  CHECK(points[0] == json{{"from_ms", kStart},
-                          {"until_ms", kStart + kMinute},
-                          {"admitted_per_s", 1.0},
-                          {"refused_per_s", 1.0},
-                          {"would_refuse_per_s", 0.5}});
+  CHECK(
+      points[0] ==
+      json{{"from_ms", kStart},
+           {"until_ms", kStart + kMinute},
+           {"admitted_per_s", 1.0},
+           {"refused_per_s", 1.0},
+           {"would_refuse_per_s", 0.5},
+           {"requests", {{"admitted_per_s", 0}, {"refused_per_s", 0}, {"would_refuse_per_s", 0}}}});
   CHECK(points[1]["admitted_per_s"] == 3.0);
   CHECK(points[1]["from_ms"] == kStart + kMinute);
   CHECK(told(history)["limits"] ==
@@ -199,6 +202,48 @@ TEST_CASE("CL.THROTTLE has a history of its own, apart from the limits") {
   CHECK(told(history, "cl.throttle").at(0)["admitted_per_s"] == 10.0);
   const auto only_api = [](const std::string& limit) { return limit == "api"; };
   CHECK_FALSE(history_json(history, only_api).contains("throttle"));
+}
+
+TEST_CASE("requests are counted beside their tokens") {
+  ClusterHistory history;
+  const auto saw = [&](int tokens, std::uint64_t requests, std::int64_t ms) {
+    node::StatusView view = status({{"n2", totals(tokens)}});
+    view.limits[0].buckets[0].report.requests = {.admitted = requests, .refused = 2 * requests};
+    history.saw(view, kStart + ms);
+  };
+  saw(100, 1, 0);
+  saw(5100, 11, 10'000);
+  const json point = told(history, "api").at(0);
+  CHECK(point["admitted_per_s"] == 500);
+  CHECK(point["requests"]["admitted_per_s"] == 1);
+  CHECK(point["requests"]["refused_per_s"] == 2);
+}
+
+TEST_CASE("a spread limit's shares are kept for an hour, while nodes come and go") {
+  ClusterHistory history;
+  const auto saw = [&](const std::map<std::string, int>& sizes, std::int64_t ms,
+                       bucket::Spread spread = bucket::Spread::kYes) {
+    node::LimitView limit{.spec = {.name = "api"}, .pool = {.effective_burst = Tokens::whole(90)}};
+    limit.spec.rate = base::Rate::per_second(90);
+    limit.spec.burst = Tokens::whole(90);
+    limit.spec.spread = spread;
+    for (const auto& [name, size] : sizes) {
+      limit.buckets.push_back({.node = name, .report = {.size = Tokens::whole(size)}});
+    }
+    history.saw(node::StatusView{.limits = {limit}}, kStart + ms);
+    return json(limit_history_json(history, "api")).value("shares", json());
+  };
+  saw({{"n2", 90}}, 0);
+  const json two = saw({{"n1", 30}, {"n2", 60}}, 1000);
+  CHECK(two["nodes"].dump() == R"(["n1","n2"])");
+  CHECK(two["samples"][0]["sizes"].dump() == "[0.0,90.0]");
+  CHECK(two["samples"][1].dump() == R"({"at_ms":1001000,"burst":90.0,"sizes":[30.0,60.0]})");
+
+  CHECK(saw({{"n1", 90}}, 30 * kMinute)["samples"].size() == 2);
+  const json later = saw({{"n1", 90}}, 62 * kMinute);
+  CHECK(later["nodes"].dump() == R"(["n1"])");
+  CHECK(later["samples"][0]["sizes"].dump() == "[90.0]");
+  CHECK(saw({{"n1", 0}}, 63 * kMinute, bucket::Spread::kNo).is_null());
 }
 
 }  // namespace brigade::api::cluster_history_test

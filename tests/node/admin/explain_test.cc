@@ -174,6 +174,35 @@ TEST_CASE("a spread limit says why the node has its share") {
   set({.pin = Tokens::whole(30)});
   CHECK(cause() == ShareCause::kPinned);
   CHECK(explain(alone, "api").shares.at(0).by_hand->reason == "a test");
+  const ShareResize pinned = explain(alone, "api").shares.at(0).resize.value();
+  CHECK(pinned.cause == ShareCause::kPinned);
+  CHECK(pinned.from == Tokens::whole(40));
+  CHECK(pinned.to == Tokens::whole(30));
+  alone.node().loaded({.net_in_bps = 800}, alone.now());
+  CHECK(explain(alone, "api").shares.at(0).load.value().net_in_bps == 800);
+}
+
+TEST_CASE("requests are counted whatever they cost, and peeks are not") {
+  bucket::LimitSpec shadow = limit("shadow", 50);
+  shadow.shadow = true;
+  Alone alone;
+  alone.declare({limit("api", 50), strict_limit("exact", 50), shadow});
+  for (const char* name : {"api", "exact", "shadow"}) {
+    for (const std::int64_t cost : {20, 20, 45}) {
+      alone.acquire(of(name, cost));
+    }
+    alone.remaining(name);
+  }
+  alone.node().throttle({.key = "ann", .max_burst = 1, .count = 1, .period_s = 60, .quantity = 7},
+                        9000, alone.now());
+  const auto status = std::get<StatusView>(alone.admin(GetStatus{}));
+  const auto counts = [&](std::size_t i) {
+    return status.limits.at(i).buckets.at(0).report.requests;
+  };
+  CHECK((counts(0) == RequestCounts{.admitted = 2, .refused = 1}));
+  CHECK((counts(1) == RequestCounts{.admitted = 2, .refused = 1}));
+  CHECK((counts(2) == RequestCounts{.admitted = 2, .would_refuse = 1}));
+  CHECK((status.throttle->nodes.at(0).second.requests == RequestCounts{.refused = 1}));
 }
 
 TEST_CASE("of several limits, only those that refuse have a last refusal, and none has a use") {

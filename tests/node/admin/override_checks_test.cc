@@ -61,6 +61,9 @@ TEST_CASE("a transfer is between two members' buckets of a limit that all share"
   CHECK(refused(mistake_in(move, &limits.shared, kA, NodeId()), Kind::kNotFound, "named n2"));
   CHECK(refused(mistake_in(move, &limits.shared, kA, kA), Kind::kBadRequest, "two members"));
   CHECK(refused(mistake_in(move, &limits.keyed, kA, kB), Kind::kBadRequest, "each key"));
+  bucket::LimitSpec kept = limits.shared;
+  kept.lend.enabled = false;
+  CHECK(refused(mistake_in(move, &kept, kA, kB), Kind::kConflict, "`lend.enabled: false`"));
   CHECK(refused(mistake_in(move, &limits.strict, kA, kB), Kind::kBadRequest, "strict"));
 }
 

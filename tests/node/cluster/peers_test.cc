@@ -29,6 +29,40 @@ TEST_CASE("a peer that is there may lend, until it fails five times in a row") {
   CHECK(book.empty());
 }
 
+TEST_CASE("a breaker is reported once it has opened, also while its peer is away") {
+  using State = base::Breaker::State;
+  PeerTable book({}, {.failures = 2, .open = base::seconds(1)});
+  const NodeId peer(1);
+  const auto report = [&](std::int64_t ms) { return book.breakers(at(ms)).at(0); };
+  book.joined(peer, {});
+  book.joined(NodeId(2), {});
+  book.failed(peer, at(0));
+  CHECK(book.breakers(at(0)).empty());
+  book.failed(peer, at(0));
+  CHECK(book.breakers(at(0)).size() == 1);
+  CHECK(report(400).state == State::kOpen);
+  CHECK(report(400).open_for == base::milliseconds(600));
+  CHECK(report(1000).state == State::kHalfOpen);
+
+  REQUIRE(book.admit(peer, at(1000)));
+  book.failed(peer, at(1050));
+  CHECK(report(1050).opened == 1);  // a failed probe is no new opening
+  REQUIRE(book.admit(peer, at(3050)));
+  book.answered(peer, base::milliseconds(1), at(3051));
+  CHECK(report(3051).state == State::kClosed);
+
+  book.failed(peer, at(4000));
+  book.failed(peer, at(4000));
+  book.left(peer);
+  CHECK(report(99'000).state == State::kOpen);
+  CHECK(report(99'000).open_for == base::Duration::zero());
+  book.joined(peer, {});
+  CHECK(report(99'000).state == State::kClosed);
+  CHECK(report(99'000).opened == 2);
+  book.forget(peer);
+  CHECK(book.breakers(at(99'000)).empty());
+}
+
 TEST_CASE("what changed hands is summed up by peer") {
   PeerTable book({});
   book.joined(NodeId(1), {});
