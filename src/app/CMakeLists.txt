@@ -3,6 +3,7 @@ brigade_room(app
     adaptation_metrics.cc
     admin_gateway.cc
     ban_metrics.cc
+    breaker_warnings.cc
     check_files.cc
     client_certificate.cc
     client_listeners.cc

@@ -1,5 +1,6 @@
 #include "app/node_metrics.h"
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -115,6 +116,36 @@ api::SampledFamily lend_peers(const node::Node& node) {
     }
   }
   return family;
+}
+
+void add_breakers(const node::Node& node, base::Instant now,
+                  std::vector<api::SampledFamily>& families) {
+  using State = base::Breaker::State;
+  std::map<node::NodeId, node::BreakerReport> reports;
+  for (const node::BreakerReport& report : node.peer_table().breakers(now.slow)) {
+    reports[report.peer] = report;
+  }
+  std::map<std::string, node::BreakerReport> by_name;  // a live member may have a dead one's
+  for (const auto& [id, peer] : node.peers()) {
+    if (peer.live || (peer.state != "left" && !by_name.contains(peer.name))) {
+      by_name[peer.name] = reports[id];
+    }
+  }
+  api::SampledFamily state =
+      gauge("brigade_breaker_state",
+            "This node's circuit breaker for each peer: 0 closed, 1 half-open, 2 open.", {});
+  api::SampledFamily opened{.name = "brigade_breaker_opened_total",
+                            .help = "How often this node's circuit breaker for each peer opened.",
+                            .counter = true,
+                            .samples = {}};
+  for (const auto& [name, report] : by_name) {
+    const double number = report.state == State::kOpen ? 2 : report.state == State::kClosed ? 0 : 1;
+    state.samples.push_back({.labels = {{"peer", name}}, .value = number});
+    opened.samples.push_back(
+        {.labels = {{"peer", name}}, .value = static_cast<double>(report.opened)});
+  }
+  families.push_back(std::move(state));
+  families.push_back(std::move(opened));
 }
 
 api::SampledFamily borrows(const node::Node& node) {
@@ -276,6 +307,7 @@ std::vector<api::SampledFamily> sample(node::Node& node, base::Instant now) {
   families.push_back(borrows(node));
   families.push_back(lend_balance(buckets));
   families.push_back(lend_peers(node));
+  add_breakers(node, now, families);
   families.push_back(hot_keys(node));
   families.push_back(fairness(node, now));
   add_load(node.load(), families);

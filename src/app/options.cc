@@ -29,6 +29,8 @@ constexpr std::chrono::nanoseconds kTermMax = std::chrono::hours(24);
 constexpr std::chrono::nanoseconds kGraceMin = std::chrono::seconds(1);
 constexpr std::chrono::nanoseconds kGraceMax = std::chrono::hours(720);
 constexpr std::chrono::nanoseconds kStopGraceMax = std::chrono::minutes(10);
+constexpr std::chrono::nanoseconds kBreakerOpenMin = std::chrono::milliseconds(1);
+constexpr std::chrono::nanoseconds kBreakerOpenMax = std::chrono::hours(1);
 constexpr std::uint64_t kMemoryMin = std::uint64_t{16} << 20U;
 
 bool is_hostname(const std::string& text) {
@@ -228,6 +230,16 @@ base::Status check_name(const char* flag, const std::string& text) {
   return base::ok();
 }
 
+base::Status check_breaker(const base::BreakerSettings& breaker) {
+  if (breaker.open < kBreakerOpenMin || breaker.open > kBreakerOpenMax) {
+    return Error{"--breaker-open: expected 1ms to 1h"};
+  }
+  if (breaker.open_max < breaker.open || breaker.open_max > kBreakerOpenMax) {
+    return Error{"--breaker-open-max: expected at least --breaker-open, and at most 1h"};
+  }
+  return base::ok();
+}
+
 base::Status check_values(const NodeOptions& options) {
   for (const auto& [flag, text] : {std::pair("--name", options.name),
                                    {"--cluster", options.cluster},
@@ -252,6 +264,9 @@ base::Status check_values(const NodeOptions& options) {
   }
   if (options.memory_max != 0 && options.memory_max < kMemoryMin) {
     return Error{"--memory-max: expected at least 16MiB, or 0 for no bound"};
+  }
+  if (auto status = check_breaker(breaker_settings(options)); !status) {
+    return status;
   }
   if (auto status = check_peer(options); !status) {
     return status;
@@ -384,6 +399,25 @@ void add_cluster_flags(CLI::App& node, NodeOptions& options) {
       ->check(size_validator());
 }
 
+void add_breaker_flags(CLI::App& node, NodeOptions& options) {
+  node.add_option("--breaker-failures", options.breaker_failures,
+                  "unanswered requests for tokens in a row that open a peer's circuit breaker")
+      ->transform(count_reader("--breaker-failures", 1, 1'000'000, options.report))
+      ->capture_default_str();
+  node.add_option_function<std::string>(
+          "--breaker-open",
+          [&](const std::string& text) { options.breaker_open = *parse_duration(text); },
+          "how long an open breaker keeps this node from borrowing from the peer")
+      ->check(duration_validator())
+      ->default_str("100ms");
+  node.add_option_function<std::string>(
+          "--breaker-open-max",
+          [&](const std::string& text) { options.breaker_open_max = parse_duration(text); },
+          "that time doubles after each failed probe, up to this")
+      ->check(duration_validator())
+      ->default_str("10s");
+}
+
 void add_watch_flag(CLI::App& node, NodeOptions& options) {
   node.add_option("--watch", options.watch,
                   "NAME=CGROUP or NAME=PID_FILE of a service on this machine, for limits with "
@@ -414,6 +448,7 @@ void add_node_flags(CLI::App& node, NodeOptions& options) {
   add_listener_flags(node, options);
   add_protection_flags(node, options);
   add_cluster_flags(node, options);
+  add_breaker_flags(node, options);
   add_watch_flag(node, options);
   add_log_flags(node, options);
 }
@@ -460,6 +495,13 @@ base::Status check(const NodeOptions& options) {
   const std::string& message = status.error().message;
   const auto place = options.report.places.find(message.substr(0, message.find_first_of(" :")));
   return place == options.report.places.end() ? status : Error{place->second + message};
+}
+
+base::BreakerSettings breaker_settings(const NodeOptions& options) {
+  const base::Duration usual_max = base::BreakerSettings().open_max;
+  return {.failures = options.breaker_failures,
+          .open = options.breaker_open,
+          .open_max = options.breaker_open_max.value_or(std::max(usual_max, options.breaker_open))};
 }
 
 node::ClusterVersion known_version() {

@@ -11,6 +11,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/circuit_breaker.h"
 #include "base/result.h"
 #include "node/types/versions.h"
 
@@ -111,6 +112,9 @@ struct NodeOptions {
   OnStop on_stop = OnStop::kKeep;
   std::string limits;  // a file, applied if the cluster has none
   std::chrono::nanoseconds bms_term = std::chrono::seconds(60);
+  std::uint32_t breaker_failures = base::BreakerSettings().failures;
+  std::chrono::nanoseconds breaker_open = base::BreakerSettings().open;
+  std::optional<std::chrono::nanoseconds> breaker_open_max;
   std::uint64_t memory_max = 0;    // bytes, 0: no bound of our own
   std::vector<std::string> watch;  // see read_watched()
   std::string log_level = "info";
@@ -126,6 +130,9 @@ CLI::App* add_node_command(CLI::App& app, NodeOptions& options, const std::strin
 // What CLI11 cannot see: addresses without a port, an unspecified address without --advertise, odd
 // names, flags that contradict each other. The message says what to write instead.
 base::Status check(const NodeOptions& options);
+
+// Without --breaker-open-max, the longest time is at least that of --breaker-open.
+base::BreakerSettings breaker_settings(const NodeOptions& options);
 
 // The newest version of a cluster that this program knows. BRIGADE_TEST_VERSION has it take itself
 // for an older or a newer one: for tests of upgrades.

@@ -483,6 +483,7 @@ void Runtime::publish(base::Instant now) {
   // After loaded(), so that a jump of all clocks is agreed before it can show as an offset.
   node_->wall_clock(wall_ms, now);
   load_warnings_.follow(node_->load(), now.slow);
+  breaker_warnings_.follow(*node_, now.slow);
   if (now.slow >= mistaken_until_) {
     mistaken_until_ = base::kNever;
     gateway_.doubt({});

@@ -15,6 +15,7 @@
 #include <asio/signal_set.hpp>
 
 #include "app/admin_gateway.h"
+#include "app/breaker_warnings.h"
 #include "app/client_certificate.h"
 #include "app/client_listeners.h"
 #include "app/cluster/bootstrap_driver.h"
@@ -146,6 +147,7 @@ class Runtime final : public PeerInbox {
   UnwatchedWarnings unwatched_;
   ZoneAgeWarning zone_age_;
   LoadWarnings load_warnings_;
+  BreakerWarnings breaker_warnings_;
   base::TimePoint started_ = clock_.now().slow;
   std::size_t own_limits_ = 0;                     // in the file of --limits
   base::TimePoint mistaken_until_ = base::kNever;  // it may have founded a second cluster

@@ -394,6 +394,7 @@ void Runtime::start_node(const gossip::InitialCluster& initial_cluster,
                           .key_seed = initial_cluster.cluster.low,
                           .memory_max = options_.memory_max};
   config.regional_throttle = options_.regional_throttle;
+  config.breaker = breaker_settings(options_);
   config.held_slots = std::exchange(facts_.held_slots, std::nullopt);
   node_ =
       std::make_unique<node::Node>(std::move(config), codec_, base::Prng(host::draw_seed()), now);

@@ -39,4 +39,26 @@ TEST_CASE("--seed-dns needs a name, a number of founders, and an address that DN
   CHECK(status.error().message.find(names) != std::string::npos);
 }
 
+TEST_CASE("the breaker's flags are read, and its longest time is at least its first") {
+  const auto read = [](const std::string& flags) {
+    NodeOptions options;
+    CLI::App app;
+    add_node_command(app, options);
+    app.parse("node " + flags);
+    return options;
+  };
+  const base::BreakerSettings set =
+      breaker_settings(read("--breaker-failures 2 --breaker-open 1s --breaker-open-max 3s"));
+  CHECK(set.failures == 2);
+  CHECK(set.open == base::seconds(1));
+  CHECK(set.open_max == base::seconds(3));
+  CHECK(breaker_settings(read("--breaker-open 1m")).open_max == base::seconds(60));
+  CHECK(breaker_settings(read("--breaker-open 1s")).open_max == base::seconds(10));
+  CHECK_THROWS(read("--breaker-failures 0"));
+  CHECK(check(read("--breaker-open 0s")).error().message.starts_with("--breaker-open:"));
+  CHECK(check(read("--breaker-open 2s --breaker-open-max 1s"))
+            .error()
+            .message.starts_with("--breaker-open-max:"));
+}
+
 }  // namespace brigade::app::options_test
