@@ -26,6 +26,7 @@ brigade_room(cli
     limit_changes.cc
     limit_commands.cc
     limits_input.cc
+    loans_table.cc
     man_page.cc
     notice_delivery.cc
     notices_command.cc

@@ -1,6 +1,7 @@
 #include "cli/explain_text.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
@@ -155,22 +156,55 @@ std::string explained_owner(const json& answer) {
   return (kind == "spread" ? "each node, from a share given by " : "") + who + suffix;
 }
 
+// CPU, memory, network in and out, and response time.
+std::vector<std::string> explained_load(const json& load) {
+  if (!load.is_object()) {
+    return {"-", "-", "-", "-", "-"};
+  }
+  const auto network = [&](const char* bits) {
+    return bytes_text(number_at(load, bits) / 8) + "/s";
+  };
+  return {percent_text(number_at(load, "cpu")), bytes_text(number_at(load, "memory_bytes")),
+          network("net_in_bps"), network("net_out_bps"),
+          number_text(number_at(load, "request_ms_p99"))};
+}
+
+std::string explained_resize(const json& resize, double as_of_ms) {
+  return "Resized from " + number_text(number_at(resize, "from")) + " to " +
+         number_text(number_at(resize, "to")) + ", " +
+         span_text((as_of_ms - number_at(resize, "at_ms")) / 1000) +
+         " ago: " + text_at(resize, "why") + ".";
+}
+
 std::string explained_shares(const json& answer) {
   Table table({{"NODE"},
                {"SIZE", Align::kRight},
                {"RATE/S", Align::kRight},
                {"LEVEL", Align::kRight},
-               {"DEMAND/S", Align::kRight}});
+               {"DEMAND/S", Align::kRight},
+               {"FORECAST/S", Align::kRight},
+               {"CPU", Align::kRight},
+               {"MEMORY", Align::kRight},
+               {"NET IN", Align::kRight},
+               {"NET OUT", Align::kRight},
+               {"P99 MS", Align::kRight}});
   std::string reasons;
   for (const json& share : list_at(answer, "shares")) {
     const std::string node = text_at(share, "node");
-    table.row({node, number_text(number_at(share, "size")),
-               number_text(number_at(share, "rate_per_s")), number_text(number_at(share, "level")),
-               number_text(number_at(share, "offered_per_s"))});
+    std::vector<std::string> cells{node};
+    for (const char* name : {"size", "rate_per_s", "level", "offered_per_s", "forecast"}) {
+      cells.push_back(at(share, name).is_number() ? number_text(number_at(share, name)) : "-");
+    }
+    std::ranges::move(explained_load(at(share, "load")), std::back_inserter(cells));
+    table.row(std::move(cells));
     const json& by_hand = at(share, "override");
     reasons += printable(node + ": " + text_at(share, "why") +
                          (by_hand.is_object() ? " It has " + explained_override(by_hand) : "")) +
                '\n';
+    if (const json& resize = at(share, "last_resize"); resize.is_object()) {
+      reasons += std::string(printable(node).size() + 2, ' ') +
+                 printable(explained_resize(resize, number_at(answer, "as_of_ms"))) + '\n';
+    }
   }
   return table.empty() ? "" : '\n' + table.text() + '\n' + reasons;
 }

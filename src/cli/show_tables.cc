@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "cli/adaptation_table.h"
+#include "cli/loans_table.h"
 #include "cli/rate_unit.h"
 #include "cli/table.h"
 
@@ -166,7 +167,8 @@ std::string buckets_text(const json& limit) {
       is_elsewhere(limit) ? "kept by shard leaders; what each node was asked for:\n\n"
                           : "pool: rate " + rate(pool, limit_unit(limit)) + ", size " +
                                 number(pool, "size") + ", level " + number(pool, "level") + "\n\n";
-  return limits_text({limit}) + "\n" + held + (table.empty() ? "no buckets\n" : table.text());
+  return limits_text({limit}) + "\n" + held + (table.empty() ? "no buckets\n" : table.text()) +
+         loans_text(limit);
 }
 
 std::string all_buckets_text(const std::vector<json>& limits) {

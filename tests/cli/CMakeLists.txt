@@ -5,10 +5,12 @@ brigade_test(cli WITH_PROGRAMS
     backup_contents_test.cc
     command_tree_test.cc
     help_test.cc
+    explain_text_test.cc
     http_reply_test.cc
     keys_status_test.cc
     limit_bodies_test.cc
     limit_changes_test.cc
+    loans_table_test.cc
     rate_unit_test.cc
     show_tables_test.cc
     status_text_test.cc
