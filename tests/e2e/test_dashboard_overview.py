@@ -56,10 +56,10 @@ def test_the_overview_and_quotas_that_a_recovery_withholds(page: Page) -> None:
         page.fits()
 
         spend(node, "exports", "bob", 3, 429)
-        page.shows("1 limit refuses exports", "admitted (5932 in all)")
+        page.shows("1 limit refuses exports", "admitted (13 in all)")
         page.run("{const choice = document.getElementById('charted'); choice.value = 'exports';"
                  "choice.dispatchEvent(new Event('change'))}")
-        page.shows("admitted (15 in all) refused (3 in all)")
+        page.shows("admitted (1 in all) refused (1 in all)")
 
         lost.end(signal.SIGKILL)
         page.shows("1 of 2 nodes is up n2 down", "Requests get no answer", "Quotas are not checked")

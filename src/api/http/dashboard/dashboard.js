@@ -13,6 +13,7 @@ import {lookUp} from './dashboard/lookup.js';
 import {drawNearest} from './dashboard/panels.js';
 import {Quotas} from './dashboard/quotas.js';
 import {measuredLimits} from './dashboard/rates.js';
+import {SharesOverview} from './dashboard/shares.js';
 
 const EVERY_MS = 1000;
 const HISTORY_EVERY = 5;  // answers
@@ -24,6 +25,7 @@ const answers = [];  // the last ones, oldest first
 let history = {members: [], events: [], limits: []};
 const limitList = new LimitList(draw);
 const traffic = new TrafficOverview(draw);
+const shares = new SharesOverview(draw);
 const quotas = new Quotas(draw);
 let seesTraffic = true;  // a user who is restricted to some keys does not
 
@@ -112,6 +114,7 @@ function draw() {
   drawHealth(status, history, checked, seesTraffic && answers.length > 1 ? limits : undefined);
   by('traffic').hidden = !seesTraffic;
   traffic.draw(limits, history);
+  shares.draw(status, limits);
   drawNearest(checked, nearest);
   limitList.draw(status, limits, history);
   drawEvents([...status.events, ...history.events], isExpanded('all-events'));

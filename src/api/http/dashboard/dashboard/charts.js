@@ -1,6 +1,6 @@
 // Line charts over time. The curves are SVG that stretches to any width, and the labels are HTML around it.
 /** @import {ClusterHistory, Kind, Level, LevelField, LimitHistory} from './types.js' */
-/** @import {MeasuredLimit, Point, Reply} from './types.js' */
+/** @import {MeasuredLimit, Point, Reply, Shares} from './types.js' */
 import {Cached, get, pathOf} from './api.js';
 import {by, element, note, svgElement, update} from './dom.js';
 import {clock, exact, joined, number} from './format.js';
@@ -35,6 +35,17 @@ function labels(className, texts) {
   return element('div', `${className} faint`, ...texts.map((text) => element('span', '', text)));
 }
 
+/** @param {number} from @param {number} until */
+function times(from, until) {
+  return labels('times', [from, (from + until) / 2, until].map((at) => clock(at, until - from <= 2 * RECENT_MS)));
+}
+
+/** @param {string} title @param {Node[]} shapes In a square of 100 by 100. */
+function plot(title, ...shapes) {
+  return svgElement('svg', {'viewBox': '0 0 100 100', 'preserveAspectRatio': 'none', 'role': 'img', 'aria-label': title},
+      svgElement('path', {class: 'grid', d: 'M0 0H100M0 50H100M0 100H100'}), ...shapes);
+}
+
 /** @param {{title: string, series: Series[], from: number, until: number, units: string[]}} chart `units` are left, then right. */
 function lineChart({title, series, from, until, units}) {
   const sides = [series.filter((one) => !one.right), series.filter((one) => one.right)];
@@ -49,17 +60,19 @@ function lineChart({title, series, from, until, units}) {
     return [...filled ? [svgElement('polygon', {class: style, points: area.join(' ')})] : [],
             svgElement('polyline', {class: style, points: line.join(' ')})];
   });
-  const grid = svgElement('path', {class: 'grid', d: 'M0 0H100M0 50H100M0 100H100'});
   return element('figure', 'chart',
       labels('scale', left),
-      svgElement('svg', {'viewBox': '0 0 100 100', 'preserveAspectRatio': 'none', 'role': 'img', 'aria-label': title}, grid, ...curves),
+      plot(title, ...curves),
       labels('scale right', right),
-      labels('times', [from, (from + until) / 2, until].map((at) => clock(at, until - from <= 2 * RECENT_MS))),
+      times(from, until),
       element('figcaption', 'legend', ...series.map(({style, label}) => element('span', style, label))));
 }
 
-/** Tokens per second in the last hour, or in as much of it as is known. @param {Point[]} all */
-export function trafficChart(all) {
+/**
+ * The rates of the last hour, or of as much of it as is known.
+ * @param {Point[]} all @param {'Tokens' | 'Requests'} unit
+ */
+export function trafficChart(all, unit) {
   const points = all.filter((point, i) => i === 0 || point.until_ms - point.from_ms >= SHORTEST_MS);
   if (!points.length) return '';
   const [first, last] = [points[0], points[points.length - 1]];
@@ -77,11 +90,14 @@ export function trafficChart(all) {
   });
   const until = last.until_ms;
   const from = Math.max(first.from_ms, until - HOUR_MS);
-  const title = 'Tokens admitted and refused per second';
+  const title = `${unit} admitted and refused per second`;
   return lineChart({title, series, from, until, units: ['/s']});
 }
 
-/** The chart at the top of the page: the sum of the busiest limits, or the one that is chosen. */
+/**
+ * The chart at the top of the page: the sum of the busiest limits, or the one that is chosen. It
+ * counts requests, since the tokens of two limits need not be alike.
+ */
 export class TrafficOverview {
   #choice = /** @type {HTMLSelectElement} */ (by('charted'));
   #chosen = '';
@@ -106,7 +122,8 @@ export class TrafficOverview {
       /** @type {Reply<LimitHistory>} */
       const {value, problem} = await get(pathOf('history', name));
       if (!value) return {problem};
-      for (const point of value.points) {
+      for (const {from_ms: from, until_ms: until, requests} of value.points) {
+        const point = {from_ms: from, until_ms: until, ...requests};
         const sum = sums.get(point.from_ms);
         for (const kind of KINDS) point[`${kind}_per_s`] += sum?.[`${kind}_per_s`] ?? 0;
         sums.set(point.from_ms, point);
@@ -129,12 +146,12 @@ export class TrafficOverview {
     this.#names = [...new Set(charted.map(({name}) => name))].sort();
     const reply = this.#sum.read(SUMMED_EVERY_MS, joined([this.#chosen, this.#names.length]));
     const figures = KINDS.slice(0, 2).map((kind) => element('p', kind,
-        element('b', '', exact(charted.reduce((sum, {now}) => sum + now[kind], 0))),
+        element('b', '', exact(charted.reduce((sum, {requests}) => sum + requests[kind], 0))),
         ` ${kind}/s now`));
     update(by('traffic-chart'), element('div', 'figures', ...figures),
-        trafficChart(reply?.value ?? []) ||
+        trafficChart(reply?.value ?? [], 'Requests') ||
             element('p', 'empty faint', reply?.problem ?? 'No requests to show yet.'),
-        note('In tokens. A request takes one, unless it names a cost.'));
+        note('Whatever its cost, a request counts once in each limit that it names.'));
   }
 }
 
@@ -156,4 +173,24 @@ export function levelChart(all, limit, wholeHour) {
   })).filter(({points}) => points.length);
   const from = Math.min(levels[0].at_ms, until - RECENT_MS / 10);
   return lineChart({title: 'Limit, use and latency', series, from, until, units: [limit.slots ? ' slots' : '/s', ' ms']});
+}
+
+/**
+ * Each node's part of the limit, as bands with the first node at the top.
+ * @param {Shares} shares @param {(node: string) => string} styleOf @param {boolean} wholeHour
+ */
+export function sharesChart({nodes, samples: all}, styleOf, wholeHour) {
+  const until = all[all.length - 1].at_ms;
+  const samples = all.filter(({at_ms: at}) => until - at <= (wholeHour ? HOUR_MS : RECENT_MS));
+  const from = Math.min(samples[0].at_ms, until - RECENT_MS / 10);
+  /** The upper edge of a node's band. @param {number} node */
+  const edge = (node) => samples.map(({at_ms: at, burst, sizes}) => {
+    const part = sizes.slice(node).reduce((sum, size) => sum + size, 0) / (burst || 1);
+    return [(at - from) / (until - from), 1 - Math.min(1, part)].map((value) => (100 * value).toFixed(2));
+  });
+  const edges = Array.from({length: nodes.length + 1}, (_, node) => edge(node));
+  const bands = nodes.map((node, i) => svgElement('polygon',
+      {class: `band ${styleOf(node)}`, points: [...edges[i], ...[...edges[i + 1]].reverse()].join(' ')}));
+  return element('figure', 'chart', labels('scale', ['100 %', '50 %', '0 %']),
+      plot('The share of each node over time', ...bands), labels('scale right', []), times(from, until));
 }

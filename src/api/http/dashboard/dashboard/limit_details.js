@@ -65,7 +65,7 @@ export class LimitDetails {
     this.#hourSwitch.hidden = !charted;
     update(this.#levels, whyLine(limit), charted ? levelChart(levels, limit, this.#wholeHour.checked) : '');
     const panels = isThrottle(limit) ? this.#throttlePanels() : this.#limitPanels(limit, status);
-    update(this.#rest, element('div', '', trafficChart(points)),
+    update(this.#rest, element('div', '', trafficChart(points, 'Tokens')),
         element('div', 'panels', ...panels, nodesPanel(limit)),
         note(link(fragment({limits: [id]}), 'Link to this limit')));
   }

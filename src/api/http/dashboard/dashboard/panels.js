@@ -37,7 +37,7 @@ function termsCell(text) {
 }
 
 /** @param {string} className @param {number} part @param {Child[]} children */
-function bar(className, part, ...children) {
+export function bar(className, part, ...children) {
   const made = element('div', className, ...children);
   made.style.width = `${Math.max(0, Math.min(100, 100 * part || 0)).toFixed(1)}%`;
   return made;

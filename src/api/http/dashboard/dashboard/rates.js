@@ -7,19 +7,31 @@ const NOTHING = {admitted: 0, refused: 0, would_refuse: 0};
 /** @param {Limit} limit @param {Limit | undefined} before @param {number} seconds @param {Partial<Amounts>} [hour] @returns {MeasuredLimit} */
 function measure(limit, before, seconds, hour) {
   const earlier = new Map(before?.buckets.map((bucket) => [bucket.node, bucket]));
+  /**
+   * A total that fell belongs to a node that restarted.
+   * @param {Bucket} bucket @param {(bucket: Bucket) => number | undefined} total
+   */
+  const growth = (bucket, total) => {
+    const then = earlier.get(bucket.node);
+    return then && seconds > 0 ? Math.max(0, (total(bucket) ?? 0) - (total(then) ?? 0)) / seconds : 0;
+  };
   const buckets = limit.buckets.map((bucket) => {
-    /** A total that fell belongs to a node that restarted. @param {keyof Bucket & `${string}_total`} field */
-    const rate = (field) => {
-      const [now, then] = [bucket[field] ?? 0, earlier.get(bucket.node)?.[field]];
-      return then === undefined || now < then || !(seconds > 0) ? 0 : (now - then) / seconds;
-    };
+    /** @param {keyof Bucket & `${string}_total`} field */
+    const rate = (field) => growth(bucket, (one) => one[field]);
+    const loans = (bucket.lent_to ?? []).map(({node, total}) => ({
+      lender: bucket.node, borrower: node, total,
+      rate: growth(bucket, (one) => one.lent_to?.find((loan) => loan.node === node)?.total)}));
     return {...bucket, admitted: rate('admitted_total'), refused: rate('refused_total'), would_refuse: rate('would_refuse_total'),
-            lent: rate('lent_total'), borrowed: rate('borrowed_total')};
+            lent: rate('lent_total'), borrowed: rate('borrowed_total'), loans};
   });
   /** @param {Kind} kind */
   const sum = (kind) => buckets.reduce((total, bucket) => total + bucket[kind], 0);
   const now = {admitted: sum('admitted'), refused: sum('refused'), would_refuse: sum('would_refuse')};
-  return {...limit, buckets, now, hour: {...NOTHING, ...hour}};
+  /** @param {Kind} kind */
+  const count = (kind) => limit.buckets.reduce(
+      (total, bucket) => total + growth(bucket, (one) => one.requests?.[`${kind}_total`]), 0);
+  const requests = {admitted: count('admitted'), refused: count('refused'), would_refuse: count('would_refuse')};
+  return {...limit, buckets, now, requests, hour: {...NOTHING, ...hour}};
 }
 
 /** @type {((limit: MeasuredLimit) => number)[]} */

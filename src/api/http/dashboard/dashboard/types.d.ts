@@ -27,8 +27,17 @@ export interface Shard {
   problems: {member: string, problem: string}[];
 }
 
-export type Bucket = {node: string, offered_per_s: number, level?: number, size?: number} &
-    Partial<Record<`${Kind | 'lent' | 'borrowed'}_total`, number>>;
+export type Bucket = {
+  node: string, offered_per_s: number, level?: number, size?: number,
+  requests?: Record<`${Kind}_total`, number>, lent_to?: {node: string, total: number}[],
+} & Partial<Record<`${Kind | 'lent' | 'borrowed'}_total`, number>>;
+
+/** That of `node` for borrowing from `peer`. */
+export interface Breaker {
+  node: string;
+  peer: string;
+  state: 'closed' | 'open' | 'half_open';
+}
 
 export interface Slots {
   in_flight: number;
@@ -70,12 +79,15 @@ export interface Limit {
   uncounted?: string[];
 }
 
-export type MeasuredBucket = Bucket & Amounts & {lent: number, borrowed: number};
+export type Loan = {lender: string, borrower: string, total: number, rate: number};
+export type MeasuredBucket = Bucket & Amounts & {lent: number, borrowed: number, loans: Loan[]};
 
 /** A limit with its rates now, and its tokens of the last hour. */
 export interface MeasuredLimit extends Limit {
   buckets: MeasuredBucket[];
   now: Amounts;
+  /** As `now`, but in requests. */
+  requests: Amounts;
   hour: Amounts;
 }
 
@@ -99,6 +111,7 @@ export interface Status {
   limits: Limit[];
   limits_total: number;
   throttle?: Limit;
+  breakers?: {opened: Breaker[]};
   events: ClusterEvent[];
   /** Added by the page: the search that `limits` includes, and how many limits match it. */
   searched?: string;
@@ -115,11 +128,17 @@ export interface ClusterHistory {
   throttle?: {admitted: number, refused: number};
 }
 
-export type Point = {from_ms: number, until_ms: number} & Record<`${Kind}_per_s`, number>;
+export type Rates = Record<`${Kind}_per_s`, number>;
+export type Point = {from_ms: number, until_ms: number} & Rates;
+export interface Shares {
+  nodes: string[];
+  samples: {at_ms: number, burst: number, sizes: number[]}[];
+}
 export type LevelField = 'limit' | 'used' | 'latency_ms' | 'unloaded_latency_ms';
 export type Level = {at_ms: number} & Record<LevelField, number | null>;
 export interface LimitHistory {
-  points: Point[];
+  points: (Point & {requests: Rates})[];
+  shares?: Shares;
   levels?: Level[];
 }
 
