@@ -39,6 +39,9 @@ ShareCause cause_of(const ShareFacts& facts) {
   if (held_back) {
     return ShareCause::kPressed;
   }
+  if (plan.by_class) {
+    return ShareCause::kPriority;
+  }
   if (plan.overloaded) {
     return spec.is_max_min() ? ShareCause::kMaxMin : ShareCause::kProportional;
   }
@@ -71,7 +74,8 @@ std::optional<PlannedShare> ShareAllocator::planned(const std::string& name, con
                       .cause = cause_of(facts),
                       .has_rest = account == limit.plan.rest,
                       .size = target->second.size,
-                      .demand = report->second.load};
+                      .demand = report->second.load,
+                      .forecast = report->second.forecast};
 }
 
 std::vector<PlannedShare> ShareAllocator::planned(const std::string& name) const {
