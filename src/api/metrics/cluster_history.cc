@@ -281,10 +281,15 @@ void ClusterHistory::count(const node::LimitView& limit, bool settled, std::int6
 void ClusterHistory::keep_shares(const node::LimitView& limit, const Series& series,
                                  std::int64_t wall_ms) {
   const std::string& name = limit.spec.name;
-  const bool wanted = limits_.size() <= kFewLimits || has_tokens(series.sum());
+  const std::size_t places = kSharesMost / std::clamp<std::size_t>(members_.size(), 1, kSharesMost);
+  const std::size_t others = shares_.size() - shares_.count(name);
+  // Idle limits leave half of the places to those in use.
+  const bool wanted = has_tokens(series.sum())
+                          ? others < places
+                          : limits_.size() <= kFewLimits && others < places / 2;
   if (!wanted || !bucket::has_shares(bucket::kind_of(limit.spec))) {
     shares_.erase(name);
-  } else if (shares_.contains(name) || (shares_.size() + 1) * limit.buckets.size() <= kSharesMost) {
+  } else {
     shares_[name].add(limit, wall_ms);
   }
 }

@@ -12,6 +12,19 @@
 #include "node/shard/replica.h"
 
 namespace brigade::node {
+namespace {
+
+// After a stall, each node of a large cluster has a closed breaker with a history for most others.
+std::vector<BreakerReport> worth_telling(std::vector<BreakerReport> breakers) {
+  constexpr std::size_t kClosedMost = 16;
+  std::size_t closed = 0;
+  std::erase_if(breakers, [&](const BreakerReport& one) {
+    return one.state == base::Breaker::State::kClosed && ++closed > kClosedMost;
+  });
+  return breakers;
+}
+
+}  // namespace
 
 std::vector<SlotsStatus> slots_of(const Replicas& replicas) {
   std::map<std::string, SlotsStatus> by_limit;
@@ -107,7 +120,7 @@ SurveyReply SurveyResponder::answer(const SurveyRequest& request, Instant now) {
   answer.changes = changes_.events();
   answer.throttle = limits_.throttled().report(now.slow);
   answer.throttle.requests = history_.throttle_requests();
-  answer.breakers = limits_.peers().breakers(now.slow);
+  answer.breakers = worth_telling(limits_.peers().breakers(now.slow));
   if (!request.refused.empty()) {
     answer.refused = limits_.refused_keys().report(request.refused, now.slow);
   }

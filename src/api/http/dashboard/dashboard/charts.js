@@ -183,9 +183,11 @@ export function sharesChart({nodes, samples: all}, styleOf, wholeHour) {
   const until = all[all.length - 1].at_ms;
   const samples = all.filter(({at_ms: at}) => until - at <= (wholeHour ? HOUR_MS : RECENT_MS));
   const from = Math.min(samples[0].at_ms, until - RECENT_MS / 10);
-  /** The upper edge of a node's band. @param {number} node */
-  const edge = (node) => samples.map(({at_ms: at, burst, sizes}) => {
-    const part = sizes.slice(node).reduce((sum, size) => sum + size, 0) / (burst || 1);
+  const below = samples.map(({sizes}) => sizes.reduce((sum, size) => sum + size, 0));
+  /** The upper edge of a node's band. Call it for the nodes in order. @param {number} node */
+  const edge = (node) => samples.map(({at_ms: at, burst, sizes}, i) => {
+    const part = Math.max(0, below[i]) / (burst || 1);
+    below[i] -= sizes[node] ?? 0;
     return [(at - from) / (until - from), 1 - Math.min(1, part)].map((value) => (100 * value).toFixed(2));
   });
   const edges = Array.from({length: nodes.length + 1}, (_, node) => edge(node));

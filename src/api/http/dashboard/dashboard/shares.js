@@ -8,6 +8,7 @@ import {exact, number} from './format.js';
 import {ROWS, bar} from './panels.js';
 
 const EVERY_MS = 1000;
+const MS_PER_NODE = 20;  // the history of a large cluster is large
 const COLOURS = 6;  // the classes node-0 and so on
 
 /** @typedef {(node: string) => string} StyleOf */
@@ -36,15 +37,17 @@ function sharesTable({name, buckets, effective}, styleOf) {
 /** Pairs whose breaker is not closed come first. @param {MeasuredLimit} limit @param {Breaker[]} breakers @param {StyleOf} styleOf */
 function loansTable({name, buckets}, breakers, styleOf) {
   const tripped = breakers.filter(({state}) => state !== 'closed');
+  const byPair = new Map(tripped.map((breaker) => [`${breaker.peer} ${breaker.node}`, breaker]));
   /** @param {Loan} loan */
-  const breakerOf = ({lender, borrower}) => tripped.find(({node, peer}) => node === borrower && peer === lender);
+  const breakerOf = ({lender, borrower}) => byPair.get(`${lender} ${borrower}`);
   const made = buckets.flatMap(({loans}) => loans);
-  const stopped = tripped.filter((breaker) => !made.some((loan) => breakerOf(loan) === breaker))
+  const withLoans = new Set(made.map(breakerOf));
+  const stopped = tripped.filter((breaker) => !withLoans.has(breaker))
       .map(({node, peer}) => ({lender: peer, borrower: node, total: NaN, rate: 0}));
   const loans = [...stopped, ...made].sort((a, b) =>
     Number(!breakerOf(a)) - Number(!breakerOf(b)) || b.rate - a.rate || b.total - a.total);
   if (!loans.length) return [note('No node has lent tokens yet.')];
-  const most = Math.max(...loans.map(({rate}) => rate));
+  const most = loans.reduce((largest, {rate}) => Math.max(largest, rate), 0);
   const rows = loans.slice(0, ROWS).map((loan) => {
     const breaker = breakerOf(loan);
     return [element('span', '', nodeName(loan.lender, styleOf), ' → ', nodeName(loan.borrower, styleOf)),
@@ -87,7 +90,7 @@ export class SharesOverview {
     update(this.#choice, ...spread.map(({name}) => name).sort().map((name) => new Option(name, name)));
     if (this.#choice.value !== limit.name) this.#choice.value = limit.name;
 
-    const history = this.#history.read(EVERY_MS, limit.name)?.value;
+    const history = this.#history.read(Math.max(EVERY_MS, MS_PER_NODE * limit.buckets.length), limit.name)?.value;
     const shares = history?.name === limit.name ? history.shares : undefined;
     const names = [...new Set(status.cluster.members.map(({name}) => name))];
     /** @type {StyleOf} */
