@@ -43,6 +43,7 @@ CLAIMS = {
     "Fairness": [("scripts/workload", serves_quiet_nodes_first)],
     "Weighted tokens": [("scripts/batch_flood", lambda text: column(text, "class", "passed")["important"] > 90)],
     "Queue and refill": [("for ", has_waited)],
+    "Predictive scaling": [("brigade explain", lambda text: by_node(text, "FORECAST/S")["n1"] > 100)],
     "Sizing by a server's load": [("scripts/slow_service", follows_the_workers)],
     "Management service and token store": [("brigade shards", has_leaders_at_several_nodes),
                                            ("brigade acquire", lambda text: "remaining 600," in text),
