@@ -165,3 +165,16 @@ def test_the_page_shows_shares_and_loans(shared_nodes):
         until(lambda: page.run(edges) == [0, 10, 40], "the chart ends with the pinned shares")
         page.fits()
         assert not page.errors, page.errors
+
+
+@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
+def test_the_page_shows_an_open_breaker():
+    with cluster(3, "--shards", "2", "--breaker-failures", "1", "--breaker-open", "1h") as (n1, n2, n3), browser() as page:
+        declare(n1, "api")
+        n3.process.send_signal(signal.SIGSTOP)
+        assert transfer(n1, "api") == "brigade: n3 did not answer\n"
+        n3.end(signal.SIGKILL)
+        page.open(f"http://{n2.http}/")
+        page.shows("n3 → n1 breaker open")
+        page.fits()
+        assert not page.errors, page.errors
