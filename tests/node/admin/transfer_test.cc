@@ -132,7 +132,8 @@ TEST_CASE("the receiver of a transfer tells what arrived, or the one cause why n
   SUBCASE("a cause that passes is waited for, but not for long") {
     std::optional<LeaseRequest> again = request;
     int asked = 0;
-    for (const TimePoint end = receiver.now().slow + base::seconds(1); receiver.now().slow < end;) {
+    const TimePoint end = receiver.now().slow + base::milliseconds(990);
+    while (receiver.now().slow < end) {
       receiver.answer(again.value(), {.refusal = LoanRefusal::kSessionEnds});
       again = receiver.sends<LeaseRequest>(100);
       ++asked;
