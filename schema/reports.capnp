@@ -17,6 +17,22 @@ struct AdaptMemory {
   round @1 :UInt64;
   unit @2 :UInt16;  # adapt::Unit
   learned @3 :Adapt.AdaptLearned;
+  progress @4 :Progress;  # absent before a rate's first outcome, and from older programs
+
+  struct Progress {
+    slots @0 :Adapt.AdaptState;
+    inService @1 :Float64;
+    throughput @2 :Float64;
+    latency @3 :Float64;
+    notDue @4 :Float64;
+    due @5 :Float64;
+    reported @6 :Float64;
+    rate @7 :Float64;
+    usualRate @8 :Float64;
+    usualUse @9 :Float64;
+    unloadedTurn @10 :Float64;
+    meanCost @11 :Float64;
+  }
 }
 
 struct AdaptReports {
@@ -33,6 +49,7 @@ struct AdaptReports {
     slots @4 :Float64;
     samples @5 :List(Sample);
     known @6 :AdaptMemory;
+    alarm @7 :Float64;  # 0: none
   }
   struct Sample {
     problem @0 :Text;

@@ -25,40 +25,43 @@ constexpr double kNearlyAll = 0.9;
 }  // namespace
 
 InFlight::InFlight(double throughput, double latency)
-    : in_service_(throughput * latency),
-      throughput_(throughput),
-      latency_(latency),
-      not_due_(in_service_) {}
+    : state_{.in_service = throughput * latency,
+             .throughput = throughput,
+             .latency = latency,
+             .not_due = throughput * latency} {}
 
 double InFlight::reported_part() const {
-  const double part = (reported_ + kAssumedReports) / (due_ + kAssumedReports);
+  const double part = (state_.reported + kAssumedReports) / (state_.due + kAssumedReports);
   return part > kNearlyAll ? 1 : part;
 }
 
 double InFlight::add(const Tally& tally, double span) {
-  const double mean = tally.ok > 0 ? tally.mean_latency() : latency_;
-  const double in_latency = std::max(kRequestsInLatency, throughput_ * latency_);
-  latency_ = latency_ == 0 ? mean : std::lerp(latency_, mean, faded(tally.ok, in_latency));
+  const double mean = tally.ok > 0 ? tally.mean_latency() : state_.latency;
+  const double in_latency = std::max(kRequestsInLatency, state_.throughput * state_.latency);
+  state_.latency =
+      state_.latency == 0 ? mean : std::lerp(state_.latency, mean, faded(tally.ok, in_latency));
 
   const double reported = tally.outcomes() + tally.ignored;
-  not_due_ += tally.admitted;
-  const double due = latency_ > 0 ? not_due_ * faded(span, latency_) : not_due_;
-  not_due_ -= due;
+  state_.not_due += tally.admitted;
+  const double due =
+      state_.latency > 0 ? state_.not_due * faded(span, state_.latency) : state_.not_due;
+  state_.not_due -= due;
   const double kept =
-      1 - faded(due, std::max(kRequestsInPart, kTurnsInPart * turn() * throughput_));
-  due_ = kept * due_ + due;
-  reported_ = kept * reported_ + reported;
+      1 - faded(due, std::max(kRequestsInPart, kTurnsInPart * turn() * state_.throughput));
+  state_.due = kept * state_.due + due;
+  state_.reported = kept * state_.reported + reported;
 
   const double part = reported_part();
   const double ended = reported / part;
-  const double counted = std::max(0.0, in_service_ + tally.admitted - ended);
-  const double by_latency = (tally.latency_sum + (reported - tally.ok) * latency_) / part / span;
+  const double counted = std::max(0.0, state_.in_service + tally.admitted - ended);
+  const double by_latency =
+      (tally.latency_sum + (reported - tally.ok) * state_.latency) / part / span;
   const double turns = part < 1 ? kTurnsToForgetGuess : kTurnsToForget;
-  in_service_ = std::lerp(counted, by_latency, faded(span, turns * turn()));
+  state_.in_service = std::lerp(counted, by_latency, faded(span, turns * turn()));
 
-  const double for_enough = kRequestsInThroughput / std::max(throughput_, 1e-9);
+  const double for_enough = kRequestsInThroughput / std::max(state_.throughput, 1e-9);
   const double memory = std::clamp(for_enough, turn(), kMostTurnsInThroughput * turn());
-  throughput_ = std::lerp(throughput_, ended / span, faded(span, memory));
+  state_.throughput = std::lerp(state_.throughput, ended / span, faded(span, memory));
   return due;
 }
 

@@ -5,6 +5,7 @@
 // its requests end. So the estimate follows the first, and is slowly drawn to the second.
 #pragma once
 
+#include "adapt/rate_state.h"
 #include "adapt/round.h"
 
 namespace brigade::adapt {
@@ -18,29 +19,27 @@ class InFlight {
   InFlight() = default;
   // As after a long time at this many requests a second.
   InFlight(double throughput, double latency);
+  explicit InFlight(const InFlightState& state) : state_(state) {}
 
   // Takes in the reports of `span` seconds. Returns how many of the admitted requests should have
   // ended in that time. Requires: span > 0, and a plausible tally.
   double add(const Tally& tally, double span);
 
-  [[nodiscard]] double requests() const { return in_service_ + throughput_ * kReportDelay; }
+  [[nodiscard]] double requests() const {
+    return state_.in_service + state_.throughput * kReportDelay;
+  }
   // Requests that end in a second, whether or not they are reported.
-  [[nodiscard]] double throughput() const { return throughput_; }
+  [[nodiscard]] double throughput() const { return state_.throughput; }
   // The recent mean, in seconds; 0: no request has succeeded yet.
-  [[nodiscard]] double latency() const { return latency_; }
+  [[nodiscard]] double latency() const { return state_.latency; }
   // Seconds for which a request counts.
-  [[nodiscard]] double turn() const { return latency_ + kReportDelay; }
+  [[nodiscard]] double turn() const { return state_.latency + kReportDelay; }
   // Of the requests, those whose end is usually reported. Never 0.
   [[nodiscard]] double reported_part() const;
+  [[nodiscard]] const InFlightState& state() const { return state_; }
 
  private:
-  double in_service_ = 0;
-  double throughput_ = 0;
-  double latency_ = 0;
-  double not_due_ = 0;  // admitted requests that are too young to have ended
-  // Decaying sums.
-  double due_ = 0;
-  double reported_ = 0;
+  InFlightState state_;
 };
 
 }  // namespace brigade::adapt

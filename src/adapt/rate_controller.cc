@@ -1,6 +1,7 @@
 #include "adapt/rate_controller.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 
 namespace brigade::adapt {
@@ -15,6 +16,10 @@ constexpr double kDeepestDip = 0.1;
 // Clients that give up leave their requests in the service, where the count misses them. So the
 // rate is this part of what the slots allow while many requests fail and the others are slow.
 constexpr double kPartWhileTimingOut = 0.2;
+
+// The count may exceed what the throughput needs, or what was tested, by this factor.
+constexpr double kRoomToGrow = 1.2;
+constexpr double kClearlySlow = 1.3;  // times the allowed latency
 
 constexpr double kFirstOutcomes = 5;
 constexpr double kTurnsInUsualRate = 8;
@@ -68,6 +73,42 @@ RateController::RateController(const Settings& settings, const Learned& learned)
   slots_ = Controller(in_slots(), of_slots, clock_);
 }
 
+RateController::RateController(const Settings& settings, const RateState& state,
+                               base::TimePoint now)
+    : settings_(settings),
+      rate_(settings.bounded(state.rate)),
+      reason_(state.slots.reason),
+      outcome_at_(now - std::min(to_duration(state.slots.since_outcome.value_or(0)), kLongestSpan)),
+      in_flight_(state.in_flight),
+      unloaded_turn_(state.unloaded_turn),
+      slots_(in_slots(), state.slots, clock_),
+      usual_rate_(settings.bounded(state.usual_rate)),
+      usual_use_(state.usual_use) {}
+
+bool RateController::plausible(const RateState& state) {
+  const InFlightState& count = state.in_flight;
+  const std::array values = {count.in_service, count.throughput,   count.latency, count.not_due,
+                             count.due,        count.reported,     state.rate,    state.usual_rate,
+                             state.usual_use,  state.unloaded_turn};
+  return std::ranges::all_of(values, [](double value) { return value >= 0 && value < 1e18; }) &&
+         state.unloaded_turn > kReportDelay / 2;
+}
+
+std::optional<RateState> RateController::state(base::TimePoint now) const {
+  if (!outcome_at_ || pinned_ || reason_ == Reason::kSilence) {
+    return std::nullopt;
+  }
+  RateState state{.slots = slots_.state(clock_),
+                  .in_flight = in_flight_.state(),
+                  .rate = rate_,
+                  .usual_rate = usual_rate_,
+                  .usual_use = usual_use_,
+                  .unloaded_turn = unloaded_turn_};
+  // `clock_` stops while the nodes are idle.
+  state.slots.since_outcome = to_seconds(now - *outcome_at_);
+  return state;
+}
+
 // The slots' ceiling leaves room for a queue, so that the rate can reach its own.
 Settings RateController::in_slots() const {
   const base::Duration acceptable = settings_.acceptable_latency + to_duration(kReportDelay);
@@ -86,6 +127,9 @@ void RateController::report(base::TimePoint now, const Tally& tally, base::Durat
     outcome_at_ = now;
   }
   const double due = in_flight_.add(tally, to_seconds(span));
+  const double allowed = to_seconds(slots_.status(clock_).allowed_latency);
+  tested_.add(in_flight_.requests(), in_flight_.turn() > kClearlySlow * allowed,
+              to_seconds(span) / unloaded_turn_);
   notice_stall(tally, due, to_seconds(span));
   follow_baseline(tally);
 
@@ -151,6 +195,22 @@ void RateController::follow_baseline(const Tally& tally) {
   slots_.rescale(in_slots(), by);
 }
 
+// The slots have headroom that no request has used yet, and a service can lose capacity. A round
+// takes several turns to show either, and meanwhile the rate would keep a long queue filled.
+double RateController::usable_slots() const {
+  const double turn = std::max(unloaded_turn_, to_seconds(in_slots().acceptable_latency));
+  const double needed = in_flight_.throughput() * turn;
+  const double tested = kRoomToGrow * tested_.requests();
+  const double safe = std::max(kRoomToGrow * needed + std::sqrt(needed) + 2, tested);
+  const Status last = slots_.status(clock_);
+  // The service finishes more than it did lately, and in time.
+  const bool growing = needed > tested && in_flight_.turn() <= to_seconds(last.allowed_latency);
+  if (last.unloaded_latency == base::Duration::zero() || growing || in_flight_.requests() <= safe) {
+    return slots_.limit();
+  }
+  return std::min(safe, slots_.limit());
+}
+
 void RateController::choose() {
   // Slots limit themselves when nothing ends. A rate loses the headroom that retries would fill.
   if (unanswered_ >= kFewestMissed &&
@@ -159,7 +219,7 @@ void RateController::choose() {
     reason_ = Reason::kSilence;
     return;
   }
-  const double free = slots_.limit() - in_flight_.requests();
+  const double free = usable_slots() - in_flight_.requests();
   double most = slots_.limit() / unloaded_turn_;
   if (missing_.suggest_stall() ||
       (unanswered_ >= kFewestMissed && silent_for_ > in_flight_.turn())) {

@@ -10,6 +10,8 @@
 #include "adapt/controller.h"
 #include "adapt/in_flight.h"
 #include "adapt/missing_reports.h"
+#include "adapt/rate_state.h"
+#include "adapt/tested_load.h"
 
 namespace brigade::adapt {
 
@@ -19,6 +21,8 @@ class RateController {
   explicit RateController(const Settings& settings);
   // Starts from what a lost leader had learned. Values that make no sense are ignored.
   RateController(const Settings& settings, const Learned& learned);
+  // Continues where another controller was. Requires: plausible(state).
+  RateController(const Settings& settings, const RateState& state, base::TimePoint now);
 
   // What all nodes together counted during `span`. The spans are the controller's clock, because
   // reports do not arrive in step with what they describe.
@@ -37,11 +41,16 @@ class RateController {
   [[nodiscard]] Status status(base::TimePoint now) const;
   // Its limit is the mean of the recent rates.
   [[nodiscard]] Learned learned() const;
+  // Empty unless outcomes move the rate. Then a successor starts from learned().
+  [[nodiscard]] std::optional<RateState> state(base::TimePoint now) const;
+  // False if a value is negative, huge or NaN.
+  [[nodiscard]] static bool plausible(const RateState& state);
 
  private:
   [[nodiscard]] Settings in_slots() const;
   void notice_stall(const Tally& tally, double due, double span);
   void follow_baseline(const Tally& tally);
+  [[nodiscard]] double usable_slots() const;
   void choose();
 
   Settings settings_;
@@ -51,6 +60,7 @@ class RateController {
   std::optional<base::TimePoint> outcome_at_;
 
   InFlight in_flight_;
+  TestedLoad tested_;
   double unloaded_turn_ = kReportDelay;  // seconds for which a request counts if it does not queue
   Tally before_baseline_;
   base::TimePoint clock_;

@@ -42,11 +42,47 @@ void get(Reader from, node::WatchSample& sample, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions options, Builder to, const node::RateProgress& progress) {
+  const adapt::RateState& state = progress.controller;
+  put(options, to.initSlots(), state.slots);
+  to.setInService(state.in_flight.in_service);
+  to.setThroughput(state.in_flight.throughput);
+  to.setLatency(state.in_flight.latency);
+  to.setNotDue(state.in_flight.not_due);
+  to.setDue(state.in_flight.due);
+  to.setReported(state.in_flight.reported);
+  to.setRate(state.rate);
+  to.setUsualRate(state.usual_rate);
+  to.setUsualUse(state.usual_use);
+  to.setUnloadedTurn(state.unloaded_turn);
+  to.setMeanCost(progress.mean_cost);
+}
+template <class Reader>
+void get(Reader from, node::RateProgress& progress, Checks& checks) {
+  adapt::RateState& state = progress.controller;
+  get(from.getSlots(), state.slots, checks);
+  state.in_flight = {.in_service = finite_number(from.getInService(), checks),
+                     .throughput = finite_number(from.getThroughput(), checks),
+                     .latency = finite_number(from.getLatency(), checks),
+                     .not_due = finite_number(from.getNotDue(), checks),
+                     .due = finite_number(from.getDue(), checks),
+                     .reported = finite_number(from.getReported(), checks)};
+  state.rate = finite_number(from.getRate(), checks);
+  state.usual_rate = finite_number(from.getUsualRate(), checks);
+  state.usual_use = finite_number(from.getUsualUse(), checks);
+  state.unloaded_turn = finite_number(from.getUnloadedTurn(), checks);
+  progress.mean_cost = finite_number(from.getMeanCost(), checks);
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::AdaptMemory& memory) {
   to.setTerm(memory.term);
   to.setRound(memory.round);
   to.setUnit(static_cast<std::uint16_t>(memory.unit));
   put(options, to.initLearned(), memory.learned);
+  if (memory.progress) {
+    put(options, to.initProgress(), *memory.progress);
+  }
 }
 template <class Reader>
 void get(Reader from, node::AdaptMemory& memory, Checks& checks) {
@@ -54,6 +90,10 @@ void get(Reader from, node::AdaptMemory& memory, Checks& checks) {
   memory.round = from.getRound();
   memory.unit = checks.choice(from.getUnit(), adapt::Unit::kRate, "unit");
   get(from.getLearned(), memory.learned, checks);
+  memory.progress.reset();
+  if (from.hasProgress()) {
+    get(from.getProgress(), memory.progress.emplace(), checks);
+  }
 }
 
 template <class Builder>
@@ -65,6 +105,7 @@ void put(EncodeOptions options, Builder to, const node::AdaptReport& report) {
   to.setSlots(report.slots);
   put_each(options, to.initSamples(size_of(report.samples)), report.samples);
   put(options, to.initKnown(), report.known);
+  to.setAlarm(report.alarm);
 }
 template <class Reader>
 void get(Reader from, node::AdaptReport& report, Checks& checks) {
@@ -75,6 +116,7 @@ void get(Reader from, node::AdaptReport& report, Checks& checks) {
   report.slots = measured(from.getSlots(), checks);
   get_each(from.getSamples(), report.samples, checks);
   get(from.getKnown(), report.known, checks);
+  report.alarm = measured(from.getAlarm(), checks);
 }
 
 template <class Builder>

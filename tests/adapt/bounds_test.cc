@@ -63,6 +63,16 @@ void mislead(RateController& controller, const Settings& settings, base::Prng& r
         settings, Learned{any_number(rng), any_number(rng), any_number(rng), any_number(rng)});
   } else if (rng.chance(1, 50)) {
     controller.rescale(settings, any_size(rng));
+  } else if (auto state = controller.state({}); state && rng.chance(1, 20)) {
+    for (double* value :
+         {&state->rate, &state->usual_rate, &state->usual_use, &state->unloaded_turn,
+          &state->in_flight.in_service, &state->in_flight.throughput, &state->in_flight.latency,
+          &state->slots.limit}) {
+      *value = rng.chance(1, 8) ? any_number(rng) : *value;
+    }
+    if (RateController::plausible(*state)) {
+      controller = RateController(settings, *state, {});
+    }
   }
   const Tally tally = false_tally(rng, usual_latency);
   for (std::uint64_t copies = rng.below(4); copies > 0; --copies) {
@@ -120,10 +130,16 @@ TEST_CASE("false, missing and repeated reports never move a rate past its floor 
       mislead(controller, settings, rng, usual_latency);
       const double limit = controller.limit();
       const Learned learned = controller.learned();
+      const RateState state = controller.state({}).value_or(RateState{});
+      const InFlightState& count = state.in_flight;
       // A number that is not finite would make the notice unreadable.
       within = within && limit >= settings.floor && limit <= settings.ceiling &&
                std::isfinite(learned.limit + learned.unloaded_latency + learned.variation +
-                             learned.usual_overload_part);
+                             learned.usual_overload_part) &&
+               std::isfinite(count.in_service + count.throughput + count.latency + count.not_due +
+                             count.due + count.reported + state.usual_rate + state.usual_use +
+                             state.unloaded_turn + state.slots.limit + state.slots.peak +
+                             state.slots.allowed_latency);
       reached_floor += limit == settings.floor ? 1 : 0;
       reached_ceiling += limit == settings.ceiling ? 1 : 0;
     }

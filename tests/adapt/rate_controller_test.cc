@@ -226,6 +226,35 @@ TEST_CASE("a successor serves as much as the controller that it learned from") {
   CHECK(RateController(kRate, broken).limit() == 200);
 }
 
+TEST_CASE("a successor that has the state goes on as if the leader had not changed") {
+  Loop kept{.latency = 2};
+  kept.run(100);
+  Loop changed = kept;
+  kept.capacity = changed.capacity = 300;
+  for (int term = 0; term < 40; ++term) {
+    const auto state = changed.controller.state(changed.now);
+    REQUIRE(state);
+    REQUIRE(RateController::plausible(*state));
+    changed.controller = RateController(kRate, *state, changed.now);
+    kept.run(5);
+    changed.run(5);
+  }
+  CHECK(changed.status().probes == kept.status().probes);
+  CHECK(changed.status().probes > 0);
+  CHECK(changed.controller.learned().limit ==
+        doctest::Approx(kept.controller.learned().limit).epsilon(0.1));
+}
+
+TEST_CASE("a crowd does not fill a rate's untested headroom in a service that has no room") {
+  Loop loop{.latency = 2, .demand = 300};
+  loop.run(200);
+  REQUIRE(loop.controller.limit() > 600);
+  loop.demand = 3000;
+  loop.capacity = 300;
+  loop.run(20);
+  CHECK(loop.longest_wait < loop.latency);
+}
+
 TEST_CASE("a pin holds a rate, which adapts from there when the pin ends") {
   Loop loop;
   loop.run(10);

@@ -46,6 +46,14 @@ TEST_CASE("a rate follows the workers nearly as well as slots") {
   CHECK(score.goodput > 92);
 }
 
+TEST_CASE("a rate follows a service whose probes last longer than a leader's term") {
+  const Scenario slow = random_scenario(62);
+  REQUIRE(slow.work > 3);
+  const Score score = run_trial(slow, Contender::kRate, 62);
+  CHECK(score.broken == "");
+  CHECK(score.goodput > 65);
+}
+
 TEST_CASE("without a cluster, the controllers keep most of the oracle's goodput in random worlds") {
   constexpr int kWorlds = 12;
   double slots = 0;

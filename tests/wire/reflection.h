@@ -43,6 +43,8 @@ inline constexpr std::size_t kFields<adapt::State> = 18;
 template <>
 inline constexpr std::size_t kFields<adapt::Status> = 9;
 template <>
+inline constexpr std::size_t kFields<node::AdaptMemory> = 5;
+template <>
 inline constexpr std::size_t kFields<node::HandedSlots> = 4;
 template <>
 inline constexpr std::size_t kFields<node::KeyRecord> = 5;

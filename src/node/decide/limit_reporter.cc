@@ -110,7 +110,26 @@ bool LimitReporter::report(std::string_view limit, std::span<const Completion> e
   for (const Completion& one : ended) {
     add_outcome(local->report.tally, one, local->notice.allowed_latency);
   }
+  brake(*local, now);
   return true;
+}
+
+void LimitReporter::brake(Local& local, Instant now) {
+  const AdaptNotice& notice = local.notice;
+  if (notice.reason == adapt::Reason::kOverride || local.settings.shadow) {
+    return;
+  }
+  const auto action = local.brake.look(local.report.tally, notice.present, notice.allowed_latency,
+                                       notice.memory.learned);
+  if (action != adapt::Brake::Action::kNone) {
+    apply_notice(notice.limit, local, now);
+  }
+  if (action == adapt::Brake::Action::kAlarm) {
+    send(ShardMap::home_of(notice.limit, node_.config.shards), {{.limit = notice.limit,
+                                                                 .tally = local.report.tally,
+                                                                 .known = notice.memory,
+                                                                 .alarm = local.brake.part()}});
+  }
 }
 
 void LimitReporter::watched(std::string_view service, const WatchSample& sample, Instant now) {
@@ -151,6 +170,13 @@ void LimitReporter::count_slots(const std::string& limit, Local& local, Instant 
 
 // ---- the leader ----
 
+void LimitReporter::send(ShardId shard, std::vector<AdaptReport> reports) {
+  node_.outbox.send_to_leader(shard, AdaptReports{.shard = shard,
+                                                  .boot = node_.config.boot.low,
+                                                  .sequence = ++sequence_,
+                                                  .all = std::move(reports)});
+}
+
 void LimitReporter::run(Instant now) {
   if (now.slow < due_) {
     return;
@@ -161,12 +187,6 @@ void LimitReporter::run(Instant now) {
   }
   bool any_busy = false;
   std::map<ShardId, std::vector<AdaptReport>> reports;
-  const auto send = [&](ShardId shard, std::vector<AdaptReport> all) {
-    node_.outbox.send_to_leader(shard, AdaptReports{.shard = shard,
-                                                    .boot = node_.config.boot.low,
-                                                    .sequence = ++sequence_,
-                                                    .all = std::move(all)});
-  };
   for (auto& [limit, local] : locals_) {
     if (local.settings.unit == adapt::Unit::kSlots) {
       count_slots(limit, local, now);
@@ -186,6 +206,9 @@ void LimitReporter::run(Instant now) {
       report.span = busy ? std::max(now.slow - local.reported_at, Duration(1)) : Duration::zero();
       report.known = local.notice.memory;
       local.reported_at = now.slow;
+      if (local.brake.release()) {
+        apply_notice(limit, local, now);
+      }
     }
   }
   for (auto& [shard, all] : reports) {
@@ -219,8 +242,9 @@ void LimitReporter::apply_notice(const std::string& limit, Local& local, Instant
     return cap_slots(node_, limit, notice.present, notice.reason, now.slow);
   }
   const bool pinned = notice.reason == adapt::Reason::kOverride;
-  const double rate =
-      std::max(notice.present, pinned ? kSmallestFactor * settings.ceiling : settings.floor);
+  const double rate = pinned
+                          ? std::max(notice.present, kSmallestFactor * settings.ceiling)
+                          : std::max(std::min(notice.present, local.brake.most()), settings.floor);
   local.factor = rate / settings.ceiling;
   if (node_.config.rules.bug != Bug::kFactorAboveOne) {
     local.factor = std::min(local.factor, 1.0);

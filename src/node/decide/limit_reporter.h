@@ -1,6 +1,6 @@
 // A node's side of the reports about adaptive rates and watched services (protocol 10.2). It counts
 // requests and outcomes, sends the sums to the leader of each limit's shard, and keeps the leader's
-// latest notice.
+// latest notice. If it sees overload in between, it brakes.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "adapt/brake.h"
 #include "node/decide/local_limits.h"
 #include "node/decide/price.h"
 #include "node/decide/quota_limits.h"
@@ -26,6 +28,7 @@ class LimitReporter {
     std::string watch = {};
     AdaptNotice notice = {};
     double factor = 1;  // of a rate: its present part of the declared one
+    adapt::Brake brake = {};
     Pacer pacer = {};
     std::uint32_t paced = 0;  // requests that wait for the pacer
 
@@ -67,6 +70,8 @@ class LimitReporter {
  private:
   void follow(const bucket::LimitSpec& spec, Instant now);
   void apply_notice(const std::string& limit, Local& local, Instant now);
+  void brake(Local& local, Instant now);
+  void send(ShardId shard, std::vector<AdaptReport> reports);
   void keep_busy(Local& local, Instant now);
   void count_proxies(const std::string& limit, Local& local, Instant now);
   void count_slots(const std::string& limit, Local& local, Instant now);

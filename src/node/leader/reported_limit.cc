@@ -17,6 +17,8 @@ constexpr base::Duration kShortestSample = base::milliseconds(190);
 constexpr base::Duration kUsualSample = base::milliseconds(250);
 
 constexpr double kRequestsInMeanCost = 500;
+constexpr double kSmallestMeanCost = 1e-6;
+constexpr double kLargestMeanCost = 1e12;
 constexpr double kCostTolerance = 0.03;
 // Of a pause, a round counts only the time of so many requests at the limit. Otherwise a crowd that
 // follows a quiet hour would look like a trickle.
@@ -58,6 +60,11 @@ bool ReportedLimit::add(base::NodeId from, const AdaptReport& report, base::Time
       observe(*cycle, now);
     }
   }
+  if (report.alarm > 0 && report.alarm < alarm_.part) {
+    alarm_ = {
+        .part = report.alarm,
+        .reason = report.tally.overload > 0 ? adapt::Reason::kOverload : adapt::Reason::kLatency};
+  }
   if (!report.samples.empty() && !watchers_.service().empty()) {
     watchers_.add(from, report.samples.back(), now);
     observe_service(now);
@@ -79,11 +86,23 @@ void ReportedLimit::recall(const AdaptMemory& memory, base::TimePoint now) {
   adapt::Learned learned = memory.learned;
   learned.limit = present_ / mean_cost_;
   controller_ = adapt::RateController(in_requests(), learned);
+  if (memory.progress && settings_.unit == adapt::Unit::kRate) {
+    continue_from(*memory.progress, now);
+  }
   pin_controller();
   restart_watch_rule();
   if (settings_.unit == adapt::Unit::kSlots) {
     sampled_at_ = now;  // the cap must not be lifted before this leader's first sample
   }
+}
+
+// The rounds and probes of a slow service can last longer than a leader's term.
+void ReportedLimit::continue_from(const RateProgress& progress, base::TimePoint now) {
+  if (!adapt::RateController::plausible(progress.controller)) {
+    return;
+  }
+  mean_cost_ = std::clamp(progress.mean_cost, kSmallestMeanCost, kLargestMeanCost);
+  controller_ = adapt::RateController(in_requests(), progress.controller, now);
 }
 
 void ReportedLimit::observe(const ReportCycles::Cycle& cycle, base::TimePoint now) {
@@ -95,6 +114,7 @@ void ReportedLimit::observe(const ReportCycles::Cycle& cycle, base::TimePoint no
   if (settings_.unit == adapt::Unit::kSlots) {
     return;  // their owners see the outcomes themselves
   }
+  alarm_ = {};
   follow_costs(cycle);
   const base::Duration pause =
       std::min(cycle.idle_before, adapt::to_duration(kRequestsInPause * mean_cost_ / present_));
@@ -110,7 +130,8 @@ void ReportedLimit::follow_costs(const ReportCycles::Cycle& cycle) {
   const double kept = std::exp(-cycle.tally.admitted / kRequestsInMeanCost);
   recent_cost_ = kept * recent_cost_ + cycle.admitted_cost;
   recent_requests_ = kept * recent_requests_ + cycle.tally.admitted;
-  const double mean = std::clamp(recent_cost_ / recent_requests_, 1e-6, 1e12);
+  const double mean =
+      std::clamp(recent_cost_ / recent_requests_, kSmallestMeanCost, kLargestMeanCost);
   if (std::abs(mean / mean_cost_ - 1) > kCostTolerance) {
     const double before = std::exchange(mean_cost_, mean);
     controller_.rescale(in_requests(), before / mean);
@@ -141,8 +162,8 @@ void ReportedLimit::choose(base::TimePoint now) {
   double limit = settings_.unit == adapt::Unit::kSlots ? settings_.ceiling : present_;
   adapt::Reason reason = adapt::Reason::kSettings;
   if (by_outcomes) {
-    limit = controller_.limit() * mean_cost_;
-    reason = controller_.status(now).reason;
+    limit = rate_by_outcomes();
+    reason = alarm_.part < 1 ? alarm_.reason : controller_.status(now).reason;
   }
   if (by_samples && (!by_outcomes || watch_rule_.limit() < limit)) {
     limit = watch_rule_.limit();
@@ -162,6 +183,10 @@ void ReportedLimit::choose(base::TimePoint now) {
       controller_.rescale(in_requests(), present_ / mean_cost_ / controller_.limit());
     }
   }
+}
+
+double ReportedLimit::rate_by_outcomes() const {
+  return controller_.limit() * mean_cost_ * alarm_.part;
 }
 
 bool ReportedLimit::outcomes_count(base::TimePoint now) const {
@@ -194,18 +219,22 @@ AdaptNotice ReportedLimit::notice_for(base::NodeId node, base::TimePoint now) co
   const adapt::Status status = controller_.status(now);
   adapt::Learned learned = controller_.learned();
   // A successor must not take a swing of the controller's rate for the limit.
-  const bool swings =
-      !pin_ && outcomes_count(now) && present_ > 0.999 * controller_.limit() * mean_cost_;
+  const bool swings = !pin_ && outcomes_count(now) && present_ > 0.999 * rate_by_outcomes();
   learned.limit = swings ? learned.limit * mean_cost_ : present_;
   if (reason_ == adapt::Reason::kStart) {
     learned = {};  // a successor starts anew too
   }
-  return {.limit = {},
-          .present = present_,
-          .reason = reason_,
-          .portion = cycles_.portion_of(node),
-          .allowed_latency = status.allowed_latency,
-          .memory = {.term = term_, .unit = settings_.unit, .learned = learned}};
+  std::optional<RateProgress> progress;
+  if (const auto state = controller_.state(now); state && swings) {
+    progress = RateProgress{.controller = *state, .mean_cost = mean_cost_};
+  }
+  return {
+      .limit = {},
+      .present = present_,
+      .reason = pin_ ? adapt::Reason::kOverride : reason_,
+      .portion = cycles_.portion_of(node),
+      .allowed_latency = status.allowed_latency,
+      .memory = {.term = term_, .unit = settings_.unit, .learned = learned, .progress = progress}};
 }
 
 // At its floor a limit keeps trying small steps up.

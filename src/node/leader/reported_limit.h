@@ -41,6 +41,7 @@ class ReportedLimit {
   };
 
   void recall(const AdaptMemory& memory, base::TimePoint now);
+  void continue_from(const RateProgress& progress, base::TimePoint now);
   void observe(const ReportCycles::Cycle& cycle, base::TimePoint now);
   void follow_costs(const ReportCycles::Cycle& cycle);
   void observe_service(base::TimePoint now);
@@ -48,6 +49,8 @@ class ReportedLimit {
   void restart_watch_rule();
   void pin_controller();
   [[nodiscard]] adapt::Settings in_requests() const;
+  // In tokens per second.
+  [[nodiscard]] double rate_by_outcomes() const;
   [[nodiscard]] bool outcomes_count(base::TimePoint now) const;
 
   adapt::Settings settings_;
@@ -66,6 +69,11 @@ class ReportedLimit {
   double recent_cost_ = 0;  // decaying sums
   double recent_requests_ = 0;
   adapt::RateController controller_;
+  // The hardest brake that a node has told of since the last cycle.
+  struct Alarm {
+    double part = 1;
+    adapt::Reason reason = adapt::Reason::kLatency;
+  } alarm_;
 
   ServiceWatchers watchers_;
   adapt::WatchRule watch_rule_;

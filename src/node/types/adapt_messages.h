@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "adapt/controller.h"
+#include "adapt/rate_state.h"
 #include "adapt/watch_rule.h"
 #include "base/ids.h"
 #include "base/time.h"
@@ -30,12 +32,20 @@ struct WatchSample {
   adapt::ServiceLoad load = {};
 };
 
+// Where the controller of a rate is. It counts requests, each of the mean cost.
+struct RateProgress {
+  adapt::RateState controller;
+  double mean_cost = 1;
+};
+
 // What a leader has learned of a limit. Nodes keep the latest and tell it to the next leader.
 struct AdaptMemory {
   std::uint64_t term = 0;  // 0: nothing is known
   std::uint64_t round = 0;
   adapt::Unit unit = adapt::Unit::kRate;
   adapt::Learned learned = {};
+  // Only while outcomes move a rate. A leader that gets none starts from `learned`.
+  std::optional<RateProgress> progress = {};
 
   [[nodiscard]] bool newer_than(const AdaptMemory& other) const {
     return term != other.term ? term > other.term : round > other.round;
@@ -44,13 +54,15 @@ struct AdaptMemory {
 
 struct AdaptReport {
   std::string limit;
-  // The time that the counts cover. 0: the node is idle, and only asks for a notice.
+  // The time that the counts cover. 0: they count for nothing. The node is idle and only asks for a
+  // notice, or it raises an alarm with the outcomes that its next report will count.
   base::Duration span{0};
   adapt::Tally tally = {};
   double admitted_cost = 0;
   double slots = 0;  // the most that one bucket had in use, in the shards that the node leads
   std::vector<WatchSample> samples = {};  // since the last report
   AdaptMemory known = {};
+  double alarm = 0;  // the part of the rate to which the node has braked; 0: this is no alarm
 };
 struct AdaptReports {
   base::ShardId shard;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "adapt/brake.h"
 #include "bucket/limit_spec.h"
 #include "node/decide/price.h"
 #include "node/leader/reported_limit.h"
@@ -36,7 +37,7 @@ class QuickSlots final : public Alone {
   std::uint32_t open_ = 0;
 };
 
-// The nodes share one bucket, and each has a pacer.
+// The nodes share one bucket, and each has a pacer and a brake.
 class QuickRate final : public Alone {
  public:
   QuickRate(const Scenario& scenario, std::uint64_t seed);
@@ -47,10 +48,15 @@ class QuickRate final : public Alone {
  private:
   struct Node {
     node::Pacer pacer;
+    adapt::Brake brake;
     adapt::Tally tally;
   };
 
+  [[nodiscard]] double rate_at(const Node& at) const;
   bool admits(Node& at);
+  void ended(std::size_t number, bool ok, double latency);
+  void send(std::size_t number, const node::AdaptReport& report);
+  void pace(Node& at);
   void report(std::size_t number);
 
   bucket::LimitSpec spec_;
@@ -58,7 +64,7 @@ class QuickRate final : public Alone {
   node::ReportedLimit limit_;
   std::vector<Node> nodes_;
   Pace bucket_;
-  double rate_ = 0;
+  node::AdaptNotice notice_;
 };
 
 }  // namespace brigade::sim::adaptive

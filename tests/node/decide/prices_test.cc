@@ -112,6 +112,55 @@ TEST_CASE("false outcomes reach the floor or the ceiling, and no further") {
   CHECK(flood(bucket::Outcome::kOverload) == doctest::Approx(2));
 }
 
+// Just after a report, so that the next one is far.
+void report_errors(Alone& alone, const char* limit, std::size_t errors) {
+  alone.pass(base::grid_before(alone.now().slow, base::milliseconds(100)) +
+             base::milliseconds(110) - alone.now().slow);
+  std::vector<Completion> ended(errors, {.outcome = bucket::Outcome::kOverload});
+  ended.resize(10, {.outcome = bucket::Outcome::kOk, .latency = base::milliseconds(5)});
+  REQUIRE(alone.node().report(limit, ended, alone.now()));
+}
+
+TEST_CASE("a node that sees overload admits less at once, until its next report") {
+  Alone alone;
+  alone.declare({adapting("api", 200, 2000)});
+  tell_rate(alone, "api", 100);
+  const auto price = [&] { return alone.node().price(of("api", 1)).as_double(); };
+  report_errors(alone, "api", 5);
+  CHECK(price() == doctest::Approx(8));
+  tell_rate(alone, "api", 200);  // the leader knows nothing of it yet
+  CHECK(price() == doctest::Approx(8));
+  alone.run(100);
+  CHECK(price() == doctest::Approx(1));
+
+  tell_rate(alone, "api", 4);
+  report_errors(alone, "api", 10);
+  CHECK(price() == doctest::Approx(100));  // the floor
+}
+
+TEST_CASE("the leader hears of a hard brake before the next report") {
+  Alone alone;
+  alone.declare({adapting("api", 200, 2000)});
+  report_errors(alone, "api", 5);
+  alone.run(5);
+  CHECK(status_of(alone).limit == doctest::Approx(2.5));
+  CHECK(status_of(alone).reason == adapt::Reason::kOverload);
+  CHECK_FALSE(status_of(alone).since_outcome);  // the report will count them, and only once
+  alone.run(400);
+  CHECK(status_of(alone).since_outcome);
+  CHECK(status_of(alone).limit > 2.5);
+}
+
+TEST_CASE("a node does not brake under a pin") {
+  Alone alone;
+  alone.declare({adapting("api", 200, 2000)});
+  const AdaptNotice pinned{
+      .limit = "api", .present = 100, .reason = adapt::Reason::kOverride, .memory = {.term = 1000}};
+  alone.node().received(kSelf, AdaptNotices{.all = {pinned}}, alone.now());
+  report_errors(alone, "api", 10);
+  CHECK(alone.node().price(of("api", 1)).as_double() == doctest::Approx(2));
+}
+
 TEST_CASE("only a limit whose rate adapts takes reports, and a settlement is one") {
   Alone alone;
   alone.declare({adapting("api", 200, 2000), limit("fixed", 100)});
