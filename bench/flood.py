@@ -24,14 +24,15 @@ class Kind:
     request: Callable[[str], bytes]
     decided: tuple[bytes, ...] = ()
     settles: bool = False
+    keys: int = KEYS
 
 
-def redis(command: str, reply: bytes = b"*5\r\n", settles: bool = False) -> Kind:
+def redis(command: str, reply: bytes = b"*5\r\n", settles: bool = False, keys: int = KEYS) -> Kind:
     def request(key: str) -> bytes:
         words = command.format(key=key).encode().split()
         return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
-    return Kind(request, (reply,), settles)
+    return Kind(request, (reply,), settles, keys)
 
 
 def http(limit: str) -> Kind:
@@ -121,7 +122,7 @@ class Flood(contextlib.ExitStack):
         super().__init__()
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-        requests = [kind.request(f"user:{i}") for i in range(KEYS)]
+        requests = [kind.request(f"user:{i % kind.keys}") for i in range(KEYS)]
         self.batches = itertools.cycle([requests[i:i + depth] for i in range(0, KEYS, depth)])
         self.poll = self.enter_context(select.epoll())
         self.all: dict[int, Connection] = {}

@@ -26,6 +26,8 @@ KINDS = {
     "throttle": flood.redis("CL.THROTTLE {key} 99 100 60"),
     "paid": flood.redis("BRIGADE.ACQUIREALL pace AND calls EACH KEY {key}", b"*7\r\n"),
     "slots": flood.redis("BRIGADE.ACQUIRE jobs KEY {key}", settles=True),
+    # Slots whose settlements wait in a pipeline pile up. With many keys, nearly each then needs a higher mark in the log.
+    "slots100": flood.redis("BRIGADE.ACQUIRE large KEY {key}", settles=True, keys=100),
     "http": flood.http("calls"),
     "envoy": flood.envoy("edge", "client"),
 }
@@ -33,6 +35,7 @@ LIMITS = [
     {"name": "pace", "per": "key", "rate": "5000/s", "burst": 5000},
     {"name": "calls", "per": "key", "window": "month", "burst": 1_000_000, "mode": "strict"},
     {"name": "jobs", "per": "key", "in_flight": 100},
+    {"name": "large", "per": "key", "in_flight": 10_000},
 ]
 RULES = "domain: edge\ndescriptors: [{key: client, rate_limit: {unit: minute, requests_per_unit: 100}}]\n"
 
