@@ -93,9 +93,10 @@ base::Duration SharedLimit::refill_time(Tokens cost, std::size_t index, Instant 
   if (reserve_of(index) > 0 || spec.lend.reserve > Tokens{}) {
     const Tokens here = std::max(Tokens{}, floor_of(index) - share_.bucket().level());
     Tokens elsewhere = borrower_.below_reserves(reserve_of(index), spec.lend.reserve);
-    if (here > floor_of(index).scaled(1, 8)) {
+    const Tokens theirs = spec.burst.scaled(reserve_of(index), 1000) - floor_of(index);
+    if (floor_of(index) > Tokens{} ? here > floor_of(index).scaled(1, 8)
+                                   : elsewhere > theirs.scaled(1, 8)) {
       // A higher class is spending the reserve. It may have emptied peers since they were heard.
-      const Tokens theirs = spec.burst.scaled(reserve_of(index), 1000) - floor_of(index);
       elsewhere = std::max(elsewhere, theirs);
     }
     before = std::max(before, queue_.cost() + std::min(spec.burst, here + elsewhere));
