@@ -135,6 +135,16 @@ struct Machine {
   std::map<std::size_t, TimePoint> last_arrival;  // by sender, of those in other regions
   Duration wall_ahead{0};                         // of true time
   node::WallClock wall_clock;                     // what it showed last
+  // Its node's agreed time (protocol 8.9), and when the node last took another one. Slow line.
+  node::WallClock agreed;
+  base::TimePoint agreed_since;
+
+  void note_agreed(const node::WallClock& present, base::Instant now) {
+    if (present.read_ms != agreed.read_ms || present.read_at != agreed.read_at) {
+      agreed = present;
+      agreed_since = now.slow;
+    }
+  }
   TimePoint wakes = base::kNever;
   bool committing = false;
   std::vector<node::GroupWrite> to_write;  // waits for the commit that is under way

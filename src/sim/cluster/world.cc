@@ -153,6 +153,7 @@ void World::settle(Machine& machine) {
   node::Actions actions = std::move(actions_);
   actions.clear();
   machine.node->settle(now, actions);
+  machine.note_agreed(machine.node->agreed_time(), now);
   perform(machine, actions, now);
   actions_ = std::move(actions);
   if (machine.node->left() || machine.node->removed()) {

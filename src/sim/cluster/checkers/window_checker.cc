@@ -32,7 +32,7 @@ void WindowChecker::check_admission(const Bucket& bucket, TimePoint asked) {
   const node::KeyHash key = keys.hash(bucket.key);
   for (const Machine* machine : scene_.machines()) {
     const Process& process = machine->node;
-    if (!process || !machine->wall_clock.known()) {
+    if (!process || !machine->agreed.known()) {
       continue;
     }
     const Instant now = scene_.clock(*machine);
@@ -50,11 +50,11 @@ void WindowChecker::check_admission(const Bucket& bucket, TimePoint asked) {
     }
     // A counter's answer may wait for the log, so only the time of the request says what it knew.
     const Duration waited = store.has_counters(bucket.limit) ? scene_.now() - asked : Duration{0};
-    if (now.slow - waited < machine->wall_clock.read_at) {
+    if (now.slow - waited < machine->agreed_since) {
       continue;
     }
     const auto shown = config->spec.calendar().at(
-        machine->wall_clock.ms_at({.slow = now.slow - waited, .fast = now.fast}));
+        machine->agreed.ms_at({.slow = now.slow - waited, .fast = now.fast}));
     if (is_later_date(shown.number, *logged)) {
       scene_.fail(machine->name + " admitted of " + bucket.limit +
                   " in a window that it has not logged");
