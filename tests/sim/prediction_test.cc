@@ -81,8 +81,8 @@ TEST_CASE("the comparison of prediction follows a series") {
 
 TEST_CASE("where reacting is slow, a periodic job is refused or waits half as often") {
   for (const PredictionSetting& setting : prediction_settings()) {
-    if (setting.job_period > Duration::zero() && !setting.name.starts_with("jobs, one site") &&
-        !setting.name.starts_with("jobs each minute")) {
+    const bool is_far = setting.round_trip > base::milliseconds(100);
+    if (setting.job_period > (is_far ? Duration::zero() : base::seconds(60))) {
       CAPTURE(setting.name);
       const PredictionRun on = run_prediction(setting, {}, 1, true);
       const PredictionRun off = run_prediction(setting, {}, 1, false);
