@@ -176,6 +176,8 @@ struct StrictBatch {
     noRoom @11 :Bool;
     priority @12 :Text;
     onlyCounts @13 :Bool;
+    call @14 :Common.CallName;
+    report @15 :Common.UseReport;  # null: it is none
   }
   struct Settle {
     ledger @0 :Common.LedgerId;
@@ -184,6 +186,8 @@ struct StrictBatch {
     actual @3 :Int64;
     holder @4 :UInt64;
     cost @5 :Int64;
+    call @6 :Common.CallName;
+    settler @7 :UInt64;
   }
 }
 
@@ -322,6 +326,12 @@ struct Reservation {
   drawn @15 :Common.Drawn;
   calendar @16 :UInt16;
   onlyUse @17 :Bool;
+  open @18 :Bool;
+  newTerms @19 :Bool;
+  call @20 :Common.CallName;
+  keyText @21 :Data;
+  settler @22 :UInt64;
+  overdraft @23 :Int64;
 }
 
 # Where to look, as a walk through the records has it.
@@ -454,10 +464,14 @@ enum Excess {
   billed @1;
   unbilled @2;
   unreserved @3;
+  taken @4;
 }
 
 struct Settled {
   conflict @0 :Bool;
   refunded @1 :Int64;
   excess @2 :Excess;
+  overdraft @3 :Int64;
+  unknown @4 :Bool;
+  limit @5 :Text;
 }

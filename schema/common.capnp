@@ -168,6 +168,31 @@ struct Purse {
   previous @3 :Drawn;
   advanced @4 :Int64;
   previousAdvanced @5 :Int64;
+  calls @6 :OpenUse;  # null: all its fields are zero
+  creditNotices @7 :UInt16;
+  creditNoticed @8 :Bool;
+}
+
+struct OpenUse {
+  open @0 :Int64;
+  previousOpen @1 :Int64;
+  uncharged @2 :Int64;
+  previousUncharged @3 :Int64;
+  unpaid @4 :Int64;
+  revoked @5 :Drawn;
+}
+
+# One call of a quota. As a field, null means that the owner does not keep the call.
+struct CallName {
+  number @0 :UInt64;
+  user @1 :UInt64;
+}
+
+struct UseReport {
+  used @0 :Int64;
+  age @1 :Int64;
+  uncharged @2 :Bool;
+  window @3 :Int64;
 }
 
 struct Plan {

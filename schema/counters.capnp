@@ -78,6 +78,10 @@ struct CounterPast {
   plan @2 :UInt32;
   began @3 :FormerWindow;
   previousBegan @4 :FormerWindow;
+  hasFormer @5 :Bool;
+  formerQuota @6 :Int64;
+  formerPlan @7 :UInt32;
+  refusedQuota @8 :Int64;
 }
 
 struct KeyCounter {
@@ -101,6 +105,7 @@ struct KeyCounter {
   calendar @17 :UInt16;
   past @18 :CounterPast;  # null: none
   noticed @19 :UInt16;
+  rearmed @20 :UInt8;
 }
 
 struct CounterPage {
@@ -166,6 +171,7 @@ struct Notice {
   window @8 :Common.Window;
   windowStart @9 :Common.WindowStart;
   windowNumber @10 :Int64;
+  round @11 :UInt16;
 }
 
 struct NoticesQuery {

@@ -321,6 +321,7 @@ struct DecisionReply {
   term @19 :UInt64;
   windowLeft @20 :Int64;
   advance @21 :Advances.AdvanceGrant;  # null: none
+  call @22 :UInt64;
 }
 
 struct DecisionRequests {
@@ -359,6 +360,8 @@ struct DecisionRequests {
     onlyCounts @22 :Bool;
     advance @23 :Advances.AdvanceAsk;  # null: it is a client's request
     sent @24 :Int64;
+    call @25 :Common.CallName;
+    report @26 :Common.UseReport;  # null: it is none
   }
 }
 
@@ -379,6 +382,9 @@ struct SettlementRequest {
   keyText @9 :Data;
   hasMelted @10 :Bool;
   melted @11 :Int64;
+  call @12 :Common.CallName;
+  settler @13 :UInt64;
+  forgets @14 :Bool;
 }
 
 struct SettlementReply {

@@ -88,6 +88,7 @@ struct MetaRecord {
   version @4 :UInt16 = 1;
   restore @5 :RestoreState;  # null: there was none
   seed @6 :KeySeed;
+  callsForgotten @7 :Int64;
 }
 
 struct RestoreState {
@@ -165,4 +166,25 @@ struct StrictIdRecord {
   refused @4 :Bool;
   overdraft @5 :Int64;
   drawn @6 :Common.Drawn;
+  call @7 :UInt64;
+  cost @8 :Int64;
+  end @9 :CallEnd;  # null: all its fields are zero
+}
+
+struct CallEnd {
+  by @0 :By;
+  repeated @1 :Bool;
+  onlyUse @2 :Bool;
+  used @3 :Int64;
+  refunded @4 :Int64;
+  settler @5 :UInt64;
+  age @6 :Int64;
+
+  enum By {
+    nobody @0;
+    node @1;
+    settlement @2;
+    report @3;
+    lapse @4;
+  }
 }

@@ -25,26 +25,31 @@ Gateway::Gateway(host::Clock& clock, GatewayCalls calls)
 
 // Take, then read the clock: what died with its session meanwhile is not given out. A bucket of
 // this node's own died with it; one that it keeps as a shard's leader may live on, charged.
-inline void Gateway::check_still_valid(node::Decision& decision, base::TimePoint fast) {
+inline void Gateway::check_still_valid(node::Decision& decision, node::Ticket ticket,
+                                       base::TimePoint fast) {
   if (!decision.admitted() || fast < decision.valid_until) {
     return;
   }
   const bool own = decision.each.empty() && (decision.source == node::Source::kLocal ||
                                              decision.source == node::Source::kBorrowed);
   decision.verdict = own ? node::Verdict::kNoRights : node::Verdict::kUncertain;
-  free_slots(decision);
+  give_back(decision, ticket);
 }
 
-void Gateway::free_slots(const node::Decision& decision) {
+void Gateway::give_back(const node::Decision& decision, node::Ticket ticket) {
+  node_->abandon(ticket, clock_.now());
   for (const node::Decision& one :
        decision.each.empty() ? std::span(&decision, 1) : std::span(decision.each)) {
-    if (one.reservation.is_slot()) {
+    // Another request may have been told of an id, and settles it.
+    if (one.reservation.is_slot() ||
+        (one.reservation.is_kept() &&
+         !node::is_clients({one.reservation.node, one.reservation.boot}))) {
       node_->settle_reservation(
           {.id = one.reservation, .actual = node::Tokens(), .outcome = bucket::Outcome::kIgnore},
           next_ticket_++, clock_.now());
-      calls_.touch();
     }
   }
+  calls_.touch();
 }
 
 // ---- requests ----
@@ -129,7 +134,7 @@ std::optional<node::Decision> Gateway::decide(const RequestContext& context, std
   if (decision) {
     last_ = clock_.now();
     calls_.schedule_turn(last_.slow);
-    check_still_valid(*decision, last_.fast);
+    check_still_valid(*decision, context.ticket, last_.fast);
     count(context.protocol, *decision, last_.slow - context.arrived, parts, part);
   } else {
     park(context, parts, part);
@@ -193,7 +198,8 @@ std::optional<node::SettleReply> Gateway::settle(const node::SettleRequest& requ
                                                  std::uint64_t token) {
   page_.invalidate();
   if (node_ == nullptr) {
-    return node::SettleReply{.verdict = node::SettleVerdict::kNoWay};
+    return node::SettleReply{.verdict = request.report ? node::SettleVerdict::kUnavailable
+                                                       : node::SettleVerdict::kNoWay};
   }
   calls_.touch();
   const node::Ticket ticket = next_ticket_++;
@@ -220,6 +226,12 @@ std::optional<Gateway::Waiting> Gateway::end_wait(node::Ticket ticket) {
 
 void Gateway::deliver(const std::vector<node::SettleAnswer>& answers) {
   for (const node::SettleAnswer& answer : answers) {
+    if (const std::string& limit = answer.reply.uncharged_by;
+        !limit.empty() && warned_uncharged_.insert(limit).second) {
+      log_warning({limit,
+                   ": a call used more than it had reserved. That is billed, but takes no "
+                   "quota, credit or overage: declare `overdraft: charge`"});
+    }
     if (const auto waiting = end_wait(answer.ticket)) {
       waiting->receiver->settled(waiting->token, answer.reply);
     }
@@ -230,12 +242,12 @@ void Gateway::deliver(std::vector<node::Answer>& answers) {
   for (node::Answer& answer : answers) {
     const auto ended = end_wait(answer.ticket);
     if (!ended) {
-      free_slots(answer.decision);
+      give_back(answer.decision, answer.ticket);
       continue;
     }
     const Waiting& waiting = *ended;
     const base::Instant now = clock_.now();
-    check_still_valid(answer.decision, now.fast);
+    check_still_valid(answer.decision, answer.ticket, now.fast);
     count(waiting.protocol, answer.decision, now.slow - waiting.arrived, waiting.parts.size(),
           [&](std::size_t i) { return Part(waiting.parts[i].first, waiting.parts[i].second); });
     waiting.receiver->decided(waiting.token, answer.decision);

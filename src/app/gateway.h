@@ -131,9 +131,9 @@ class Gateway final : public api::DecisionService {
 
   [[nodiscard]] bool may_turn_away(const node::AcquireRequest& request, bool alone) const;
   node::Decision turned_away(api::Protocol protocol, std::string_view limit);
-  // Nobody will be told of this admission, so nobody else would settle its slots.
-  void free_slots(const node::Decision& decision);
-  void check_still_valid(node::Decision& decision, base::TimePoint fast);
+  // Nobody will be told of this admission, so nobody else would settle its slots and its calls.
+  void give_back(const node::Decision& decision, node::Ticket ticket);
+  void check_still_valid(node::Decision& decision, node::Ticket ticket, base::TimePoint fast);
   // The wait for this answer is over; nothing when nobody waits.
   std::optional<Waiting> end_wait(node::Ticket ticket);
   RequestContext context(api::Protocol protocol, api::DecisionReceiver& receiver,
@@ -167,6 +167,7 @@ class Gateway final : public api::DecisionService {
   std::map<std::pair<api::Protocol, std::string>, base::TimePoint>
       warn_again_;  // of refused clients
   base::TimePoint warn_undecided_again_{};
+  std::set<std::string> warned_uncharged_;
   std::map<std::string, base::TimePoint, std::less<>> warn_not_offered_again_;  // by limit
   std::map<std::string, base::TimePoint> replaced_at_;                          // by limit
 };

@@ -1,7 +1,6 @@
 #include "bucket/counter.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "base/int128.h"
 
@@ -9,9 +8,6 @@ namespace brigade::bucket {
 namespace {
 
 using base::Tokens;
-
-constexpr std::uint16_t kWholeQuota = 100;  // percent
-constexpr int kNearlyGone = 10;             // a quota of which one such part is left
 
 Tokens countable(Tokens amount) {
   return std::clamp(amount, Tokens{}, Tokens::micro(Tokens::kMaxMicro));
@@ -24,6 +20,20 @@ Tokens withheld_of(const Counter& counter, Tokens quota, const CounterAge& age) 
 // Below zero if the key has spent more than its present quota.
 Tokens level_of(const Counter& counter, Tokens quota, const CounterAge& age) {
   return quota - counter.spent - withheld_of(counter, quota, age);
+}
+
+// The purse in a later window. `follows`: it is the next one.
+Purse rolled(const Purse& last, bool follows) {
+  Purse next{.credit = last.credit,
+             .credit_noticed = last.credit_noticed && last.credit > Tokens{}};
+  if (follows) {
+    next.previous = last.drawn;
+    next.previous_advanced = last.advanced;
+    next.calls = {.previous_open = last.calls.open,
+                  .previous_uncharged = last.calls.uncharged,
+                  .revoked = {.credit = std::min(last.calls.revoked.credit, last.calls.open)}};
+  }
+  return next;
 }
 
 }  // namespace
@@ -49,9 +59,7 @@ Counter Counter::at(const CounterAge& age) const {
       next.past.set({.previous_began = past->began});
     }
     if (purse) {
-      next.purse.set({.credit = purse->credit,
-                      .previous = follows ? purse->drawn : Drawn(),
-                      .previous_advanced = follows ? purse->advanced : Tokens{}});
+      next.purse.set(rolled(*purse, follows));
     }
   }
   if (epoch != age.epoch) {
@@ -62,7 +70,9 @@ Counter Counter::at(const CounterAge& age) const {
     // Overage stays counted, as `spent` does.
     next.purse.set({.window_credit = next.purse->window_credit,
                     .credit = next.purse->credit,
-                    .drawn = {.overage = next.purse->drawn.overage}});
+                    .drawn = {.overage = next.purse->drawn.overage},
+                    .credit_notices = next.purse->credit_notices,
+                    .credit_noticed = next.purse->credit_noticed});
   }
   next.epoch = age.epoch;
   return next;
@@ -153,29 +163,23 @@ Tokens Counter::count(const LimitSpec& policy, const CounterAge& age, Tokens cos
   } else {
     untaken = counting == Counting::kCharge ? charge(policy, age, cost) : take(policy, age, cost);
   }
-  notice_use(policy);
   return untaken;
 }
 
-void Counter::notice_use(const LimitSpec& limit) {
-  for (const std::uint16_t percent : limit.notify_at) {
+std::uint16_t threshold_reached(std::span<const std::uint16_t> notify_at, Tokens used,
+                                Tokens quota) {
+  std::uint16_t highest = 0;
+  for (const std::uint16_t percent : notify_at) {
     if (quota > Tokens{} && static_cast<base::Wide>(used.micro()) * kWholeQuota >=
                                 static_cast<base::Wide>(quota.micro()) * percent) {
-      noticed = std::max(noticed, percent);
+      highest = percent;
     }
   }
+  return highest;
 }
 
-bool Counter::notice_refusal(const LimitSpec& policy, const CounterAge& age, Tokens cost) {
-  const auto beyond = std::ranges::upper_bound(policy.notify_at, kWholeQuota);
-  if (beyond == policy.notify_at.begin() || *std::prev(beyond) <= noticed || is_blank() ||
-      left(policy, age) > quota_of(policy).scaled(1, kNearlyGone) || policy.blocked() ||
-      fits(policy, age, cost, {})) {
-    return false;
-  }
-  note_terms(policy);
-  noticed = *std::prev(beyond);
-  return true;
+void Counter::notice_use(const LimitSpec& limit, Tokens unsettled) {
+  noticed = std::max(noticed, threshold_reached(limit.notify_at, used - unsettled, quota));
 }
 
 void Counter::settle(const CounterMark& made, Tokens more, Tokens refund) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 
 #include "base/boxed.h"
 #include "base/tokens.h"
@@ -33,8 +34,10 @@ struct CounterMark {
   std::uint16_t epoch = 0;
   std::uint16_t calendar = 0;  // that `period` is of
   std::uint8_t resets = 0;
-  bool only_use = false;  // it took nothing, so nothing goes back
-  Drawn drawn = {};       // by the request
+  bool only_use = false;   // it took nothing, so nothing goes back
+  Drawn drawn = {};        // by the request
+  bool open = false;       // its cost is in OpenUse::open
+  bool new_terms = false;  // it was counted under terms that no finished call had yet
   friend bool operator==(const CounterMark&, const CounterMark&) = default;
 };
 
@@ -55,6 +58,9 @@ struct CounterPast {
   std::optional<BilledTerms> terms = {};  // of the previous window
   FormerWindow began = {};                // when `used` began to count
   FormerWindow previous_began = {};
+  // The terms that the bill has again if all reservations under the present ones are refunded.
+  std::optional<BilledTerms> former = {};
+  base::Tokens refused_quota = {};  // not 0: a refusal under this quota has raised `noticed`
   friend bool operator==(const CounterPast&, const CounterPast&) = default;
 };
 
@@ -82,6 +88,7 @@ struct Counter {
   std::int16_t cleared = 0;
   std::uint16_t noticed = 0;  // the highest of `notify_at` that it has reached in this window
   std::uint8_t resets = 0;    // in this window
+  std::uint8_t rearmed = 0;   // so often a larger quota has lowered `noticed` in this window
   base::Boxed<Purse> purse = {};
   base::Boxed<CounterPast> past = {};
   friend bool operator==(const Counter&, const Counter&) = default;
@@ -97,6 +104,10 @@ struct Counter {
   [[nodiscard]] std::uint32_t place() const { return calendar == 0 ? group : 0; }
   [[nodiscard]] BilledTerms terms() const { return {.quota = quota, .plan = plan}; }
   [[nodiscard]] BilledTerms previous_terms() const { return past->terms.value_or(terms()); }
+  // The quota that `noticed` is a percentage of.
+  [[nodiscard]] base::Tokens noticed_quota() const {
+    return past->refused_quota > base::Tokens{} ? past->refused_quota : quota;
+  }
   [[nodiscard]] CounterMark mark() const { return {period, epoch, calendar, resets}; }
   // Of the request that has changed the purse from this.
   [[nodiscard]] CounterMark mark_since(const Purse& before, Counting counting) const;
@@ -112,14 +123,13 @@ struct Counter {
   // The same for a cost that is known only afterwards. Without `overdraft: charge` it is only
   // billed.
   base::Tokens charge(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
-  // Counts a request in that way, and notes the key's terms and the thresholds that it reaches.
+  // The bill names these terms from now on, unless the key is blocked.
+  void note_terms(const LimitSpec& policy);
+  // Counts a request in that way, and notes the key's terms.
   base::Tokens count(const LimitSpec& policy, const CounterAge& age, base::Tokens cost,
                      Counting counting);
-  // Raises `noticed` by the use so far.
-  void notice_use(const LimitSpec& limit);
-  // A key that is refused for lack of tokens has reached 100 %, if at most a tenth is left. Returns
-  // whether that raises `noticed`.
-  bool notice_refusal(const LimitSpec& policy, const CounterAge& age, base::Tokens cost);
+  // Raises `noticed` by the use so far, less what is `unsettled`.
+  void notice_use(const LimitSpec& limit, base::Tokens unsettled = {});
   // Whether what was counted at this mark still counts against the quota.
   [[nodiscard]] bool refunds(const CounterMark& made) const {
     return !made.only_use && made.period == period && made.resets == resets;
@@ -136,10 +146,11 @@ struct Counter {
   // Gives the whole quota back. The bill stays.
   void reset(const CounterAge& age);
   void top_up(base::Tokens amount, bool this_window);
-
- private:
-  void note_terms(const LimitSpec& policy);
 };
+
+// The highest of the thresholds that this use reaches; 0: none.
+[[nodiscard]] std::uint16_t threshold_reached(std::span<const std::uint16_t> notify_at,
+                                              base::Tokens used, base::Tokens quota);
 
 // The key's quota; 0 if it is blocked.
 [[nodiscard]] inline base::Tokens quota_of(const LimitSpec& policy) {

@@ -91,9 +91,11 @@ Status validate_amounts(const LimitSpec& spec) {
     if (!spec.has_windows()) {
       return Error{"notify_at: expected only with `window`: only a quota can be used up"};
     }
-    if (at.size() > kThresholdsMax || at.front() == 0 || at.back() > kThresholdMax ||
+    if (at.size() > kThresholdsMax + (notifies_of_credit(spec) ? 1 : 0) ||
+        at.back() > kThresholdMax ||
         std::ranges::adjacent_find(at, std::greater_equal()) != at.end()) {
-      return Error{"notify_at: expected up to 8 different percentages from 1% to 1000%"};
+      return Error{
+          "notify_at: expected up to 8 different percentages from 1% to 1000%, and `credit`"};
     }
   }
   if (spec.max_keys < 1) {

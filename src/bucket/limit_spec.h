@@ -71,7 +71,9 @@ struct AdaptSpec {
   friend bool operator==(const AdaptSpec&, const AdaptSpec&) = default;
 };
 
-constexpr std::size_t kThresholdsMax = 8;  // in `notify_at`
+constexpr std::size_t kThresholdsMax = 8;      // in `notify_at`
+constexpr std::uint16_t kCreditThreshold = 0;  // stands for `credit` there
+constexpr std::uint16_t kWholeQuota = 100;     // percent
 constexpr std::uint16_t kThresholdMax = 1000;
 
 constexpr std::uint32_t kInFlightMax = 100'000;
@@ -214,5 +216,9 @@ base::Status validate(const LimitSpec& spec);
 // Says which field means nothing for a limit of this kind, of one that is valid: what its owner
 // believes to have declared would silently not be so. A field at its default declares nothing.
 base::Status meaningful(const LimitSpec& spec);
+
+[[nodiscard]] inline bool notifies_of_credit(const LimitSpec& spec) {
+  return !spec.notify_at.empty() && spec.notify_at.front() == kCreditThreshold;
+}
 
 }  // namespace brigade::bucket

@@ -38,8 +38,11 @@ Tokens Purse::give_back(const Drawn& made, Tokens most, unsigned windows_ago) {
   back.overage = take_from(most, made.overage);
   back.credit = take_from(most, made.credit);
   back.window_credit = take_from(most, made.window_credit);
-  add_to(credit, back.credit);
-  add_to(window_credit, windows_ago == 0 ? back.window_credit : Tokens{});
+  add_to(credit, back.credit - take_from(calls.revoked.credit, back.credit));
+  if (windows_ago == 0) {
+    add_to(window_credit,
+           back.window_credit - take_from(calls.revoked.window_credit, back.window_credit));
+  }
   if (windows_ago <= 1) {
     Drawn& sums = windows_ago == 0 ? drawn : previous;
     add_to(sums.window_credit, -back.window_credit);
@@ -49,8 +52,25 @@ Tokens Purse::give_back(const Drawn& made, Tokens most, unsigned windows_ago) {
   return back.total();
 }
 
+Tokens Purse::give_back_any(const Drawn& made, Tokens most, unsigned windows_ago) {
+  const Drawn& sums = windows_ago == 0 ? drawn : previous;
+  Drawn first = sums;
+  if (windows_ago == 0 && window_credit + credit > Tokens{}) {
+    first.overage = std::min(made.overage, sums.overage);
+    first.credit = window_credit > Tokens{} ? std::min(made.credit, sums.credit) : sums.credit;
+  }
+  const Tokens back = give_back(first, most, windows_ago);
+  return back + give_back(Drawn(sums), most - back, windows_ago);
+}
+
 void Purse::top_up(Tokens amount, bool this_window) {
-  add_to(this_window ? window_credit : credit, amount);
+  Tokens& left = this_window ? window_credit : credit;
+  Tokens& revoked = this_window ? calls.revoked.window_credit : calls.revoked.credit;
+  const Tokens held = std::min(calls.open + calls.previous_open,
+                               this_window ? drawn.window_credit : drawn.credit + previous.credit);
+  revoked = std::max(revoked, std::min(held, revoked - amount - left));
+  add_to(left, amount);
+  credit_noticed = credit_noticed && amount <= Tokens{};
 }
 
 }  // namespace brigade::bucket

@@ -1,6 +1,8 @@
 // What a key of a calendar quota may take beyond its quota: credit and overage (protocol 6.20).
 #pragma once
 
+#include <cstdint>
+
 #include "base/tokens.h"
 
 namespace brigade::bucket {
@@ -15,6 +17,19 @@ struct Drawn {
   [[nodiscard]] base::Tokens total() const { return window_credit + credit + overage; }
 };
 
+// What reservations leave open in a key's bill (protocol 6.27).
+struct OpenUse {
+  // Billed at its estimate in this window and in the one before, and not settled.
+  base::Tokens open = {};
+  base::Tokens previous_open = {};
+  // Used above an estimate, and only billed: the limit lacks `overdraft: charge`.
+  base::Tokens uncharged = {};
+  base::Tokens previous_uncharged = {};
+  base::Tokens unpaid = {};  // used when nothing could take it; refunds go to this first
+  Drawn revoked = {};        // credit that was removed while reservations held it
+  friend bool operator==(const OpenUse&, const OpenUse&) = default;
+};
+
 struct Purse {
   base::Tokens window_credit = {};  // is left, and ends with the window
   base::Tokens credit = {};         // is left, and lasts
@@ -24,7 +39,16 @@ struct Purse {
   // (protocol 6.24).
   base::Tokens advanced = {};
   base::Tokens previous_advanced = {};
+  OpenUse calls = {};
+  std::uint16_t credit_notices = 0;  // in this window
+  bool credit_noticed = false;       // since the last top-up
   friend bool operator==(const Purse&, const Purse&) = default;
+
+  // Whether it differs in more than `calls`.
+  [[nodiscard]] bool differs_in_tokens(Purse other) const {
+    other.calls = calls;
+    return other != *this;
+  }
 
   // What can be drawn, if the key's terms allow so much overage in a window.
   [[nodiscard]] base::Tokens room(base::Tokens overage) const;
@@ -33,7 +57,10 @@ struct Purse {
   // Takes back up to `most` of what a request drew so many windows ago, the dearest tokens first.
   // Returns how much that was.
   base::Tokens give_back(const Drawn& made, base::Tokens most, unsigned windows_ago);
-  // A negative amount takes credit away, down to none.
+  // The same from all that the window has drawn, in the reverse order of drawing. A kind that is
+  // dearer than one with room left dates from before a top-up, so it returns `made` first.
+  base::Tokens give_back_any(const Drawn& made, base::Tokens most, unsigned windows_ago);
+  // A negative amount takes credit away, down to none, and then what open reservations return.
   void top_up(base::Tokens amount, bool this_window);
 };
 

@@ -253,6 +253,9 @@ Outcome explain_outcome(const json& answer) {
   for (const json& percent : list_at(at(answer, "terms"), "notify_at")) {
     thresholds.push_back(percent.dump() + "%");
   }
+  if (at(at(answer, "terms"), "notify_credit") == true) {
+    thresholds.emplace_back("the end of its credit");
+  }
   line("notices at", joined(thresholds));
   line("window ends", time_at(left, "window_ends_ms"));
   line("slots", explained_slots(left));

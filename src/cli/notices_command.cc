@@ -85,8 +85,10 @@ std::string notice_line(const json& notice) {
          (!key.empty() ? ", key " + shown_key(key)
           : has_keys   ? ", hash " + printable(text_at(notice, "hash"))
                        : "") +
-         ": " + number_text(percent) + "% reached, " + number_text(used) + " of " +
-         number_text(quota) + " used\n";
+         ": " +
+         (at(notice, "credit") == true ? "credit used up, "
+                                       : number_text(percent) + "% reached, ") +
+         number_text(used) + " of " + number_text(quota) + " used\n";
 }
 
 class NoticeReader {

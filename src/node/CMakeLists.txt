@@ -119,6 +119,7 @@ brigade_room(node
     store/logged_buckets_by_hand.cc
     store/logged_buckets_windows.cc
     store/logged_buckets_owed.cc
+    store/new_notices.cc
     store/node_table.cc
     store/notice_feed.cc
     store/override_table.cc
@@ -146,6 +147,7 @@ brigade_room(node
     decide/last_refusals.cc
     decide/local_decisions.cc
     decide/local_limits.cc
+    decide/named_requests.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc
     decide/throttle_requests.cc
@@ -179,6 +181,7 @@ brigade_room(node
     store/pending_writes.cc
     store/request_ids.cc
     store/share_ledgers.cc
+    store/strict_calls.cc
     store/strict_counters.cc
     store/strict_limits.cc
     store/sweep_pace.cc
@@ -186,5 +189,6 @@ brigade_room(node
     store/usage_records.cc
     store/usage_tables.cc
     types/actions.cc
+    types/quota_calls.cc
     types/records.cc
   DEPS brigade_base brigade_adapt brigade_bucket brigade_forecast brigade_raft brigade_gossip)

@@ -45,7 +45,8 @@ Node::Node(NodeConfig config, const Codec& codec, base::Prng rng, Instant now)
                             .regions = regions_,
                             .advances = advances_}),
       deputies_(context_, regions_, limits_, decisions_),
-      multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_),
+      multi_acquires_(limits_, decisions_, reservations_, slots_, outbox_,
+                      [this] { return admin_.has_version(kCallsVersion); }),
       reporter_(context_, limits_, quotas_),
       priced_(context_, {.limits = limits_,
                          .reporter = reporter_,
@@ -143,6 +144,10 @@ std::optional<SettleReply> Node::settle_reservation(const SettleRequest& request
   // A member with an older program would not understand it.
   if (request.renews && (!request.id.is_slot() || !admin_.has_version(kRenewalVersion))) {
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
+  }
+  if (request.report) {
+    return admin_.has_version(kCallsVersion) ? decisions_.report(request, ticket, now)
+                                             : SettleReply{.verdict = SettleVerdict::kBadRequest};
   }
   if (request.id.sequence == 0 || request.id.is_slot()) {
     return slots_.settle(request, ticket, now);
@@ -286,6 +291,7 @@ void Node::ask_clocks(Instant now) {
 void Node::follow_agreed_time(Instant now) {
   wall_clock_ = agreed_clock_.time(now);
   decisions_.wall_clock(wall_clock_);
+  reservations_.wall_clock(wall_clock_);
   for (auto& [shard, replica] : replicas_) {
     replica->follow_calendar(wall_clock_, now);
     if (ShardLeader* leader = wall_clock_.known() ? replica->leading() : nullptr) {

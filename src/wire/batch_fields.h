@@ -56,6 +56,8 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
     one.setTerm(ask.round.term);
     one.setAttemptAge(ask.attempt_age.count());
     one.setSent(ask.sent.count());
+    put_call(one, ask.call);
+    put_use_report(one, *ask.report);
     if (!ask.priority.empty()) {
       one.setPriority(text(ask.priority));
     }
@@ -127,6 +129,8 @@ void get(Reader from, node::DecisionRequests& message, Checks& checks) {
     ask.round = {.number = one.getRound(), .term = one.getTerm()};
     ask.attempt_age = checks.span(one.getAttemptAge());
     ask.sent = checks.span(one.getSent());
+    ask.call = get_call(one);
+    ask.report.set(get_use_report(one, checks));
     ask.former_id = get_former_id(one);
     ask.key_text = to_blob(one.getKeyText());
     checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");

@@ -43,6 +43,10 @@ void put(EncodeOptions options, Builder to, const bucket::CounterPast& past) {
   to.setPlan(past.terms.value_or(bucket::BilledTerms()).plan);
   put(options, to.initBegan(), past.began);
   put(options, to.initPreviousBegan(), past.previous_began);
+  to.setHasFormer(past.former.has_value());
+  to.setFormerQuota(past.former.value_or(bucket::BilledTerms()).quota.micro());
+  to.setFormerPlan(past.former.value_or(bucket::BilledTerms()).plan);
+  to.setRefusedQuota(past.refused_quota.micro());
 }
 template <class Reader>
 bucket::CounterPast get_past(Reader from, Checks& checks) {
@@ -52,6 +56,10 @@ bucket::CounterPast get_past(Reader from, Checks& checks) {
   }
   get(from.getBegan(), past.began, checks);
   get(from.getPreviousBegan(), past.previous_began, checks);
+  if (from.getHasFormer()) {
+    past.former = {.quota = checks.held(from.getFormerQuota()), .plan = from.getFormerPlan()};
+  }
+  past.refused_quota = checks.held(from.getRefusedQuota());
   return past;
 }
 
@@ -72,6 +80,7 @@ void put_counter(Builder to, const base::KeyHash& key, const bucket::Counter& co
   to.setCleared(counter.cleared);
   to.setNoticed(counter.noticed);
   to.setResets(counter.resets);
+  to.setRearmed(counter.rearmed);
 }
 template <class Reader>
 bucket::Counter get_counter(Reader from, Checks& checks, std::int64_t usual_quota) {
@@ -91,7 +100,8 @@ bucket::Counter get_counter(Reader from, Checks& checks, std::int64_t usual_quot
       .calendar = from.getCalendar(),
       .cleared = from.getCleared(),
       .noticed = from.getNoticed(),
-      .resets = from.getResets()};
+      .resets = from.getResets(),
+      .rearmed = from.getRearmed()};
 }
 
 // ---- records ----

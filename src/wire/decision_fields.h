@@ -59,6 +59,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setBannedFor(message.banned_for.count());
   to.setWindowLeft(message.window_left.count());
   to.setAgain(message.again);
+  to.setCall(message.call);
   to.setExempt(message.exempt);
   to.setDeclined(message.declined);
   to.setStrict(message.strict);
@@ -82,6 +83,7 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.banned_for = checks.span(from.getBannedFor());
   message.window_left = checks.span(from.getWindowLeft());
   message.again = from.getAgain();
+  message.call = from.getCall();
   message.exempt = from.getExempt();
   message.declined = from.getDeclined();
   message.strict = from.getStrict();
@@ -121,6 +123,9 @@ void put(EncodeOptions options, Builder to, const node::SettlementRequest& messa
   put_former_id(to, message.former_id);
   put_key_text(to, message.key_text);
   to.setCost(message.cost.micro());
+  put_call(to, message.call);
+  to.setSettler(message.settler);
+  to.setForgets(message.forgets);
   to.setHasMelted(message.melted.has_value());
   to.setMelted(message.melted.value_or(base::Tokens{}).micro());
 }
@@ -135,6 +140,9 @@ void get(Reader from, node::SettlementRequest& message, Checks& checks) {
   message.former_id = get_former_id(from);
   message.key_text = to_blob(from.getKeyText());
   message.cost = checks.held(from.getCost());
+  message.call = get_call(from);
+  message.settler = from.getSettler();
+  message.forgets = from.getForgets();
   if (from.getHasMelted()) {
     message.melted = checks.held(from.getMelted());
   }

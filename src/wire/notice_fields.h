@@ -19,6 +19,7 @@ void put(EncodeOptions options, Builder to, const node::Notice& notice) {
   to.setWindow(static_cast<decltype(to.getWindow())>(notice.window));
   put_window_start(to, notice.start);
   to.setWindowNumber(notice.window_number);
+  to.setRound(notice.round);
 }
 template <class Reader>
 void get(Reader from, node::Notice& notice, Checks& checks) {
@@ -31,7 +32,8 @@ void get(Reader from, node::Notice& notice, Checks& checks) {
             .quota = checks.held(from.getQuota()),
             .window = checks.choice(from.getWindow(), bucket::kLastWindow, "window"),
             .start = get_window_start(from, checks),
-            .window_number = to_window_number(from.getWindowNumber(), checks)};
+            .window_number = to_window_number(from.getWindowNumber(), checks),
+            .round = from.getRound()};
   get(from.getId(), notice.id, checks);
   checks.expect(bucket::validate(notice.start, notice.window).has_value(),
                 "a notice has no calendar");

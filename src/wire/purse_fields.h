@@ -23,6 +23,25 @@ bucket::Drawn get_drawn(Reader from, Checks& checks) {
           .overage = checks.held(from.getOverage())};
 }
 
+template <class Builder>
+void put_open_use(Builder to, const bucket::OpenUse& calls) {
+  to.setOpen(calls.open.micro());
+  to.setPreviousOpen(calls.previous_open.micro());
+  to.setUncharged(calls.uncharged.micro());
+  to.setPreviousUncharged(calls.previous_uncharged.micro());
+  to.setUnpaid(calls.unpaid.micro());
+  put_drawn(calls.revoked, [&] { return to.initRevoked(); });
+}
+template <class Reader>
+bucket::OpenUse get_open_use(Reader from, Checks& checks) {
+  return {.open = checks.held(from.getOpen()),
+          .previous_open = checks.held(from.getPreviousOpen()),
+          .uncharged = checks.held(from.getUncharged()),
+          .previous_uncharged = checks.held(from.getPreviousUncharged()),
+          .unpaid = checks.held(from.getUnpaid()),
+          .revoked = get_drawn(from.getRevoked(), checks)};
+}
+
 // These two take the struct that has a field `purse`.
 template <class Builder>
 void put_purse(Builder owner, const bucket::Purse& purse) {
@@ -34,6 +53,11 @@ void put_purse(Builder owner, const bucket::Purse& purse) {
     to.setPreviousAdvanced(purse.previous_advanced.micro());
     put_drawn(purse.drawn, [&] { return to.initDrawn(); });
     put_drawn(purse.previous, [&] { return to.initPrevious(); });
+    to.setCreditNotices(purse.credit_notices);
+    to.setCreditNoticed(purse.credit_noticed);
+    if (purse.calls != bucket::OpenUse()) {
+      put_open_use(to.initCalls(), purse.calls);
+    }
   }
 }
 template <class Reader>
@@ -44,7 +68,10 @@ bucket::Purse get_purse(Reader owner, Checks& checks) {
           .drawn = get_drawn(from.getDrawn(), checks),
           .previous = get_drawn(from.getPrevious(), checks),
           .advanced = checks.held(from.getAdvanced()),
-          .previous_advanced = checks.held(from.getPreviousAdvanced())};
+          .previous_advanced = checks.held(from.getPreviousAdvanced()),
+          .calls = get_open_use(from.getCalls(), checks),
+          .credit_notices = from.getCreditNotices(),
+          .credit_noticed = from.getCreditNoticed()};
 }
 
 }  // namespace brigade::wire

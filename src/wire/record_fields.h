@@ -17,6 +17,7 @@ void put(EncodeOptions options, Builder to, const node::MetaRecord& record) {
   put(options, to.initSwept(), record.swept);
   to.setLastDeletion(record.last_deletion.value());
   to.setVersion(record.version);
+  to.setCallsForgotten(record.calls_forgotten.count());
   if (record.restore != node::RestoreState{} || record.seed != node::KeySeed{}) {
     put(options, to.initRestore(), record.restore);
     put(options, to.initSeed(), record.seed);
@@ -31,6 +32,7 @@ void get(Reader from, node::MetaRecord& record, Checks& checks) {
   record.version = from.getVersion();
   get(from.getRestore(), record.restore, checks);
   get(from.getSeed(), record.seed, checks);
+  record.calls_forgotten = checks.span(from.getCallsForgotten());
 }
 
 template <class Builder>
@@ -181,6 +183,9 @@ void put(EncodeOptions, Builder to, const node::StrictIdRecord& record) {
   to.setRefused(record.refused);
   to.setOverdraft(record.overdraft.micro());
   put_drawn(record.drawn, [&] { return to.initDrawn(); });
+  to.setCall(record.call);
+  to.setCost(record.cost.micro());
+  put_call_end(to, record.end);
 }
 template <class Reader>
 void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
@@ -190,6 +195,9 @@ void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
   record.refused = from.getRefused();
   record.overdraft = checks.held(from.getOverdraft());
   record.drawn = get_drawn(from.getDrawn(), checks);
+  record.call = from.getCall();
+  record.cost = checks.held(from.getCost());
+  record.end = get_call_end(from, checks);
 }
 
 // ---- buckets that an owner decides ----

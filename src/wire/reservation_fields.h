@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/types/reservations.h"
+#include "wire/call_fields.h"
 #include "wire/common_fields.h"
 
 namespace brigade::wire {
@@ -25,6 +26,12 @@ void put(EncodeOptions options, Builder to, const node::Reservation& one) {
   to.setOnlyUse(one.counted.only_use);
   to.setResets(one.counted.resets);
   put_drawn(one.counted.drawn, [&] { return to.initDrawn(); });
+  to.setOpen(one.counted.open);
+  to.setNewTerms(one.counted.new_terms);
+  put_call(to, one.call);
+  put_key_text(to, one.key_text);
+  to.setSettler(one.settler);
+  to.setOverdraft(one.overdraft.micro());
 }
 // Whether its amounts fit together is for node::consistent to say.
 template <class Reader>
@@ -45,7 +52,13 @@ void get(Reader from, node::Reservation& one, Checks& checks) {
                  .calendar = from.getCalendar(),
                  .resets = from.getResets(),
                  .only_use = from.getOnlyUse(),
-                 .drawn = get_drawn(from.getDrawn(), checks)};
+                 .drawn = get_drawn(from.getDrawn(), checks),
+                 .open = from.getOpen(),
+                 .new_terms = from.getNewTerms()};
+  one.call = get_call(from);
+  one.key_text = to_key_text(from.getKeyText(), checks);
+  one.settler = from.getSettler();
+  one.overdraft = checks.held(from.getOverdraft());
 }
 
 template <class Builder>
@@ -53,12 +66,20 @@ void put(EncodeOptions, Builder to, const node::Settled& settled) {
   to.setConflict(settled.conflict);
   to.setRefunded(settled.refunded.micro());
   to.setExcess(static_cast<decltype(to.getExcess())>(settled.excess));
+  to.setOverdraft(settled.overdraft.micro());
+  to.setUnknown(settled.unknown);
+  if (!settled.limit.empty()) {
+    to.setLimit(text(settled.limit));
+  }
 }
 template <class Reader>
 void get(Reader from, node::Settled& settled, Checks& checks) {
   settled.conflict = from.getConflict();
   settled.refunded = checks.held(from.getRefunded());
-  settled.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
+  settled.excess = checks.choice(from.getExcess(), node::Excess::kTaken, "excess");
+  settled.overdraft = checks.held(from.getOverdraft());
+  settled.unknown = from.getUnknown();
+  settled.limit = to_text(from.getLimit());
 }
 
 }  // namespace brigade::wire

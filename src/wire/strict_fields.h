@@ -2,6 +2,7 @@
 #pragma once
 
 #include "node/types/commands.h"
+#include "wire/call_fields.h"
 #include "wire/common_fields.h"
 #include "wire/counter_fields.h"
 #include "wire/usage_fields.h"
@@ -21,6 +22,8 @@ void put(EncodeOptions options, Builder to, const node::StrictTake& take) {
   put_key_text(to, take.key_text);
   to.setOnlyCounts(take.only_counts);
   to.setNoRoom(take.no_room);
+  put_call(to, take.call);
+  put_use_report(to, take.report);
   if (!take.priority.empty()) {
     to.setPriority(text(take.priority));
   }
@@ -38,6 +41,8 @@ void get(Reader from, node::StrictTake& take, Checks& checks) {
   take.key_text = to_key_text(from.getKeyText(), checks);
   take.only_counts = from.getOnlyCounts();
   take.no_room = from.getNoRoom();
+  take.call = get_call(from);
+  take.report = get_use_report(from, checks);
   take.priority = to_text(from.getPriority());
   checks.expect(take.cost >= base::Tokens{}, "a cost is negative");
 }
@@ -49,6 +54,8 @@ void put(EncodeOptions options, Builder to, const node::StrictSettle& settle) {
   to.setActual(settle.actual.micro());
   to.setHolder(settle.holder);
   to.setCost(settle.cost.micro());
+  put_call(to, settle.call);
+  to.setSettler(settle.settler);
 }
 template <class Reader>
 void get(Reader from, node::StrictSettle& settle, Checks& checks) {
@@ -57,6 +64,8 @@ void get(Reader from, node::StrictSettle& settle, Checks& checks) {
   settle.actual = checks.held(from.getActual());
   settle.holder = from.getHolder();
   settle.cost = checks.held(from.getCost());
+  settle.call = get_call(from);
+  settle.settler = from.getSettler();
 }
 
 template <class Builder>

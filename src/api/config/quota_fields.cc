@@ -12,13 +12,17 @@ namespace {
 // The sign is needed: 1 could mean 1 % or all of it.
 base::Result<std::int64_t> read_threshold(std::string_view text) {
   const std::string_view trimmed = base::trim_blanks(text);
+  if (trimmed == "credit") {
+    return bucket::kCreditThreshold;
+  }
   if (trimmed.ends_with('%')) {
     if (auto percent =
             base::parse_whole(trimmed.substr(0, trimmed.size() - 1), 1, bucket::kThresholdMax)) {
       return percent;
     }
   }
-  return base::expected_error("a whole percentage from 1% to 1000%, such as 80%", text);
+  return base::expected_error("a whole percentage from 1% to 1000%, such as 80%, or `credit`",
+                              text);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "api/call_texts.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_text.h"
 #include "api/outcome_text.h"
@@ -32,6 +33,7 @@ base::Result<AcquireItem> read_item(const nlohmann::json& object) {
   fields.flag("reserve", item.reserve);
   fields.text("id", item.id, kNameMax);
   fields.flag("charge", item.charge);
+  fields.text("call", item.call, kCallNameMax);
   if (item.charge && (item.reserve || wait_ms > 0)) {
     fields.fail(std::string("charge: ") + kChargeAlone);
   }
@@ -68,6 +70,9 @@ void append_decision(std::string& out, const Decision& decision, std::uint64_t u
   if (decision.wants_report) {
     out += R"(,"report":true)";
   }
+  if (decision.repeated) {
+    out += R"(,"repeated":true)";
+  }
 }
 
 void append_reason(std::string& out, node::Reason reason) {
@@ -103,6 +108,8 @@ DecisionError verdict_error(Verdict verdict, const std::string& limit) {
       return wrong_request(limit +
                            ": expected no charge: only a limit with `overdraft: charge` takes more "
                            "than it has");
+    case Verdict::kIdCostlier:
+      return wrong_request(limit + ": " + kIdCostlier);
     case Verdict::kTooManyWaiting:
       return {.code = "too_many_waiting", .message = limit + ": too many requests wait"};
     case Verdict::kOverloaded:
@@ -135,7 +142,8 @@ node::AcquireRequest AcquireItem::request() const {
           .priority = priority,
           .reserve = reserve,
           .id = id,
-          .charge = charge};
+          .charge = charge,
+          .call = call};
 }
 
 base::Result<AcquireBody> read_acquire(std::string_view body) {
@@ -290,8 +298,10 @@ HttpResponse renew_response(const node::SettleReply& reply) {
     case node::SettleVerdict::kUnknown:
       return error_response(404, "unknown_reservation", kSlotGone);
     case node::SettleVerdict::kNoWay:
+    case node::SettleVerdict::kUnavailable:
       return error_response(503, "no_leader", kRenewalUnconfirmed);
     case node::SettleVerdict::kBadRequest:
+    case node::SettleVerdict::kNoQuota:
       return bad_request(std::string("renew: ") + kNotRenewable);
   }
   return {.body = R"({"hold_ms":)" + std::to_string(reply.hold / base::milliseconds(1)) + "}"};
@@ -310,10 +320,12 @@ HttpResponse settle_response(const node::SettleReply& reply) {
           "no such reservation: the id is wrong, the node that issued it has restarted, or it is "
           "a slot that has ended");
     case node::SettleVerdict::kNoWay:
+    case node::SettleVerdict::kUnavailable:
       return error_response(503, "no_leader",
                             "the shard's leader or the node that issued the reservation did not "
                             "answer in time: settle it again");
     case node::SettleVerdict::kBadRequest:
+    case node::SettleVerdict::kNoQuota:
       return bad_request("settle: expected a cost of at least 0");
   }
   HttpResponse response;
@@ -323,6 +335,61 @@ HttpResponse settle_response(const node::SettleReply& reply) {
   append_json_tokens(response.body, reply.overdraft);
   response.body += '}';
   return response;
+}
+
+node::SettleRequest UsedBody::request() const {
+  return {
+      .limit = call.limit,
+      .key = call.key,
+      .actual = used,
+      .report = node::SettleRequest::Report{
+          .call = call.call, .id = call.id, .cost = call.cost, .age = age, .uncharged = uncharged}};
+}
+
+base::Result<UsedBody> read_used(std::string_view body) {
+  auto object = parse_json_object(body);
+  if (!object) {
+    return object.error();
+  }
+  UsedBody report;
+  std::optional<base::Tokens> used;
+  std::int64_t age_ms = -1;
+  JsonFields fields(*object, "used");
+  fields.name("limit", report.call.limit, kNameMax);
+  fields.name("call", report.call.call, kCallNameMax);
+  fields.text("key", report.call.key, kKeyMax);
+  fields.text("id", report.call.id, kNameMax);
+  fields.tokens("cost", report.call.cost);
+  fields.tokens("used", used);
+  fields.milliseconds("age_ms", age_ms, 0, kCallAgeMaxMs);
+  fields.flag("uncharged", report.uncharged);
+  if (!used) {
+    fields.fail("used: expected what the call has cost, or 0 if it was not served");
+  }
+  if (age_ms < 0) {
+    fields.fail("age_ms: expected the milliseconds since the call's acquire");
+  }
+  report.used = used.value_or(base::Tokens());
+  report.age = base::milliseconds(age_ms);
+  const auto status = fields.done();
+  return status ? base::Result<UsedBody>(std::move(report)) : status.error();
+}
+
+HttpResponse used_response(const node::SettleReply& reply) {
+  const auto [word, error] = report_result(reply.verdict);
+  if (error == nullptr) {
+    return {.body = std::string(R"({"result":")") + word + "\"}"};
+  }
+  switch (reply.verdict) {
+    case node::SettleVerdict::kUnknown:
+      return error_response(404, "unknown_limit", error);
+    case node::SettleVerdict::kNoWay:
+      return error_response(503, "uncertain", error);
+    case node::SettleVerdict::kUnavailable:
+      return error_response(503, "no_rights", error);
+    default:
+      return bad_request(std::string("used: ") + error);
+  }
 }
 
 }  // namespace brigade::api

@@ -1,4 +1,4 @@
-// POST /v1/acquire, /v1/settle and /v1/renew: bodies to requests, decisions to answers.
+// POST /v1/acquire, /v1/settle, /v1/renew and /v1/used: bodies to requests, decisions to answers.
 #pragma once
 
 #include <optional>
@@ -20,6 +20,7 @@ struct AcquireItem {
   std::string key;
   std::string priority;
   std::string id;
+  std::string call;
   base::Tokens cost = base::Tokens::whole(1);
   base::Duration wait{0};
   bool reserve = false;
@@ -63,5 +64,18 @@ base::Result<node::SettleRequest> read_settle(std::string_view body);
 HttpResponse settle_response(const node::SettleReply& reply);
 base::Result<node::SettleRequest> read_renew(std::string_view body);
 HttpResponse renew_response(const node::SettleReply& reply);
+
+// The report of an undecided call.
+struct UsedBody {
+  AcquireItem call;
+  base::Tokens used = {};
+  base::Duration age{0};
+  bool uncharged = false;
+
+  // A view, as AcquireItem::request().
+  [[nodiscard]] node::SettleRequest request() const;
+};
+base::Result<UsedBody> read_used(std::string_view body);
+HttpResponse used_response(const node::SettleReply& reply);
 
 }  // namespace brigade::api

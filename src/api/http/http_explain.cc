@@ -131,7 +131,11 @@ ordered_json explained_terms_json(const node::ExplainedTerms& terms) {
     out["count_all"] = true;
   }
   if (!policy.notify_at.empty()) {
-    out["notify_at"] = policy.notify_at;
+    out["notify_at"] = std::vector(policy.notify_at.begin() + (notifies_of_credit(policy) ? 1 : 0),
+                                   policy.notify_at.end());
+  }
+  if (notifies_of_credit(policy)) {
+    out["notify_credit"] = true;
   }
   out["blocked"] = blocked;
   out["exempt"] = policy.exempt;

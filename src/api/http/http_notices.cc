@@ -5,6 +5,7 @@
 
 #include "api/http/json_text.h"
 #include "base/hex.h"
+#include "bucket/limit_spec.h"
 
 namespace brigade::api {
 namespace {
@@ -14,8 +15,11 @@ void append_notice(std::string& out, const node::Notice& notice) {
   const std::string hash =
       base::hex(notice.id.key.high, kDigits) + base::hex(notice.id.key.low, kDigits);
   const bucket::WindowSpan window = notice.span();
-  const std::string percent = std::to_string(notice.percent);
-  out += R"({"id":")" + hash + '-' + std::to_string(window.ends_ms / 1000) + '-' + percent;
+  const bool of_credit = notice.percent == bucket::kCreditThreshold;
+  const std::string percent = std::to_string(of_credit ? bucket::kWholeQuota : notice.percent);
+  out += R"({"id":")" + hash + '-' + std::to_string(window.ends_ms / 1000) + '-';
+  out += of_credit ? "credit" : percent;
+  out += notice.round > 0 ? '-' + std::to_string(notice.round + 1) : "";
   out += R"(","at_ms":)" + std::to_string(notice.at_ms) + R"(,"limit":)";
   append_json_string(out, notice.id.limit);
   out += R"(,"key":)";
@@ -24,7 +28,8 @@ void append_notice(std::string& out, const node::Notice& notice) {
   } else {
     append_json_string(out, notice.key);
   }
-  out += R"(,"hash":")" + hash + R"(","percent":)" + percent + R"(,"used":)";
+  out += R"(,"hash":")" + hash + R"(","percent":)" + percent;
+  out += of_credit ? R"(,"credit":true,"used":)" : R"(,"used":)";
   append_json_tokens(out, notice.used);
   out += R"(,"quota":)";
   append_json_tokens(out, notice.quota);

@@ -9,12 +9,13 @@ namespace {
 
 using access::Permission;
 
-constexpr std::array<RouteEntry, 49> kEntries{{
+constexpr std::array<RouteEntry, 50> kEntries{{
     {"POST", "/v1/acquire", Route::kAcquire, Permission::kDecide},
     {"*", "/v1/check/", Route::kCheck, Permission::kDecide},
     {"*", "/v1/done/", Route::kDone, Permission::kDecide},
     {"POST", "/v1/settle", Route::kSettle, Permission::kDecide},
     {"POST", "/v1/renew", Route::kRenew, Permission::kDecide},
+    {"POST", "/v1/used", Route::kUsed, Permission::kDecide},
     {"POST", "/v1/report", Route::kReport, Permission::kDecide},
     {"GET", "/v1/limits", Route::kLimits, Permission::kRead},
     {"PUT", "/v1/limits", Route::kPutLimits, Permission::kOperate},

@@ -17,6 +17,7 @@ enum class Route : std::uint8_t {
   kDone,
   kSettle,
   kRenew,
+  kUsed,
   kReport,
   kLimits,
   kPutLimits,

@@ -75,6 +75,9 @@ void HttpSession::handle(const HttpRequest& request, Answer answer) {
     case Route::kAcquire:
       acquire(request, std::move(answer));
       return;
+    case Route::kUsed:
+      report_use(request, std::move(answer));
+      return;
     case Route::kSettle:
     case Route::kRenew:
       settle(request, routed.route == Route::kRenew, std::move(answer));
@@ -365,20 +368,37 @@ void HttpSession::settle(const HttpRequest& request, bool renews, Answer answer)
   run_settle(*body, std::move(answer));
 }
 
-void HttpSession::run_settle(const node::SettleRequest& request, Answer answer) {
-  const std::uint64_t token = next_token_++;
-  if (const auto reply = service_.settle(request, *this, token)) {
-    answer(request.renews ? renew_response(*reply) : settle_response(*reply));
+void HttpSession::report_use(const HttpRequest& request, Answer answer) {
+  auto body = read_used(request.body);
+  if (!body) {
+    answer(bad_request(body.error().message));
     return;
   }
-  parked_.emplace(token,
-                  Parked{.limits = {}, .renews = request.renews, .answer = std::move(answer)});
+  if (auto refused = caller_.restricted() ? claim(body->call) : std::nullopt) {
+    answer(std::move(*refused));
+    return;
+  }
+  node::SettleRequest report = body->request();
+  report.id.user = caller_.number();
+  run_settle(report, std::move(answer));
+}
+
+void HttpSession::run_settle(const node::SettleRequest& request, Answer answer) {
+  const auto respond = request.report   ? used_response
+                       : request.renews ? renew_response
+                                        : settle_response;
+  const std::uint64_t token = next_token_++;
+  if (const auto reply = service_.settle(request, *this, token)) {
+    answer(respond(*reply));
+    return;
+  }
+  parked_.emplace(token, Parked{.limits = {}, .settled = respond, .answer = std::move(answer)});
 }
 
 void HttpSession::settled(std::uint64_t token, const node::SettleReply& reply) {
   auto found = parked_.extract(token);
   if (!found.empty()) {
-    found.mapped().answer(found.mapped().renews ? renew_response(reply) : settle_response(reply));
+    found.mapped().answer(found.mapped().settled(reply));
   }
 }
 

@@ -63,7 +63,7 @@ class HttpSession final : public DecisionReceiver {
     std::optional<CheckStatuses> check = std::nullopt;   // a proxy asked
     std::unique_ptr<CheckRequest> after_peek = nullptr;  // what is left of its check
     std::string client = {};                             // the proxy's address
-    bool renews = false;
+    HttpResponse (*settled)(const node::SettleReply&) = nullptr;
     Answer answer;
   };
 
@@ -87,6 +87,7 @@ class HttpSession final : public DecisionReceiver {
   // Why the proxy's request to /v1/done is not carried out; nullopt if it is: it is in check_ then.
   std::optional<HttpResponse> accept_done(const Routed& routed, const HttpRequest& request);
   void settle(const HttpRequest& request, bool renews, Answer answer);
+  void report_use(const HttpRequest& request, Answer answer);
   void run_settle(const node::SettleRequest& request, Answer answer);
   HttpResponse report(const HttpRequest& request);
   [[nodiscard]] HttpResponse history(const Routed& routed, const HttpRequest& request);

@@ -63,7 +63,7 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
   append_usage_amount(out, "remaining", one.remaining);
   out += ",\"runs_out_ms\":";
   out += one.runs_out_ms ? std::to_string(*one.runs_out_ms) : "null";
-  if (const bucket::Purse& purse = one.purse; purse != bucket::Purse()) {
+  if (const bucket::Purse& purse = one.purse; purse.differs_in_tokens({})) {
     append_usage_amount(out, "credit", purse.room({}));
     append_usage_amount(out, "credit_used", purse.drawn.total() - purse.drawn.overage);
     append_usage_amount(out, "overage", purse.drawn.overage);
@@ -74,6 +74,11 @@ void append_key_usage(std::string& out, const node::KeyUsage& one) {
   if (one.purse.advanced + one.purse.previous_advanced > base::Tokens{}) {
     append_usage_amount(out, "advanced", one.purse.advanced);
     append_usage_amount(out, "previous_advanced", one.purse.previous_advanced);
+  }
+  if (const bucket::OpenUse& calls = one.purse.calls;
+      calls.uncharged + calls.previous_uncharged > base::Tokens{}) {
+    append_usage_amount(out, "uncharged", calls.uncharged);
+    append_usage_amount(out, "previous_uncharged", calls.previous_uncharged);
   }
   append_period_terms(out, "terms", one.terms);
   append_period_terms(out, "previous_terms", one.previous_terms);

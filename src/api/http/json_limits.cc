@@ -273,7 +273,8 @@ void add_window(ordered_json& limit, const LimitSpec& spec) {
     limit["count_all"] = true;
   }
   for (const std::uint16_t percent : spec.notify_at) {
-    limit["notify_at"].push_back(std::to_string(percent) + "%");
+    limit["notify_at"].push_back(
+        percent == bucket::kCreditThreshold ? "credit" : std::to_string(percent) + "%");
   }
   if (!start.zone.empty()) {
     limit["time_zone"] = start.zone;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "api/call_texts.h"
 #include "api/decision_summary.h"
 #include "api/outcome_text.h"
 #include "api/retry_times.h"
@@ -25,10 +26,11 @@ enum class Option : std::uint8_t {
   kReserve,
   kId,
   kCharge,
-  kSlot
+  kSlot,
+  kCall
 };
-constexpr std::array<std::string_view, 9> kOptions{"KEY",     "COST", "PRIORITY", "REASON", "WAIT",
-                                                   "RESERVE", "ID",   "CHARGE",   "SLOT"};
+constexpr std::array<std::string_view, 10> kOptions{
+    "KEY", "COST", "PRIORITY", "REASON", "WAIT", "RESERVE", "ID", "CHARGE", "SLOT", "CALL"};
 constexpr Option kTakes = Option::kWait;
 
 std::optional<Option> option_named(std::string_view word) {
@@ -55,6 +57,11 @@ const char* read_value(Option option, std::string_view value, node::AcquireReque
     case Option::kSlot:
       request.slot_name = value;
       return value.empty() ? "SLOT: expected a name that is not empty" : nullptr;
+    case Option::kCall:
+      request.call = value;
+      return value.empty() || value.size() > kCallNameMax
+                 ? "CALL: expected a name of 1 to 128 bytes"
+                 : nullptr;
     case Option::kReserve:
       request.reserve = true;
       return nullptr;
@@ -138,7 +145,7 @@ bool to_tokens(std::string_view text, Tokens& out) {
 const char* acquire_form(bool peek) {
   return peek ? "BRIGADE.PEEK limit [KEY k] [COST n] [PRIORITY c] [REASON]"
               : "BRIGADE.ACQUIRE limit [KEY k] [COST n] [WAIT ms] [PRIORITY c] [RESERVE] [ID id] "
-                "[CHARGE] [REASON] [SLOT name]";
+                "[CHARGE] [REASON] [SLOT name] [CALL name]";
 }
 
 std::optional<std::string> read_options(std::span<const std::string_view> words,
@@ -238,6 +245,45 @@ std::optional<std::string> read_settlement(std::span<const std::string_view> wor
   }
   return "expected BRIGADE.SETTLE reservation actual_cost [OUTCOME ok|overload|ignore], with the "
          "reservation's whole id; only for a slot may the cost be left out";
+}
+
+std::optional<std::string> read_use_report(std::span<const std::string_view> words,
+                                           node::SettleRequest& request) {
+  constexpr const char* kForm =
+      "expected BRIGADE.USED limit used CALL name AGE ms [KEY k] [COST n] [ID id] [UNCHARGED]";
+  if (words.size() < 2 || !to_tokens(words[1], request.actual.emplace())) {
+    return kForm;
+  }
+  std::vector<std::string_view> of_call;
+  std::int64_t age_ms = -1;
+  bool uncharged = false;
+  for (std::size_t i = 2; i < words.size(); ++i) {
+    const auto option = option_named(words[i]);
+    if (same(words[i], "UNCHARGED")) {
+      uncharged = true;
+    } else if (++i == words.size()) {
+      return kForm;
+    } else if (option == Option::kKey || option == Option::kCost || option == Option::kId ||
+               option == Option::kCall) {
+      of_call.insert(of_call.end(), {words[i - 1], words[i]});
+    } else if (!same(words[i - 1], "AGE") || age_ms >= 0 || !to_integer(words[i], age_ms) ||
+               age_ms < 0 || age_ms > kCallAgeMaxMs) {
+      return kForm;
+    }
+  }
+  node::AcquireRequest call;
+  bool with_reason = false;
+  if (auto wrong = read_options(of_call, call, with_reason)) {
+    return wrong;
+  }
+  request.limit = words[0];
+  request.key = call.key;
+  request.report = {.call = call.call,
+                    .id = call.id,
+                    .cost = call.cost,
+                    .age = base::milliseconds(age_ms),
+                    .uncharged = uncharged};
+  return call.call.empty() || age_ms < 0 ? std::optional<std::string>(kForm) : std::nullopt;
 }
 
 }  // namespace brigade::api

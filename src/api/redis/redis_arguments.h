@@ -42,4 +42,8 @@ inline constexpr const char* kChargeAlone =
 [[nodiscard]] std::optional<std::string> read_settlement(std::span<const std::string_view> words,
                                                          node::SettleRequest& request);
 
+// The words behind BRIGADE.USED, likewise.
+std::optional<std::string> read_use_report(std::span<const std::string_view> words,
+                                           node::SettleRequest& request);
+
 }  // namespace brigade::api

@@ -136,11 +136,12 @@ void RedisSession::execute_common(std::string_view name) {
   } else {
     // Caches swallow this answer: then the node's log has the only trace of it.
     met_unknown_ = true;
-    add_error(
-        "ERR unknown command or wrong number of arguments for '" + std::string(name.substr(0, 64)) +
-        "'; Brigade is a rate limiter and stores no data: limits are asked with CL.THROTTLE, "
-        "BRIGADE.ACQUIRE, BRIGADE.ACQUIREALL, BRIGADE.PEEK, BRIGADE.SETTLE, BRIGADE.RENEW and "
-        "BRIGADE.REPORT");
+    add_error("ERR unknown command or wrong number of arguments for '" +
+              std::string(name.substr(0, 64)) +
+              "'; Brigade is a rate limiter and stores no data: limits are asked with CL.THROTTLE, "
+              "BRIGADE.ACQUIRE, BRIGADE.ACQUIREALL, BRIGADE.PEEK, BRIGADE.SETTLE, BRIGADE.RENEW, "
+              "BRIGADE.USED and "
+              "BRIGADE.REPORT");
   }
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/call_texts.h"
 #include "api/decision_summary.h"
 #include "api/outcome_text.h"
 #include "api/redis/redis_arguments.h"
@@ -42,6 +43,10 @@ const char* refusal_text(node::Verdict verdict) {
              "one would charge it every time";
     case node::Verdict::kChargeUnwanted:
       return "ERR expected no CHARGE: only a limit with `overdraft: charge` takes more than it has";
+    case node::Verdict::kIdCostlier: {
+      static const std::string kText = std::string("ERR ") + kIdCostlier;
+      return kText.c_str();
+    }
     case node::Verdict::kDraining:
       return "UNAVAILABLE this node is drained and admits nothing: ask another one (`brigade drain "
              "--undo` puts it back in service)";
@@ -153,12 +158,13 @@ void RedisSession::acquire(bool peek) {
   }
   const std::uint64_t token = next_token_++;
   if (const auto decision = service_.acquire(Protocol::kRedis, request, *this, token)) {
-    reply_acquire(*decision, caller_.number(), with_reason);
+    reply_acquire(*decision, caller_.number(), with_reason, !request.call.empty());
   } else {
     await({.token = token,
            .shape = Shape::kAcquire,
            .user = caller_.number(),
-           .with_reason = with_reason});
+           .with_reason = with_reason,
+           .named = request.call.empty() ? 0U : 1U});
   }
 }
 
@@ -175,6 +181,7 @@ void RedisSession::acquire_all() {
       return;
     }
     command.limits.emplace_back(requests[i].limit);
+    command.named |= requests[i].call.empty() ? 0U : 1U << i;
   }
   // One limit has nothing to give back, and takes the faster way.
   const auto decision =
@@ -229,6 +236,33 @@ void RedisSession::reply_settle(const node::SettleReply& settled) {
   }
 }
 
+void RedisSession::report_use() {
+  node::SettleRequest request;
+  if (const auto wrong = read_use_report(std::span(args_).subspan(1), request)) {
+    add_error("ERR " + *wrong);
+    return;
+  }
+  if (caller_.restricted() && request.report) {
+    node::AcquireRequest call{.limit = request.limit, .key = request.key, .id = request.report->id};
+    if (!claim(call, own_id_)) {
+      return;
+    }
+    request.report->id = call.id;
+    request.id.user = call.user;
+  }
+  const std::uint64_t token = next_token_++;
+  if (const auto reported = service_.settle(request, *this, token)) {
+    reply_used(*reported);
+  } else {
+    await({.token = token, .shape = Shape::kUsed});
+  }
+}
+
+void RedisSession::reply_used(const node::SettleReply& reported) {
+  const auto [word, error] = report_result(reported.verdict);
+  error == nullptr ? add_bulk(word) : add_error(std::string(word) + ' ' + error);
+}
+
 void RedisSession::renew_slot() {
   node::SettleRequest request{.renews = true};
   if (args_.size() != 2 || !node::parse(args_[1], request.id)) {
@@ -249,8 +283,10 @@ void RedisSession::reply_renew(const node::SettleReply& renewed) {
     case node::SettleVerdict::kSettled:
       return add_number(renewed.hold / base::milliseconds(1));
     case node::SettleVerdict::kNoWay:
+    case node::SettleVerdict::kUnavailable:
       return add_error(std::string("TRYAGAIN ") + kRenewalUnconfirmed);
     case node::SettleVerdict::kBadRequest:
+    case node::SettleVerdict::kNoQuota:
       return add_error(std::string("ERR ") + kNotRenewable);
     case node::SettleVerdict::kConflict:
     case node::SettleVerdict::kUnknown:
@@ -280,12 +316,13 @@ void RedisSession::reply_throttle(const node::Decision& decision, const Refill& 
 }
 
 void RedisSession::reply_acquire(const node::Decision& decision, std::uint64_t user,
-                                 bool with_reason) {
+                                 bool with_reason, bool named) {
   if (const char* refusal = refusal_text(decision.verdict)) {
     add_error(refusal);
     return;
   }
-  add_decision(decision, user, with_reason ? std::optional(decision.why()) : std::nullopt);
+  add_decision(decision, user, with_reason || named ? std::optional(decision.why()) : std::nullopt,
+               named);
 }
 
 void RedisSession::reply_acquire_all(const node::Decision& decision, const Awaited& command) {
@@ -302,8 +339,9 @@ void RedisSession::reply_acquire_all(const node::Decision& decision, const Await
   add_bulk_or_null(decision.admitted() ? std::string_view() : to_text(reason_of(decision)));
   const std::span each = decision.each.empty() ? std::span(&decision, 1) : decision.each;
   add("*" + std::to_string(each.size()) + "\r\n");
-  for (const node::Decision& one : each) {
-    add_decision(one, command.user, one.had_enough() ? node::Reason::kNone : one.why());
+  for (std::size_t i = 0; i < each.size(); ++i) {
+    add_decision(each[i], command.user, each[i].had_enough() ? node::Reason::kNone : each[i].why(),
+                 (command.named >> i & 1U) != 0);
   }
   const LimitHeaders headers = limit_headers(command.limits, decision);
   add_bulk_or_null(headers.policy);
@@ -311,10 +349,11 @@ void RedisSession::reply_acquire_all(const node::Decision& decision, const Await
 }
 
 void RedisSession::add_decision(const node::Decision& decision, std::uint64_t user,
-                                std::optional<node::Reason> reason) {
+                                std::optional<node::Reason> reason, bool named) {
   const bool with_reason = reason.has_value();
   // Clients may depend on the number of elements, so only those that ask get the reason.
-  add(with_reason             ? "*8\r\n"
+  add(named                   ? "*9\r\n"
+      : with_reason           ? "*8\r\n"
       : decision.wants_report ? "*7\r\n"
       : decision.overdraft    ? "*6\r\n"
                               : "*5\r\n");
@@ -345,6 +384,9 @@ void RedisSession::add_decision(const node::Decision& decision, std::uint64_t us
   }
   if (reason) {
     add_bulk_or_null(to_text(*reason));
+  }
+  if (named) {
+    add_number(decision.repeated ? 1 : 0);
   }
 }
 

@@ -265,6 +265,8 @@ void RedisSession::execute() {
     acquire(true);
   } else if (same(name, "BRIGADE.SETTLE")) {
     settle();
+  } else if (same(name, "BRIGADE.USED")) {
+    report_use();
   } else if (same(name, "BRIGADE.RENEW")) {
     renew_slot();
   } else if (same(name, "BRIGADE.REPORT")) {
@@ -326,14 +328,16 @@ void RedisSession::decided(std::uint64_t token, const node::Decision& decision) 
     } else if (command.shape == Shape::kAcquireAll) {
       reply_acquire_all(decision, command);
     } else {
-      reply_acquire(decision, command.user, command.with_reason);
+      reply_acquire(decision, command.user, command.with_reason, command.named != 0);
     }
   });
 }
 
 void RedisSession::settled(std::uint64_t token, const node::SettleReply& reply) {
   answer(token, [&](const Awaited& command) {
-    command.shape == Shape::kRenew ? reply_renew(reply) : reply_settle(reply);
+    command.shape == Shape::kRenew  ? reply_renew(reply)
+    : command.shape == Shape::kUsed ? reply_used(reply)
+                                    : reply_settle(reply);
   });
 }
 

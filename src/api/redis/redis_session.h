@@ -75,7 +75,7 @@ class RedisSession final : public DecisionReceiver {
   void settled(std::uint64_t token, const node::SettleReply& reply) override;
 
  private:
-  enum class Shape : std::uint8_t { kThrottle, kAcquire, kAcquireAll, kSettle, kRenew };
+  enum class Shape : std::uint8_t { kThrottle, kAcquire, kAcquireAll, kSettle, kRenew, kUsed };
   // How many tokens come in so many seconds.
   struct Refill {
     std::int64_t count = 1;
@@ -88,6 +88,7 @@ class RedisSession final : public DecisionReceiver {
     Refill refill = {};                    // of kThrottle
     std::uint64_t user = 0;                // whose kAcquire's reservation is
     bool with_reason = false;              // of kAcquire
+    std::uint32_t named = 0;               // a bit for each limit that has CALL
     std::vector<std::string> limits = {};  // of kAcquireAll
     bool resp3 = false;
     bool answered = false;
@@ -135,14 +136,17 @@ class RedisSession final : public DecisionReceiver {
   bool claim(node::AcquireRequest& request, std::string& id);
   void settle();
   void renew_slot();
+  void report_use();
   void report();
   void execute_in_transaction(std::string_view name);
   void reply_throttle(const node::Decision& decision, const Refill& refill);
-  void reply_acquire(const node::Decision& decision, std::uint64_t user, bool with_reason);
+  void reply_acquire(const node::Decision& decision, std::uint64_t user, bool with_reason,
+                     bool named);
   void reply_acquire_all(const node::Decision& decision, const Awaited& command);
   void add_decision(const node::Decision& decision, std::uint64_t user,
-                    std::optional<node::Reason> reason);
+                    std::optional<node::Reason> reason, bool named);
   void reply_settle(const node::SettleReply& settled);
+  void reply_used(const node::SettleReply& reported);
   void reply_renew(const node::SettleReply& renewed);
 
   void add(std::string_view text) { *out_ += text; }

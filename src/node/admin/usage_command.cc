@@ -88,12 +88,19 @@ struct WindowDoubts {
   bool estimated = false;
   bool recovered = false;
   bool advanced = false;
+  bool open = false;
+  bool uncharged = false;
   Tokens deducted;
   int omitted = 0;
 
   void add(const CountedWindow& window) {
     known = true;
     add_doubts(window);
+  }
+  void add_key(Tokens in_advances, Tokens in_calls, Tokens only_billed) {
+    advanced = advanced || in_advances > Tokens{};
+    open = open || in_calls > Tokens{};
+    uncharged = uncharged || only_billed > Tokens{};
   }
   void add_doubts(const CountedWindow& window) {
     lost = lost || window.losses > 0;
@@ -103,7 +110,19 @@ struct WindowDoubts {
     deducted = std::max(deducted, window.deducted);
   }
   void add_notes(const std::string& which, UsageView& view) const {
-    view.exact = view.exact && !lost && omitted == 0 && !estimated && !recovered && !advanced;
+    view.exact =
+        view.exact && !lost && omitted == 0 && !estimated && !recovered && !advanced && !open;
+    if (open) {
+      view.notes.push_back("In " + which +
+                           " some calls are not settled: they are running, or their end was lost. "
+                           "They count with their estimates, which each key's error includes.");
+    }
+    if (uncharged) {
+      view.notes.push_back(
+          "In " + which +
+          " calls used more than they had reserved. That is billed as use, but "
+          "took no quota, credit or overage: the limit lacks `overdraft: charge`.");
+    }
     if (advanced) {
       view.notes.push_back("In " + which +
                            " regions were given advances that they have not settled. A key's use "
@@ -306,17 +325,22 @@ class WindowUsageCommand final : public AdminCommand {
             row.renewed > Tokens{} ? row.renewed : std::min(row.quota, row.remaining + row.quota);
         row.purse = {.credit = row.purse.credit,
                      .previous = row.purse.drawn,
-                     .previous_advanced = row.purse.advanced};
+                     .previous_advanced = row.purse.advanced,
+                     .calls = {.previous_open = row.purse.calls.open,
+                               .previous_uncharged = row.purse.calls.uncharged}};
       }
       if (row.own ? row.own->previous_begins_ms == 0 : !has_last) {
         row.use.before = {};
         row.purse.previous = {};
-        row.purse.previous_advanced = {};
+        row.purse.previous_advanced = row.purse.calls.previous_open = {};
+        row.purse.calls.previous_uncharged = {};
       }
       const bool has_use = row.use.used + row.use.before > Tokens{} || row.purse != bucket::Purse();
       if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
-        present_.advanced = present_.advanced || row.purse.advanced > Tokens{};
-        previous_.advanced = previous_.advanced || row.purse.previous_advanced > Tokens{};
+        const bucket::OpenUse& calls = row.purse.calls;
+        present_.add_key(row.purse.advanced, calls.open, calls.uncharged);
+        previous_.add_key(row.purse.previous_advanced, calls.previous_open,
+                          calls.previous_uncharged);
         keys.push_back(row.own
                            ? own_usage_of(std::move(row))
                            : usage_of(std::move(row), present, has_last ? last : CountedWindow()));
@@ -357,10 +381,11 @@ class WindowUsageCommand final : public AdminCommand {
     KeyUsage one{.key = std::move(row.use.text),
                  .hash = view_.per_key ? std::optional(row.use.key) : std::nullopt,
                  .used = row.use.used,
-                 .error = error(present) + row.purse.advanced,
+                 .error = error(present) + row.purse.advanced + row.purse.calls.open,
                  .cut = cut,
                  .previous = row.use.before,
-                 .previous_error = error(last) + row.purse.previous_advanced};
+                 .previous_error =
+                     error(last) + row.purse.previous_advanced + row.purse.calls.previous_open};
     one.exempt = row.exempt;
     one.purse = row.purse;
     one.terms = one.used > Tokens{} ? std::move(row.terms) : PeriodTerms();

@@ -15,7 +15,6 @@ namespace {
 constexpr Duration kAskAgain = base::milliseconds(200);
 // A leader that moved is first asked for at this pace.
 constexpr Duration kLookAgain = base::milliseconds(20);
-constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
 
 }  // namespace
 
@@ -141,7 +140,8 @@ std::optional<Decision> DecisionClient::look_at_part(const ServedLimit& served,
                             .key = request.key,
                             .cost = request.cost,
                             .priority = request.priority,
-                            .peek = true};
+                            .peek = true,
+                            .id = spec.has_windows() ? request.id : std::string_view()};
   static constexpr BanAsk kCounts{.counts = true};
   const Question question{.spec = spec,
                           .keys = served.keys,
@@ -160,6 +160,7 @@ std::optional<Decision> DecisionClient::begin_part(const Question& question, con
   pending.multi = part.multi;
   pending.part = part.index;
   pending.request.ticket = part.ticket;
+  pending.is_last = !pending.request.reserve;
   return begin(std::move(pending), now);
 }
 
@@ -222,19 +223,7 @@ PendingDecision DecisionClient::pending_for(const Question& question, Instant no
   }
   pending.regional = regions_.is_regional(spec, implicit != nullptr);
   pending.in_memory = bucket::kind_of(spec) == bucket::LimitKind::kInMemory;
-  pending.clients_id = !request.id.empty();
-  if (pending.clients_id) {
-    // The same id has one effect on each bucket: a shard keeps the ids of many.
-    const std::uint64_t seed = kRequestSeed ^ node_.config.key_seed ^ key.high ^ key.low;
-    pending.request.id = clients_id(base::hash_key(request.id, seed));
-    if (pending.terms.source == Source::kStrict && KeySpace::is_whole(key)) {
-      pending.request.former_id = clients_id(base::hash_key(request.id, seed ^ key.low));
-    }
-  } else if (pending.request.reserve || pending.terms.source == Source::kStrict ||
-             node_.config.rules.bug != Bug::kSameRequestId) {
-    // Its leader may know already that the limit is strict, where one id has one effect.
-    pending.request.id = nodes_id({node_.rng.next(), node_.rng.next()});
-  }
+  name(pending, question);
   if (spec.has_slots()) {
     slots_.prepare(pending, spec, request, now);
   }
@@ -303,27 +292,6 @@ void DecisionClient::leave_room(const InRoom& request, NodeId from, bool tells_l
     const Duration far =
         request.in_memory ? limits_.peers().distance(from) : limits_.peers().farthest();
     node_.outbox.room().note_delay(now.slow - request.begun - 3 * far, request.strict);
-  }
-}
-
-void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant now) {
-  COVERED("more was used than reserved, and is charged");
-  const ServedLimit& served = *limits_.find(used.request.ledger.limit);
-  PendingDecision pending = pending_for({.spec = served.config.spec,
-                                         .keys = served.keys,
-                                         .request = {.cost = used.reply.overdraft, .charge = true}},
-                                        now);
-  pending.request.shard = used.request.shard;
-  pending.request.ledger = used.request.ledger;
-  pending.request.key_text = used.request.key_text;
-  // A client that has repeated its id can settle twice, and the excess is still charged once.
-  if (const KeyHash& id = used.request.id; is_clients(id)) {
-    pending.request.id = {.high = ~id.high, .low = id.low};
-  }
-  pending.client = node_.outbox.new_ticket();
-  pending.settles = used;
-  if (begin(std::move(pending), now).has_value()) {
-    reservations_.charged(used, used.reply, now);
   }
 }
 
@@ -418,6 +386,10 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   }
   Decision decision;
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
+  const bool repeats = reply.again && pending.clients_id;
+  decision.repeated = repeats && reply.verdict != Verdict::kBadRequest;
+  decision.verdict = repeats && !decision.repeated ? Verdict::kIdCostlier : decision.verdict;
+  pending.kept_as = reply.call;
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
       (reply.verdict == Verdict::kRefused
            ? !(pending.regional && pending.request.peek)
@@ -455,7 +427,7 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   if (!decision.admitted()) {
     settle_doubt(pending, decision, now, reply.round.number != 0);
   }
-  finish(reply.ticket, std::move(decision), !(reply.again && pending.clients_id), now);
+  finish(reply.ticket, std::move(decision), !repeats, now);
 }
 
 // The tokens that the owner lacks may be in this node's leases.
@@ -544,8 +516,8 @@ void DecisionClient::count_free_use(PendingDecision&& pending, Decision told, In
   // An earlier copy may have been called off under its id.
   if (pending.slot.is_slot()) {
     SlotClient::prepare_counted(pending);
-  } else if (!pending.clients_id && !pending.settles) {
-    pending.request.id = nodes_id({node_.rng.next(), node_.rng.next()});
+  } else if (!pending.clients_id && !pending.settles && !pending.named) {
+    pending.request.id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
   }
   const Ticket ticket = pending_of_[pending.client] = pending.request.ticket;
   ask(pending_.emplace(ticket, std::move(pending)).first->second, now);
@@ -568,7 +540,7 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
     cast_shadow(decision);
   }
   ServedLimit* const served = limits_.find(pending.request.ledger.limit);
-  if (served != nullptr && !pending.request.peek) {
+  if (served != nullptr && !pending.request.peek && !pending.request.report) {
     served->count(decision, pending.request.cost);
     note_refused(*served, decision, pending.key, now);
   } else if (pending.request.implicit && !pending.request.peek) {
@@ -582,13 +554,11 @@ void DecisionClient::finish(Ticket ticket, Decision decision, bool ours, Instant
     return;
   }
   if (pending.settles) {
-    SettleReply reply = pending.settles->reply;
-    reply.overdraft = decision.overdraft.value_or(reply.overdraft);
-    reservations_.charged(*pending.settles, reply, now);
-    return;
+    return finish_settlement(pending, decision, now);
   }
   if (pending.request.reserve && decision.admitted() && !pending.slot.is_slot()) {
-    decision.reservation = reservations_.give_out(pending.reservation_for(decision), now);
+    decision.reservation =
+        reservations_.give_out(pending.reservation_for(decision), pending.kept_as, now);
   }
   node_.outbox.answer(Answer{.ticket = pending.client, .decision = std::move(decision)});
 }

@@ -54,13 +54,16 @@ class DecisionClient {
   bool acquire(ServedLimit& served, const AcquireRequest& request, Ticket ticket, Instant now,
                Decision& out);
   bool throttle(const ThrottleRequest& request, Ticket ticket, Instant now, Decision& out);
+  // Has the owner count an undecided call. Nullopt: a SettleAnswer follows.
+  std::optional<SettleReply> report(const SettleRequest& request, Ticket ticket, Instant now);
   // One limit of an acquire of several.
   struct PartId {
     Ticket multi = 0;
     std::size_t index = 0;
     Ticket ticket = 0;  // a new one from the outbox, for cancel()
   };
-  // Takes the part as a reservation, so that it can be called off. Nullopt: it ends at on_part().
+  // Takes the part, which can be called off if it reserves or is of a strict quota. Nullopt: it
+  // ends at on_part().
   std::optional<Decision> acquire_part(ServedLimit& served, const AcquireRequest& request,
                                        const PartId& part, Instant now);
   // The same without a message, if this node is the owner and can decide at once. `kept` settles
@@ -127,6 +130,7 @@ class DecisionClient {
   bool refuse_for_good(const ServedLimit& served, const AcquireRequest& request, Ticket ticket,
                        Instant now, Decision& out);
   [[nodiscard]] PendingDecision pending_for(const Question& question, Instant now);
+  void name(PendingDecision& pending, const Question& question);
   // Asks the leader, or returns why it does not.
   std::optional<Decision> begin(PendingDecision&& pending, Instant now);
   std::optional<Decision> begin_part(const Question& question, const PartId& part, Instant now);
@@ -140,6 +144,8 @@ class DecisionClient {
   void settle_doubt(const PendingDecision& pending, Decision& decision, Instant now,
                     bool closed = false);
   void finish(Ticket ticket, Decision decision, bool ours, Instant now);
+  // Answers whoever waits for the charge or the report.
+  void finish_settlement(const PendingDecision& pending, const Decision& decision, Instant now);
   // Has the use of a request counted that is served without tokens. `told` is its decision.
   void count_free_use(PendingDecision&& pending, Decision told, Instant now);
   // Who waits is refused: this node drains.

@@ -24,7 +24,14 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
     return false;
   }
   const bool reserve = request.reserve && !request.peek;
-  const KeyHash id = reserve ? KeyHash{node_.rng.next(), node_.rng.next()} : KeyHash{};
+  KeyHash id;
+  CallName call;
+  if (reserve && spec.has_windows()) {
+    id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
+    call = {.number = reservations_.new_secret() | 1U, .user = request.user};
+  } else if (reserve) {
+    id = {node_.rng.next(), node_.rng.next()};
+  }
   const auto reply = owner->decide({.limit = keys.named(spec.name),
                                     .key = key,
                                     .cost = request.cost,
@@ -34,7 +41,8 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
                                     .reserve = reserve,
                                     .id = id,
                                     .charge = request.charge,
-                                    .text = request.key.substr(0, bucket::kKeyMax)},
+                                    .text = request.key.substr(0, bucket::kKeyMax),
+                                    .call = call},
                                    now);
   const bool wait = reply && reply->verdict == Verdict::kRefused &&
                     request.wait > Duration::zero() &&
@@ -48,18 +56,22 @@ bool LocalDecisions::decide_as_owner(const Question& question, Instant now, Deci
     out = Decision();
     return false;  // it took nothing, and counting it may have to wait
   }
-  out.valid_until = owner->until();
+  // The next leader withholds what a quota has spent unlogged, so that admission never expires.
+  out.valid_until = spec.has_windows() ? base::kNever : owner->until();
   if (reserve && out.admitted()) {
-    SettlementRequest settlement{.shard = shard,
-                                 .ledger = {.limit = spec.name, .key = key},
-                                 .id = id,
-                                 .key_text = std::string(request.key.substr(
-                                     0, spec.needs_key_text() ? bucket::kKeyMax : 0))};
+    SettlementRequest settlement{
+        .shard = shard,
+        .ledger = {.limit = spec.name, .key = key},
+        .id = id,
+        .key_text = std::string(request.key.substr(0, spec.needs_key_text() ? bucket::kKeyMax : 0)),
+        .call = call};
     if (kept != nullptr) {
+      settlement.call.number = reply->call;
       *kept = std::move(settlement);
     } else {
       out.reservation = reservations_.give_out(
-          {.bucket = {}, .request = std::move(settlement), .reserved = request.cost}, now);
+          {.bucket = {}, .request = std::move(settlement), .reserved = request.cost}, reply->call,
+          now);
     }
   }
   return true;

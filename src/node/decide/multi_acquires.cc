@@ -9,7 +9,7 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::size_t kTexts = 5;  // limit, key, priority, id and slot name of each request
+constexpr std::size_t kTexts = 6;  // limit, key, priority, id, slot name and call of each request
 // How long a refusal waits for the other limits, which only refine its retry time.
 constexpr Duration kOtherPartsTimeout = base::milliseconds(200);
 
@@ -42,13 +42,15 @@ void undo_remaining(Decision& part, const AcquireRequest& request) {
 }  // namespace
 
 MultiAcquires::MultiAcquires(LocalLimits& limits, DecisionClient& decisions,
-                             ReservationClient& reservations, SlotClient& slots, Outbox& outbox)
+                             ReservationClient& reservations, SlotClient& slots, Outbox& outbox,
+                             std::function<bool()> keeps_calls)
     : limits_(limits),
       decisions_(decisions),
       reservations_(reservations),
       slots_(slots),
       advances_(decisions.advances()),
-      outbox_(outbox) {
+      outbox_(outbox),
+      keeps_calls_(std::move(keeps_calls)) {
   decisions_.on_part([this](const PendingDecision& pending, Decision decision, bool ours,
                             Instant now) { on_part(pending, std::move(decision), ours, now); });
 }
@@ -73,6 +75,7 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
     copy.priority = multi.texts.emplace_back(copy.priority);
     copy.id = multi.texts.emplace_back(copy.id);
     copy.slot_name = multi.texts.emplace_back(copy.slot_name);
+    copy.call = multi.texts.emplace_back(copy.call);
     const bool here = !served->has_owner;
     multi.ledgers.push_back({.limit = std::string(here ? copy.limit : ""), .key = {}});
     (here ? multi.local : multi.remote).push_back(i);
@@ -188,7 +191,15 @@ void MultiAcquires::give_back(Acquire& multi, Instant now) {
   multi.parts.clear();
 }
 
-Decision MultiAcquires::admit(Acquire& multi, Instant now) {
+void MultiAcquires::close(Acquire::Part& part, Instant now) {
+  if (part.is_reserved) {
+    reservations_.close(std::move(part.settle), part.cost, part.asked_once, now);
+  }
+}
+
+Decision MultiAcquires::admit(Ticket ticket, Acquire& multi, Instant now) {
+  const bool may_expire = std::ranges::any_of(
+      multi.decisions, [](const Decision& one) { return one.valid_until != base::kNever; });
   for (const std::size_t i : multi.local) {
     if (!multi.requests[i].reserve) {
       settle_here(multi, i, multi.requests[i].cost);
@@ -196,16 +207,19 @@ Decision MultiAcquires::admit(Acquire& multi, Instant now) {
   }
   for (Acquire::Part& part : multi.parts) {
     const std::size_t i = part.index;
-    const Tokens cost = multi.requests[i].cost;
+    part.cost = multi.requests[i].cost;
     if (multi.decisions[i].reservation.is_slot()) {
       continue;  // it stays open until its client settles it
     }
     if (multi.requests[i].reserve) {
       part.settle.holder = 0;
       multi.decisions[i].reservation = reservations_.give_out(
-          {.bucket = {}, .request = std::move(part.settle), .reserved = cost}, now);
+          {.bucket = {}, .request = std::move(part.settle), .reserved = part.cost}, part.call, now);
+    } else if (part.ours && may_expire && part.settle.call.number != 0) {
+      unclosed_.try_emplace(ticket, Unclosed{.admitted = now.slow})
+          .first->second.parts.push_back(std::move(part));
     } else if (part.ours) {
-      reservations_.close(std::move(part.settle), cost, part.asked_once, now);
+      close(part, now);
     }
   }
   for (const std::size_t i : multi.remote) {
@@ -223,6 +237,7 @@ Decision MultiAcquires::sum_up(Acquire& multi) {
   for (const Decision& one : multi.decisions) {
     sum.remaining = std::min(sum.remaining, one.remaining);
     sum.valid_until = std::min(sum.valid_until, one.valid_until);
+    sum.repeated = sum.repeated || one.repeated;
     if (one.source != Source::kLocal) {
       sum.source = one.source;
     }
@@ -289,6 +304,7 @@ Decision MultiAcquires::sum_up_refusal(const Acquire& multi) {
   refusal.refused_by = static_cast<std::uint32_t>(at);
   refusal.each = multi.decisions;
   for (Decision& one : refusal.each) {
+    refusal.repeated = refusal.repeated || one.repeated;
     if (one.admitted()) {
       one.verdict = Verdict::kRefused;  // it had enough, but nothing was kept
       one.reservation = {};
@@ -316,6 +332,7 @@ std::optional<Decision> MultiAcquires::advance(Ticket ticket, Acquire& multi, In
   if (!has_asked) {
     find_advanced(multi, now);
     plan_asking(multi, now);
+    plan_last(multi);
   }
   multi.asking = true;
   multi.taken = now.fast;
@@ -425,10 +442,35 @@ void MultiAcquires::plan_asking(Acquire& multi, Instant now) const {
   }
 }
 
+// Its verdict is then the request's, so it costs one entry, and a refused request none. One that
+// has refused lately, or whose request may wait, keeps its place.
+void MultiAcquires::plan_last(Acquire& multi) const {
+  std::vector<std::size_t>& remote = multi.remote;
+  const auto is_strict = [&](std::size_t i) {
+    const ServedLimit* const served = limits_.find(multi.requests[i].limit);
+    return served != nullptr && source_of(served->config.spec) == Source::kStrict;
+  };
+  if (multi.locals_due || !multi.advanced.empty() ||
+      std::ranges::count_if(remote, is_strict) != 1) {
+    return;
+  }
+  const auto found = std::ranges::find_if(remote, is_strict);
+  const AcquireRequest& request = multi.requests[*found];
+  const ServedLimit& served = *limits_.find(request.limit);
+  const bool is_first = std::cmp_less(found - remote.begin(), multi.one_by_one);
+  // Without a reservation, only a call that its owner keeps frees a client's id again.
+  if (!is_first && served.config.spec.has_windows() && !served.config.spec.shadow &&
+      (request.id.empty() || keeps_calls_())) {
+    multi.last = *found;
+    std::rotate(found, found + 1, remote.end());
+  }
+}
+
 std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, Instant now) {
   do {
     while (multi.next < multi.remote.size() &&
-           (multi.in_flight == 0 || multi.next > multi.one_by_one)) {
+           (multi.in_flight == 0 ||
+            (multi.next > multi.one_by_one && multi.remote[multi.next] != multi.last))) {
       const std::size_t at = multi.remote[multi.next++];
       if (!ask(ticket, multi, at, now)) {
         give_back(multi, now);
@@ -442,23 +484,26 @@ std::optional<Decision> MultiAcquires::ask_next(Ticket ticket, Acquire& multi, I
       return advance(ticket, multi, now);
     }
   } while (multi.in_flight == 0 && !take_advanced(multi, now));
-  return multi.in_flight == 0 ? std::optional(admit(multi, now)) : std::nullopt;
+  return multi.in_flight == 0 ? std::optional(admit(ticket, multi, now)) : std::nullopt;
 }
 
 bool MultiAcquires::ask(Ticket ticket, Acquire& multi, std::size_t at, Instant now) {
   AcquireRequest request = multi.requests[at];
-  request.reserve = true;  // so that it can be given back
   ServedLimit* const served = limits_.find(request.limit);
   if (served == nullptr) {
     COVERED("one of several limits is deleted while the others are asked");
     multi.decisions[at] = {.verdict = *limits_.refusal(nullptr, request)};
     return false;
   }
+  const bool is_last = at == multi.last && source_of(served->config.spec) == Source::kStrict &&
+                       served->config.spec.has_windows();
+  request.reserve = request.reserve || !is_last;  // so that it can be given back
   Decision& here = multi.decisions[at];
   if (SettlementRequest kept; decisions_.take_part_here(*served, request, now, here, kept)) {
     if (here.admitted()) {
       multi.taken = now.fast;
-      multi.parts.push_back({.index = at, .settle = std::move(kept)});
+      const std::uint64_t call = kept.call.number;
+      multi.parts.push_back({.index = at, .settle = std::move(kept), .call = call});
     } else if (is_refusal(here)) {
       refusals_.add(served->keys.hash(request.key), now.slow);
     }
@@ -508,11 +553,13 @@ void MultiAcquires::on_part(const PendingDecision& pending, Decision decision, b
   }
   if (decision.admitted() &&
       (decision.source != Source::kShadow || pending.is(PendingDecision::State::kCounted)) &&
-      pending.request.reserve) {
+      !pending.request.peek && pending.refundable()) {
     multi.parts.push_back({.index = at,
                            .settle = pending.settlement(),
                            .ours = ours,
-                           .asked_once = pending.unanswered == 0});
+                           .asked_once = pending.unanswered == 0,
+                           .call = pending.kept_as,
+                           .is_reserved = pending.request.reserve});
   }
   std::optional<Decision> decided;
   if (multi.refused_by) {
@@ -543,6 +590,10 @@ void MultiAcquires::abandon(Ticket ticket, Instant now) {
     cancel_in_flight(found->second, now);
     give_back(found->second, now);
     acquires_.erase(found);
+  } else if (const auto withdrawn = unclosed_.extract(ticket)) {
+    for (const Acquire::Part& part : withdrawn.mapped().parts) {
+      reservations_.call_off(part.settle, true, now);
+    }
   }
 }
 
@@ -555,6 +606,14 @@ void MultiAcquires::prove(Acquire& multi, Instant now) {
 }
 
 void MultiAcquires::run(Instant now) {
+  for (auto it = unclosed_.begin(); it != unclosed_.end();) {
+    if (now.slow > it->second.admitted) {
+      std::ranges::for_each(it->second.parts, [&](Acquire::Part& part) { close(part, now); });
+      it = unclosed_.erase(it);
+    } else {
+      ++it;
+    }
+  }
   for (auto it = acquires_.begin(); it != acquires_.end();) {
     Acquire& multi = it->second;
     const bool timed_out = now.slow >= multi.answer_by;
@@ -577,7 +636,7 @@ void MultiAcquires::run(Instant now) {
 }
 
 TimePoint MultiAcquires::next_deadline(Instant now) const {
-  TimePoint next = base::kNever;
+  TimePoint next = unclosed_.empty() ? base::kNever : now.slow + Duration(1);
   for (const auto& [ticket, multi] : acquires_) {
     const bool taking = !multi.asking && !multi.refused_by;
     next = std::min(next, taking ? now.slow + base::milliseconds(2) : multi.answer_by);

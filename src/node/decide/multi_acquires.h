@@ -5,12 +5,15 @@
 // message. If any refuses, the reservations are called off, and the limits that were not asked are
 // queried to report the longest wait. Parts that advances cover are taken last, so that nothing has
 // to go back to an advance. So are borrowed tokens that would not fit into this node's bucket.
+// Otherwise a sole strict quota is asked last, and needs no reservation.
 //
 // Threads: single-threaded (owner: node). Limits: kLimitsMax in one acquire.
 #pragma once
 
 #include <bitset>
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -27,12 +30,14 @@ class MultiAcquires {
   static constexpr std::size_t kLimitsMax = kRequestLimitsMax;
 
   // All must outlive this.
+  // `keeps_calls` says whether the cluster has kCallsVersion.
   MultiAcquires(LocalLimits& limits, DecisionClient& decisions, ReservationClient& reservations,
-                SlotClient& slots, Outbox& outbox);
+                SlotClient& slots, Outbox& outbox, std::function<bool()> keeps_calls);
 
   // Nothing: the answer comes later.
   std::optional<Decision> acquire(std::span<const AcquireRequest> requests, Ticket ticket,
                                   Instant now);
+  // Also call it in the turn in which an admission is withdrawn (protocol 3.5).
   void abandon(Ticket ticket, Instant now);
   void run(Instant now);
   [[nodiscard]] TimePoint next_deadline(Instant now) const;
@@ -54,6 +59,7 @@ class MultiAcquires {
     std::bitset<kLimitsMax> offered;    // by request: it was asked here, and counts as demand
     std::size_t next = 0;               // position in `remote` of the first that was not asked
     std::size_t one_by_one = 0;         // so many at the start of `remote` are asked one at a time
+    std::optional<std::size_t> last;    // the strict quota that is asked when all others admit
     std::vector<Account> accounts;      // by request: where it was charged
     std::vector<Ticket> tickets;        // by request: of its message in flight, or 0
     std::size_t in_flight = 0;
@@ -62,6 +68,9 @@ class MultiAcquires {
       SettlementRequest settle;
       bool ours = true;        // charged by this acquire, not by another one with the same id
       bool asked_once = true;  // no copy of its request is still in flight
+      std::uint64_t call = 0;  // as in DecisionReply
+      Tokens cost = {};
+      bool is_reserved = true;
     };
     std::vector<Part> parts;                // charged at shards' leaders
     std::optional<std::size_t> refused_by;  // the first part that refused
@@ -69,6 +78,12 @@ class MultiAcquires {
     TimePoint begun;
     TimePoint borrows_from;  // when it came to the locals
     TimePoint taken;         // fast line: when tokens were last taken on this node
+  };
+
+  // The parts of quotas in an admission that may yet be withdrawn.
+  struct Unclosed {
+    std::vector<Acquire::Part> parts;
+    TimePoint admitted;
   };
 
   // Why it is no request that can be decided; nullopt: it is one.
@@ -95,6 +110,7 @@ class MultiAcquires {
   bool take_advanced(Acquire& multi, Instant now);
   // Decides which parts with an owner are asked one at a time, and moves them to the front.
   void plan_asking(Acquire& multi, Instant now) const;
+  void plan_last(Acquire& multi) const;
   // Asks for the next parts elsewhere; the decision when there is none left, or no way to ask.
   std::optional<Decision> ask_next(Ticket ticket, Acquire& multi, Instant now);
   // Returns false if the part is refused without a message.
@@ -103,7 +119,8 @@ class MultiAcquires {
   // Ends what is kept in a bucket here.
   void settle_here(Acquire& multi, std::size_t at, Tokens actual);
   // What was charged is now either a reservation of the client's or used.
-  Decision admit(Acquire& multi, Instant now);
+  Decision admit(Ticket ticket, Acquire& multi, Instant now);
+  void close(Acquire::Part& part, Instant now);
   // Moves the decisions of the parts into the result.
   [[nodiscard]] static Decision sum_up(Acquire& multi);
   // The part that no wait can help, if there is one. It gets its refusal.
@@ -120,7 +137,9 @@ class MultiAcquires {
   SlotClient& slots_;
   HeldAdvances& advances_;
   Outbox& outbox_;
+  std::function<bool()> keeps_calls_;
   RecentRefusals refusals_;
+  std::map<Ticket, Unclosed> unclosed_;
   std::map<Ticket, Acquire> acquires_;  // under way
 };
 

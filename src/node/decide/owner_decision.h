@@ -28,9 +28,10 @@ struct DecisionTerms {
 };
 
 // No time helps. A key may have terms of its own, and a quota credit, which only its leader knows.
+// A blocked quota still admits the repeat of an id.
 [[nodiscard]] inline bool never_fits(const bucket::LimitSpec& spec, const AcquireRequest& request) {
   return !spec.per_key && !(spec.count_all && spec.shadow) &&
-         (spec.blocked() ||
+         ((spec.blocked() && (request.id.empty() || !spec.has_windows())) ||
           (!request.charge && request.cost > spec.largest_cost(request.priority) &&
            !spec.has_only_slots() && !spec.has_windows()));
 }

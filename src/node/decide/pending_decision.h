@@ -41,6 +41,9 @@ struct PendingDecision {
   bool pointed = false;          // asked where the last answer pointed to
   bool regional = false;         // advances may hold some of its key's tokens
   bool may_use_leases = false;   // if its owner refuses it, and counts that towards no ban
+  bool named = false;            // its id follows from a name by which its client may report it
+  bool is_last = false;          // of several limits, and without a reservation
+  std::uint64_t kept_as = 0;     // as DecisionReply::call, once it is admitted
   std::string key;               // as the client wrote it
   DecisionTerms terms;
   std::size_t part = 0;                                 // its position in `multi`
@@ -102,9 +105,10 @@ struct PendingDecision {
             .ledger = request.ledger,
             .id = request.id,
             .holder = clients_id ? request.ticket : 0,
-            .cost = request.reserve ? Tokens{} : request.cost,
+            .cost = request.reserve || clients_id ? Tokens{} : request.cost,
             .former_id = request.former_id,
-            .key_text = request.key_text};
+            .key_text = request.key_text,
+            .call = request.call};
   }
   [[nodiscard]] ReservationClient::IssuedReservation reservation_for(
       const Decision& admitted) const {
@@ -121,11 +125,12 @@ struct PendingDecision {
   [[nodiscard]] bool may_be_charged() const {
     return unanswered > 0 && !request.peek && (request.cost > Tokens{} || request.slot.wanted);
   }
-  // Strict limits know each acquire by its id. What a client may repeat is not called off: it would
-  // be told that it is admitted. Nor is a charge: it was used.
+  // Strict limits know each acquire by its id. What a client may repeat is called off only as one
+  // of several limits. A charge never is: it was used.
   [[nodiscard]] bool refundable() const {
     const bool strict = terms.source == Source::kStrict;
-    return !request.charge && (request.reserve || (strict && !clients_id && !request.only_counts));
+    return !request.charge &&
+           (request.reserve || (strict && (!clients_id || is_last) && !request.only_counts));
   }
   // The decision when no leader has answered by the deadline.
   [[nodiscard]] Decision unanswered_decision() const {

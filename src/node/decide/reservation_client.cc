@@ -7,6 +7,7 @@
 #include "base/coverage.h"
 #include "base/endian.h"
 #include "node/types/injected_bugs.h"
+#include "node/types/quota_calls.h"
 
 namespace brigade::node {
 namespace {
@@ -59,6 +60,20 @@ ReservationId ReservationClient::give_out(IssuedReservation given, Instant now) 
   return id;
 }
 
+ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t call,
+                                          Instant now) {
+  if (call == 0 || !given.request) {
+    if (given.request) {
+      given.request->call = {};
+    }
+    return give_out(std::move(given), now);
+  }
+  return reservation_id({.shard = given.request->shard,
+                         .id = given.request->id,
+                         .name = {.number = call, .user = given.request->call.user}},
+                        wall_clock_.ms_at(now));
+}
+
 ReservationId ReservationClient::reserve(const LedgerId& bucket, const Decision& decision,
                                          Tokens cost, Instant now) {
   SharedLimit* const limit = limits_.bucket(bucket);
@@ -89,6 +104,9 @@ std::optional<SettleReply> ReservationClient::settle(const ReservationId& id, To
                                                      bucket::Outcome outcome) {
   if (actual < Tokens{}) {
     return SettleReply{.verdict = SettleVerdict::kBadRequest};
+  }
+  if (id.is_kept()) {
+    return settle_kept(id, actual, ticket, now);
   }
   const NodeId self = node_.config.id;
   return id.node == self.value()
@@ -177,6 +195,48 @@ std::optional<SettleReply> ReservationClient::settle_own(const ReservationId& id
   }
   unprice(found->second.priced, reply);
   reserved_.erase(found);
+  return reply;
+}
+
+// ---- what the owners of quotas keep ----
+
+std::optional<SettleReply> ReservationClient::settle_kept(const ReservationId& id, Tokens actual,
+                                                          Ticket ticket, Instant now) {
+  const std::optional<KeptCall> call = kept_call(id);
+  if (!call || call->shard.value() >= node_.config.shards) {
+    return SettleReply{.verdict = SettleVerdict::kUnknown};
+  }
+  if (full()) {
+    return SettleReply{.verdict = SettleVerdict::kNoWay};
+  }
+  const auto before = unanswered_.extract(call->id);
+  begin({.request = {.shard = call->shard,
+                     .id = call->id,
+                     .actual = actual,
+                     .call = call->name,
+                     .settler = before ? before.mapped() : node_.outbox.new_ticket()},
+         .forwarded = {},
+         .client = {.node = node_.config.id, .ticket = ticket},
+         .counted = false,
+         .deadline = now.slow + kClientPatience,
+         .expired = has_expired(id, wall_clock_.ms_at(now))},
+        now);
+  return std::nullopt;
+}
+
+// A call that its owner does not know has expired, or was lost in a crash and stays as it was.
+SettleReply ReservationClient::reply_to_kept(const Settlement& settlement, const Settled& settled) {
+  if (settled.conflict || (settled.unknown && settlement.expired)) {
+    return {.verdict = SettleVerdict::kConflict};
+  }
+  SettleReply reply{.verdict = SettleVerdict::kSettled,
+                    .refunded = settled.refunded,
+                    .overdraft = settled.overdraft};
+  ServedLimit* const served = limits_.find(settled.limit);
+  if (served != nullptr) {
+    served->admitted -= std::min(served->admitted, settled.refunded);
+  }
+  note_uncharged(served, reply);
   return reply;
 }
 
@@ -288,9 +348,14 @@ Ticket ReservationClient::settle_unasked(SettlementRequest request, bool counted
 
 void ReservationClient::close(SettlementRequest request, Tokens cost, bool asked_once,
                               Instant now) {
-  request.ticket = asked_once ? SettlementRequest::kClose : node_.outbox.new_ticket();
   request.actual = cost;
   request.holder = 0;
+  if (request.call.number != 0) {  // until then its cost is in the bill's error
+    request.forgets = asked_once;
+    settle_unasked(std::move(request), false, now);
+    return;
+  }
+  request.ticket = asked_once ? SettlementRequest::kClose : node_.outbox.new_ticket();
   const ShardId shard = request.shard;
   node_.outbox.defer_to_leader(shard, std::move(request));
   closes_due_ = std::min(closes_due_, now.slow + kCloseDelay);
@@ -325,12 +390,16 @@ void ReservationClient::finish(const Settlement& settlement, const Settled& sett
   if (settlement.client.ticket == 0) {
     return;
   }
+  if (settlement.request.settler != 0) {
+    return answer(settlement.client, reply_to_kept(settlement, settled), now);
+  }
   const Tokens over = settlement.request.actual - settlement.reserved;
   SettleReply reply{.verdict = SettleVerdict::kConflict};
   if (!settled.conflict) {
     reply = {.verdict = SettleVerdict::kSettled,
              .refunded = settled.refunded,
-             .overdraft = std::max(Tokens{}, over)};
+             .overdraft =
+                 settled.excess == Excess::kTaken ? settled.overdraft : std::max(Tokens{}, over)};
     unprice(settlement.priced, reply);
   }
   const ServedLimit* const served = limits_.find(settlement.request.ledger.limit);
@@ -372,6 +441,12 @@ void ReservationClient::run(Instant now) {
     COVERED("nobody answered a settlement in time");
     if (const auto reserved = reserved_.find(one.number); reserved != reserved_.end()) {
       reserved->second.settling = {};  // it may be tried again
+    }
+    if (one.request.settler != 0) {
+      if (unanswered_.size() >= kForwardedMax) {
+        unanswered_.erase(unanswered_.begin());
+      }
+      unanswered_[one.request.id] = one.request.settler;
     }
     if (one.client.ticket != 0) {
       answer(one.client, {.verdict = SettleVerdict::kNoWay}, now);

@@ -23,8 +23,17 @@
 #include "node/types/completion.h"
 #include "node/types/recent_answers.h"
 #include "node/types/requester.h"
+#include "node/types/wall_clock.h"
 
 namespace brigade::node {
+
+// Sets `uncharged_by` if the reply's overdraft is billed by this limit, and not charged.
+inline void note_uncharged(const ServedLimit* served, SettleReply& reply) {
+  if (served != nullptr && reply.overdraft > Tokens{} && served->config.spec.has_windows() &&
+      !served->config.spec.charges) {
+    reply.uncharged_by = served->config.spec.name;
+  }
+}
 
 class ReservationClient {
  public:
@@ -44,6 +53,9 @@ class ReservationClient {
     Tokens reserved;
   };
   ReservationId give_out(IssuedReservation given, Instant now);
+  // The same for the reservation of a quota, which its owner keeps if it has named a `call`.
+  ReservationId give_out(IssuedReservation given, std::uint64_t call, Instant now);
+  void wall_clock(const WallClock& clock) { wall_clock_ = clock; }
   // A random number that tells nothing about the next ones.
   std::uint64_t new_secret();
   // Of what was taken from a spread limit here.
@@ -83,7 +95,7 @@ class ReservationClient {
   Ticket settle_unasked(SettlementRequest request, bool counted, Instant now);
   [[nodiscard]] bool is_settling(Ticket ticket) const { return settlements_.contains(ticket); }
   [[nodiscard]] std::size_t settling() const { return settlements_.size(); }
-  // It was used as it was charged: nobody will settle it, and nothing depends on the answer.
+  // It was used as it was charged, and nobody will settle it. Only a quota's close is repeated.
   // `asked_once`: no copy of the acquire is in flight, so the owner need not remember it.
   void close(SettlementRequest request, Tokens cost, bool asked_once, Instant now);
   void on(NodeId from, const SettlementReply& reply, Instant now);
@@ -120,6 +132,7 @@ class ReservationClient {
     std::optional<Priced> priced = {};
     bucket::Outcome outcome = bucket::Outcome::kOk;  // of one that is forwarded
     TimePoint begun = {};                            // of a client's, which takes room
+    bool expired = false;                            // a kept one is too old to be known
   };
 
   // It is as old as one may be, or there are too many.
@@ -133,6 +146,9 @@ class ReservationClient {
                                         Instant now);
   std::optional<SettleReply> forward(const ReservationId& id, Tokens actual,
                                      bucket::Outcome outcome, Ticket ticket, Instant now);
+  std::optional<SettleReply> settle_kept(const ReservationId& id, Tokens actual, Ticket ticket,
+                                         Instant now);
+  [[nodiscard]] SettleReply reply_to_kept(const Settlement& settlement, const Settled& settled);
   Ticket begin(Settlement settlement, Instant now);
   void ask(Settlement& settlement, Instant now);
   void finish(const Settlement& settlement, const Settled& settled, Instant now);
@@ -148,6 +164,9 @@ class ReservationClient {
   base::Schedule<Ticket> due_;
   TimePoint closes_due_ = base::kNever;  // when deferred closes leave at the latest
   RecentAnswers<ForwardedSettleReply> told_to_others_;
+  // The `settler` of each kept call whose client was told to settle again.
+  std::map<KeyHash, std::uint64_t> unanswered_;
+  WallClock wall_clock_;
   Charge charge_;
   PricedCalls priced_calls_;
 };

@@ -240,6 +240,7 @@ void SlotClient::finish(const Settlement& settlement, const SlotSettleReply& rep
   if (served != nullptr) {
     served->admitted -= std::min(served->admitted, told.refunded);
   }
+  note_uncharged(served, told);
   if (served != nullptr && told.overdraft > Tokens{} &&
       needs_charge(reply.excess, served->config.spec.charges)) {
     charge_({.request = {.shard = settlement.request.shard,

@@ -89,9 +89,7 @@ bool BanGate::watches(const LedgerId& id, const bucket::LimitSpec* implicit, Ins
 }
 
 bool BanGate::was_admitted(const KeyHash& strict_id) const {
-  const Reservation* reserved = context_.store.reservations().find(strict_id);
-  return reserved != nullptr ? reserved->reserved > Tokens{}
-                             : context_.store.request_ids().find(strict_id).has_value();
+  return context_.store.strict().has_admitted(strict_id);
 }
 
 void BanGate::screen_closely(DecisionRequest& request, const ConfigRecord* policy, Instant now) {

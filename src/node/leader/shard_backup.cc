@@ -445,7 +445,8 @@ class PageReader {
       return false;
     }
     const base::Duration age = std::max(base::Duration::zero(), stamp_ - record.applied);
-    const bool needed = is_clients(record.id) && age <= RequestIds::kWindow;
+    const bool needed =
+        is_clients(record.id) && age <= RequestIds::kWindow && !record.end.is_void();
     if (needed) {
       reply_.page.ids.push_back({.id = record.id, .age = age, .remaining = record.remaining});
     }

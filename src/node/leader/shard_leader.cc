@@ -9,6 +9,7 @@
 #include "node/leader/shard_backup.h"
 #include "node/leader/usage_reader.h"
 #include "node/owner/strict_preview.h"
+#include "node/store/strict_calls.h"
 #include "node/types/key_space.h"
 #include "node/types/replica_id.h"
 
@@ -207,7 +208,9 @@ void ShardLeader::decide_or_hold(NodeId from, HeldRequest held, Instant now) {
   const DecisionRequest& request = held.request;
   waiting_.remove(from, request.ticket);  // the same request waits once
   if (!decides_keys_of(request.seed_generation) ||
-      (request.only_counts && !context_.store.has_counters(request.ledger.limit)) ||
+      ((request.only_counts || request.report) &&
+       !context_.store.has_counters(request.ledger.limit)) ||
+      (request.report && context_.store.meta().version < kCallsVersion) ||
       (request.advance &&
        kind_of(context_.store.limit(request.ledger.limit)) == bucket::LimitKind::kStrict)) {
     DecisionReply reply{.ticket = request.ticket, .verdict = Verdict::kNoRights};
@@ -260,9 +263,15 @@ bool ShardLeader::decide_strict(NodeId from, const DecisionRequest& request,
   if (!repeated_.begin_logging(request)) {
     return true;  // it is asked again
   }
+  const std::optional<UseReport>& report = *request.report;
+  const std::int64_t window = report
+                                  ? owned_.counters().window_before(
+                                        *context_.store.counters().counting(request.ledger.limit),
+                                        request.ledger.key, report->age, now)
+                                  : 0;
   strict_.decide(from, request, spec.kept_from(request.priority, spec.burst), context_.store,
                  context_.memory->is_limited() && !memory_.claim_strict_key(request, spec),
-                 now.slow);
+                 now.slow, window);
   return true;
 }
 
@@ -294,7 +303,9 @@ bool ShardLeader::decide_owned(NodeId from, HeldRequest& held, const ConfigRecor
       bans_.review(request, *reply, now);
     }
     advances_.review(request, policy, *reply, now);
-    reply->again = reply->again && !is_clients(request.id);  // no other request has paid for it
+    // Of a client's id, it says that another request has paid.
+    reply->again = is_clients(request.id) ? reply->call != 0 && reply->call != request.call.number
+                                          : reply->again;
     repeated_.note(request, *reply);
     context_.counters.decided += request.advance ? 0 : 1;
     if (!owned_.counters().log().replies().withhold(from, *reply, now.slow)) {
@@ -366,6 +377,23 @@ void ShardLeader::on(NodeId from, const SlotRenewRequest& request, Instant now) 
 }
 
 void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now) {
+  if (request.settler == 0) {
+    return settle(from, request, now);
+  }
+  const Reservation* open = context_.store.reservations().find(request.id);
+  open = open != nullptr ? open : owned_.reservations().find(request.id);
+  if (const auto call =
+          open == nullptr ? context_.store.request_ids().find(request.id) : std::nullopt) {
+    return send(from, SettlementReply{.ticket = request.ticket,
+                                      .settled = StrictCalls::settled_before(*call, request.call,
+                                                                             request.settler)});
+  }
+  SettlementRequest addressed = request;
+  addressed.ledger = open != nullptr ? open->bucket : LedgerId();
+  settle(from, addressed, now);
+}
+
+void ShardLeader::settle(NodeId from, const SettlementRequest& request, Instant now) {
   switch (kind_of(request.melted ? nullptr : context_.store.limit(request.ledger.limit))) {
     case bucket::LimitKind::kStrict:
       if (!rotating() && !strict_.full()) {
@@ -390,7 +418,9 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
           return decide_waiting(Wait::kRecall, now, &request.ledger.key);
         }
         send(from, owned_.settle(request, now));
-        slots_.call_off(request, now);
+        if (request.settler == 0 && !request.forgets) {
+          slots_.call_off(request, now);
+        }
         wake_waiters(now);
         return;
       }
@@ -527,7 +557,8 @@ void ShardLeader::answer_take(const Requester& to, const StrictAnswer& one, Inst
     // A ban that began behind the Handover would reach no other leader.
     bans_.review(*watched, reply, now, rotating());
   }
-  if (const auto attempt = repeated_.note_logged(reply); attempt && !reply.again) {
+  if (const auto attempt = repeated_.note_logged(reply);
+      attempt && (!reply.again || reply.call != 0)) {
     owned_.note_charge(reply, *attempt, now);
   }
   send(to.node, reply);

@@ -164,6 +164,8 @@ class ShardLeader {
   bool refuses_slot_for_memory(NodeId from, const DecisionRequest& request,
                                const bucket::LimitSpec& spec, Instant now);
   [[nodiscard]] RoomWaits room_waits(Instant now) const { return owned_.ahead().room_waits(now); }
+  // The request names its ledger, unless no such call is known.
+  void settle(NodeId from, const SettlementRequest& request, Instant now);
   void wake_waiters(Instant now);
   void decide_waiting(Wait reason, Instant now, const KeyHash* key = nullptr);
   // Nothing was taken for them, so they may ask again.

@@ -186,6 +186,17 @@ std::vector<Requester> SlotServer::unanswered() const {
 
 // ---- settlements ----
 
+namespace {
+
+void note_taken(const Settled& settled, SlotSettleReply& reply) {
+  if (settled.excess == Excess::kTaken) {
+    reply.excess = settled.excess;
+    reply.reply.overdraft = settled.overdraft;
+  }
+}
+
+}  // namespace
+
 bool SlotServer::is_changing(const KeyHash& id, Instant now) const {
   const Reservation* tokens = buckets_.reservations().find(id);
   if (tokens == nullptr) {
@@ -279,6 +290,7 @@ void SlotServer::end_slots(NodeId from, const SlotSettleRequest& request,
       const bool is_unbilled = is_unreserved && settled.excess != Excess::kBilled &&
                                context_.store.has_counters(reply.ledger.limit);
       reply.excess = is_unbilled ? Excess::kUnbilled : settled.excess;
+      note_taken(settled, reply);
     }
     ended_.add(id, now.slow);
     if (request.named || from != slot.holder.node) {
@@ -303,6 +315,7 @@ void SlotServer::settle_late(const SlotSettleRequest& request, SlotSettleReply& 
     const Settled settled = refund(request.id, actual, now);
     reply.reply.refunded = settled.refunded;
     reply.excess = settled.excess;
+    note_taken(settled, reply);
   }
 }
 
@@ -314,7 +327,11 @@ std::string SlotServer::key_text_of(const LedgerId& ledger) const {
 }
 
 Settled SlotServer::refund(const KeyHash& id, std::optional<Tokens> actual, Instant now) {
-  if (!actual || buckets_.reservations().find(id) == nullptr) {
+  const Reservation* const made = buckets_.reservations().find(id);
+  if (!actual || made == nullptr) {
+    if (made != nullptr && made->call.number != 0) {
+      buckets_.settle({.id = id, .actual = made->reserved}, now);  // its cost is open until then
+    }
     buckets_.close(id);
     return {};
   }

@@ -7,7 +7,7 @@
 namespace brigade::node {
 namespace {
 
-constexpr std::size_t kRequestIdBytes = 80;
+constexpr std::size_t kRequestIdBytes = 100;
 // With its places in three indexes.
 constexpr std::size_t kReservationBytes = sizeof(Reservation) + 8 * MemoryUse::kNodeBytes;
 constexpr std::size_t kRefundsBytes =

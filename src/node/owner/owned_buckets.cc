@@ -79,7 +79,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       reservations_(kReservations, false, term.bug),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now, term.memory),
-      counters_(store, term.bug, term.memory),
+      counters_(store, reservations_, term.bug, term.memory),
       grouped_(store, in_memory_) {
   if (term.handover != nullptr) {
     COVERED("a leader goes on where the last one handed over");
@@ -228,22 +228,28 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
     reply.verdict = Verdict::kNoRights;  // its node will soon know better
     return true;
   }
-  const OwnedCounters::Ask ask{.table = table, .policy = policy, .take = take, .ticket = ticket};
+  KeyRequest named = take;
+  named.call = store_.meta().version >= kCallsVersion ? take.call : CallName();
+  const OwnedCounters::Ask ask{.table = table, .policy = policy, .take = named, .ticket = ticket};
   if (const Reservation* made = take.reserve ? reservations_.find(take.id) : nullptr) {
     tell_window();
     reply.remaining = made->remaining;
-    reply.verdict = made->reserved > Tokens{} ? Verdict::kAdmitted : Verdict::kRefused;
-    return made->reserved == Tokens{} || counters_.confirm(ask, now);
+    reply.call = made->call.number;
+    const bool was_admitted = made->reserved > Tokens{} || reply.call != 0;
+    reply.verdict = was_admitted ? Verdict::kAdmitted : Verdict::kRefused;
+    return !was_admitted || counters_.confirm(ask, now);
   }
-  if (!take.reserve) {
-    return counters_.decide(ask, now, reply);
-  }
-  const bucket::Purse before = *counters_.counter(table, take.key).purse;
-  if (!counters_.decide(ask, now, reply)) {
+  bucket::CounterMark made;
+  if (!counters_.decide(ask, now, reply, made)) {
     return false;
   }
-  note_reservation(take, reply, now,
-                   counters_.counter(table, take.key).mark_since(before, counting_of(take)));
+  if (take.reserve) {
+    const bool needs_text =
+        table.lacks_text(take.key) || !store_.limit(take.limit.text)->spec.match.empty();
+    named.text = needs_text ? take.text : std::string_view();
+    note_reservation(named, reply, now, made);
+    reply.call = reply.verdict == Verdict::kAdmitted ? named.call.number : 0;
+  }
   return true;
 }
 
@@ -326,15 +332,28 @@ bool OwnedBuckets::decide_here(const KeyRequest& take, Found found, Instant now,
 
 void OwnedBuckets::note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
                                     const bucket::CounterMark& mark) {
-  if (take.reserve && reply.verdict == Verdict::kAdmitted && take.cost > Tokens{}) {
-    reservations_.add({.id = take.id,
-                       .bucket = {.limit = std::string(take.limit), .key = take.key},
-                       .since = clock_of(now),
-                       .reserved = take.cost,
-                       .remaining = reply.remaining,
-                       .refundable = take.cost,
-                       .counted = mark});
+  const CallName call = mark.period != 0 ? take.call : CallName();
+  if (!take.reserve || reply.verdict != Verdict::kAdmitted ||
+      (take.cost == Tokens{} && call.number == 0)) {
+    return;
   }
+  if (const Reservation* const surplus = reservations_.surplus()) {
+    reservations_.forget(KeyHash(surplus->id));
+  }
+  reservations_.add({.id = take.id,
+                     .bucket = {.limit = std::string(take.limit), .key = take.key},
+                     .since = clock_of(now),
+                     .reserved = take.cost,
+                     .remaining = reply.remaining,
+                     .refundable = take.cost,
+                     .counted = mark,
+                     .call = call,
+                     .key_text = std::string(call.number != 0 ? take.text : "")});
+}
+
+std::uint64_t OwnedBuckets::call_of(const KeyHash& id) const {
+  const Reservation* const made = reservations_.find(id);
+  return made != nullptr ? made->call.number : store_.strict().call_of(id);
 }
 
 void OwnedBuckets::note_charge(const DecisionReply& reply, const Attempt& attempt, Instant now) {
@@ -357,8 +376,10 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
     COVERED("a request that is repeated is charged once");
     DecisionReply reply = reply_again(*before);
     reply.window_left = counters_.window_left(request.ledger, now);
+    reply.call = request.call.number != 0 ? call_of(request.id) : 0;
     return reply;
   }
+  const std::optional<UseReport>& report = *request.report;
   auto reply = decide(KeyRequest{.limit = base::HashedName(request.ledger.limit),
                                  .key = request.ledger.key,
                                  .cost = request.cost,
@@ -369,7 +390,9 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .id = request.id,
                                  .charge = request.charge,
                                  .text = request.key_text,
-                                 .only_counts = request.only_counts},
+                                 .only_counts = request.only_counts,
+                                 .call = request.call,
+                                 .report = report ? &*report : nullptr},
                       now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;
@@ -377,7 +400,7 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                          (request.charge && reply->verdict == Verdict::kRefused);
     // A reservation ends when its limit changes kind, and may not fit into a Handover.
     const bool kept = !request.reserve || store_.meta().version >= kHandedChargesVersion;
-    if (charged && request.cost > Tokens{} && !request.peek && kept) {
+    if (charged && (request.cost > Tokens{} || report) && !request.peek && kept) {
       charged_.add(charge_of(*reply, request.attempt), now.slow);
     }
   }
@@ -410,13 +433,23 @@ void OwnedBuckets::cut_ahead(std::string_view limit, const KeyHash& key, Instant
 SettlementReply OwnedBuckets::settle(const SettlementRequest& request, Instant now) {
   SettlementReply reply{.ticket = request.ticket};
   const Reservation* one = reservations_.find(request.id);
+  if (request.settler != 0 && (one == nullptr || one->call != request.call)) {
+    reply.settled.unknown = true;
+    return reply;
+  }
   if (one == nullptr) {
+    if (const Reservation* const surplus = reservations_.surplus()) {
+      reservations_.forget(KeyHash(surplus->id));
+    }
     reservations_.call_off(request.id, request.ledger, request.actual, clock_of(now));
     reply.settled = store_.counters().unreserved(request.ledger.limit);
     return reply;
   }
   if (const CounterTables::Table* counted = store_.counters().counting(one->bucket.limit)) {
-    reply.settled = counters_.settle(*counted, reservations_, request, now);
+    reply.settled = counters_.settle(*counted, request, now);
+    if (request.forgets && !is_clients(request.id)) {
+      close(request.id);
+    }
     return reply;
   }
   const LedgerId bucket = one->bucket;

@@ -37,7 +37,7 @@ namespace brigade::node {
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
   const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
-               advance] = take;
+               advance, call, report] = take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -49,7 +49,9 @@ namespace brigade::node {
           .charge = charge,
           .text = {text.data(), text.size()},
           .only_counts = only_counts,
-          .advance = advance};
+          .advance = advance,
+          .call = {.number = call.number, .user = call.user},
+          .report = report};
 }
 
 class OwnedBuckets {
@@ -217,6 +219,8 @@ class OwnedBuckets {
   void cut_ahead(std::string_view limit, const KeyHash& key, Instant now);
   void note_reservation(const KeyRequest& take, const DecisionReply& reply, Instant now,
                         const bucket::CounterMark& mark = {});
+  // The number of the call that the owner or the log keeps under this id; 0: none.
+  [[nodiscard]] std::uint64_t call_of(const KeyHash& id) const;
   void follow_limits(bool known, Instant now);
   void reload_regrouped(Instant now);
   void forget_ended_reservations();

@@ -201,7 +201,7 @@ void OwnedBuckets::reload_regrouped(Instant now) {
 }
 
 void OwnedBuckets::follow(const Configure& change, Instant now) {
-  counters_.follow(change, reservations_);
+  counters_.follow(change);
   if (std::ranges::any_of(change.limits, &bucket::LimitSpec::has_windows)) {
     ahead_.windows().scan_now(now);
   }

@@ -24,6 +24,11 @@ Tokens ahead_of_log(const bucket::Counter& next, const bucket::Counter& logged,
                   next.used - std::min(logged.used, coming.used));
 }
 
+// Whether logging `next` may give a notice of a threshold.
+bool has_notice(const bucket::Counter& next, const bucket::Counter& logged) {
+  return next.noticed > logged.noticed || next.rearmed > logged.rearmed;
+}
+
 }  // namespace
 
 UnloggedCounters& OwnedCounters::unlogged_of(const Table& table) {
@@ -53,12 +58,13 @@ bucket::Counter OwnedCounters::counter(const Table& table, const KeyHash& key) c
 
 // ---- decisions ----
 
-bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
+bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
+                           bucket::CounterMark& made) {
   const auto& [table, policy, take, ticket] = ask;
   reply.verdict = Verdict::kRefused;
   reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
   const bool looks = take.peek || take.cost == Tokens{};
-  if (policy.blocked() && (looks || !take.charge) && !take.only_counts) {
+  if (policy.blocked() && (looks || !take.charge) && !take.only_counts && take.report == nullptr) {
     return true;
   }
   UnloggedCounters& unlogged = unlogged_of(table);
@@ -73,20 +79,28 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
   const bucket::CounterAge& age = table.head.age_of(logged);
   const UnloggedCounters::Key* const known = unlogged.find(take.key);
   bucket::Counter next = known != nullptr ? known->counter.at(age) : logged;
+  if (take.report != nullptr) [[unlikely]] {
+    return report(ask, logged, next, now, reply);
+  }
+  const QuotaKey key = quota_key(table, policy, take.key, next);
   const Tokens floor = policy.kept_from(take.priority, policy.burst);
   const bool fits = take.only_counts || next.fits(policy, age, take.cost, floor);
   reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
   if (!fits && (!take.charge || take.cost == Tokens{})) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);
-    return looks || !next.notice_refusal(policy, age, take.cost) || count(ask, logged, next, now);
+    return looks || !key.bill(reservations_).notice_refusal(take.cost) ||
+           count(ask, logged, next, now);
   }
   if (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged)) {
     reply.verdict = Verdict::kTooManyKeys;
     reply.retry_after = wait_for_room(table, policy, now);
     return true;
   }
-  if (!looks) {
-    reply.overdraft = next.count(policy, age, take.cost, counting_of(take));
+  if (looks) {
+    made = next.mark_since(*next.purse, counting_of(take));
+  } else {
+    reply.overdraft = key.count(reservations_, take.cost, counting_of(take),
+                                take.reserve && take.call.number != 0, made);
     next.group = CounterTables::group_of(policy.name);
     if (!count(ask, logged, next, now)) {
       return false;
@@ -102,6 +116,32 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed({}) + floor, now);
   }
   return true;
+}
+
+// Nothing here knows whether the call was counted, so only its client can say that it was not.
+bool OwnedCounters::report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next,
+                           Instant now, DecisionReply& reply) {
+  const auto& [table, policy, take, ticket] = ask;
+  reply.verdict = Verdict::kNever;
+  if (!take.report->uncharged ||
+      (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged_of(table)))) {
+    return true;
+  }
+  UseReport dated = *take.report;
+  dated.window = window_before(table, take.key, dated.age, now);
+  quota_key(table, policy, take.key, next)
+      .count_reported(reservations_, take.cost, dated, take.only_counts);
+  next.group = CounterTables::group_of(policy.name);
+  reply.verdict = Verdict::kAdmitted;
+  reply.remaining = std::max(Tokens{}, next.left(policy, table.head.age_of(next)));
+  return count(ask, logged, next, now);
+}
+
+std::int64_t OwnedCounters::window_before(const Table& table, const KeyHash& key,
+                                          base::Duration age, Instant now) const {
+  const LoggedCalendar& calendar = table.head.logged(table.calendar_of(key));
+  const std::int64_t at_ms = log_.windows().wall_ms(now) - age / base::milliseconds(1);
+  return table.head.calendar(calendar).at(std::max<std::int64_t>(0, at_ms)).number;
 }
 
 bool OwnedCounters::has_room(const Ask& ask, const bucket::Counter& counter,
@@ -141,18 +181,20 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
   // A crash must not forgive a debt (A8), nor credit or overage (Q1), nor lose a notice (T2).
   const bool draws =
       next.purse && bug_ != Bug::kCreditAnsweredEarly &&
-      next.purse != (before != nullptr ? table.head.up_to_date(before->counter) : logged).purse;
-  const bool is_covered =
-      (take.advance && bug_ == Bug::kAdvanceUnlogged) ||
-      (unlogged.may_spend() && !draws && ahead <= allowance && next.debt <= logged.debt &&
-       next.noticed <= logged.noticed && unlogged.keys().size() < kUnloggedMax);
+      next.purse->differs_in_tokens(
+          *(before != nullptr ? table.head.up_to_date(before->counter) : logged).purse);
+  const bool is_covered = (take.advance && bug_ == Bug::kAdvanceUnlogged) ||
+                          (unlogged.may_spend() && !draws && ahead <= allowance &&
+                           next.debt <= logged.debt && !has_notice(next, logged) &&
+                           take.report == nullptr && unlogged.keys().size() < kUnloggedMax);
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
   // A notice names the use and quota of the logged counter, so that is logged before they change.
   if (!is_covered && before != nullptr &&
-      (before->counter.quota != next.quota || before->counter.epoch != next.epoch) &&
-      table.head.up_to_date(before->counter).noticed > logged.noticed) {
+      (before->counter.noticed_quota() != next.noticed_quota() ||
+       before->counter.epoch != next.epoch) &&
+      has_notice(table.head.up_to_date(before->counter), logged)) {
     log_.log_soon(unlogged, take.key, now);
     return false;
   }
@@ -190,26 +232,37 @@ bool OwnedCounters::confirm(const Ask& ask, Instant now) {
   return ask.ticket != 0;
 }
 
-Settled OwnedCounters::settle(const Table& table, Reservations& reservations,
-                              const SettlementRequest& request, Instant now) {
-  const Reservation& made = *reservations.find(request.id);
-  const KeyHash key = made.bucket.key;
+Settled OwnedCounters::settle(const Table& table, const SettlementRequest& request, Instant now) {
+  const Reservation made = *reservations_.find(request.id);
+  const KeyHash& key = made.bucket.key;
   const bucket::LimitSpec& limit = store_.limit(table.head.limit)->spec;
+  const bucket::LimitSpec& policy = store_.policy_of(table.head.limit, key, made.key_text)->spec;
   const bucket::Counter before = counter(table, key);
+  const Tokens actual = std::max(Tokens{}, request.actual);
   bucket::Counter next = before;
   if (request.melted) {
     next.bill_advance(made.counted, made.reserved);
   }
-  const Settled told =
-      reservations.settle(request.id, std::max(Tokens{}, request.actual), limit, next);
-  if (request.melted) {
+  const bool by_totals =
+      made.call.number != 0 || (request.melted && store_.meta().version >= kCallsVersion);
+  const Settled told = by_totals ? quota_key(table, policy, key, next)
+                                       .settle(reservations_, made.id, actual, request.settler)
+                                 : reservations_.settle(made.id, actual, limit, next);
+  if (request.melted && !by_totals) {
     next.notice_use(limit);
+  }
+  if (next.group == 0 && next.used > before.used && made.reserved == Tokens{}) {
+    next.group = CounterTables::group_of(policy.name);
   }
   if (next != before) {
     UnloggedCounters& unlogged = log_.of(table.head.limit);
-    unlogged.set(key, next, store_.counter(table, key));
+    UnloggedCounters::Key& known = unlogged.set(key, next, store_.counter(table, key));
+    if (known.text.empty() && table.lacks_text(key)) {
+      known.text = made.key_text;
+    }
     // The bill of an excess is bounded by no allowance.
-    if (next.used > before.used || next.previous > before.previous || next.purse != before.purse) {
+    if (next.used > before.used || next.previous > before.previous || has_notice(next, before) ||
+        next.purse->differs_in_tokens(*before.purse)) {
       log_.log_now(unlogged, key, 0, now);
     } else if (!unlogged.may_spend() || next.previous != before.previous) {
       log_.log_soon(unlogged, key, now);
@@ -312,10 +365,9 @@ void OwnedCounters::begin_change(Configure& change, Instant now) {
   }
 }
 
-void OwnedCounters::follow_calendar(const Table& table, const KeyHash& key,
-                                    Reservations& reservations) {
+void OwnedCounters::follow_calendar(const Table& table, const KeyHash& key) {
   const std::uint16_t id = table.calendar_of(key);
-  reservations.follow_calendar(table.head, key, id);
+  reservations_.follow_calendar(table.head, key, id);
   UnloggedCounters::Key* const known = log_.of(table.head.limit).find(key);
   if (known != nullptr && known->counter.calendar != id && bug_ != Bug::kCalendarChangeLost) {
     COVERED("a key changes its calendar while its counter is not logged");
@@ -324,7 +376,7 @@ void OwnedCounters::follow_calendar(const Table& table, const KeyHash& key,
   }
 }
 
-void OwnedCounters::follow_calendars(const Configure& change, Reservations& reservations) {
+void OwnedCounters::follow_calendars(const Configure& change) {
   std::map<std::string, std::vector<KeyHash>> changed;
   for (const KeyChange& one : change.keys) {
     changed[one.id.limit].push_back(one.id.key);
@@ -337,24 +389,24 @@ void OwnedCounters::follow_calendars(const Configure& change, Reservations& rese
       continue;
     }
     if (whole.contains(limit)) {
-      keys = reservations.keys_of(limit);
+      keys = reservations_.keys_of(limit);
       log_.of(limit).keys().for_each(
           [&all = keys](const KeyHash& key, const auto&) { all.push_back(key); });
     }
     for (const KeyHash& key : keys) {
-      follow_calendar(*table, key, reservations);
+      follow_calendar(*table, key);
     }
     log_.windows().look_at(limit);
   }
 }
 
-void OwnedCounters::follow(const Configure& change, Reservations& reservations) {
+void OwnedCounters::follow(const Configure& change) {
   ++changes_;
   log_.windows().changed();
   if (store_.meta().restore.unfinished()) {
     return log_.clear();
   }
-  follow_calendars(change, reservations);
+  follow_calendars(change);
   for (const KeyChange& one : change.keys) {
     const Table* const table =
         one.act == KeyChange::Act::kReset ? store_.counters().find(one.id.limit) : nullptr;
@@ -379,7 +431,7 @@ void OwnedCounters::follow(const Configure& change, Reservations& reservations) 
            bucket::kind_of(config->spec) == bucket::LimitKind::kStrict;
   });
   if (!change.counted.empty()) {
-    reservations.adopt([&](const LedgerId& id) -> std::optional<bucket::Counter> {
+    reservations_.adopt([&](const LedgerId& id) -> std::optional<bucket::Counter> {
       const Table* const table = store_.counters().counting(id.limit);
       return table != nullptr ? std::optional(counter(*table, id.key)) : std::nullopt;
     });

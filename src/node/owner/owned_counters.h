@@ -17,6 +17,7 @@
 #include "node/owner/counter_log.h"
 #include "node/owner/memory_room.h"
 #include "node/store/token_store.h"
+#include "node/types/quota_calls.h"
 
 namespace brigade::node {
 
@@ -35,18 +36,27 @@ class OwnedCounters {
     Ticket ticket = 0;
   };
 
-  OwnedCounters(const TokenStore& store, Bug bug, std::shared_ptr<MemoryRoom> memory)
-      : store_(store), bug_(bug), memory_(std::move(memory)), log_(store.counters(), bug) {}
+  // `reservations` are the owner's, and must outlive this.
+  OwnedCounters(const TokenStore& store, Reservations& reservations, Bug bug,
+                std::shared_ptr<MemoryRoom> memory)
+      : store_(store),
+        reservations_(reservations),
+        bug_(bug),
+        memory_(std::move(memory)),
+        log_(store.counters(), bug) {}
 
   // ---- decisions ----
 
-  // False: nothing was counted, and the request must be decided again later.
-  bool decide(const Ask& ask, Instant now, DecisionReply& reply);
+  // False: nothing was counted, and the request must be decided again later. `made` gets the
+  // mark of a request that is admitted.
+  bool decide(const Ask& ask, Instant now, DecisionReply& reply, bucket::CounterMark& made);
   // For a request that repeats one that was counted. False: it must be decided again later.
   bool confirm(const Ask& ask, Instant now);
   // Settles a reservation that a counter has counted.
-  Settled settle(const Table& table, Reservations& reservations, const SettlementRequest& request,
-                 Instant now);
+  Settled settle(const Table& table, const SettlementRequest& request, Instant now);
+  // The number of the key's window of so long ago.
+  [[nodiscard]] std::int64_t window_before(const Table& table, const KeyHash& key,
+                                           base::Duration age, Instant now) const;
   // Whether the log may decide the limit's requests: it has the window, and all that was counted.
   [[nodiscard]] bool is_logged(const Table& table, const KeyHash& key, Instant now);
   // Until the window of a key with a calendar of its own ends. Zero for other keys.
@@ -71,8 +81,8 @@ class OwnedCounters {
   [[nodiscard]] bool awaits_window(const Configure& change, Instant now);
   // Lists the limits that get counters with the change.
   void begin_change(Configure& change, Instant now);
-  // The change is applied. `reservations` are the owner's.
-  void follow(const Configure& change, Reservations& reservations);
+  // The change is applied.
+  void follow(const Configure& change);
   // The log has added the credit.
   void follow(const TopUp& top_up);
   // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
@@ -96,8 +106,14 @@ class OwnedCounters {
   // The logged window of that calendar. Null: the present one is not logged yet.
   const bucket::WindowSpan* window_of(const Table& table, std::uint16_t calendar,
                                       UnloggedCounters& unlogged, Instant now);
-  void follow_calendar(const Table& table, const KeyHash& key, Reservations& reservations);
-  void follow_calendars(const Configure& change, Reservations& reservations);
+  void follow_calendar(const Table& table, const KeyHash& key);
+  void follow_calendars(const Configure& change);
+  [[nodiscard]] QuotaKey quota_key(const Table& table, const bucket::LimitSpec& policy,
+                                   const KeyHash& key, bucket::Counter& counter) const {
+    return {table.head, policy, key, counter, store_.meta().version, bug_};
+  }
+  bool report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next, Instant now,
+              DecisionReply& reply);
   [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
                               const UnloggedCounters& unlogged);
   // Stores the counter that the request leaves. False: the request must be decided again later.
@@ -105,6 +121,7 @@ class OwnedCounters {
              Instant now);
 
   const TokenStore& store_;
+  Reservations& reservations_;
   Bug bug_;
   std::shared_ptr<MemoryRoom> memory_;
   CounterLog log_;

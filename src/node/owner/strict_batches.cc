@@ -31,7 +31,8 @@ KeyHash id_in_store(const Request& request, const TokenStore& store) {
 }  // namespace
 
 void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens floor,
-                           const TokenStore& store, bool no_room, base::TimePoint now) {
+                           const TokenStore& store, bool no_room, base::TimePoint now,
+                           std::int64_t window) {
   if (takes_.size() >= kTakesMax) {
     return;  // it is asked again
   }
@@ -54,6 +55,13 @@ void StrictBatches::decide(NodeId from, const DecisionRequest& request, Tokens f
   // The limit may change before the take is applied.
   if (store.meta().version >= kStrictClassVersion) {
     takes_.back().command.priority = request.priority;
+  }
+  if (StrictTake& take = takes_.back().command; store.meta().version >= kCallsVersion) {
+    take.call = request.call;
+    take.report = *request.report;
+    if (take.report) {
+      take.report->window = window;
+    }
   }
   const ConfigRecord* limit =
       request.key_text.empty() ? nullptr : store.limit(request.ledger.limit);
@@ -78,6 +86,10 @@ void StrictBatches::settle(NodeId from, const SettlementRequest& request, const 
                                    .actual = request.actual,
                                    .holder = request.holder,
                                    .cost = request.cost}});
+  if (store.meta().version >= kCallsVersion) {
+    settles_.back().command.call = request.call;
+    settles_.back().command.settler = request.settler;
+  }
 }
 
 std::vector<Requester> StrictBatches::take_settles(
@@ -166,8 +178,11 @@ DecisionReply StrictBatches::reply_to(Ticket ticket, const StrictAnswer& answer)
                       .again = answer.applied == Applied::kDuplicate,
                       .own = answer.own,
                       .overdraft = answer.overdraft,
-                      .window_left = answer.window_left};
-  if (answer.applied == Applied::kRefused) {
+                      .window_left = answer.window_left,
+                      .call = answer.call};
+  if (answer.costlier) {
+    reply.verdict = Verdict::kBadRequest;
+  } else if (answer.applied == Applied::kRefused) {
     reply.verdict = Verdict::kUnknownLimit;
   } else if (answer.applied == Applied::kNoRoom) {
     reply.verdict = Verdict::kTooManyKeys;

@@ -27,9 +27,10 @@ class StrictBatches {
   static constexpr std::size_t kTakesMax = 65'536;
   static constexpr std::size_t kSettlesMax = 8192;
 
-  // `floor`: what is kept from the class of this request. `no_room`: see StrictTake.
+  // `floor`: what is kept from the class of this request. `no_room`: see StrictTake. `window`: as
+  // in UseReport.
   void decide(NodeId from, const DecisionRequest& request, Tokens floor, const TokenStore& store,
-              bool no_room = false, base::TimePoint now = {});
+              bool no_room = false, base::TimePoint now = {}, std::int64_t window = 0);
   // Ignores a copy of one that waits.
   void settle(NodeId from, const SettlementRequest& request, const TokenStore& store);
   // Nobody waits for an entry that is not under way yet.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bucket/limit_kind.h"
+#include "node/types/quota_calls.h"
 
 namespace brigade::node {
 namespace {
@@ -17,10 +18,16 @@ bool preview_counter(const StrictTake& take, const bucket::LimitSpec& policy,
   bucket::Counter counter = table.stored(take.ledger.key);
   const bucket::CounterAge& age = table.head.age_of(counter);
   answer.remaining = policy.blocked() ? Tokens{} : counter.left(policy, age);
+  if (take.peek && take.call.number != 0 && store.strict().has_admitted(take.id)) {
+    answer.applied = Applied::kDuplicate;
+    answer.admitted = true;
+    return true;
+  }
   answer.admitted = counter.fits(policy, age, take.cost, take.floor_in(policy));
   if (!answer.admitted) {
     answer.retry_after = base::Duration::max();
-    return take.peek || !counter.notice_refusal(policy, age, take.cost);
+    const QuotaKey key{table.head, policy, take.ledger.key, counter, store.meta().version};
+    return take.peek || !key.bill(store.reservations()).notice_refusal(take.cost);
   }
   return take.peek && (counter.group != 0 ||
                        store.counters().has_room(table, {.policy = policy, .known = false}));

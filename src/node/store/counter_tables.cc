@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/coverage.h"
 #include "node/store/key_limits.h"
+#include "node/store/new_notices.h"
 #include "node/store/usage_tables.h"
 
 namespace brigade::node {
@@ -294,36 +295,24 @@ void CounterTables::put(std::string_view limit, const KeyCounter& whole) {
 void CounterTables::count(std::string_view limit, const KeyHash& key,
                           const bucket::Counter& counter, std::string_view text,
                           std::int64_t wall_ms) {
-  const Table* const table = counter.noticed != 0 ? find(limit) : nullptr;
-  const bool repeats = bug_ == Bug::kNoticeRepeated;
-  const std::uint16_t before = table != nullptr && !repeats ? table->stored(key).noticed : 0;
-  // If the threshold was removed or the use voided since the count, a later one gives the notice.
-  std::optional<bucket::Counter> lower;
-  if (table != nullptr && counter.noticed > before) {
-    const auto& at = table->head.notify_at;
-    const bool is_void = !table->head.counting || counter.quota == base::Tokens{};
-    const auto above = std::ranges::upper_bound(at, is_void ? 0 : counter.noticed);
-    lower.emplace(counter).noticed = above == at.begin() ? before : std::max(before, *(above - 1));
+  const Table* const table =
+      counter.noticed != 0 || counter.purse->credit_notices != 0 ? find(limit) : nullptr;
+  if (table == nullptr) {
+    return put(limit, key, counter, text);
   }
-  put(limit, key, lower ? *lower : counter, text);
-  const Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
-  if (entry == nullptr) {
-    return;
-  }
-  const Head& head = table->head;
-  const LoggedCalendar& calendar = head.logged(counter.calendar);
-  for (const std::uint16_t percent : head.notify_at) {
-    if (percent > before && percent <= entry->counter.noticed) {
+  const bucket::Counter stored = table->stored(key);
+  const NewNotices due(table->head, bug_ == Bug::kNoticeRepeated ? bucket::Counter() : stored,
+                       counter);
+  bucket::Counter next = counter;
+  next.noticed = due.noticed();
+  put(limit, key, next, text);
+  if (const Entry* const entry = table->keys.find(key)) {
+    for (Notice& notice : due.of(entry->counter)) {
       COVERED("a key reaches a threshold of its quota");
-      notices_.add({.at_ms = wall_ms,
-                    .id = {.limit = head.limit, .key = key},
-                    .key = std::string(head.keeps_keys ? entry->text.view() : ""),
-                    .percent = percent,
-                    .used = counter.used,
-                    .quota = counter.quota,
-                    .window = head.window,
-                    .start = calendar.start,
-                    .window_number = calendar.present.number});
+      notice.at_ms = wall_ms;
+      notice.id.key = key;
+      notice.key = table->head.keeps_keys ? entry->text.view() : "";
+      notices_.add(std::move(notice));
     }
   }
 }

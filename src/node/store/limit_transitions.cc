@@ -107,6 +107,7 @@ void LimitTransitions::follow_settings(const bucket::LimitSpec& before,
   if (kept_for(before).reservations != kept_for(after).reservations ||
       before.per_key != after.per_key) {
     strict_.forget_limits({after.name});
+    strict_.doubt_calls(before.has_windows() ? meta_.stamp : ShardTime{0});
   }
   const bool returns = after.blocked() && meta_.version >= kFreshWindowVersion;
   if (!kept_for(after).ledger && !returns) {

@@ -13,7 +13,14 @@ std::optional<StrictIdRecord> RequestIds::find(const KeyHash& id) const {
   if (effect == nullptr) {
     return std::nullopt;
   }
-  StrictIdRecord record{.id = id, .applied = effect->applied, .remaining = effect->remaining};
+  StrictIdRecord record{.id = id,
+                        .applied = effect->applied,
+                        .remaining = effect->remaining,
+                        .call = effect->call,
+                        .cost = effect->cost};
+  if (const CallEnd* const end = ends_.find(id)) {
+    record.end = *end;
+  }
   if (const Details* const details = details_.find(id)) {
     record.refused = details->refused;
     record.overdraft = details->overdraft;
@@ -28,10 +35,18 @@ void RequestIds::note_details(const StrictIdRecord& record) {
         record.id,
         {.refused = record.refused, .overdraft = record.overdraft, .drawn = record.drawn});
   }
+  if (record.end != CallEnd()) {
+    ends_.insert(record.id, record.end);
+  }
+}
+
+void RequestIds::erase_details(const KeyHash& id) {
+  details_.erase(id);
+  ends_.erase(id);
 }
 
 bool RequestIds::add(const StrictIdRecord& record) {
-  if (!ids_.insert(record.id, {.applied = record.applied, .remaining = record.remaining})) {
+  if (!ids_.insert(record.id, {record.applied, record.remaining, record.call, record.cost})) {
     return false;
   }
   note_details(record);
@@ -68,10 +83,24 @@ void RequestIds::sort(Line& line) const {
 }
 
 void RequestIds::replace(const StrictIdRecord& record) {
-  *ids_.find(record.id) = {.applied = record.applied, .remaining = record.remaining};
-  details_.erase(record.id);
-  note_details(record);
+  update(record);
   line_of(record.id).sorted = false;
+}
+
+void RequestIds::update(const StrictIdRecord& record) {
+  *ids_.find(record.id) = {record.applied, record.remaining, record.call, record.cost};
+  erase_details(record.id);
+  note_details(record);
+}
+
+void RequestIds::erase(const KeyHash& id) {
+  Line& line = line_of(id);
+  sort(line);
+  const auto from = std::ranges::lower_bound(line.oldest_first, applied(id), {},
+                                             [&](const KeyHash& one) { return applied(one); });
+  line.oldest_first.erase(std::find(from, line.oldest_first.end(), id));
+  ids_.erase(id);
+  erase_details(id);
 }
 
 std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most) {
@@ -93,7 +122,7 @@ std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most
       while (!ids.empty() && applied(ids.front()) == oldest) {
         old.push_back(*find(ids.front()));
         ids_.erase(ids.front());
-        details_.erase(ids.front());
+        erase_details(ids.front());
         ids.pop_front();
       }
     }
@@ -113,7 +142,7 @@ bool RequestIds::is_crowded_since(ShardTime since) const {
 }
 
 std::size_t RequestIds::memory() const {
-  return ids_.memory() + details_.memory() + ids_.size() * sizeof(KeyHash);
+  return ids_.memory() + details_.memory() + ends_.memory() + ids_.size() * sizeof(KeyHash);
 }
 
 void RequestIds::check_invariants() const {

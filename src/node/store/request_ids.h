@@ -2,7 +2,7 @@
 // (protocol 6.7). Part of the token store's replicated state.
 //
 // Threads: single-threaded (owner: token store). Limits: ids are forgotten after kWindow; beyond
-// `most` of either kind, the oldest before. Memory: 60 to 75 bytes per id (request_ids_test.cc).
+// `most` of either kind, the oldest before. Memory: 75 to 100 bytes per id (request_ids_test.cc).
 #pragma once
 
 #include <array>
@@ -38,6 +38,10 @@ class RequestIds {
   std::optional<ShardTime> give_back(const KeyHash& id, ShardTime now);
   // In place of what is known of this id. Requires: it is known.
   void replace(const StrictIdRecord& record);
+  // The same with an equal `applied`, which is quicker.
+  void update(const StrictIdRecord& record);
+  // Quick for an id that is recent. Requires: it is known.
+  void erase(const KeyHash& id);
   // Takes out ids that are too old now, or too many; about `most` of them, the others stay until
   // the next time.
   std::vector<StrictIdRecord> take_old(ShardTime now, std::size_t most = SIZE_MAX);
@@ -49,9 +53,9 @@ class RequestIds {
   [[nodiscard]] bool is_crowded_since(ShardTime since) const;
   // Bytes that all of it takes, about.
   [[nodiscard]] std::size_t memory() const;
-  // The part of that for ids with an overdraft, credit or overage.
+  // The part of that for ids with an overdraft, credit or overage, or with a CallEnd.
   [[nodiscard]] std::size_t details_memory() const {
-    return details_.empty() ? 0 : details_.memory();
+    return (details_.empty() ? 0 : details_.memory()) + (ends_.empty() ? 0 : ends_.memory());
   }
   void check_invariants() const;
 
@@ -59,6 +63,8 @@ class RequestIds {
   struct Effect {
     ShardTime applied{0};
     Tokens remaining;
+    std::uint64_t call = 0;
+    Tokens cost = {};
   };
   struct Details {
     bool refused = false;
@@ -75,9 +81,11 @@ class RequestIds {
   [[nodiscard]] ShardTime applied(const KeyHash& id) const { return ids_.find(id)->applied; }
   void sort(Line& line) const;
   void note_details(const StrictIdRecord& record);
+  void erase_details(const KeyHash& id);
 
   base::KeyMap<Effect> ids_;
   base::KeyMap<Details> details_;  // of the few ids that have any
+  base::KeyMap<CallEnd> ends_;     // likewise
   std::array<Line, 2> lines_;
 };
 

@@ -1,6 +1,7 @@
 // How the log decides and settles a strict limit that has counters (protocol 6.7, 6.13).
 #include "node/store/counter_conversion.h"
 #include "node/store/strict_limits.h"
+#include "node/types/quota_calls.h"
 
 namespace brigade::node {
 
@@ -19,6 +20,18 @@ void StrictLimits::follow_counters(const Context& shard) {
   });
 }
 
+bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
+               const bucket::Counter& counter, const StrictLimits::Context& shard) {
+  if (counter.group != 0 || counter.calendar != 0) {
+    return true;
+  }
+  const bool known =
+      !counter.is_blank() || shard.catalog.key_limits().record(take.ledger.key) != nullptr;
+  return !(take.no_room && counter.is_blank()) &&
+         shard.counters.has_room(*shard.counters.counting(take.ledger.limit),
+                                 {.policy = policy, .known = known});
+}
+
 // The leader adds the wait, which needs its clock.
 void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy,
                          StrictAnswer& answer, const Context& shard) {
@@ -26,28 +39,32 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
   const KeyHash& key = take.ledger.key;
   bucket::Counter counter = counter_to_change(table, key, shard);
   const bucket::CounterAge& age = table.head.age_of(counter);
-  const base::Boxed<bucket::Purse> purse = counter.purse;
+  const QuotaKey quota{table.head, policy, key, counter, shard.buckets.version(), bug_};
   const auto left = [&] { return policy.blocked() ? Tokens{} : counter.left(policy, age); };
   const bool looks = take.peek || take.cost == Tokens{};
   answer.remaining = left();
+  if (take.peek && take.call.number != 0 && has_admitted(take.id)) {
+    answer.applied = Applied::kDuplicate;
+    answer.admitted = true;
+    return;
+  }
   answer.admitted = take.only_counts || counter.fits(policy, age, take.cost, take.floor_in(policy));
   answer.retry_after = answer.admitted ? base::Duration::zero() : base::Duration::max();
   if (!answer.admitted && (looks || !take.charge)) {
-    if (!looks && counter.notice_refusal(policy, age, take.cost)) {
+    if (!looks && quota.bill(reservations_).notice_refusal(take.cost)) {
       shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
     }
     return;
   }
-  const bool known = !counter.is_blank() || shard.catalog.key_limits().record(key) != nullptr;
-  if (counter.group == 0 && counter.calendar == 0 &&
-      ((take.no_room && counter.is_blank()) ||
-       !shard.counters.has_room(table, {.policy = policy, .known = known}))) {
+  if (!has_place(take, policy, counter, shard)) {
     answer.applied = Applied::kNoRoom;
     answer.admitted = false;
     return;
   }
+  bucket::CounterMark made = counter.mark_since(*counter.purse, counting_of(take));
   if (!looks) {
-    answer.overdraft = counter.count(policy, age, take.cost, counting_of(take));
+    answer.overdraft = quota.count(reservations_, take.cost, counting_of(take),
+                                   take.reserve && take.call.number != 0, made);
     counter.group = CounterTables::group_of(policy.name);
     shard.counters.count(table.head.limit, key, counter, take.key_text, shard.wall_ms);
     // Credit may have hidden a debt, and an admission tells of none.
@@ -56,7 +73,7 @@ void StrictLimits::count(const StrictTake& take, const bucket::LimitSpec& policy
     answer.retry_after = policy.blocked() ? base::Duration::zero() : answer.retry_after;
   }
   if (!take.peek) {
-    remember_take(take, take.ledger, counter.mark_since(*purse, counting_of(take)), answer, shard);
+    remember_take(take, take.ledger, made, answer, shard);
   }
 }
 
@@ -70,23 +87,31 @@ Settled StrictLimits::settle_counted(const StrictSettle& settle, const LedgerId&
   return told;
 }
 
-// A request without a reservation has no mark, so the times of the table say what it would be.
+std::optional<bucket::CounterMark> mark_at(const CounterTableRecord& table,
+                                           const bucket::Counter& counter, ShardTime taken) {
+  // The key may have come from a calendar whose window began at another time.
+  bool may_have_moved = false;
+  for (std::uint16_t id = 0; id < table.calendars() && taken <= table.moved_at; ++id) {
+    may_have_moved = may_have_moved || taken <= table.logged(id).since;
+  }
+  if (taken <= table.epoch_since || may_have_moved) {
+    return std::nullopt;
+  }
+  bucket::CounterMark made = counter.mark();
+  made.period -= taken <= table.logged(counter.calendar).since ? 1 : 0;
+  made.resets = taken <= table.reset_at ? 0 : made.resets;
+  return made;
+}
+
 Settled StrictLimits::give_back_counted(const StrictSettle& settle, ShardTime taken,
                                         const Context& shard) {
   const CounterTables::Table& table = *shard.counters.counting(settle.ledger.limit);
   const CounterTableRecord& head = table.head;
-  // The key may have come from a calendar whose window began at another time.
-  bool may_have_moved = false;
-  for (std::uint16_t id = 0; id < head.calendars() && taken <= head.moved_at; ++id) {
-    may_have_moved = may_have_moved || taken <= head.logged(id).since;
-  }
-  if (taken <= head.epoch_since || may_have_moved) {
+  if (!mark_at(head, {}, taken)) {
     return {};
   }
   bucket::Counter counter = counter_to_change(table, settle.ledger.key, shard);
-  bucket::CounterMark made = counter.mark();
-  made.period -= taken <= head.logged(counter.calendar).since ? 1 : 0;
-  made.resets = taken <= head.reset_at ? 0 : made.resets;
+  bucket::CounterMark made = mark_at(head, counter, taken).value_or(bucket::CounterMark());
   made.drawn = ids_.find(settle.id)->drawn;
   const Tokens refund = std::min(settle.cost, counter.refundable(made, counter.refunds(made)));
   counter.settle(made, -settle.cost, refund);

@@ -5,6 +5,7 @@
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/store/limit_tables.h"
+#include "node/store/strict_calls.h"
 
 namespace brigade::node {
 
@@ -39,11 +40,10 @@ Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
   if (batch.ids_kept > 0 && ids_.count() > batch.ids_kept) {
     const ShardTime later = shard.now + RequestIds::kWindow - Reservations::kLeastWindow;
     const std::size_t most = std::min(ids_.count() - batch.ids_kept, Reservations::kTrimmedMax);
-    for (const StrictIdRecord& old : ids_.take_old(later, most)) {
-      writes_.drop(old);
-    }
+    drop_ids(later, most);
   }
   reservations_.trim(batch.reservations_kept, shard.now);
+  keep_reservations();
   Outcome outcome;
   outcome.answers.reserve(batch.takes.size());
   for (const StrictTake& take : batch.takes) {
@@ -51,7 +51,8 @@ Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
   }
   outcome.settled.reserve(batch.settles.size());
   for (const StrictSettle& settle : batch.settles) {
-    outcome.settled.push_back(settle_one(settle, shard));
+    const auto of_call = StrictCalls(*this, shard).settle(settle);
+    outcome.settled.push_back(of_call ? *of_call : settle_one(settle, shard));
   }
   return outcome;
 }
@@ -59,9 +60,39 @@ Outcome StrictLimits::apply(const StrictBatch& batch, const Context& shard) {
 // After a pause all of them are too old at once: no entry is to hold up all replicas for that.
 void StrictLimits::forget_old_ids(std::size_t takes, const MetaRecord& meta) {
   const std::size_t most = meta.version >= kFreshWindowVersion ? 1024 + 8 * takes : SIZE_MAX;
-  for (const StrictIdRecord& old : ids_.take_old(meta.stamp, most)) {
+  drop_ids(meta.stamp, most);
+}
+
+void StrictLimits::drop_ids(ShardTime now, std::size_t most) {
+  for (const StrictIdRecord& old : ids_.take_old(now, most)) {
+    doubt_calls(old.applied);
     writes_.drop(old);
   }
+}
+
+void StrictLimits::put(const StrictIdRecord& record) {
+  const auto before = ids_.find(record.id);
+  if (before && before->applied != record.applied) {
+    ids_.erase(record.id);
+    writes_.drop(*before);
+  }
+  if (!ids_.add(record)) {
+    ids_.update(record);
+  }
+  writes_.touch(record);
+}
+
+bool StrictLimits::has_admitted(const KeyHash& id) const {
+  if (const Reservation* const open = reservations_.find(id)) {
+    return open->reserved > Tokens{} || open->call.number != 0;
+  }
+  const auto seen = ids_.find(id);
+  return seen && !seen->end.is_void();
+}
+
+std::uint64_t StrictLimits::call_of(const KeyHash& id) const {
+  const Reservation* const open = reservations_.find(id);
+  return open != nullptr ? open->call.number : ids_.find(id).value_or(StrictIdRecord()).call;
 }
 
 void StrictLimits::remember_reset(const KeyHash& id, const MetaRecord& meta) {
@@ -78,12 +109,15 @@ void StrictLimits::remember(const StrictIdRecord& id) {
 }
 
 void StrictLimits::forget_ids(std::size_t most, ShardTime now) {
-  for (const StrictIdRecord& old : ids_.take_old(now + 2 * RequestIds::kWindow, most)) {
-    writes_.drop(old);
-  }
+  drop_ids(now + 2 * RequestIds::kWindow, most);
+  doubt_calls(now);  // a backup has the use of calls, and not their names
 }
 
-std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take) {
+std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take,
+                                                       const Context& shard) {
+  if (auto again = StrictCalls(*this, shard).repeat(take)) {
+    return again;
+  }
   const Reservation* one = reservations_.find(take.id);
   const bool called_off = one != nullptr && one->reserved == Tokens{} && one->settled;
   if (called_off && (one->holder == 0 || one->holder == take.holder)) {
@@ -98,7 +132,7 @@ std::optional<StrictAnswer> StrictLimits::taken_before(const StrictTake& take) {
                         .admitted = true,
                         .remaining = one->remaining};
   }
-  if (const auto seen = ids_.find(take.id)) {
+  if (const auto seen = ids_.find(take.id); seen && seen->call == 0) {
     return StrictAnswer{.applied = Applied::kDuplicate,
                         .admitted = seen->remaining >= Tokens{} && !seen->refused,
                         .remaining = seen->remaining,
@@ -125,7 +159,7 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
   if (spec.name != take.ledger.limit) {
     answer.own = {.rate = spec.rate, .size = spec.burst};
   }
-  if (auto before = take.peek ? std::nullopt : taken_before(take)) {
+  if (auto before = take.peek || take.report ? std::nullopt : taken_before(take, shard)) {
     before->own = answer.own;
     const bool awaits_window = has_counters && !before->admitted && !spec.blocked();
     before->retry_after = awaits_window ? base::Duration::max() : wait_for(-before->remaining);
@@ -135,10 +169,11 @@ StrictAnswer StrictLimits::decide(const StrictTake& take, const Context& shard) 
     if (spec.per_key == KeySpace::is_whole(id.key)) {
       return {.applied = Applied::kNotYet};  // it was made before the limit's `per` changed
     }
-    count(take, spec, answer, shard);
+    take.report ? StrictCalls(*this, shard).report(take, spec, answer)
+                : count(take, spec, answer, shard);
     return answer;
   }
-  if (spec.blocked()) {
+  if (spec.blocked() || take.report) {
     answer.retry_after = base::Duration::max();
     return answer;
   }
@@ -199,9 +234,14 @@ void StrictLimits::charge(const StrictTake& take, const bucket::LimitSpec& spec,
 }
 
 void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
-                                 const bucket::CounterMark& mark, const StrictAnswer& answer,
+                                 const bucket::CounterMark& mark, StrictAnswer& answer,
                                  const Context& shard) {
+  const CallName call = mark.period != 0 ? take.call : CallName();
+  answer.call = call.number;
   if (take.reserve) {
+    if (shard.buckets.version() >= kCallsVersion) {
+      StrictCalls(*this, shard).make_room();
+    }
     reservations_.add({.id = take.id,
                        .bucket = id,
                        .since = shard.now,
@@ -209,7 +249,9 @@ void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
                        .remaining = answer.remaining,
                        .refundable = take.cost,
                        .holder = take.holder,
-                       .counted = mark});
+                       .counted = mark,
+                       .call = call,
+                       .key_text = call.number != 0 ? take.key_text : std::string()});
     return;
   }
   StrictIdRecord taken{.id = take.id, .applied = shard.now, .remaining = answer.remaining};
@@ -218,8 +260,12 @@ void StrictLimits::remember_take(const StrictTake& take, const LedgerId& id,
     taken.overdraft = answer.overdraft;
     taken.drawn = mark.drawn;
   }
-  ids_.add(taken);
-  writes_.touch(taken);
+  if (call.number != 0) {
+    taken.call = call.number;
+    taken.cost = take.cost;
+    taken.end.only_use = mark.only_use;
+  }
+  put(taken);
 }
 
 // ---- what may come back ----
@@ -382,6 +428,8 @@ Settled StrictLimits::settle_one(const StrictSettle& settle, const Context& shar
 void StrictLimits::keep_reservations() {
   for (const Reservations::Change& change : reservations_.take_changes()) {
     if (change.dropped) {
+      const Reservation& gone = change.reservation;
+      doubt_calls(gone.call.number != 0 && !gone.settled ? gone.since : ShardTime{0});
       writes_.drop(change.reservation);
     } else {
       writes_.touch(change.reservation);

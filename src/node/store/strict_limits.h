@@ -5,11 +5,14 @@
 // Threads: single-threaded (owner: token store). Limits: kMaxReservations, and those of RequestIds.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "node/store/counter_tables.h"
 #include "node/store/limit_catalog.h"
@@ -35,7 +38,8 @@ class StrictLimits {
     LoggedBuckets& buckets;
     CounterTables& counters;
     ShardTime now;
-    std::int64_t wall_ms = 0;  // of a StrictBatch
+    std::int64_t wall_ms = 0;      // of a StrictBatch
+    ShardTime calls_forgotten{0};  // likewise: as in MetaRecord
   };
 
   explicit StrictLimits(Bug bug) : bug_(bug), reservations_(kMaxReservations, true, bug) {}
@@ -74,6 +78,24 @@ class StrictLimits {
   // Forgets about `most` request ids, however young they are.
   void forget_ids(std::size_t most, ShardTime now);
 
+  // ---- calls of quotas ----
+
+  // Calls until then may be billed without a record, for example since a limit was not strict.
+  void doubt_calls(ShardTime until) { forgotten_ = std::max(forgotten_, until); }
+  // The latest such time in this entry.
+  [[nodiscard]] ShardTime forgotten() const { return forgotten_; }
+  [[nodiscard]] ShardTime take_forgotten() { return std::exchange(forgotten_, ShardTime{0}); }
+  // Adds the record, or replaces that of its id.
+  void put(const StrictIdRecord& record);
+  bucket::Counter counter_to_change(const CounterTables::Table& table, const KeyHash& key,
+                                    const Context& shard);
+  // Whether a repeat of this id would be admitted.
+  [[nodiscard]] bool has_admitted(const KeyHash& id) const;
+  // The number of the call that has this id; 0: none.
+  [[nodiscard]] std::uint64_t call_of(const KeyHash& id) const;
+
+  [[nodiscard]] Bug bug() const { return bug_; }
+  [[nodiscard]] Reservations& reservations() { return reservations_; }
   [[nodiscard]] const RequestIds& ids() const { return ids_; }
   [[nodiscard]] const Reservations& reservations() const { return reservations_; }
   [[nodiscard]] const std::map<LedgerId, StrictRefundsRecord>& refunds() const { return refunds_; }
@@ -91,19 +113,18 @@ class StrictLimits {
 
  private:
   void forget_old_ids(std::size_t takes, const MetaRecord& meta);
+  void drop_ids(ShardTime now, std::size_t most);
   StrictAnswer decide(const StrictTake& take, const Context& shard);
   void charge(const StrictTake& take, const bucket::LimitSpec& spec, StrictAnswer& answer,
               const Context& shard);
   void remember_take(const StrictTake& take, const LedgerId& id, const bucket::CounterMark& mark,
-                     const StrictAnswer& answer, const Context& shard);
+                     StrictAnswer& answer, const Context& shard);
   // The same for a limit with counters.
   void count(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer,
              const Context& shard);
   Settled settle_counted(const StrictSettle& settle, const LedgerId& id, const Context& shard);
-  bucket::Counter counter_to_change(const CounterTables::Table& table, const KeyHash& key,
-                                    const Context& shard);
   Settled give_back_counted(const StrictSettle& settle, ShardTime taken, const Context& shard);
-  std::optional<StrictAnswer> taken_before(const StrictTake& take);
+  std::optional<StrictAnswer> taken_before(const StrictTake& take, const Context& shard);
   StrictRefundsRecord cut_refundable(const LedgerId& id, Tokens burst, const Context& shard);
   void put_refunds(const StrictRefundsRecord& refunds);
   [[nodiscard]] LedgerId refunded_bucket(const LedgerId& ledger, const Context& shard) const;
@@ -115,6 +136,16 @@ class StrictLimits {
   RequestIds ids_;
   Reservations reservations_;
   PendingWrites writes_;
+  ShardTime forgotten_{0};
 };
+
+// Where the counter stood when a request without a reservation was counted. Nullopt: its bill is
+// void, or its window is not known.
+[[nodiscard]] std::optional<bucket::CounterMark> mark_at(const CounterTableRecord& table,
+                                                         const bucket::Counter& counter,
+                                                         ShardTime taken);
+// Whether the take's key has a place among `max_keys`, or gets one.
+[[nodiscard]] bool has_place(const StrictTake& take, const bucket::LimitSpec& policy,
+                             const bucket::Counter& counter, const StrictLimits::Context& shard);
 
 }  // namespace brigade::node

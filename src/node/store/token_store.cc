@@ -42,6 +42,11 @@ std::optional<std::string> TokenStore::mistake_in(const Configure& command) cons
 Outcome TokenStore::apply(std::uint64_t index, const Command& command) {
   Outcome outcome = std::visit([&](const auto& one) { return apply_one(index, one); }, command);
   strict_.keep_reservations();
+  if (const ShardTime forgotten = strict_.take_forgotten();
+      meta_.version >= kCallsVersion && forgotten > meta_.calls_forgotten) {
+    meta_.calls_forgotten = forgotten;
+    writes_.touch(meta_);
+  }
   pace_.count_room(buckets_, catalog_);  // else a shard without spends would collect names
   return outcome;
 }
@@ -339,7 +344,8 @@ Outcome TokenStore::apply_one(std::uint64_t, const StrictBatch& command) {
                                  .buckets = buckets_,
                                  .counters = counters_,
                                  .now = meta_.stamp,
-                                 .wall_ms = command.wall_ms});
+                                 .wall_ms = command.wall_ms,
+                                 .calls_forgotten = meta_.calls_forgotten});
 }
 
 // A handover binds only the replica that leads next, by where it is in the log; what was spent

@@ -134,6 +134,7 @@ class TokenStore {
   [[nodiscard]] std::optional<std::string> mistake_in(const Configure& command) const;
 
   // ---- buckets that an owner decides ----
+  [[nodiscard]] const StrictLimits& strict() const { return strict_; }
   [[nodiscard]] const RequestIds& request_ids() const { return strict_.ids(); }
   [[nodiscard]] std::size_t refundable_buckets() const { return strict_.refunds().size(); }
   [[nodiscard]] const LoggedBuckets& buckets() const { return buckets_; }

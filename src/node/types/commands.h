@@ -166,6 +166,8 @@ struct StrictTake {
   bool no_room = false;       // the leader has no memory for the key, if it is new
   std::string priority = {};  // from kStrictClassVersion on; the log then ignores `floor`
   bool only_counts = false;   // as in DecisionRequest; only of a limit with counters
+  CallName call = {};         // these two from kCallsVersion on
+  std::optional<UseReport> report = {};
 
   [[nodiscard]] Tokens floor_in(const bucket::LimitSpec& policy) const {
     return priority.empty() ? floor : policy.kept_from(priority, policy.burst);
@@ -178,6 +180,8 @@ struct StrictSettle {
   Tokens actual;             // >= 0
   std::uint64_t holder = 0;  // not 0: only what this request was charged, and the id is free again
   Tokens cost;               // >= 0; of an acquire that nobody reserved: what may go back of it
+  CallName call = {};        // these two as in SettlementRequest, from kCallsVersion on
+  std::uint64_t settler = 0;
 };
 struct StrictBatch {
   ShardTime stamp{0};
@@ -374,12 +378,17 @@ using Command =
 [[nodiscard]] bool needs_billing_version(const Command& command);
 // It declares a limit with `bucket.predict`.
 bool predicts(const Command& command);
+// Whether the command uses anything that kCallsVersion introduced.
+[[nodiscard]] bool needs_calls_version(const Command& command);
 
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
   if (predicts(command)) {
     return kPredictVersion;
+  }
+  if (needs_calls_version(command)) {
+    return kCallsVersion;
   }
   const auto* batch = std::get_if<StrictBatch>(&command);
   if (batch != nullptr && batch->saves_memory()) {
@@ -468,6 +477,8 @@ struct StrictAnswer {
   BucketTerms own;                // of a key with terms of its own; a size of 0: of its limit
   Tokens overdraft;               // of a charge: what was not taken
   base::Duration window_left{0};  // as in DecisionReply; the leader adds it
+  std::uint64_t call = 0;         // as in DecisionReply
+  bool costlier = false;          // its id was admitted with a smaller cost
 };
 
 struct Outcome {

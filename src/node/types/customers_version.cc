@@ -80,6 +80,16 @@ bool predicts(const Command& command) {
          std::ranges::any_of(change->limits, [](const auto& spec) { return spec.sizing.predict; });
 }
 
+bool needs_calls_version(const Command& command) {
+  if (const auto* batch = std::get_if<StrictBatch>(&command)) {
+    const auto is_named = [](const auto& one) { return one.call.number != 0; };
+    return std::ranges::any_of(batch->takes, is_named) ||
+           std::ranges::any_of(batch->settles, is_named);
+  }
+  const auto* change = std::get_if<Configure>(&command);
+  return change != nullptr && std::ranges::any_of(change->limits, bucket::notifies_of_credit);
+}
+
 bool needs_billing_version(const Command& command) {
   const auto of_key = [](const KeyChange& one) { return one.rule.terms && one.rule.terms->start; };
   const auto of_limit = [](const bucket::LimitSpec& spec) {

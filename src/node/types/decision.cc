@@ -18,7 +18,7 @@ void append_hex(std::string& out, std::uint64_t value) {
 }  // namespace
 
 ReservationId made_for(std::uint64_t user, ReservationId id) {
-  if (user != 0 && !id.is_slot()) {  // a slot was bound to its user when it was taken
+  if (user != 0 && !id.is_slot() && !id.is_kept()) {  // those are bound when they are taken
     std::string name;
     base::append_le(name, user);
     id.secret ^= base::hash_key(name, id.salt).low;
@@ -92,6 +92,7 @@ Reason Decision::why() const {
     case Verdict::kUnknownPriority:
     case Verdict::kIdUnwanted:
     case Verdict::kChargeUnwanted:
+    case Verdict::kIdCostlier:
       break;
   }
   return Reason::kNone;
@@ -116,6 +117,7 @@ bool cast_shadow(Decision& decision) {
     case Verdict::kUnknownPriority:
     case Verdict::kIdUnwanted:
     case Verdict::kChargeUnwanted:
+    case Verdict::kIdCostlier:
       return false;
   }
   decision.reason = decision.why();

@@ -46,6 +46,7 @@ enum class Verdict : std::uint8_t {
   kIdUnwanted,       // only strict limits know ids
   kChargeUnwanted,   // only with `overdraft: charge`
   kOverloaded,       // turned away before the node began it: nothing was taken
+  kIdCostlier,       // the quota has admitted this id with a smaller cost: nothing was taken
 };
 
 // One acquire. Views live only for the call.
@@ -60,9 +61,11 @@ struct AcquireRequest {
   std::string_view id;   // strict limits: exactly one effect per id; empty: the node makes one
   // It was used already: taken in full, also below zero. Not with others, `wait` or `reserve`.
   bool charge = false;
-  // Only limits with slots read these. They treat every acquire as one with `reserve`.
-  std::string_view slot_name = {};  // a proxy's own id of the request, to settle it by
-  std::uint64_t user = 0;           // who alone may settle the slot (access::Caller::number)
+  // A proxy's own id of the request, to settle its slot by. Limits with slots treat every acquire
+  // as one with `reserve`.
+  std::string_view slot_name = {};
+  std::uint64_t user = 0;      // who alone may settle or report it (access::Caller::number)
+  std::string_view call = {};  // a client's random name for this one request, to report it by
 };
 
 // A reservation's name, unique for the life of the cluster: "<node>-<boot>-<sequence>-<secret>" in
@@ -80,6 +83,10 @@ struct ReservationId {
   // The sequence of a slot has this bit, and its shard in the lowest 32. Any node can settle it.
   static constexpr std::uint64_t kSlot = std::uint64_t{1} << 63U;
   [[nodiscard]] bool is_slot() const { return (sequence & kSlot) != 0; }
+  // Otherwise this bit says that the owner of a quota keeps it (quota_calls.h), with the same
+  // effect.
+  static constexpr std::uint64_t kKept = kSlot >> 1U;
+  [[nodiscard]] bool is_kept() const { return (sequence & (kSlot | kKept)) == kKept; }
 };
 // A new id with this user's own secret: another user cannot settle it, at any node.
 ReservationId made_for(std::uint64_t user, ReservationId id);
@@ -92,6 +99,7 @@ struct Decision {
   Source source = Source::kLocal;
   Reason reason = Reason::kNone;  // set only if the other fields do not tell it: read why()
   bool exempt = false;            // the key is exempt from the limit, and nothing was taken
+  bool repeated = false;          // another request with its id was counted, and this one is not
   Tokens remaining;               // the deciding bucket's level afterwards; below zero: in debt
   // kRefused: until the missing tokens are there, unless others take them. See wait_to_tell().
   Duration retry_after{0};
@@ -177,7 +185,7 @@ struct ThrottleRequest {
   }
 };
 
-// Ends a reservation or a slot. Views live only for the call.
+// Ends a reservation or a slot, or reports a call. Views live only for the call.
 struct SettleRequest {
   ReservationId id;  // with its `user`; if its sequence is 0, the slot is found by name
   std::string_view limit = {};
@@ -186,6 +194,16 @@ struct SettleRequest {
   std::optional<Tokens> actual = {};  // may be left out for a slot: the cost was as reserved
   bucket::Outcome outcome = bucket::Outcome::kOk;
   bool renews = false;  // it does not end the slot `id`, but starts its `hold` again
+
+  // An undecided call of `limit` and `key` has used `actual` (protocol 6.27).
+  struct Report {
+    std::string_view call;
+    std::string_view id = {};  // these two as in its acquire
+    Tokens cost = Tokens::whole(1);
+    Duration age{0};
+    bool uncharged = false;  // as in UseReport
+  };
+  std::optional<Report> report = {};
 };
 
 enum class SettleVerdict : std::uint8_t {
@@ -193,13 +211,17 @@ enum class SettleVerdict : std::uint8_t {
   kConflict,    // settled before, or being settled
   kUnknown,     // no such reservation, or its node has restarted
   kBadRequest,  // a cost below zero, or a renewal of what is no slot
-  kNoWay        // no leader, or not the node that keeps it, answered: it may be tried again
+  kNoWay,       // no leader, or not the node that keeps it, answered: it may be tried again
+  // Only of a report, for which kSettled means counted, and kConflict uncounted:
+  kNoQuota,     // its limit has no windows
+  kUnavailable  // this node has done nothing with it
 };
 struct SettleReply {
   SettleVerdict verdict = SettleVerdict::kUnknown;
   Tokens refunded;
-  Tokens overdraft;  // used above the reservation, and not charged
-  Duration hold{0};  // of a renewal: the slot lasts so long from when it was asked for
+  Tokens overdraft;               // used above the reservation, and not charged
+  Duration hold{0};               // of a renewal: the slot lasts so long from when it was asked for
+  std::string uncharged_by = {};  // the quota that has billed `overdraft`, and does not charge it
 };
 
 const char* to_text(Source source);

@@ -209,6 +209,8 @@ struct DecisionRequest {
   bool only_counts = false;  // it is served anyway, and only adds to the key's use (protocol 6.23)
   base::Boxed<AdvanceAsk> advance = {};
   base::Duration sent{0};  // on its sender's slow line; zero: it is decided however late it comes
+  CallName call = {};
+  base::Boxed<std::optional<UseReport>> report = {};  // it then has `charge`, and admits nothing
 };
 // The same of an owner that is here; the views and the pointer live for the call.
 struct KeyRequest {
@@ -224,6 +226,8 @@ struct KeyRequest {
   std::string_view text = {};  // as DecisionRequest::key_text, but may be set for any limit
   bool only_counts = false;
   bool advance = false;
+  CallName call = {};
+  const UseReport* report = nullptr;
 };
 struct DecisionReply {
   Ticket ticket = 0;
@@ -248,6 +252,7 @@ struct DecisionReply {
   Round round = {};
   base::Duration window_left{0};  // of a key with a calendar of its own
   AdvanceGrant advance = {};
+  std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
 };
 // What one turn asks of one node, or answers to it.
 template <class One>
@@ -276,6 +281,11 @@ struct SettlementRequest {
   KeyHash former_id = {};     // as in its DecisionRequest
   std::string key_text = {};  // likewise; an overdraft is charged with it
   std::optional<Tokens> melted = {};  // set exactly if it is about an advance (D5)
+  CallName call = {};
+  // Not 0: a client settles the call, and only the owner knows its ledger. Its copies have the same
+  // number, and any other settlement is a conflict.
+  std::uint64_t settler = 0;
+  bool forgets = false;  // as kClose, but it is answered
 };
 struct SettlementReply {
   Ticket ticket = 0;

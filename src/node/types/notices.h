@@ -15,14 +15,15 @@ struct Notice {
   std::uint64_t after = 0;   // the number of the notice before it; 0: there was none
   std::int64_t at_ms = 0;
   LedgerId id = {};
-  std::string key = {};  // empty: the limit has no keys, or does not keep their texts
-  std::uint16_t percent = 0;
+  std::string key = {};       // empty: the limit has no keys, or does not keep their texts
+  std::uint16_t percent = 0;  // or bucket::kCreditThreshold
   Tokens used = {};
   Tokens quota = {};
   // The key's calendar, and the number of the window in it; 0: it is the one at `at_ms`.
   bucket::Window window = bucket::Window::kDay;
   bucket::WindowStart start = {};
   std::int64_t window_number = 0;
+  std::uint16_t round = 0;  // not 0: the threshold was armed again so often in this window
   friend bool operator==(const Notice&, const Notice&) = default;
 
   [[nodiscard]] bucket::WindowSpan span() const {

@@ -25,6 +25,7 @@ struct MetaRecord {
   ClusterVersion version = kOldestVersion;
   RestoreState restore = {};
   KeySeed seed = {};
+  ShardTime calls_forgotten{0};  // calls until then may be billed, and have no record
   friend bool operator==(const MetaRecord&, const MetaRecord&) = default;
 };
 struct ConfigRecord {
@@ -76,6 +77,10 @@ struct StrictIdRecord {
   bool refused = false;  // a charge did not fit, although `remaining` is not below zero
   Tokens overdraft = {};
   bucket::Drawn drawn = {};
+  // Of a quota's call, from kCallsVersion on. Otherwise `call` is 0, and any cost matches.
+  std::uint64_t call = 0;  // CallName::number
+  Tokens cost = {};        // that was asked for
+  CallEnd end = {};
   friend bool operator==(const StrictIdRecord&, const StrictIdRecord&) = default;
 };
 // The buckets of a limit that the log knows, but for its keys (logged_buckets.h).

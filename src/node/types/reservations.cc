@@ -38,13 +38,21 @@ std::vector<KeyHash> Reservations::keys_of(std::string_view limit) const {
 }
 
 std::vector<Reservation> Reservations::newest_open(std::size_t most) const {
+  constexpr std::size_t kSettledMax = 512;
   std::vector<Reservation> open;
-  for (auto age = ages_.rbegin(); age != ages_.rend() && open.size() < most; ++age) {
-    const Reservation& one = by_id_.at(age->second);
-    if (one.refundable > Tokens{}) {
-      open.push_back(one);
+  const auto add_where = [&](std::size_t until, const auto& wanted) {
+    for (auto age = ages_.rbegin(); age != ages_.rend() && open.size() < until; ++age) {
+      if (const Reservation& one = by_id_.at(age->second); wanted(one)) {
+        open.push_back(one);
+      }
     }
-  }
+  };
+  add_where(most, [](const Reservation& one) { return one.call.number != 0 && !one.settled; });
+  add_where(most, [](const Reservation& one) {
+    return one.call.number == 0 && one.refundable > Tokens{};
+  });
+  add_where(std::min(most, open.size() + kSettledMax),
+            [](const Reservation& one) { return one.settler != 0; });
   return open;
 }
 
@@ -65,6 +73,9 @@ bool Reservations::add(Reservation reservation) {
   }
   const Age age(reservation.since, reservation.id);
   ages_.insert(age);
+  if (reservation.settled) {
+    settled_.insert(age);
+  }
   if (reservation.refundable > Tokens{}) {
     Open& open = open_[reservation.bucket];
     open.oldest_first.insert(age);
@@ -156,12 +167,28 @@ Reservations::Settlement Reservations::settle(const KeyHash& id, Tokens actual, 
   }
   const Tokens unused =
       bug_ == Bug::kRefundUsed ? one.reserved : std::max(Tokens{}, one.reserved - actual);
-  one.settled = true;
-  one.actual = actual;
-  one.refunded = std::min({unused, one.refundable, most});
-  close(one);
-  note(one);
+  mark_settled(one, actual, std::min({unused, one.refundable, most}));
   return {.told = {.refunded = one.refunded}, .back = one.refunded};
+}
+
+void Reservations::mark_settled(Reservation& reservation, Tokens actual, Tokens refunded) {
+  reservation.settled = true;
+  reservation.actual = actual;
+  reservation.refunded = refunded;
+  if (!is_pinned(reservation)) {
+    settled_.emplace(reservation.since, reservation.id);
+  }
+  close(reservation);
+  note(reservation);
+}
+
+void Reservations::end(const KeyHash& id, Tokens actual, const Settled& told,
+                       std::uint64_t settler) {
+  Reservation& one = by_id_.at(id);
+  one.settler = settler;
+  one.overdraft = told.overdraft;
+  one.key_text.clear();
+  mark_settled(one, actual, told.refunded);
 }
 
 Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
@@ -255,6 +282,7 @@ void Reservations::forget(const KeyHash& id) {
   }
   close(found->second);
   ages_.erase({found->second.since, id});
+  settled_.erase({found->second.since, id});
   note(found->second, true);
   by_id_.erase(found);
 }
@@ -286,7 +314,9 @@ void Reservations::trim(std::size_t kept, ShardTime now) {
   auto age = ages_.begin();
   while (count() > least && age != ages_.end() && age->first + kLeastWindow < now) {
     const KeyHash id = (age++)->second;
-    by_id_.at(id).refundable == Tokens{} ? forget(id) : open.push_back(id);
+    const Reservation& one = by_id_.at(id);
+    const bool is_open = one.call.number != 0 ? !one.settled : one.refundable > Tokens{};
+    is_open ? open.push_back(id) : forget(id);
   }
   // A few long calls keep their refunds, however many short ones have come since.
   for (std::size_t i = 0; count() > least && open.size() - i > kept / 2; ++i) {

@@ -15,10 +15,12 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "node/types/calls.h"
 #include "node/types/counters.h"
 #include "node/types/rights.h"
 #include "node/types/rules.h"
@@ -39,6 +41,11 @@ struct Reservation {
   Tokens refunded;  // settled: what went back into the bucket
   // Of a quota with counters; `bucket` then names its limit. Cleared if an excess is left unbilled.
   bucket::CounterMark counted = {};
+  // Of a call that its owner keeps (protocol 6.27).
+  CallName call = {};
+  std::string key_text = {};  // if the key's terms or its bill may need it
+  std::uint64_t settler = 0;  // as in SettlementRequest
+  Tokens overdraft = {};      // settled: what was used, and taken from nothing
   friend bool operator==(const Reservation&, const Reservation&) = default;
 };
 // What is read from elsewhere may be senseless.
@@ -46,14 +53,16 @@ struct Reservation {
 
 // Who bills what was used above a reservation. Only its owner decides, so it is billed once.
 enum class Excess : std::uint8_t {
-  kUncounted,  // the limit has no counters
-  kBilled,     // the settlement did
-  kUnbilled,   // the node must send it as a charge
-  kUnreserved  // the owner has no reserved cost: that was 0, or the reservation is forgotten
+  kUncounted,   // the limit has no counters
+  kBilled,      // the settlement did
+  kUnbilled,    // the node must send it as a charge
+  kUnreserved,  // the owner has no reserved cost: that was 0, or the reservation is forgotten
+  kTaken        // the settlement did, and charged it if the limit charges: see Settled::overdraft
 };
 // `charges`: the limit has `overdraft: charge`, as far as the settling node knows.
 [[nodiscard]] inline bool needs_charge(Excess excess, bool charges) {
-  return excess == Excess::kUnbilled || (charges && excess != Excess::kBilled);
+  return excess == Excess::kUnbilled ||
+         (charges && excess != Excess::kBilled && excess != Excess::kTaken);
 }
 
 // What a settlement is told; the same whenever it is repeated.
@@ -61,6 +70,10 @@ struct Settled {
   bool conflict = false;  // it was settled before, and differently
   Tokens refunded;
   Excess excess = Excess::kUncounted;
+  // Of a call that its owner keeps.
+  Tokens overdraft = {};
+  bool unknown = false;    // the owner has no such call
+  std::string limit = {};  // if the request named none
   friend bool operator==(const Settled&, const Settled&) = default;
 };
 
@@ -79,7 +92,11 @@ class Reservations {
   [[nodiscard]] std::size_t count() const { return by_id_.size(); }
   // Whether those from `since` on may be forgotten early: none is older, and half the room is used.
   [[nodiscard]] bool is_crowded_since(ShardTime since) const {
-    return ages_.size() > most_ / 2 && ages_.begin()->first >= since;
+    return ages_.size() > most_ / 2 && next_to_go().first >= since;
+  }
+  // The one to forget before add(), so that settled ones go before open ones. Null: there is room.
+  [[nodiscard]] const Reservation* surplus() const {
+    return ages_.size() >= most_ && !ages_.empty() ? find(next_to_go().second) : nullptr;
   }
   // Grows with every change.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
@@ -89,7 +106,8 @@ class Reservations {
   // The keys of this limit with something refundable.
   [[nodiscard]] std::vector<KeyHash> keys_of(std::string_view limit) const;
   [[nodiscard]] const std::map<KeyHash, Reservation>& all() const { return by_id_; }
-  // At most `most` of those that may still give something back, the newest.
+  // At most `most` for a Handover, the newest: open calls of quotas, then the others that may
+  // still give something back, and then a few calls that clients have settled.
   [[nodiscard]] std::vector<Reservation> newest_open(std::size_t most) const;
 
   // False when the id is known already; nothing changes then. Requires: consistent.
@@ -118,6 +136,8 @@ class Reservations {
   // The same for a reservation of this limit that `counter` has counted. It corrects the counter.
   Settled settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
                  bucket::Counter& counter);
+  // Notes a settlement that the caller has applied to the counter.
+  void end(const KeyHash& id, Tokens actual, const Settled& told, std::uint64_t settler);
   // Moves reservations from buckets to the counters that `counter_of` finds for their limits' keys.
   void adopt(const std::function<std::optional<bucket::Counter>(const LedgerId&)>& counter_of);
   // The counter of this key is in that calendar of its table now.
@@ -158,8 +178,13 @@ class Reservations {
     Tokens refundable;
   };
 
+  // A settled one answers late copies, so those keep a quarter of the room.
+  [[nodiscard]] const Age& next_to_go() const {
+    return settled_.size() > most_ / 4 ? *settled_.begin() : *ages_.begin();
+  }
   [[nodiscard]] std::set<Age>::const_iterator next_to_cut(const Open& open) const;
   void close(Reservation& reservation);
+  void mark_settled(Reservation& reservation, Tokens actual, Tokens refunded);
   void note(const Reservation& reservation, bool dropped = false);
 
   std::size_t most_;
@@ -167,6 +192,7 @@ class Reservations {
   Bug bug_;
   std::map<KeyHash, Reservation> by_id_;
   std::set<Age> ages_;
+  std::set<Age> settled_;  // of those
   std::map<LedgerId, Open, ByName> open_;
   std::vector<Change> changes_;
   std::uint64_t revision_ = 0;

@@ -80,5 +80,7 @@ constexpr ClusterVersion kSlowNodesVersion = 11;
 constexpr ClusterVersion kPredictVersion = 11;
 // From this one on nodes report their circuit breakers.
 constexpr ClusterVersion kBreakersVersion = 11;
+// From this one on the owner of a quota keeps its calls, and bills follow from their totals.
+constexpr ClusterVersion kCallsVersion = 11;
 
 }  // namespace brigade::node

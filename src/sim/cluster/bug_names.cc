@@ -164,6 +164,12 @@ constexpr std::array kBugs{
     std::pair{"room-unlimited", node::Bug::kRoomUnlimited},
     std::pair{"slow-node-leads", node::Bug::kSlowNodeLeads},
     std::pair{"own-clock-trusted", node::Bug::kOwnClockTrusted},
+    std::pair{"refunded-by-call", node::Bug::kRefundedByCall},
+    std::pair{"open-use-hidden", node::Bug::kOpenUseHidden},
+    std::pair{"open-use-noticed", node::Bug::kOpenUseNoticed},
+    std::pair{"refunded-id-free", node::Bug::kRefundedIdFree},
+    std::pair{"report-repeated", node::Bug::kReportRepeated},
+    std::pair{"report-called-off", node::Bug::kReportCalledOff},
     std::pair{"other-keys-rate", node::Bug::kOtherKeysRate},
 };
 

@@ -1,0 +1,290 @@
+#include "bucket/bill.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace brigade::bucket {
+namespace {
+
+using base::Tokens;
+
+constexpr int kNearlyGone = 10;  // an amount of which one such part is left
+
+void add_to_sum(Tokens& sum, Tokens more) {
+  sum = std::clamp(sum + more, Tokens{}, Tokens::micro(Tokens::kMaxMicro));
+}
+
+template <class T, class Change>
+void edit(base::Boxed<T>& boxed, const Change& change) {
+  T next = *boxed;
+  change(next);
+  if (next != *boxed) {
+    boxed.set(next);
+  }
+}
+
+}  // namespace
+
+// A reservation that has expired or is lost stays open, and its estimate is final.
+Tokens Bill::open() const {
+  return std::min(counter_.purse->calls.open, unsettled_);
+}
+
+// ---- terms and notices ----
+
+void Bill::note_terms(bool is_final) {
+  const BilledTerms before = counter_.terms();
+  const Tokens noticed_quota = counter_.noticed_quota();
+  counter_.note_terms(policy_);
+  if (policy_.blocked() || (!counter_.past && counter_.terms() == before)) {
+    return;
+  }
+  edit(counter_.past, [&](CounterPast& past) {
+    past.refused_quota = {};
+    if (is_final) {
+      past.former.reset();
+    } else if (!past.former && counter_.terms() != before && counter_.used > Tokens{}) {
+      past.former = before;
+    }
+  });
+  const std::uint16_t reached =
+      threshold_reached(policy_.notify_at, counter_.used - open(), counter_.quota);
+  if (counter_.quota > noticed_quota && noticed_quota > Tokens{} && reached < counter_.noticed &&
+      counter_.rearmed < UINT8_MAX) {
+    counter_.noticed = reached;
+    ++counter_.rearmed;
+  }
+}
+
+void Bill::notice() {
+  if (policy_.notify_at.empty()) {
+    return;
+  }
+  counter_.notice_use(policy_, open());
+  const Purse& purse = *counter_.purse;
+  if (purse.room({}) == Tokens{} &&
+      open() <= purse.drawn.overage + counter_.debt + purse.calls.unpaid) {
+    notice_credit();
+  }
+}
+
+bool Bill::notice_credit() {
+  const Drawn& drawn = counter_.purse->drawn;
+  if (!notifies_of_credit(policy_) || counter_.purse->credit_noticed ||
+      drawn.total() == drawn.overage) {
+    return false;
+  }
+  edit(counter_.purse, [](Purse& purse) {
+    purse.credit_noticed = true;
+    ++purse.credit_notices;
+  });
+  return true;
+}
+
+bool Bill::notice_refusal(Tokens cost) {
+  if (policy_.notify_at.empty() || counter_.is_blank() || policy_.blocked()) {
+    return false;
+  }
+  const Tokens left = counter_.left(policy_, age_) + open();
+  if (const Tokens needed = policy_.needed(cost); needed == Tokens{} || left >= needed) {
+    return false;
+  }
+  const Tokens credit = counter_.purse->room({}) + open();
+  const Tokens of_credit = counter_.purse->drawn.total() - counter_.purse->drawn.overage;
+  const bool ends_credit = credit <= (credit + of_credit).scaled(1, kNearlyGone) && notice_credit();
+  const auto beyond = std::ranges::upper_bound(policy_.notify_at, kWholeQuota);
+  if (beyond == policy_.notify_at.begin() || *std::prev(beyond) <= counter_.noticed ||
+      left > policy_.burst.scaled(1, kNearlyGone)) {
+    return ends_credit;
+  }
+  if (rules_ == Rules::kReleased || counter_.used == Tokens{}) {
+    counter_.note_terms(policy_);
+  }
+  edit(counter_.past, [&](CounterPast& past) {
+    const bool differs = rules_ != Rules::kReleased && policy_.burst != counter_.quota;
+    past.refused_quota = differs ? policy_.burst : Tokens{};
+  });
+  counter_.noticed = *std::prev(beyond);
+  return true;
+}
+
+// ---- counting ----
+
+Tokens Bill::count(Tokens cost, Counting counting) {
+  if (rules_ != Rules::kReleased) {
+    note_terms(true);
+  }
+  const Tokens untaken = counter_.count(policy_, age_, cost, counting);
+  if (counting != Counting::kCharge || policy_.charges) {
+    note_unpaid(untaken);
+  }
+  notice();
+  return untaken;
+}
+
+CounterMark Bill::reserve(Tokens cost, Counting counting) {
+  const base::Boxed<Purse> before = counter_.purse;
+  note_terms(false);
+  counter_.count(policy_, age_, cost, counting);
+  CounterMark made = counter_.mark_since(*before, counting);
+  made.open = true;
+  made.new_terms = counter_.past->former.has_value();
+  doubt(cost, false);
+  unsettled_ += cost;
+  notice();
+  return made;
+}
+
+void Bill::doubt(Tokens amount, bool ended) {
+  edit(counter_.purse, [&](Purse& purse) {
+    add_to_sum(ended ? purse.calls.previous_open : purse.calls.open, amount);
+  });
+}
+
+void Bill::note_unpaid(Tokens amount) {
+  if (amount > Tokens{}) {
+    edit(counter_.purse,
+         [&](Purse& purse) { purse.calls.unpaid = std::min(purse.calls.unpaid + amount, open()); });
+  }
+}
+
+// The window's own credit has ended with it. A debt counts against this window.
+Tokens Bill::take_in_previous(Tokens cost) {
+  Tokens rest = cost;
+  const auto take = [&](Tokens room) {
+    const Tokens part = std::clamp(room, Tokens{}, rest);
+    rest -= part;
+    return part;
+  };
+  edit(counter_.purse, [&](Purse& purse) {
+    if (purse.previous.total() == Tokens{}) {
+      take(counter_.previous_terms().quota - counter_.previous + purse.calls.previous_uncharged);
+    }
+    const Tokens credit = take(purse.credit);
+    purse.credit -= credit;
+    purse.previous.credit += credit;
+    purse.previous.overage += take(policy_.overage - purse.previous.overage);
+  });
+  counter_.spent += take(policy_.debt() - counter_.spent);
+  add_to_sum(counter_.previous, cost);
+  return rest;
+}
+
+Tokens Bill::add_excess(Tokens excess, bool ended, bool only_use) {
+  if (policy_.charges && !only_use && !policy_.exempt) {
+    const Tokens untaken = ended ? take_in_previous(excess) : counter_.take(policy_, age_, excess);
+    note_unpaid(ended ? Tokens{} : untaken);
+    return untaken;
+  }
+  add_to_sum(ended ? counter_.previous : counter_.used, excess);
+  if (!only_use && !policy_.exempt) {
+    edit(counter_.purse, [&](Purse& purse) {
+      add_to_sum(ended ? purse.calls.previous_uncharged : purse.calls.uncharged, excess);
+    });
+  }
+  return excess;
+}
+
+void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting counting) {
+  if (!ended || counter_.quota == Tokens{}) {
+    note_terms(true);
+  }
+  const Tokens cost = std::min(estimate, actual);
+  if (counting == Counting::kOnlyUse) {
+    add_to_sum(ended ? counter_.previous : counter_.used, cost);
+  } else if (ended) {
+    take_in_previous(cost);
+  } else {
+    note_unpaid(counter_.take(policy_, age_, cost));
+  }
+  add_excess(actual - cost, ended, counting == Counting::kOnlyUse);
+  notice();
+}
+
+// ---- settling ----
+
+// While the quota is full, what it gets back replaces what other calls drew. If it has room
+// although something is drawn, it was raised or reset, and the call returns only its own draws.
+Tokens Bill::refund(const CounterMark& made, Tokens amount) {
+  const unsigned windows_ago = counter_.period - made.period;
+  const bool to_quota = counter_.refunds(made);
+  const bool is_full = to_quota ? counter_.spent >= counter_.quota : windows_ago == 1;
+  Tokens rest = amount;
+  const auto lower = [&](Tokens& sum) {
+    const Tokens part = std::min(sum, rest);
+    sum -= part;
+    rest -= part;
+    return part;
+  };
+  edit(counter_.purse, [&](Purse& purse) {
+    if (!is_full || rules_ == Rules::kOwnDraws) {
+      const Drawn& sums = windows_ago == 0 ? purse.drawn : purse.previous;
+      rest -=
+          purse.give_back({.window_credit = std::min(made.drawn.window_credit, sums.window_credit),
+                           .credit = std::min(made.drawn.credit, sums.credit),
+                           .overage = std::min(made.drawn.overage, sums.overage)},
+                          rest, windows_ago);
+      return;
+    }
+    if (to_quota && purse.room({}) == Tokens{}) {
+      lower(purse.calls.unpaid);
+      counter_.spent -= lower(counter_.debt);
+    }
+    rest -= purse.give_back_any(made.drawn, rest, windows_ago);
+  });
+  if (to_quota) {
+    add_to_sum(counter_.debt, -lower(counter_.spent));
+  }
+  return amount - rest;
+}
+
+void Bill::close(const CounterMark& made, Tokens cost, bool is_billed) {
+  edit(counter_.purse, [&](Purse& purse) {
+    OpenUse& calls = purse.calls;
+    add_to_sum(made.period == counter_.period ? calls.open : calls.previous_open, -cost);
+    calls.unpaid = std::min(calls.unpaid, calls.open);
+    calls.revoked.window_credit = std::min(calls.revoked.window_credit, calls.open);
+    calls.revoked.credit = std::min(calls.revoked.credit, calls.open + calls.previous_open);
+  });
+  unsettled_ = std::max(Tokens{}, unsettled_ - cost);
+  const bool confirms = is_billed && made.new_terms && made.period == counter_.period;
+  if (counter_.past->former && (confirms || open() == Tokens{})) {
+    const BilledTerms terms = confirms ? counter_.terms() : *counter_.past->former;
+    counter_.quota = terms.quota;
+    counter_.plan = terms.plan;
+    edit(counter_.past, [](CounterPast& past) { past.former.reset(); });
+  }
+}
+
+Bill::Correction Bill::settle(const CounterMark& made, Tokens cost, Tokens actual) {
+  const bool ended = made.period != counter_.period;
+  const bool has_bill = made.epoch == counter_.epoch && made.period + 1 >= counter_.period;
+  Correction done{.overdraft = std::max(Tokens{}, actual - cost)};
+  if (actual < cost && !made.only_use && made.period + 1 >= counter_.period) {
+    done.refunded = refund(made, cost - actual);
+  }
+  if (!has_bill) {
+    return done;
+  }
+  add_to_sum(ended ? counter_.previous : counter_.used, std::min(Tokens{}, actual - cost));
+  const BilledTerms terms = counter_.terms();
+  if (made.open) {
+    close(made, cost, actual > Tokens{});
+  }
+  if (actual > cost) {
+    if (cost == Tokens{} && (!ended || counter_.quota == Tokens{})) {
+      note_terms(true);  // its admission counted nothing
+    }
+    done.overdraft = add_excess(actual - cost, ended, made.only_use);
+  }
+  // Under former terms, the thresholds that a larger quota has armed would seem reached.
+  if (actual > Tokens{} && (counter_.terms() == terms || cost == Tokens{})) {
+    notice();
+  }
+  if (counter_.used + counter_.spent == Tokens{} && counter_.resets == 0) {
+    counter_.group = 0;
+  }
+  return done;
+}
+
+}  // namespace brigade::bucket

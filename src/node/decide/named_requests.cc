@@ -1,0 +1,136 @@
+// How DecisionClient names a request at its owner, and the requests that come after a call:
+// the charge of an excess, and the report of an undecided call (protocol 6.12, 6.27).
+#include <utility>
+
+#include "base/coverage.h"
+#include "node/decide/decision_client.h"
+#include "node/types/injected_bugs.h"
+
+namespace brigade::node {
+namespace {
+
+constexpr std::uint64_t kRequestSeed = 0x6b65792d68617368;
+
+SettleVerdict verdict_of_report(Verdict verdict) {
+  switch (verdict) {
+    case Verdict::kAdmitted:
+      return SettleVerdict::kSettled;
+    case Verdict::kRefused:
+    case Verdict::kNever:
+    case Verdict::kTooManyKeys:
+      return SettleVerdict::kConflict;
+    case Verdict::kUnknownLimit:
+      return SettleVerdict::kUnknown;
+    default:
+      return SettleVerdict::kNoWay;
+  }
+}
+
+}  // namespace
+
+void DecisionClient::name(PendingDecision& pending, const Question& question) {
+  const AcquireRequest& request = question.request;
+  DecisionRequest& ask = pending.request;
+  const KeyHash& key = ask.ledger.key;
+  // The same id has one effect on each bucket: a shard keeps the ids of many.
+  const std::uint64_t seed = kRequestSeed ^ node_.config.key_seed ^ key.high ^ key.low;
+  const bool is_strict = pending.terms.source == Source::kStrict;
+  const bool is_quota = question.spec.has_windows();
+  pending.clients_id = !request.id.empty();
+  pending.named = is_quota && !request.call.empty();
+  if (pending.clients_id) {
+    ask.id = clients_id(base::hash_key(request.id, seed));
+    if (is_strict && KeySpace::is_whole(key)) {
+      ask.former_id = clients_id(base::hash_key(request.id, seed ^ key.low));
+    }
+  } else if (pending.named) {
+    ask.id = nodes_id(base::hash_key(request.call, seed + request.user + 1));
+  } else if (is_quota && ask.reserve) {  // its client will see it
+    ask.id = nodes_id({reservations_.new_secret(), reservations_.new_secret()});
+  } else if (ask.reserve || is_strict || node_.config.rules.bug != Bug::kSameRequestId) {
+    // Its leader may know already that the limit is strict, where one id has one effect.
+    ask.id = nodes_id({node_.rng.next(), node_.rng.next()});
+  }
+  if (pending.named) {
+    ask.call = {.number = base::hash_key(request.call, ~seed).high | 1U, .user = request.user};
+  } else if (is_quota && (is_strict || ask.reserve || question.spec.has_slots())) {
+    ask.call = {.number = reservations_.new_secret() | 1U, .user = request.user};
+  }
+}
+
+void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant now) {
+  COVERED("more was used than reserved, and is charged");
+  const ServedLimit& served = *limits_.find(used.request.ledger.limit);
+  PendingDecision pending = pending_for({.spec = served.config.spec,
+                                         .keys = served.keys,
+                                         .request = {.cost = used.reply.overdraft, .charge = true}},
+                                        now);
+  pending.request.shard = used.request.shard;
+  pending.request.ledger = used.request.ledger;
+  pending.request.key_text = used.request.key_text;
+  pending.request.call = {};
+  // A client that has repeated its id can settle twice, and the excess is still charged once.
+  if (const KeyHash& id = used.request.id; is_clients(id)) {
+    pending.request.id = {.high = ~id.high, .low = id.low};
+  }
+  pending.client = node_.outbox.new_ticket();
+  pending.settles = used;
+  if (begin(std::move(pending), now).has_value()) {
+    reservations_.charged(used, used.reply, now);
+  }
+}
+
+std::optional<SettleReply> DecisionClient::report(const SettleRequest& request, Ticket ticket,
+                                                  Instant now) {
+  const auto answer = [](SettleVerdict verdict) { return SettleReply{.verdict = verdict}; };
+  const SettleRequest::Report report = request.report.value_or(SettleRequest::Report());
+  const Tokens used = request.actual.value_or(Tokens{});
+  AcquireRequest call{.limit = request.limit,
+                      .key = request.key,
+                      .cost = report.cost,
+                      .id = report.id,
+                      .user = request.id.user,
+                      .call = report.call};
+  const ServedLimit* const served = limits_.find(call.limit);
+  if (const auto refusal = limits_.refusal(served, call)) {
+    const bool passes = *refusal == Verdict::kNoRights || *refusal == Verdict::kDraining;
+    return answer(passes                               ? SettleVerdict::kUnavailable
+                  : *refusal == Verdict::kUnknownLimit ? SettleVerdict::kUnknown
+                                                       : SettleVerdict::kBadRequest);
+  }
+  const bucket::LimitSpec& spec = served->config.spec;
+  if (!spec.has_windows()) {
+    return answer(SettleVerdict::kNoQuota);
+  }
+  if (report.age > Reservations::kWindow) {
+    return answer(SettleVerdict::kConflict);
+  }
+  if (source_of(spec) != Source::kStrict && (!report.uncharged || used == Tokens{})) {
+    return answer(report.uncharged ? SettleVerdict::kSettled : SettleVerdict::kConflict);
+  }
+  call.charge = true;  // so it passes no ban, takes no slot, and is never called off
+  PendingDecision pending = pending_for({.spec = spec, .keys = served->keys, .request = call}, now);
+  pending.request.report.set(
+      UseReport{.used = used, .age = report.age, .uncharged = report.uncharged});
+  pending.terms.shadow = false;
+  pending.client = node_.outbox.new_ticket();
+  pending.settles = {.client = {.node = node_.config.id, .ticket = ticket}};
+  return begin(std::move(pending), now) ? std::optional(answer(SettleVerdict::kUnavailable))
+                                        : std::nullopt;
+}
+
+void DecisionClient::finish_settlement(const PendingDecision& pending, const Decision& decision,
+                                       Instant now) {
+  const auto used = pending.settles.value_or(ReservationClient::Overdraft());
+  SettleReply reply = used.reply;
+  if (pending.request.report) {
+    // The use of an exempt key may have found no leader.
+    const bool is_lost = pending.is(State::kCounting);
+    reply.verdict = is_lost ? SettleVerdict::kNoWay : verdict_of_report(decision.verdict);
+  } else {
+    reply.overdraft = decision.overdraft.value_or(reply.overdraft);
+  }
+  reservations_.charged(used, reply, now);
+}
+
+}  // namespace brigade::node

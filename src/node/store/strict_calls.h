@@ -1,0 +1,45 @@
+// The calls of strict quotas, from their admission to their end (protocol 6.27). An open one is a
+// reservation, and a finished one is among the request ids.
+//
+// Threads: single-threaded. It lives for one step of StrictLimits.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "node/store/strict_limits.h"
+#include "node/types/quota_calls.h"
+
+namespace brigade::node {
+
+class StrictCalls {
+ public:
+  StrictCalls(StrictLimits& strict, const StrictLimits::Context& shard)
+      : strict_(strict), shard_(shard) {}
+
+  // The answer to a take whose id belongs to a call. Nullopt: it has none, or counts anew.
+  std::optional<StrictAnswer> repeat(const StrictTake& take);
+  // Nullopt: it is about no call that is kept.
+  std::optional<Settled> settle(const StrictSettle& settle);
+  // `answer` has the key's terms. It is admitted if the bill has the call.
+  void report(const StrictTake& take, const bucket::LimitSpec& policy, StrictAnswer& answer);
+  // Before a reservation is added: the one that must go keeps its id.
+  void make_room();
+
+  // What a settlement is told of a call that has ended, or whose id another call has now.
+  [[nodiscard]] static Settled settled_before(const StrictIdRecord& call, const CallName& name,
+                                              std::uint64_t settler);
+
+ private:
+  // Lets `change` work on the key's counter, and stores that.
+  template <class Change>
+  void change_counter(const LedgerId& id, std::string_view text, const Change& change);
+  Settled finish(const KeyHash& id, CallEnd end);
+  Tokens correct(StrictIdRecord call, const LedgerId& ledger, std::string_view text, CallEnd end);
+  bool report_known(const StrictTake& take, StrictAnswer& answer);
+
+  StrictLimits& strict_;
+  const StrictLimits::Context& shard_;
+};
+
+}  // namespace brigade::node

@@ -1,0 +1,51 @@
+// The calls that the owner of a quota keeps: how their reservations are named and settled
+// (protocol 6.27). The log does this for a strict quota, and the leader for another.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "bucket/bill.h"
+#include "node/types/decision.h"
+#include "node/types/reservations.h"
+#include "node/types/versions.h"
+
+namespace brigade::node {
+
+// One key of a quota, with a counter that the caller stores afterwards.
+struct QuotaKey {
+  const CounterTableRecord& table;
+  const bucket::LimitSpec& policy;
+  const KeyHash& key;
+  bucket::Counter& counter;
+  ClusterVersion version = kNewestVersion;
+  Bug bug = Bug::kNone;
+
+  [[nodiscard]] bucket::Bill bill(const Reservations& reservations) const;
+  // Counts a request. With `keeps`, its cost stays open. Returns the part that nothing has taken.
+  Tokens count(const Reservations& reservations, Tokens cost, bucket::Counting counting, bool keeps,
+               bucket::CounterMark& made) const;
+  // Counts a reported call that took nothing, and whose estimate was `cost`.
+  void count_reported(const Reservations& reservations, Tokens cost, const UseReport& report,
+                      bool only_counts) const;
+  [[nodiscard]] bool has_ended(const UseReport& report) const {
+    return report.window < table.logged(counter.calendar).present.number;
+  }
+  // Settles the key's reservation with this id, once. `settler`: as in SettlementRequest.
+  Settled settle(Reservations& reservations, const KeyHash& id, Tokens actual,
+                 std::uint64_t settler) const;
+};
+
+// What the id of such a reservation says.
+struct KeptCall {
+  ShardId shard;
+  KeyHash id;
+  CallName name;
+};
+[[nodiscard]] ReservationId reservation_id(const KeptCall& call, std::int64_t wall_ms);
+// Nullopt: no node has given this id to `id.user`.
+[[nodiscard]] std::optional<KeptCall> kept_call(const ReservationId& id);
+// Whether the reservation is about as old as one can be, or older.
+[[nodiscard]] bool has_expired(const ReservationId& id, std::int64_t wall_ms);
+
+}  // namespace brigade::node
