@@ -72,6 +72,7 @@ brigade_test(node
     store/conversion_test.cc
     store/counter_pages_test.cc
     store/key_calendars_test.cc
+    store/strict_calls_test.cc
     store/kept_records_test.cc
     store/lease_rules_test.cc
     store/logged_buckets_test.cc

@@ -53,9 +53,11 @@ inline constexpr std::size_t kFields<node::Configure> = 13;
 template <>
 inline constexpr std::size_t kFields<bucket::KeyTerms> = 7;
 template <>
-inline constexpr std::size_t kFields<bucket::CounterPast> = 3;
+inline constexpr std::size_t kFields<bucket::CounterPast> = 5;
 template <>
-inline constexpr std::size_t kFields<node::SettlementRequest> = 10;
+inline constexpr std::size_t kFields<node::SettlementRequest> = 13;
+template <>
+inline constexpr std::size_t kFields<node::StrictTake> = 14;
 template <>
 inline constexpr std::size_t kFields<node::UsageRow> = 10;
 template <>

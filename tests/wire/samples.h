@@ -50,7 +50,10 @@ constexpr auto last(node::Verdict) {
   return node::Verdict::kTooManyWaiting;
 }
 constexpr auto last(node::Excess) {
-  return node::Excess::kUnreserved;
+  return node::Excess::kTaken;
+}
+constexpr auto last(node::CallEnd::By) {
+  return node::CallEnd::By::kLapse;
 }
 constexpr auto last(node::Reason) {
   return node::Reason::kUnavailable;
@@ -274,6 +277,16 @@ class Sampler {
     value.window = bucket::Window::kMonth;
     value.start.zone = "Europe/Oslo";
     value.window_number = up_to(std::int64_t{1} << 47);
+  }
+  // These fields never leave their process.
+  void fill(node::SettleReply& value) {
+    fill_fields(value);
+    value.uncharged_by = {};
+  }
+  void fill(node::StrictAnswer& value) {
+    fill_fields(value);
+    value.call = 0;
+    value.costlier = false;
   }
   void fill(node::ForwardedSettleReply& value) {
     fill_fields(value);
