@@ -104,6 +104,29 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "503": {$ref: "#/components/responses/Unavailable"}
         default: {$ref: "#/components/responses/OtherError"}
+  /v1/used:
+    post:
+      operationId: used
+      tags: [decisions]
+      summary: Say what an undecided call of a quota has cost
+      x-permission: decide
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/UsedRequest"}
+      responses:
+        "200":
+          description: What became of the report.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/UsedResult"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        default: {$ref: "#/components/responses/OtherError"}
   /v1/report:
     post:
       operationId: report
@@ -1345,6 +1368,7 @@ components:
         priority: {type: string, maxLength: 128, description: One of the limit's priority classes.}
         reserve: {type: boolean, default: false, description: The cost is an estimate and will be settled.}
         id: {type: string, maxLength: 128, description: An idempotency key. Only strict limits accept it.}
+        call: {type: string, maxLength: 128, description: A new random name for this request. Only quotas read it.}
         charge:
           description: Take the cost even if the bucket goes negative. Excludes `reserve`, `wait_ms` and `all`.
           type: boolean
@@ -1378,6 +1402,7 @@ components:
         reason: {$ref: "#/components/schemas/Reason"}
         overdraft: {type: number, minimum: 0, description: Only with `charge`. The tokens that were not charged.}
         report: {type: boolean, description: Only in an admission by a limit whose rate adapts. Report how the request ends.}
+        repeated: {type: boolean, description: Only if the `id` was counted before.}
         refused_by: {type: string, nullable: true, description: Only with `all`. The refusing limit with the longest wait.}
         results:
           description: Only with `all`. One result per request, in order.
@@ -1395,6 +1420,25 @@ components:
         reservation: {type: string, nullable: true}
         reason: {$ref: "#/components/schemas/Reason"}
         report: {type: boolean}
+        repeated: {type: boolean}
+    UsedRequest:
+      type: object
+      additionalProperties: false
+      required: [limit, call, used, age_ms]
+      properties:
+        limit: {type: string}
+        call: {type: string, maxLength: 128}
+        key: {type: string}
+        cost: {type: number, minimum: 0, default: 1, description: As in the acquire.}
+        id: {type: string, maxLength: 128}
+        used: {type: number, minimum: 0, description: The final cost. It is 0 if the call was not served.}
+        age_ms: {type: integer, format: int64, minimum: 0, description: The time since the acquire.}
+        uncharged: {type: boolean, default: false, description: "The call took nothing, and no earlier report of it can have arrived."}
+    UsedResult:
+      type: object
+      required: [result]
+      properties:
+        result: {type: string, enum: [counted, uncounted, no_quota]}
     ReportRequest:
       type: object
       additionalProperties: false
@@ -1474,7 +1518,7 @@ components:
         overage: {$ref: "#/components/schemas/Tokens"}
         time_zone: {type: string, description: 'An IANA name such as `Europe/Berlin`. Needs `window`. Replies leave it out for UTC.'}
         starts_on: {$ref: "#/components/schemas/StartsOn"}
-        notify_at: {type: array, maxItems: 8, items: {type: string, example: 80%}}
+        notify_at: {type: array, maxItems: 9, items: {type: string, example: 80%, description: A percentage or `credit`.}}
         count_all: {type: boolean}
         regional: {type: boolean}
         in_flight: {type: integer, minimum: 1, maximum: 100000}
@@ -2138,6 +2182,7 @@ components:
               key: {type: string, nullable: true, description: Null if its text is not stored.}
               hash: {type: string}
               percent: {type: integer}
+              credit: {type: boolean, description: Only if the credit has run out.}
               used: {type: number}
               quota: {type: number}
               window: {$ref: "#/components/schemas/UsageWindow"}
@@ -2183,6 +2228,8 @@ components:
               previous_overage: {type: number}
               advanced: {type: number}
               previous_advanced: {type: number}
+              uncharged: {type: number}
+              previous_uncharged: {type: number}
               terms: {$ref: "#/components/schemas/PeriodTerms"}
               previous_terms: {$ref: "#/components/schemas/PeriodTerms"}
               window: {$ref: "#/components/schemas/UsageWindow"}
@@ -2236,6 +2283,7 @@ components:
             starts_on: {$ref: "#/components/schemas/StartsOn"}
             time_zone: {type: string}
             notify_at: {type: array, items: {type: integer}, description: Percentages.}
+            notify_credit: {type: boolean}
             count_all: {type: boolean}
             regional: {type: boolean}
             blocked: {type: boolean}

@@ -1,4 +1,4 @@
-// brigade notices (docs/customers.md).
+// brigade notices (docs/bills.md).
 #include <filesystem>
 #include <fstream>
 #include <memory>

@@ -1,4 +1,4 @@
-// brigade usage (docs/customers.md).
+// brigade usage (docs/bills.md).
 #include <algorithm>
 #include <memory>
 #include <string>
