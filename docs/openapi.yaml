@@ -1833,6 +1833,10 @@ components:
         key: {type: string, nullable: true}
         id: {type: string}
         repeated: {type: boolean, description: The key had had this top-up before.}
+        added: {type: number, description: By this request. 0 if it is repeated.}
+        removed: {type: number, description: By this request. Less than `remove` if the key had less.}
+        reserved: {type: number, description: Credit that open reservations hold. It is removed too if they give it back.}
+        credit: {type: number, description: The key's balance afterwards. A leader of an earlier release tells none of these amounts.}
         warnings: {$ref: "#/components/schemas/Warnings"}
     TransferRequest:
       type: object

@@ -445,6 +445,15 @@ struct Outcome {
   settled @6 :List(Settled);
   layers @7 :List(Override);
   removed @8 :List(Override);
+  toppedUp @9 :ToppedUp;  # null: none
+
+  struct ToppedUp {
+    atMs @0 :Int64;
+    hasAmount @1 :Bool;
+    amount @2 :Int64;
+    credit @3 :Int64;
+    reserved @4 :Int64;
+  }
 
   struct StrictAnswer {
     applied @0 :Applied;

@@ -65,6 +65,7 @@ struct PastTopUp {
   atMs @1 :Int64;
   amount @2 :Int64;
   thisWindow @3 :Bool;
+  unapplied @4 :Int64;
 }
 
 struct FormerWindow {

@@ -226,6 +226,28 @@ ChangeEvent override_event(const node::Override& command, bool clears,
   return event;
 }
 
+// Such as "credit: -400 of 1000, id refund-3, balance 0".
+std::string credit_text(const node::AddCredit& credit, const node::Done* done) {
+  const std::optional<node::ToppedUp> told = done != nullptr ? done->topped_up : std::nullopt;
+  std::string text = credit.amount > base::Tokens{} ? "credit: +" : "credit: -";
+  if (told && told->amount && *told->amount != credit.amount) {
+    append_json_tokens(text, std::max(*told->amount, -*told->amount));
+    text += " of ";
+  }
+  append_json_tokens(text, std::max(credit.amount, -credit.amount));
+  text += (credit.this_window ? " in this window, id " : ", id ") + credit.id;
+  if (told) {
+    text += ", balance ";
+    append_json_tokens(text, told->credit);
+  }
+  if (told && told->reserved > base::Tokens{}) {
+    text += ", and up to ";
+    append_json_tokens(text, told->reserved);
+    text += " that reservations hold";
+  }
+  return text;
+}
+
 }  // namespace
 
 std::vector<FieldChange> changed_fields(const LimitSpec* before, const LimitSpec* after) {
@@ -281,10 +303,7 @@ std::vector<ChangeEvent> override_events(const node::AdminRequest& request,
         if (done != nullptr && done->repeated) {
           return {};
         }
-        std::string text = credit.amount > base::Tokens{} ? "credit: +" : "credit: -";
-        append_json_tokens(text, std::max(credit.amount, -credit.amount));
-        text += (credit.this_window ? " in this window, id " : ", id ") + credit.id;
-        return {{.limit = credit.limit, .key = credit.key, .to = std::move(text)}};
+        return {{.limit = credit.limit, .key = credit.key, .to = credit_text(credit, done)}};
       },
       [](const node::RecoverShard& recover) -> Events {
         const std::string withheld =

@@ -60,8 +60,10 @@ void AdminGateway::submit_audited(node::AdminRequest request,
                                   const std::vector<node::Override>& before, const std::string& who,
                                   AdminDone done) {
   auto of_request = api::override_events(request, before);
-  // The event of an override is made again, with the layers that its reply has.
-  auto kept = api::overrides_replaced_by(request) ? std::optional(request) : std::nullopt;
+  // The event of an override or a top-up is made again, with the effect that its reply has.
+  const bool has_effect =
+      api::overrides_replaced_by(request) || std::holds_alternative<node::AddCredit>(request);
+  auto kept = has_effect ? std::optional(request) : std::nullopt;
   submit(std::move(request), [this, of_request = std::move(of_request), kept = std::move(kept),
                               before, who, done = std::move(done)](const node::AdminReply& reply) {
     const auto intended =

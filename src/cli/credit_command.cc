@@ -21,6 +21,26 @@ struct WantedCredit {
   bool this_window = false;
 };
 
+// A node of an earlier release tells neither the amount nor the balance.
+std::string effect_text(const WantedCredit& wanted, double asked, const json& answer) {
+  const bool adds = wanted.removed.empty();
+  const json& amount = at(answer, adds ? "added" : "removed");
+  const std::string balance = at(answer, "credit").is_number()
+                                  ? "; its balance is " + number_text(number_at(answer, "credit"))
+                                  : "";
+  if (flag_at(answer, "repeated")) {
+    return " has had " + printable(wanted.id) + " before, so nothing changes" + balance;
+  }
+  const double reserved = number_at(answer, "reserved");
+  const std::string later = reserved > 0 ? ", and up to " + number_text(reserved) +
+                                               " that reservations hold will not return"
+                                         : "";
+  return (adds || amount.is_number() ? " has " : " has up to ") +
+         number_text(amount.is_number() ? amount.get<double>() : asked) +
+         (adds ? " more credit" : " less credit") + (wanted.this_window ? " in this window" : "") +
+         balance + later;
+}
+
 int change_credit(const NodeFlags& flags, const WantedCredit& wanted) {
   const bool adds = wanted.removed.empty();
   const auto amount = base::parse_tokens(adds ? wanted.added : wanted.removed);
@@ -37,13 +57,8 @@ int change_credit(const NodeFlags& flags, const WantedCredit& wanted) {
     const std::string who =
         (wanted.key.empty() ? "" : "the key " + shown_key(wanted.key) + " of ") +
         printable(wanted.limit);
-    const std::string said =
-        flag_at(answer, "repeated")
-            ? " has had " + printable(wanted.id) + " before, so nothing changes"
-            : (adds ? " has " : " has up to ") + number_text(amount->as_double()) +
-                  (adds ? " more credit" : " less credit") +
-                  (wanted.this_window ? " in this window" : "");
-    return Outcome{.out = who + said + '\n', .err = warnings_text(texts_at(answer, "warnings"))};
+    return Outcome{.out = who + effect_text(wanted, amount->as_double(), answer) + '\n',
+                   .err = warnings_text(texts_at(answer, "warnings"))};
   };
   return run(flags, {.ask = {.method = "POST",
                              .target = "/v1/credit",

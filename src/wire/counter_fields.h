@@ -194,13 +194,15 @@ void put(EncodeOptions /*options*/, Builder to, const node::PastTopUp& one) {
   to.setAtMs(one.at_ms);
   to.setAmount(one.amount.micro());
   to.setThisWindow(one.this_window);
+  to.setUnapplied(one.unapplied.micro());
 }
 template <class Reader>
 void get(Reader from, node::PastTopUp& one, Checks& checks) {
   one = {.id = from.getId(),
          .at_ms = to_window_number(from.getAtMs(), checks),
          .amount = checks.tokens(from.getAmount()),
-         .this_window = from.getThisWindow()};
+         .this_window = from.getThisWindow(),
+         .unapplied = checks.tokens(from.getUnapplied())};
 }
 
 template <class Builder>

@@ -27,6 +27,24 @@ void get(Reader from, node::StrictAnswer& answer, Checks& checks) {
 }
 
 template <class Builder>
+void put(EncodeOptions /*options*/, Builder to, const node::ToppedUp& told) {
+  to.setAtMs(told.at_ms);
+  to.setHasAmount(told.amount.has_value());
+  to.setAmount(told.amount.value_or(base::Tokens{}).micro());
+  to.setCredit(told.credit.micro());
+  to.setReserved(told.reserved.micro());
+}
+template <class Reader>
+void get(Reader from, node::ToppedUp& told, Checks& checks) {
+  told.at_ms = from.getAtMs();
+  if (from.getHasAmount()) {
+    told.amount = checks.tokens(from.getAmount());
+  }
+  told.credit = checks.tokens(from.getCredit());
+  told.reserved = checks.tokens(from.getReserved());
+}
+
+template <class Builder>
 void put(EncodeOptions options, Builder to, const node::Outcome& outcome) {
   using Applied = decltype(to.getApplied());
   to.setApplied(static_cast<Applied>(outcome.applied));
@@ -42,6 +60,9 @@ void put(EncodeOptions options, Builder to, const node::Outcome& outcome) {
   if (!outcome.layers.empty() || !outcome.removed.empty()) {
     put_each(options, to.initLayers(size_of(outcome.layers)), outcome.layers);
     put_each(options, to.initRemoved(size_of(outcome.removed)), outcome.removed);
+  }
+  if (outcome.topped_up) {
+    put(options, to.initToppedUp(), *outcome.topped_up);
   }
 }
 template <class Reader>
@@ -59,6 +80,9 @@ void get(Reader from, node::Outcome& outcome, Checks& checks) {
   outcome.version = node::Version(from.getVersion());
   get_layers(from.getLayers(), outcome.layers, checks);
   get_layers(from.getRemoved(), outcome.removed, checks);
+  if (from.hasToppedUp()) {
+    get(from.getToppedUp(), outcome.topped_up.emplace(), checks);
+  }
 }
 
 }  // namespace brigade::wire

@@ -13,11 +13,15 @@ from shifted_clock import ShiftedClock, library
 
 LIMITS = "limits: [{name: calls, per: key, window: month, burst: 100, mode: strict}]"
 KEYS = [f"customer-{i}" for i in range(20)]
-# The machine's own disk does not count.
+# A sync takes 0.2 s while a file exists, and 0.4 s if that has a text. The machine's own disk does not count.
 SLOW_SYNC = """
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
-int fsync(int file) { return access(getenv("SLOW_WHILE"), F_OK) == 0 ? usleep(200000) : 0; }
+int fsync(int file) {
+  struct stat flag;
+  return stat(getenv("SLOW_WHILE"), &flag) == 0 ? usleep(flag.st_size > 0 ? 400000 : 200000) : 0;
+}
 int fdatasync(int file) { return fsync(file); }
 """
 
@@ -142,3 +146,15 @@ def test_leave_names_its_node_asks_first_and_keeps_a_majority():
         await_safe(second)
         assert "n2" in first.cli("leave", "n2")
         assert second.process.wait(timeout=PATIENCE) == 0
+
+
+def test_a_slow_commit_does_not_hide_that_a_command_changed_nothing(tmp_path):
+    ports = free_ports(3)
+    with running([BadNode(tmp_path, "n1", f"{HOST}:{ports[0]}", ports, "--shards", "1")]) as (node,):
+        node.cli("limit", "apply", "-", stdin=LIMITS)
+        order = ("credit", "calls", "--key", "acme", "--add", "500", "--id")
+        node.cli(*order, "old")
+        node.slow.write_text("longer than the pause after which a command is sent again")
+        assert "nothing changes; its balance is 500" in node.cli(*order, "old")
+        assert "500 more credit; its balance is 1000" in node.cli(*order, "new")
+        assert "has no ban" in node.run("unban", "calls", "--key", "acme")[2]

@@ -92,3 +92,29 @@ def test_a_crash_neither_loses_nor_doubles_credit(limit: str) -> None:
             assert row["credit"] + row["credit_used"] == 200 and row["overage"] == 0
             # Unless the limit is strict, the request that was in flight may count once more.
             assert 3 * served[key] <= row["credit_used"] <= 3 * (20 if limit == "exact" else 21)
+
+
+@pytest.mark.parametrize("limit", ["calls", "exact"])
+def test_the_answer_and_the_event_say_what_a_top_up_changed(limit: str) -> None:
+    with cluster(3, limits=LIMITS) as nodes:
+        for node in nodes:  # one of them leads the key's shard
+            def told(order: str, node: Any = node, **amount: float) -> tuple[Any, ...]:
+                reply = ask(node, {"limit": limit, "key": "ann", "id": order + node.name, **amount}, "/v1/credit")[2]
+                return reply["repeated"], reply["added" if "add" in amount else "removed"], reply["credit"]
+
+            assert told("order", add=400.5) == (False, 400.5, 400.5)
+            assert told("order", add=400.5) == (True, 0, 400.5)
+            assert told("part", remove=0.5) == (False, 0.5, 400)
+            said = node.cli("credit", limit, "--key", "ann", "--id", f"all-{node.name}", "--remove", "1000")
+            assert "has 400 less credit; its balance is 0" in said
+            assert f"credit: -400 of 1000, id all-{node.name}, balance 0" in node.cli("events")
+            assert node.cli("events").count(f"id order{node.name}") == 1
+            assert told("none", remove=5) == (False, 0, 0)
+
+        node = nodes[0]
+        node.cli("credit", limit, "--key", "bob", "--id", "order", "--add", "1000")
+        held = ask(node, {"limit": limit, "key": "bob", "cost": 1800, "reserve": True})[2]
+        said = node.cli("credit", limit, "--key", "bob", "--id", "chargeback", "--remove", "1000")
+        assert "has 200 less credit; its balance is 0, and up to 800 that reservations hold" in said
+        assert ask(node, {"reservation": held["reservation"], "cost": 1050}, "/v1/settle")[0] == 200
+        assert rows(node, limit)["bob"]["credit"] == 0

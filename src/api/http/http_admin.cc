@@ -168,6 +168,16 @@ Call reset(const HttpRequest& request, bool only_ban) {
                    })};
 }
 
+void add_effect(ordered_json& reply, const node::ToppedUp& told, bool removes) {
+  if (told.amount) {
+    reply[removes ? "removed" : "added"] = tokens_json(removes ? -*told.amount : *told.amount);
+  }
+  if (told.reserved > base::Tokens{}) {
+    reply["reserved"] = tokens_json(told.reserved);
+  }
+  reply["credit"] = tokens_json(told.credit);
+}
+
 Call credit(const HttpRequest& request, std::int64_t wall_ms) {
   const auto object = parse_json_object(request.body);
   if (!object) {
@@ -193,9 +203,12 @@ Call credit(const HttpRequest& request, std::int64_t wall_ms) {
   told["key"] = credit.key.empty() ? ordered_json() : ordered_json(credit.key);
   told["id"] = credit.id;
   return AdminCall{.request = std::move(credit),
-                   .render = rendered<node::Done>([told](const node::Done& done) {
+                   .render = rendered<node::Done>([told, removed](const node::Done& done) {
                      ordered_json reply = told;
                      reply["repeated"] = done.repeated;
+                     if (done.topped_up) {
+                       add_effect(reply, *done.topped_up, removed > base::Tokens{});
+                     }
                      return json_response(reply);
                    })};
 }

@@ -338,6 +338,10 @@ std::string rate_text(const DeclaredRate& rate) {
   return text + "/" + period_text(rate.period);
 }
 
+ordered_json tokens_json(Tokens amount) {
+  return number(amount);
+}
+
 std::string duration_text(Duration duration) {
   if (duration.count() % 1'000'000 != 0) {
     std::string text;

@@ -24,6 +24,9 @@ const char* fairness_text(bucket::Fairness fairness);
 // "0s", "200ms", "90s", "1h", "0.25ms".
 std::string duration_text(base::Duration duration);
 
+// An integer if the amount is whole.
+nlohmann::ordered_json tokens_json(base::Tokens amount);
+
 // Whether these terms of a quota have a rate that is not its average, and that somebody wrote.
 bool has_stray_rate(const bucket::KeyTerms& terms, bucket::Window window);
 

@@ -50,7 +50,13 @@ class CreditCommand final : public ProposingCommand {
   std::optional<AdminReply> result(Instant now) override {
     std::optional<AdminReply> reply = entries_.result(now);
     if (Done* const done = reply ? std::get_if<Done>(&*reply) : nullptr) {
-      done->repeated = entries_.had_no_effect();
+      // After a change of leader, only the stored time tells this command's own first entry from
+      // that of an earlier command.
+      std::optional<ToppedUp>& told = done->topped_up;
+      done->repeated = entries_.had_no_effect() || (told && told->at_ms != request_.wall_ms);
+      if (told && done->repeated) {
+        told->amount = told->reserved = Tokens{};
+      }
     }
     return reply;
   }

@@ -38,7 +38,7 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
   const ShardId shard = asked->first;
   asked_.erase(asked);
   if (reply.elsewhere || reply.unknown) {
-    repeated_ = repeated_ || reply.unknown;
+    repeated_ = repeated_ || reply.unknown || resent_;
     context_.node.outbox.leaders().redirected(shard, from, reply.leader);
     timer_.wake_by(now.slow + kRetryRedirected);
     return;
@@ -49,7 +49,8 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
     }
     if (waiting_.size() == 1 && versions_.empty() &&
         !refusal_below(kLateCopiesVersion, context_.node, {})) {
-      repeated_ = false;  // no earlier copy can follow this one into the log (protocol 4.13)
+      repeated_ = resent_ =
+          false;  // no earlier copy can follow this one into the log (protocol 4.13)
     }
     return;
   }
@@ -67,6 +68,7 @@ void ProposeStep::on_reply(NodeId from, const ProposeReply& reply, Instant now) 
   versions_[shard] = reply.outcome.version;
   done_.layers = reply.outcome.layers;
   done_.removed = reply.outcome.removed;
+  done_.topped_up = reply.outcome.topped_up;
   if (waiting_.empty()) {
     announce(now);
   }
@@ -104,8 +106,14 @@ std::optional<AdminReply> ProposeStep::result(Instant now) {
   }
   for (const auto& [shard, command] : waiting_) {
     Ticket& asked = asked_[shard];
-    repeated_ = repeated_ || asked != 0;
+    const Ticket before = asked;
     context_.node.outbox.propose(shard, asked, command);
+    if (before != 0) {
+      // The copies of one ticket have one outcome, unless one is sent back (protocol 4.13).
+      resent_ = true;
+      repeated_ = repeated_ || asked != before || context_.node.outbox.leaders().term(shard) == 0 ||
+                  refusal_below(kLateCopiesVersion, context_.node, {});
+    }
   }
   timer_.wake_at = now.slow + kRetryUnanswered;
   return std::nullopt;

@@ -49,6 +49,7 @@ class ProposeStep {
   Done done_;
   std::optional<Refusal> refused_;
   std::string premature_;  // why a leader has put an entry off
+  bool resent_ = false;    // a ticket was sent more than once
   bool repeated_ = false;  // an earlier attempt may have committed without a reply
   bool no_effect_ = false;
 };

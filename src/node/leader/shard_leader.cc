@@ -489,6 +489,9 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   }
   if (change != nullptr) {
     owned_.follow_keys(now);
+    if (change->top_up && outcome.applied == Applied::kDone) {
+      owned_.counters().follow(*change->top_up, outcome);
+    }
   }
   if (change != nullptr || changes_pin(command)) {
     slots_.follow_limits(now);
@@ -515,9 +518,6 @@ void ShardLeader::applied(raft::Index index, const Command& command, Outcome out
   sessions_.applied(index.value(), command, outcome, now.slow, context_.work);
   if (change != nullptr) {
     owned_.follow(*change, now);
-    if (change->top_up && outcome.applied == Applied::kDone) {
-      owned_.counters().follow(*change->top_up);
-    }
     if (change->restore && !restoring() && outcome.applied == Applied::kDone) {
       owned_.follow_restore(change->restore->age, now);
     }

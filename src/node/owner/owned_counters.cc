@@ -7,6 +7,7 @@
 #include "base/coverage.h"
 #include "bucket/limit_kind.h"
 #include "node/store/key_calendars.h"
+#include "node/store/top_ups.h"
 #include "node/types/key_space.h"
 
 namespace brigade::node {
@@ -438,12 +439,12 @@ void OwnedCounters::follow(const Configure& change) {
   }
 }
 
-void OwnedCounters::follow(const TopUp& top_up) {
+void OwnedCounters::follow(const TopUp& top_up, Outcome& outcome) {
   const auto& [limit, key] = top_up.key;
   UnloggedCounters::Key* const known = log_.of(limit).find(key);
   if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
     known->counter = store_.counters().find(limit)->head.up_to_date(known->counter);
-    known->counter.top_up(top_up.order.amount, top_up.order.this_window);
+    outcome.topped_up = top_up_counter(known->counter, top_up.order);
   }
 }
 

@@ -83,8 +83,8 @@ class OwnedCounters {
   void begin_change(Configure& change, Instant now);
   // The change is applied.
   void follow(const Configure& change);
-  // The log has added the credit.
-  void follow(const TopUp& top_up);
+  // The log has added the credit. Corrects the outcome if the key has drawn some unlogged.
+  void follow(const TopUp& top_up, Outcome& outcome);
   // Before a handover: closes all allowances. With `last`, it then counts nothing for a while.
   // Returns whether the log has everything; call again until then.
   bool wind_down(bool last, Instant now);

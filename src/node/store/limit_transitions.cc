@@ -247,7 +247,7 @@ void LimitTransitions::change_keys(std::uint64_t index, const Configure& command
                                    Outcome& outcome) {
   if (command.top_up) {
     conversion().move(command.top_up->key.limit, command.top_up->key.key);
-    apply_top_up(*command.top_up, counters_, outcome);
+    apply_top_up(*command.top_up, meta_.version, counters_, outcome);
   }
   const std::vector<KeyChange> changes =
       catalog_.key_changes(command, strict_.ids(), meta_.version);

@@ -7,8 +7,25 @@
 #include "node/types/key_space.h"
 
 namespace brigade::node {
+namespace {
 
-void apply_top_up(const TopUp& top_up, CounterTables& tables, Outcome& outcome) {
+Tokens credit_of(const bucket::Counter& counter) {
+  return std::min(counter.purse->room({}), Tokens::micro(Tokens::kMaxMicro));
+}
+
+}  // namespace
+
+ToppedUp top_up_counter(bucket::Counter& counter, const PastTopUp& order) {
+  const bucket::Purse before = *counter.purse;
+  counter.top_up(order.amount, order.this_window);
+  return {.at_ms = order.at_ms,
+          .amount = counter.purse->room({}) - before.room({}),
+          .credit = credit_of(counter),
+          .reserved = counter.purse->calls.revoked.total() - before.calls.revoked.total()};
+}
+
+void apply_top_up(const TopUp& top_up, ClusterVersion version, CounterTables& tables,
+                  Outcome& outcome) {
   const auto refuse = [&](std::string why) {
     outcome.applied = Applied::kRefused;
     outcome.reason = std::move(why);
@@ -29,7 +46,14 @@ void apply_top_up(const TopUp& top_up, CounterTables& tables, Outcome& outcome) 
   if (same != next.top_ups.end() && tables.bug() != Bug::kTopUpRepeated) {
     outcome.applied = Applied::kDuplicate;
     if (same->amount != order.amount || same->this_window != order.this_window) {
-      refuse("id: the key has had other credit with this id; give each top-up an id of its own");
+      return refuse(
+          "id: the key has had other credit with this id; give each top-up an id of its own");
+    }
+    outcome.topped_up = {.at_ms = same->at_ms, .credit = credit_of(next.counter)};
+    if (version >= kTopUpEffectVersion || same->amount > Tokens{}) {
+      outcome.topped_up->amount = same->amount - same->unapplied;
+      outcome.topped_up->reserved =
+          std::clamp(-same->unapplied, Tokens{}, next.counter.purse->calls.revoked.total());
     }
     return;
   }
@@ -37,8 +61,11 @@ void apply_top_up(const TopUp& top_up, CounterTables& tables, Outcome& outcome) 
     return refuse("the key has had " + std::to_string(TopUp::kKeptMax) +
                   " top-ups in 90 days, which is the most: add larger amounts less often");
   }
+  outcome.topped_up = top_up_counter(next.counter, order);
   next.top_ups.push_back(order);
-  next.counter.top_up(order.amount, order.this_window);
+  if (version >= kTopUpEffectVersion) {
+    next.top_ups.back().unapplied = order.amount - *outcome.topped_up->amount;
+  }
   tables.put(limit, next);
 }
 

@@ -6,7 +6,11 @@
 
 namespace brigade::node {
 
-// Sets the outcome if nothing is added. Requires: the key's bucket is converted.
-void apply_top_up(const TopUp& top_up, CounterTables& tables, Outcome& outcome);
+// Changes the counter's credit, and says by how much.
+ToppedUp top_up_counter(bucket::Counter& counter, const PastTopUp& order);
+
+// Requires: the key's bucket is converted.
+void apply_top_up(const TopUp& top_up, ClusterVersion version, CounterTables& tables,
+                  Outcome& outcome);
 
 }  // namespace brigade::node

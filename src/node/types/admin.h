@@ -283,6 +283,7 @@ struct Done {
   // After an override of a key was set or cleared, from kLayersVersion on.
   KeyLayers layers = {};
   KeyLayers removed = {};
+  std::optional<ToppedUp> topped_up = {};  // its amount is that of this command
 };
 struct Transferred {
   base::Tokens amount;

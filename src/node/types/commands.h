@@ -492,6 +492,7 @@ struct Outcome {
   // Of a Configure that only overrides one key, from kLayersVersion on.
   KeyLayers layers = {};
   KeyLayers removed = {};
+  std::optional<ToppedUp> topped_up = {};  // a leader of an earlier release does not tell it
 
   // Ends the reason of a refusal that passes by itself (G7). Released leaders send this text too.
   static constexpr std::string_view kPasses = "try again shortly";

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -92,6 +93,7 @@ struct PastTopUp {
   std::int64_t at_ms = 0;
   Tokens amount = {};  // below zero: it takes credit away
   bool this_window = false;
+  Tokens unapplied = {};  // the part of `amount` that had no effect, from kTopUpEffectVersion on
   friend bool operator==(const PastTopUp&, const PastTopUp&) = default;
 };
 struct KeyCounter {
@@ -123,6 +125,13 @@ struct TopUp {
   LedgerId key;
   std::string text = {};  // of the key; empty if it must not be stored
   PastTopUp order = {};
+};
+// What the top-up with an id did, now or before.
+struct ToppedUp {
+  std::int64_t at_ms = 0;             // of the command that had the effect
+  std::optional<Tokens> amount = {};  // below zero: removed. Nullopt: it was not stored
+  Tokens credit = {};                 // that the key has now, of both kinds
+  Tokens reserved = {};               // is removed too, if open reservations give it back
 };
 
 struct BegunWindow {

@@ -72,6 +72,8 @@ constexpr ClusterVersion kAgreedClockVersion = 11;
 constexpr ClusterVersion kControlLaneVersion = 11;
 // From this one on a key that leaves its own terms never drains at another key's rate.
 constexpr ClusterVersion kOwnRateVersion = 11;
+// From this one on a top-up is stored with the part of it that had no effect.
+constexpr ClusterVersion kTopUpEffectVersion = 11;
 // From this one on a leader sends back a request that was under way for too long.
 constexpr ClusterVersion kDatedCopiesVersion = 11;
 // From this one on nodes tell their sync time, and a slow one leads nothing.
