@@ -222,6 +222,8 @@ std::string UsageListing::flush() {
     } else if (is_bill()) {
       const std::string line = bill_line(key);
       has_billed_ = has_billed_ || !line.empty();
+      const bool has_quota = at(at(key, billed("terms").c_str()), "quota").is_number();
+      without_quota_ += line.empty() || has_quota || flag_at(key, "exempt") ? 0U : 1U;
       out += line;
     } else if (format_ == Format::kJson) {
       out += (printed_ == 0 ? "\n" : ",\n") + key.dump();
@@ -248,6 +250,11 @@ Outcome UsageListing::finish() {
   const std::string about = is_bill() ? printable(text_at(head_, "limit")) + ": " : "";
   if (is_bill() && !has_billed_ && at(head_, billed("window").c_str()).is_null()) {
     remarks += about + "It had no window before this one.\n";
+  }
+  if (without_quota_ > 0) {
+    remarks += about + "The plan and quota of " + std::to_string(without_quota_) +
+               (without_quota_ == 1 ? " key" : " keys") +
+               " are not known: an earlier release counted the use, or no quota applied to it.\n";
   }
   for (const std::string& note : notes_) {
     remarks += about + printable(note) + '\n';

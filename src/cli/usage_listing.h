@@ -52,6 +52,7 @@ class UsageListing {
   json head_;  // the first page without its keys
   bool exact_ = true;
   bool has_billed_ = false;
+  std::size_t without_quota_ = 0;  // lines of the bill
   std::vector<std::string> notes_;
   std::vector<json> keys_;
   std::size_t printed_ = 0;

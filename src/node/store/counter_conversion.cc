@@ -37,19 +37,32 @@ struct OldBalance {
   bool alone = false;
   bool drains = false;  // its table spends nothing, and refills evenly
   std::uint32_t group = 0;
+  std::string table = {};
+  Tokens undrained = {};  // what its bucket lacks, in whichever window
+  Tokens quota = {};      // its table's, or the last one if that drains
 
   [[nodiscard]] Tokens own() const { return spent - fresh; }
 };
 
+// The table of a blocked quota drains at that quota's average rate.
+Tokens last_quota(const OldTable& table, bucket::Window window) {
+  const Tokens drained = table.keys.terms().rate.over(bucket::usual_length(window));
+  return Tokens::whole((drained + Tokens::whole(1).scaled(1, 2)).floor());
+}
+
 OldBalance balance_in(const std::string& name, const OldTable& table, const KeyHash& key,
-                      const ConversionSource& source, ShardTime now) {
+                      const CounterTableRecord& head, ShardTime now) {
+  const ConversionSource& source = head.source;
   const Tokens size = table.keys.terms().size;
   const bucket::Spent spent = table.keys.spent(key, base::TimePoint(now));
   const bucket::Spent fresh = table.keys.fresh(base::TimePoint(now));
   const Tokens debt = size > Tokens{} ? std::max(Tokens{}, spent.spent - size) : Tokens{};
   OldBalance old{.alone = KeySpace::is_whole(key) || TableId(name).is_of_key(),
                  .drains = size == Tokens{},
-                 .group = CounterTables::group_of(name)};
+                 .group = CounterTables::group_of(name),
+                 .table = name,
+                 .undrained = spent.spent + spent.owed,
+                 .quota = size > Tokens{} ? size : last_quota(table, head.window)};
   if (is_behind(table, source.window)) {
     old.spent = debt;
   } else {
@@ -65,7 +78,7 @@ std::optional<OldBalance> largest_balance(const CounterTableRecord& head, const 
   std::optional<OldBalance> largest;
   for (const std::string& name : tables_for(head.limit, key, buckets)) {
     const OldTable& table = *buckets.find(name, key);
-    const OldBalance old = balance_in(name, table, key, head.source, now);
+    const OldBalance old = balance_in(name, table, key, head, now);
     if ((old.alone || table.keys.contains(key)) && (!largest || old.own() > largest->own())) {
       largest = old;
     }
@@ -85,6 +98,42 @@ bool is_stand_in(const KeyHash& key, Tokens tallied) {
   return KeySpace::is_whole(key) && tallied > Tokens::whole(1'000'000'000'000);
 }
 
+// Null if a pattern may match the key, and its text is not known.
+const ConfigRecord* known_policy(const LimitCatalog& catalog, const std::string& limit,
+                                 const KeyHash& key, std::string_view text) {
+  const ConfigRecord* const policy = catalog.policy_of(limit, key, text);
+  return lacks_text(policy, text) ? nullptr : policy;
+}
+
+// What is left of the debt under these terms.
+Tokens debt_under(const bucket::Counter& counter, const ConfigRecord* policy) {
+  return policy != nullptr && spends_tokens(policy->spec)
+             ? std::clamp(counter.spent - policy->spec.burst, Tokens{}, counter.debt)
+             : counter.debt;
+}
+
+// The bucket of a blocked key has drained, so its tally tells the debts of both windows. The bucket
+// bounds them: it loses at most one quota in a window.
+void recall_debts(bucket::Counter& counter, const OldBalance& old) {
+  const auto beyond_quota = [&](Tokens amount) {
+    return std::clamp(amount - old.quota, Tokens{}, std::min(old.quota, old.undrained));
+  };
+  counter.spent = counter.used + beyond_quota(counter.previous);
+  counter.debt = beyond_quota(counter.spent);
+}
+
+// Only the present window gets the terms: the key may have had others in the one before.
+void note_terms(bucket::Counter& counter, const bucket::LimitSpec& policy, Tokens last_quota) {
+  if (counter.used == Tokens{} || policy.exempt) {
+    return;
+  }
+  counter.quota = policy.blocked() ? last_quota : policy.burst;
+  counter.plan = policy.plan;
+  if (counter.previous > Tokens{}) {
+    counter.past.set({.terms = bucket::BilledTerms()});
+  }
+}
+
 // The counter that the key's buckets and tally stood for when the conversion began.
 bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& key,
                                 const LimitCatalog& catalog, const LoggedBuckets& buckets,
@@ -101,7 +150,9 @@ bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& k
     counter.used = source.is_use ? std::max(Tokens{}, old->own()) : Tokens{};
     counter.group = counter.spent > Tokens{} ? old->group : 0;
   }
-  if (const UsageTables::Entry* const entry = tally_of(head.limit, key, buckets)) {
+  const bool knows_terms = buckets.version() >= kConvertedTermsVersion;
+  const UsageTables::Entry* const entry = tally_of(head.limit, key, buckets);
+  if (entry != nullptr) {
     const UsageTableRecord& usage = buckets.usage().find(head.limit)->head;
     const bool behind = usage.present.number != 0 && usage.present.number < source.window;
     const Tally tally = entry->tally().in(usage.period + (behind ? 1 : 0));
@@ -111,7 +162,20 @@ bucket::Counter derived_counter(const CounterTableRecord& head, const KeyHash& k
     const ConfigRecord* const policy = catalog.policy_of(head.limit, key, entry->text);
     if (policy != nullptr && policy->spec.blocked() && (!old || old->drains)) {
       counter.spent = counter.used;
+      if (knows_terms && old && policy->spec.charges) {
+        recall_debts(counter, *old);
+      }
     }
+  }
+  if (!knows_terms) {
+    return counter;
+  }
+  const ConfigRecord* policy =
+      known_policy(catalog, head.limit, key, entry != nullptr ? entry->text : std::string_view());
+  policy = policy == nullptr && old ? catalog.limit(old->table) : policy;
+  counter.debt = debt_under(counter, policy);
+  if (policy != nullptr) {
+    note_terms(counter, policy->spec, old && source.window != 0 ? old->quota : Tokens{});
   }
   return counter;
 }
@@ -141,6 +205,11 @@ bucket::Counter converted_counter(const CounterTables::Table& table, const KeyHa
   sum.debt = std::min(sum.debt + old.debt, sum.spent);
   sum.cleared = static_cast<std::int16_t>(sum.cleared + old.cleared);
   sum.group = sum.group != 0 ? sum.group : old.group;
+  if (sum.terms() == bucket::BilledTerms() && old.terms() != bucket::BilledTerms()) {
+    sum.quota = old.quota;
+    sum.plan = old.plan;
+    sum.past = old.past;
+  }
   return sum;
 }
 
@@ -244,6 +313,42 @@ void CounterConversion::move(std::string_view limit, const KeyHash& key) {
   }
   counters_.put(name, key, counter, tally != nullptr ? tally->text : std::string());
   forget(name, key);
+}
+
+const CounterTables::Table* CounterConversion::with_old_debts(const std::string& limit) const {
+  const CounterTables::Table* const table = counters_.counting(limit);
+  const bool may_have = table != nullptr && buckets_.version() >= kConvertedTermsVersion &&
+                        table->head.source.window != 0 &&
+                        table->head.source.age.period == table->head.own.age.period;
+  return may_have ? table : nullptr;
+}
+
+void CounterConversion::cancel_debt(const std::string& limit, const KeyHash& key) {
+  const CounterTables::Table* const table = with_old_debts(limit);
+  const CounterTables::Entry* const entry = table != nullptr ? table->keys.find(key) : nullptr;
+  if (entry == nullptr) {
+    return;
+  }
+  bucket::Counter counter = table->stored(key);
+  const Tokens debt = debt_under(counter, known_policy(catalog_, limit, key, entry->text.view()));
+  if (std::exchange(counter.debt, debt) != debt) {
+    counters_.put(limit, key, counter);
+  }
+}
+
+void CounterConversion::cancel_debts(const std::string& limit) {
+  std::vector<KeyHash> debtors;
+  if (const CounterTables::Table* const table = with_old_debts(limit)) {
+    table->keys.walk({}, [&](const KeyHash& key, const CounterTables::Entry& entry) {
+      if (entry.counter.debt > Tokens{}) {
+        debtors.push_back(key);
+      }
+      return true;
+    });
+  }
+  for (const KeyHash& key : debtors) {
+    cancel_debt(limit, key);
+  }
 }
 
 void CounterConversion::work(const std::string& limit, std::size_t& most) {

@@ -38,10 +38,17 @@ class CounterConversion {
   void move(std::string_view limit, const KeyHash& key);
   // The same for a key whose counter says all: it only erases the key's buckets and tally.
   void forget(const std::string& limit, const KeyHash& key);
+  // Call after the terms of a key, or of a limit, have changed. A bucket cannot tell a debt from
+  // use above a lowered quota, and lost both when that was raised. So does its counter, in that
+  // window.
+  void cancel_debt(const std::string& limit, const KeyHash& key);
+  void cancel_debts(const std::string& limit);
   // Goes on with the limit's conversion, if it has one, and counts `most` down.
   void work(const std::string& limit, std::size_t& most);
 
  private:
+  // Null unless the limit's quota was converted in its present window.
+  [[nodiscard]] const CounterTables::Table* with_old_debts(const std::string& limit) const;
   [[nodiscard]] std::int64_t latest_window(const std::string& limit) const;
   [[nodiscard]] int lost_parts(const std::string& limit, std::int64_t window, bool was_quota) const;
 

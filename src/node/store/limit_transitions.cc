@@ -167,6 +167,9 @@ void LimitTransitions::set_counted_limit(const ConfigRecord& config) {
     follow_settings(*before, spec);
   }
   follow_limit(config);
+  if (before && before->charges) {
+    conversion().cancel_debts(spec.name);
+  }
 }
 
 void LimitTransitions::set_limit(const ConfigRecord& config) {
@@ -327,6 +330,7 @@ std::string LimitTransitions::change_key(std::uint64_t index, const KeyChange& c
   const bucket::LimitSpec& after = catalog_.policy_of(limit, change.id.key, next.key)->spec;
   if (has_counters(limit)) {
     calendars().follow(change.id);
+    conversion().cancel_debt(limit, change.id.key);
     return {};
   }
   if (before.name != after.name || !TableId(after).is_of_key()) {

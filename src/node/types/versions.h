@@ -74,6 +74,9 @@ constexpr ClusterVersion kControlLaneVersion = 11;
 constexpr ClusterVersion kOwnRateVersion = 11;
 // From this one on a top-up is stored with the part of it that had no effect.
 constexpr ClusterVersion kTopUpEffectVersion = 11;
+// From this one on a conversion to counters keeps a blocked key's debt and notes each key's terms,
+// and a raise in the same window cancels the debts that fit.
+constexpr ClusterVersion kConvertedTermsVersion = 11;
 // From this one on a leader sends back a request that was under way for too long.
 constexpr ClusterVersion kDatedCopiesVersion = 11;
 // From this one on nodes tell their sync time, and a slow one leads nothing.

@@ -89,6 +89,22 @@ class Disk {
                               .key = text_of(number),
                               .rule = {.terms = terms}}}});
   }
+  void clear(int number) {
+    apply(Configure{
+        .keys = {{.act = KeyChange::Act::kOverride, .id = id_of(number), .key = text_of(number)}}});
+  }
+  void convert(ClusterVersion version) {
+    apply(RaiseVersion{.version = version});
+    apply(Configure{.counted = {kLimit}});
+    restart();
+  }
+  void begin_window(int day) {
+    apply(LogCounters{
+        .updates = {{.limit = kLimit, .windows = {{.number = kFirstDay + day * kDayMs}}}}});
+  }
+  [[nodiscard]] bucket::Counter counter(int number) const {
+    return store_.counter(*store_.counters().counting(kLimit), id_of(number).key);
+  }
   void charge(int number, std::int64_t cost) {
     apply(StrictBatch{.takes = {{.ledger = id_of(number),
                                  .id = {.high = 1, .low = index_},
@@ -195,6 +211,69 @@ TEST_CASE("a limit that loses its windows during a conversion leaves no bucket o
   CHECK(disk.store().buckets().keys() == 0);
   disk.apply(Configure{.limits = {disk.spec()}, .counted = {kLimit}});
   CHECK((disk.figures(4) == Figures{.left = 996}));
+}
+
+TEST_CASE("a conversion neither invents nor forgives a debt") {
+  enum Key : std::uint8_t { kLowered, kDebtor, kBlockedDebtor, kBlockedGold, kOldDebtor };
+  Disk disk;
+  disk.charge(kOldDebtor, 1300);
+  disk.give(kOldDebtor, quota(0));
+  disk.begin_old_window(1);
+  disk.charge(kLowered, 800);
+  disk.give(kLowered, quota(400));
+  disk.give(kDebtor, quota(400));
+  disk.charge(kDebtor, 500);
+  disk.charge(kBlockedDebtor, 1400);
+  disk.give(kBlockedDebtor, quota(0));
+  disk.give(kBlockedGold, {.plan = "gold"});
+  disk.charge(kBlockedGold, 1400);
+  disk.give(kBlockedGold, quota(0));
+  disk.convert(kConvertedTermsVersion);
+  for (const Key key : {kLowered, kBlockedDebtor, kBlockedGold, kOldDebtor}) {
+    disk.clear(key);
+  }
+  CHECK(disk.figures(kOldDebtor).left == 700);
+  disk.restart();
+  disk.begin_window(2);
+  CHECK(disk.figures(kLowered).left == 1000);
+  CHECK(disk.figures(kDebtor).left == 300);
+  CHECK(disk.figures(kBlockedDebtor).left == 600);
+  CHECK(disk.figures(kBlockedGold).left == 1000);
+  CHECK(disk.figures(kOldDebtor).left == 1000);
+}
+
+TEST_CASE("a limit that is lowered before its conversion and raised after it makes no debt") {
+  Disk disk;
+  disk.charge(1, 800);
+  bucket::LimitSpec lower = disk.spec();
+  lower.set_quota(Tokens::whole(500));
+  disk.apply(Configure{.limits = {lower}});
+  disk.convert(kConvertedTermsVersion);
+  disk.apply(Configure{.limits = {disk.spec()}});
+  disk.begin_window(2);
+  CHECK(disk.figures(1).left == 1000);
+}
+
+TEST_CASE("a conversion gives the present window each key's terms, and the one before none") {
+  Disk disk;
+  disk.charge(1, 5);
+  disk.begin_old_window(1);
+  disk.give(1, {.plan = "gold"});
+  disk.give(3, quota(3000));
+  for (const int key : {1, 2, 3}) {
+    disk.charge(key, 7);
+  }
+  disk.give(3, quota(0));
+  disk.convert(kConvertedTermsVersion);
+  CHECK((disk.counter(1).previous_terms() == bucket::BilledTerms()));
+  disk.begin_window(2);
+  const auto has = [&](int key, std::int64_t tokens, std::string_view plan) {
+    return disk.counter(key).previous_terms() ==
+           bucket::BilledTerms{.quota = Tokens::whole(tokens), .plan = bucket::plan_id(plan)};
+  };
+  CHECK(has(1, 5000, "gold"));
+  CHECK(has(2, 1000, ""));
+  CHECK(has(3, 3000, ""));
 }
 
 }  // namespace
