@@ -157,7 +157,7 @@ void Core::on(const Campaign&) {
 void Core::on(const Propose& input) {
   Entry entry{.kind = EntryKind::kCommand, .data = input.data};
   if (role_ != Role::kLeader || !members_.progress.contains(config_.self) || transferee_ ||
-      !append_entry(std::move(entry), input.ticket)) {
+      !append_entry(std::move(entry), input.ticket, input.lazy)) {
     outbox_.refused.push_back({.ticket = input.ticket});
     return;
   }

@@ -39,6 +39,8 @@ struct Campaign {};  // stand for election now, as if the election timeout had p
 struct Propose {
   base::Bytes data;
   std::uint64_t ticket = 0;  // echoed in Accepted or Refused
+  // No follower waits for it: they learn of its commit with the next append or heartbeat.
+  bool lazy = false;
 };
 struct ProposeConf {
   ConfChange change;
@@ -234,7 +236,7 @@ class Core {
   // leader.cc
   // What this leader knows of a replica; null while it leads nobody, or not that one.
   Progress* followed(ReplicaId id);
-  bool append_entry(Entry entry, std::uint64_t ticket);
+  bool append_entry(Entry entry, std::uint64_t ticket, bool lazy = false);
   void on_append_reply(ReplicaId from, const AppendReply& reply);
   void on_accepted_append(ReplicaId from, Progress& progress, Index index);
   void on_heartbeat_reply(ReplicaId from, const HeartbeatReply& reply);
@@ -278,6 +280,7 @@ class Core {
   TimePoint transfer_since_;
   Index pending_conf_;  // no new change before this is applied
   Index first_of_term_;
+  Index last_prompt_;  // the last entry whose commit followers are told at once
   std::size_t uncommitted_bytes_ = 0;
   std::uint64_t read_round_ = 0;
   std::vector<Read> reads_;

@@ -13,7 +13,7 @@ Progress* Core::followed(ReplicaId id) {
   return role_ == Role::kLeader && found != members_.progress.end() ? &found->second : nullptr;
 }
 
-bool Core::append_entry(Entry entry, std::uint64_t ticket) {
+bool Core::append_entry(Entry entry, std::uint64_t ticket, bool lazy) {
   const std::size_t bytes = entry.data.size();
   // An empty entry never counts: leaving a joint configuration cannot be refused for its size.
   if (bytes > 0 && uncommitted_bytes_ > 0 &&
@@ -23,6 +23,7 @@ bool Core::append_entry(Entry entry, std::uint64_t ticket) {
   }
   uncommitted_bytes_ += bytes;
   entry.id = {.term = hard_.term, .index = log_.last().next()};
+  last_prompt_ = lazy ? last_prompt_ : entry.id.index;
   if (ticket != 0) {
     outbox_.accepted.push_back({.ticket = ticket, .id = entry.id});
   }
@@ -181,7 +182,8 @@ void Core::on_accepted_append(ReplicaId from, Progress& progress, Index index) {
   } else if (progress.state() == ProgressState::kReplicate) {
     progress.inflights().free_through(index);
   }
-  if (maybe_commit()) {
+  const bool awaits_prompt = log_.committed() < last_prompt_;
+  if (maybe_commit() && awaits_prompt) {
     if (committed_in_term() && !early_reads_.empty()) {
       const auto early = std::move(early_reads_);
       early_reads_.clear();
@@ -190,7 +192,8 @@ void Core::on_accepted_append(ReplicaId from, Progress& progress, Index index) {
       }
     }
     broadcast_append();
-  } else if (from != config_.self && progress.can_bump_commit(log_.committed())) {
+  } else if (from != config_.self &&
+             progress.can_bump_commit(std::min(log_.committed(), last_prompt_))) {
     send_append(from, true);
   }
   if (from != config_.self) {

@@ -80,6 +80,35 @@ struct Replica {
   }
 };
 
+TEST_CASE("followers learn of a lazy entry's commit with the next heartbeat, of others at once") {
+  Replica one;
+  one.lead();
+  one.hear(3, 2, AppendReply{.index = Index(2)}, 2000);
+  // Returns the number of appends that tell of the commit.
+  const auto commit = [&](std::initializer_list<bool> lazy_entries) {
+    for (const bool lazy : lazy_entries) {
+      one.step(Propose{.data = base::Bytes(std::string("entry")), .lazy = lazy}, 2000);
+      one.durable(2000);
+    }
+    std::size_t appends = 0;
+    for (const std::uint64_t follower : {2U, 3U}) {
+      one.hear(follower, 2, AppendReply{.index = one.core.log().last()}, 2000);
+      CHECK(one.core.log().committed() == one.core.log().last());
+      appends += one.sent<Append>().size();
+    }
+    return appends;
+  };
+  CHECK(commit({false}) == 2);
+  CHECK(commit({false, true}) == 2);
+  CHECK(commit({true}) == 0);
+  CHECK(commit({true, true}) == 0);
+  one.step(Timeout{}, 2100);
+  REQUIRE(one.sent<Heartbeat>().size() == 2);
+  for (const Heartbeat& heartbeat : one.sent<Heartbeat>()) {
+    CHECK(heartbeat.commit == one.core.log().last());
+  }
+}
+
 TEST_CASE("a vote leaves only once it is durable, and only one per term") {
   Replica one;
   one.hear(2, 2, VoteRequest{.last = {.term = Term(1), .index = Index(1)}}, 2000);

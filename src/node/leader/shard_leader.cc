@@ -25,6 +25,12 @@ bucket::LimitKind kind_of(const ConfigRecord* config, bool only_counts = false) 
                                                                     : bucket::LimitKind::kInMemory;
 }
 
+// Followers read nothing of what these change, until one of them leads (protocol 6.7).
+bool only_leader_waits(const Command& command) {
+  return std::holds_alternative<StrictBatch>(command) ||
+         std::holds_alternative<LogCounters>(command) || std::holds_alternative<MarkSlots>(command);
+}
+
 bool changes_pin(const Command& command) {
   const auto* set = std::get_if<SetOverride>(&command);
   const auto* clear = std::get_if<ClearOverride>(&command);
@@ -445,9 +451,10 @@ void ShardLeader::propose(Command command, Proposal proposal, Instant now) {
   const std::uint64_t ticket = context_.counters.next_ticket++;
   proposal.term = context_.core.term();
   proposals_.add(ticket, std::move(proposal));
-  context_.core.step(
-      raft::Propose{.data = base::Bytes(context_.codec.encode(command)), .ticket = ticket},
-      now.slow);
+  context_.core.step(raft::Propose{.data = base::Bytes(context_.codec.encode(command)),
+                                   .ticket = ticket,
+                                   .lazy = only_leader_waits(command)},
+                     now.slow);
 }
 
 void ShardLeader::hear(const raft::Actions& actions, Instant now) {

@@ -129,7 +129,9 @@ bool RaftWorld::propose() {
   if (client_rng_.below(16) == 0) {
     data.append(client_rng_.below(400), 'x');
   }
-  step(*leader, raft::Propose{.data = base::Bytes(std::move(data)), .ticket = next_ticket_++});
+  const bool lazy = totals_.proposed % 4 != 0;
+  step(*leader,
+       raft::Propose{.data = base::Bytes(std::move(data)), .ticket = next_ticket_++, .lazy = lazy});
   return true;
 }
 
