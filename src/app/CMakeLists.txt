@@ -19,10 +19,8 @@ brigade_room(app
     own_names.cc
     process_metrics.cc
     run_node.cc
-    runtime.cc
     runtime_start.cc
     service_watcher.cc
-    storage_thread.cc
     watch_flag.cc
     watched_files.cc
     watched_users.cc
@@ -32,7 +30,6 @@ brigade_room(app
     cluster/membership.cc
     cluster/node_facts.cc
     cluster/peer_metrics.cc
-    cluster/peers.cc
     cluster/seeds.cc
     envoy/data_fallback.cc
     envoy/envoy_port.cc
@@ -43,12 +40,15 @@ brigade_room(app
     envoy/rules_loader.cc
     envoy/xds_client.cc
   HOT
+    cluster/peers.cc
     gateway.cc
+    runtime.cc
+    storage_thread.cc
   DEPS brigade_api brigade_envoy brigade_gossip brigade_node brigade_wire brigade_storage brigade_legacy brigade_host
        brigade_access brigade_secure brigade_net brigade_asio CLI11::CLI11 nlohmann_json::nlohmann_json
        spdlog::spdlog_header_only fmt::fmt-header-only)
 target_compile_definitions(brigade_app PRIVATE BRIGADE_VERSION="${PROJECT_VERSION}")
-# The demo's build compiles this room quickly: a node needs no more CPU time for bench/run 1 and 2 than with -O1.
+# The demo's build compiles the rest of this room quickly: a node needs no more CPU time for bench/run 1 and 2 than with -O1.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
   target_compile_options(brigade_app PRIVATE -Og)
 endif()

@@ -43,7 +43,6 @@ brigade_room(node
     cluster/agreed_clock.cc
     cluster/lag_detector.cc
     cluster/members.cc
-    cluster/outbox.cc
     cluster/overload_detector.cc
     cluster/region_map.cc
     cluster/replica_host.cc
@@ -51,7 +50,6 @@ brigade_room(node
     decide/held_advances.cc
     decide/limit_reporter.cc
     decide/held_slots.cc
-    decide/multi_acquires.cc
     decide/price.cc
     decide/priced_requests.cc
     decide/quota_limits.cc
@@ -95,7 +93,6 @@ brigade_room(node
     owner/slot_owner.cc
     owner/slot_pool.cc
     owner/slot_queue.cc
-    owner/strict_batches.cc
     owner/strict_preview.cc
     owner/usage_notes.cc
     shard/converted_entry.cc
@@ -136,10 +133,10 @@ brigade_room(node
     types/key_layers.cc
     types/ledger.cc
     types/logged_calendar.cc
-    types/reservations.cc
     types/slots.cc
     types/table_id.cc
   HOT
+    cluster/outbox.cc
     cluster/request_room.cc
     decide/decision_client.cc
     decide/decision_history.cc
@@ -147,6 +144,7 @@ brigade_room(node
     decide/last_refusals.cc
     decide/local_decisions.cc
     decide/local_limits.cc
+    decide/multi_acquires.cc
     decide/named_requests.cc
     decide/owner_decision.cc
     decide/throttle_limits.cc
@@ -170,6 +168,7 @@ brigade_room(node
     owner/prepaid_buckets.cc
     owner/slot_controller.cc
     owner/slot_controllers.cc
+    owner/strict_batches.cc
     owner/unlogged_counters.cc
     shard/replica.cc
     store/counter_pages.cc
@@ -191,4 +190,5 @@ brigade_room(node
     types/actions.cc
     types/quota_calls.cc
     types/records.cc
+    types/reservations.cc
   DEPS brigade_base brigade_adapt brigade_bucket brigade_forecast brigade_raft brigade_gossip)
