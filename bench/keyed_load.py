@@ -16,6 +16,7 @@ from redis_rows import Client
 from servers import HOST, Bench, Node, Server, await_true, program
 
 KEY_BYTES = 15  # of the key that brigade-load puts in the place of {key}
+ID_BYTES = 32  # and of the id in the place of {id}
 
 
 @dataclass(frozen=True)
@@ -50,8 +51,9 @@ def declaration(name: str) -> dict[str, str | int]:
 
 
 def command(*words: str) -> str:
-    """A request in the Redis protocol, with the lengths that its words have once the key is in them."""
-    return f"*{len(words)}\r\n" + "".join(f"${len(word.replace('{key}', 'k' * KEY_BYTES))}\r\n{word}\r\n" for word in words)
+    """A request in the Redis protocol, with the lengths that its words have once the key and the id are in them."""
+    sizes = (len(word.replace("{key}", "k" * KEY_BYTES).replace("{id}", "i" * ID_BYTES)) for word in words)
+    return f"*{len(words)}\r\n" + "".join(f"${size}\r\n{word}\r\n" for size, word in zip(sizes, words, strict=True))
 
 
 def written_bytes(pid: int) -> int:

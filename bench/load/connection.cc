@@ -88,7 +88,7 @@ Connection::~Connection() {
   close(socket_);
 }
 
-void Connection::add(std::string_view request, Clock::time_point due) {
+void Connection::add(std::string_view request, std::optional<Clock::time_point> due) {
   out_ += request;
   due_.push_back(due);
 }
@@ -130,7 +130,9 @@ void Connection::receive(std::vector<Clock::duration>& latencies) {
     if (due_.empty()) {
       throw std::runtime_error("the server sent more replies than it got requests");
     }
-    latencies.push_back(now - due_.front());
+    if (const auto& due = due_.front()) {
+      latencies.push_back(now - *due);
+    }
     due_.pop_front();
     rest.remove_prefix(*reply);
   }

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,8 +22,8 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Queues a request. Its latency counts from `due`.
-  void add(std::string_view request, Clock::time_point due);
+  // Queues a request. Its latency counts from `due`, and without that is not measured.
+  void add(std::string_view request, std::optional<Clock::time_point> due);
   // Writes all queued requests at once.
   void flush();
   // Reads once, and appends the latency of each request that is answered now.
@@ -39,7 +40,7 @@ class Connection {
   int socket_;
   std::string out_;
   std::string in_;
-  std::deque<Clock::time_point> due_;
+  std::deque<std::optional<Clock::time_point>> due_;
 };
 
 }  // namespace brigade::load

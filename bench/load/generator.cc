@@ -18,9 +18,15 @@ Clock::duration from_seconds(double seconds) {
   return std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(seconds));
 }
 
-std::string key_name(std::uint64_t number) {
+std::string padded(std::uint64_t number, std::size_t size) {
   const std::string digits = std::to_string(number);
-  return "user:" + std::string(10 - digits.size(), '0') + digits;
+  return std::string(size - digits.size(), '0') + digits;
+}
+
+void replace_all(std::string& text, std::string_view mark, const std::string& with) {
+  for (auto at = text.find(mark); at != std::string::npos; at = text.find(mark, at)) {
+    text.replace(at, mark.size(), with);
+  }
 }
 
 }  // namespace
@@ -58,9 +64,16 @@ std::vector<Clock::duration> Generator::run() {
   return std::move(latencies_);
 }
 
+bool Generator::all_answered() const {
+  return std::ranges::all_of(servers_, [](const Server& server) {
+    return std::ranges::all_of(server.connections,
+                               [](const Connection& one) { return one.unanswered() == 0; });
+  });
+}
+
 // Returns the server that will be asked for the key.
 Generator::Server& Generator::draw_key() {
-  std::string key = key_name(settings_.skip + keys_.next());
+  std::string key = "user:" + padded(settings_.skip + keys_.next(), 10);
   const std::size_t next = drawn_++ % servers_.size();
   Server& server = servers_[owners_ ? owners_->of(key).value_or(next) : next];
   server.keys.push_back(std::move(key));
@@ -68,10 +81,10 @@ Generator::Server& Generator::draw_key() {
 }
 
 void Generator::add_request(Server& server, Connection& connection, Clock::time_point due) {
-  constexpr std::string_view kMark = "{key}";
   std::string request = settings_.request;
-  for (auto at = request.find(kMark); at != std::string::npos; at = request.find(kMark, at)) {
-    request.replace(at, kMark.size(), server.keys.front());
+  replace_all(request, "{key}", server.keys.front());
+  if (request.find("{id}") != std::string::npos) {
+    replace_all(request, "{id}", padded(settings_.seed, 20) + padded(sent_, 12));
   }
   server.keys.pop_front();
   connection.add(request, due);
@@ -104,6 +117,9 @@ void Generator::fill(Server& server, Connection& connection) {
   const Clock::time_point now = Clock::now();
   while (connection.unanswered() < settings_.pipeline && !server.keys.empty()) {
     add_request(server, connection, now);
+  }
+  if (!settings_.after.empty() && connection.unanswered() > 0) {
+    connection.add(settings_.after, std::nullopt);
   }
   connection.flush();
 }

@@ -18,7 +18,8 @@ namespace brigade::load {
 
 struct Settings {
   std::vector<std::uint16_t> ports;
-  std::string request;     // each {key} in it is replaced by a key
+  std::string request;     // each {key} in it is replaced by a key, and each {id} by a new id
+  std::string after;       // a request that follows each pipeline, and is not measured
   std::uint64_t skip = 0;  // the number of the first key
   std::string owners_of;   // a limit: each key goes to its owner. Empty: to the servers in turn
   std::size_t connections = 48;  // to all servers together
@@ -54,7 +55,7 @@ class Generator {
   void keep_rate(Clock::time_point end);
   void fill(Server& server, Connection& connection);
   void receive(Clock::time_point until);
-  [[nodiscard]] bool all_answered() const { return latencies_.size() == sent_; }
+  [[nodiscard]] bool all_answered() const;
 
   Settings settings_;
   Keys keys_;

@@ -16,7 +16,9 @@ constexpr const char* kUsage =
     "usage: brigade-load --port PORT [--port PORT...] --request BYTES [--connections N]\n"
     "         [--pipeline N | --rate PER_SECOND] [--keys N] [--spread uniform|zipf|in-order]\n"
     "         [--seconds S] [--requests N] [--seed N] [--owners-of LIMIT] [--skip KEYS]\n"
-    "Each {key} in BYTES is replaced by a key of 15 bytes. The servers are on 127.0.0.1.\n";
+    "         [--after BYTES]\n"
+    "Each {key} in a request is replaced by a key of 15 bytes, and each {id} by 32 bytes that no\n"
+    "other request has. --after follows each pipeline. The servers are on 127.0.0.1.\n";
 
 std::uint64_t count(const std::string& text, std::uint64_t most) {
   const std::uint64_t number = std::stoull(text);
@@ -34,6 +36,8 @@ void set(Settings& settings, const std::string& flag, const std::string& value) 
     settings.ports.push_back(static_cast<std::uint16_t>(count(value, 65535)));
   } else if (flag == "--request") {
     settings.request = value;
+  } else if (flag == "--after") {
+    settings.after = value;
   } else if (flag == "--owners-of") {
     settings.owners_of = value;
   } else if (flag == "--connections") {
