@@ -383,6 +383,7 @@ bool is_admin(Route route) {
     case Route::kDone:
     case Route::kSettle:
     case Route::kRenew:
+    case Route::kUsed:
     case Route::kReport:
     case Route::kHistory:
     case Route::kLimitHistory:
