@@ -322,6 +322,7 @@ struct DecisionReply {
   windowLeft @20 :Int64;
   advance @21 :Advances.AdvanceGrant;  # null: none
   call @22 :UInt64;
+  logged @23 :Bool;
 }
 
 struct DecisionRequests {

@@ -59,6 +59,7 @@ void put(EncodeOptions options, Builder to, const node::DecisionReply& message) 
   to.setBannedFor(message.banned_for.count());
   to.setWindowLeft(message.window_left.count());
   to.setAgain(message.again);
+  to.setLogged(message.logged);
   to.setCall(message.call);
   to.setExempt(message.exempt);
   to.setDeclined(message.declined);
@@ -83,6 +84,7 @@ void get(Reader from, node::DecisionReply& message, Checks& checks) {
   message.banned_for = checks.span(from.getBannedFor());
   message.window_left = checks.span(from.getWindowLeft());
   message.again = from.getAgain();
+  message.logged = from.getLogged();
   message.call = from.getCall();
   message.exempt = from.getExempt();
   message.declined = from.getDeclined();

@@ -266,7 +266,7 @@ DecisionClient::InRoom::InRoom(const PendingDecision& pending)
       age(pending.request.slot.wanted && pending.wait_until > begun ? RequestRoom::kAgeOfWaiters
                                                                     : Duration::zero()),
       shard(pending.request.shard),
-      strict(pending.request.strict),
+      logged(pending.request.strict),
       in_memory(pending.in_memory) {}
 
 void DecisionClient::note_reply(PendingDecision& pending, NodeId from, const DecisionReply& reply,
@@ -280,7 +280,9 @@ void DecisionClient::note_reply(PendingDecision& pending, NodeId from, const Dec
     const bool was_queued = reply.slots.allowed > 0 && reply.slots.free == 0 &&
                             pending.wait_until > pending.begun &&
                             reply.verdict != Verdict::kTooManyWaiting;
-    leave_room(InRoom(pending), from, decided && !was_queued, now);
+    InRoom request(pending);
+    request.logged = request.logged || reply.logged;
+    leave_room(request, from, decided && !was_queued, now);
   }
 }
 
@@ -291,7 +293,7 @@ void DecisionClient::leave_room(const InRoom& request, NodeId from, bool tells_l
     // A commit may have gone to another region, however near its leader is.
     const Duration far =
         request.in_memory ? limits_.peers().distance(from) : limits_.peers().farthest();
-    node_.outbox.room().note_delay(now.slow - request.begun - 3 * far, request.strict);
+    node_.outbox.room().note_delay(now.slow - request.begun - 3 * far, request.logged);
   }
 }
 

@@ -106,7 +106,7 @@ class DecisionClient {
     TimePoint begun;
     Duration age;  // with which it entered
     ShardId shard;
-    bool strict;
+    bool logged;  // it needs a commit
     bool in_memory;
   };
   // The requests that went to a shard since its last decision.

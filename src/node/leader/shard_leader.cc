@@ -604,6 +604,7 @@ void ShardLeader::answer_not_here(const Proposal& proposal, bool unknown) {
 void ShardLeader::send_released(Instant now) {
   for (auto& [to, reply, since] : owned_.counters().log().replies().take_released()) {
     const bool is_slot = reply.slots.allowed > 0;
+    reply.logged = true;
     reply.slots.hold -= std::min(reply.slots.hold, now.slow - since);
     send(to, reply, is_slot ? owned_.until() : base::kNever);
   }

@@ -134,8 +134,12 @@ void SlotServer::refuse(const SlotRequest& asked, Verdict verdict, Instant now) 
   send(asked.from, reply, pool);
 }
 
-void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now) {
-  DecisionReply reply{.ticket = ticket, .verdict = Verdict::kAdmitted, .remaining = slot.remaining};
+void SlotServer::send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
+                            bool awaited_mark) {
+  DecisionReply reply{.ticket = ticket,
+                      .verdict = Verdict::kAdmitted,
+                      .remaining = slot.remaining,
+                      .logged = awaited_mark};
   const bucket::LimitSpec* spec =
       slot.ticket == 0 ? owner_.spec_of(pool.ledger(), pool.key_text()) : nullptr;
   if (spec != nullptr && !spec->has_only_slots()) {  // a Handover does not say what was left
@@ -392,7 +396,7 @@ void SlotServer::run(Instant now) {
   }
   if (owner_.may_admit() && buckets_.in_authority(now)) {
     owner_.grant(now.slow, [&](const SlotPool& pool, const Slot& slot) {
-      send_grant(pool, slot, slot.ticket, now);
+      send_grant(pool, slot, slot.ticket, now, true);
     });
   }
   recovery_.run(now.slow, context_.work.sends);

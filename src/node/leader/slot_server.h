@@ -80,7 +80,8 @@ class SlotServer {
   void wait_or_refuse(const SlotRequest& asked, const bucket::LimitSpec& spec, SlotPool& pool,
                       Instant now);
   void refuse(const SlotRequest& asked, Verdict verdict, Instant now);
-  void send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now);
+  void send_grant(const SlotPool& pool, const Slot& slot, Ticket ticket, Instant now,
+                  bool awaited_mark = false);
   void describe(const SlotPool& pool, DecisionReply& reply) const;
   void send(NodeId to, DecisionReply reply, const SlotPool* pool);
   // Ends the slots, and adds what became of their tokens to the reply.

@@ -252,6 +252,7 @@ struct DecisionReply {
   Round round = {};
   base::Duration window_left{0};  // of a key with a calendar of its own
   AdvanceGrant advance = {};
+  bool logged = false;     // an owner's reply has waited for a commit
   std::uint64_t call = 0;  // not 0: the owner keeps the call, under this CallName::number
 };
 // What one turn asks of one node, or answers to it.
