@@ -171,6 +171,14 @@ struct Purse {
   calls @6 :OpenUse;  # null: all its fields are zero
   creditNotices @7 :UInt16;
   creditNoticed @8 :Bool;
+  ended @9 :EndedWindow;  # null: all its fields are zero
+}
+
+struct EndedWindow {
+  windowCredit @0 :Int64;
+  debt @1 :Int64;
+  unpaid @2 :Int64;
+  untaken @3 :Int64;
 }
 
 struct OpenUse {

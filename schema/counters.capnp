@@ -107,6 +107,7 @@ struct KeyCounter {
   past @18 :CounterPast;  # null: none
   noticed @19 :UInt16;
   rearmed @20 :UInt8;
+  keepsEnded @21 :Bool;
 }
 
 struct CounterPage {

@@ -148,57 +148,48 @@ void Bill::note_unpaid(Tokens amount) {
   }
 }
 
-// The window's own credit has ended with it. A debt counts against this window.
-Tokens Bill::take_in_previous(Tokens cost) {
-  Tokens rest = cost;
-  const auto take = [&](Tokens room) {
-    const Tokens part = std::clamp(room, Tokens{}, rest);
-    rest -= part;
-    return part;
-  };
-  edit(counter_.purse, [&](Purse& purse) {
-    if (purse.previous.total() == Tokens{}) {
-      take(counter_.previous_terms().quota - counter_.previous + purse.calls.previous_uncharged);
-    }
-    const Tokens credit = take(purse.credit);
-    purse.credit -= credit;
-    purse.previous.credit += credit;
-    purse.previous.overage += take(policy_.overage - purse.previous.overage);
-  });
-  counter_.spent += take(policy_.debt() - counter_.spent);
-  add_to_sum(counter_.previous, cost);
-  return rest;
+template <class Step>
+void Bill::in_ended_window(const Step& step) {
+  if (counter_.quota == Tokens{}) {
+    note_terms(true);
+  }
+  Counter last = counter_.ended();
+  LimitSpec terms = policy_;
+  terms.notify_at.clear();
+  if (last.quota > Tokens{}) {
+    terms.set_quota(last.quota);
+  }
+  const CounterAge age{.period = last.period, .epoch = last.epoch};
+  Bill bill(last, terms, age, unsettled_, rules_);
+  step(bill);
+  counter_.set_ended(last);
 }
 
-Tokens Bill::add_excess(Tokens excess, bool ended, bool only_use) {
-  if (policy_.charges && !only_use && !policy_.exempt) {
-    const Tokens untaken = ended ? take_in_previous(excess) : counter_.take(policy_, age_, excess);
-    note_unpaid(ended ? Tokens{} : untaken);
+Tokens Bill::add_excess(Tokens excess, bool only_use) {
+  const bool is_free = only_use || policy_.exempt;
+  if (policy_.charges && !is_free) {
+    const Tokens untaken = counter_.take(policy_, age_, excess);
+    note_unpaid(untaken);
     return untaken;
   }
-  add_to_sum(ended ? counter_.previous : counter_.used, excess);
-  if (!only_use && !policy_.exempt) {
-    edit(counter_.purse, [&](Purse& purse) {
-      add_to_sum(ended ? purse.calls.previous_uncharged : purse.calls.uncharged, excess);
-    });
-  }
+  add_to_sum(counter_.used, excess);
+  edit(counter_.purse,
+       [&](Purse& purse) { add_to_sum(purse.calls.uncharged, is_free ? Tokens{} : excess); });
   return excess;
 }
 
-void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting counting) {
-  if (!ended || counter_.quota == Tokens{}) {
-    note_terms(true);
-  }
+void Bill::add_served(Tokens estimate, Tokens actual, bool only_use) {
   const Tokens cost = std::min(estimate, actual);
-  if (counting == Counting::kOnlyUse) {
-    add_to_sum(ended ? counter_.previous : counter_.used, cost);
-  } else if (ended) {
-    take_in_previous(cost);
-  } else {
-    note_unpaid(counter_.take(policy_, age_, cost));
-  }
-  add_excess(actual - cost, ended, counting == Counting::kOnlyUse);
+  count(cost, only_use ? Counting::kOnlyUse : Counting::kTake);
+  add_excess(actual - cost, only_use);
   notice();
+}
+
+void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting counting) {
+  const auto add = [&](Bill& bill) {
+    bill.add_served(estimate, actual, counting == Counting::kOnlyUse);
+  };
+  ended ? in_ended_window(add) : add(*this);
 }
 
 // ---- settling ----
@@ -206,9 +197,8 @@ void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting cou
 // While the quota is full, what it gets back replaces what other calls drew. If it has room
 // although something is drawn, it was raised or reset, and the call returns only its own draws.
 Tokens Bill::refund(const CounterMark& made, Tokens amount) {
-  const unsigned windows_ago = counter_.period - made.period;
   const bool to_quota = counter_.refunds(made);
-  const bool is_full = to_quota ? counter_.spent >= counter_.quota : windows_ago == 1;
+  const bool is_full = to_quota && counter_.spent >= counter_.quota;
   Tokens rest = amount;
   const auto lower = [&](Tokens& sum) {
     const Tokens part = std::min(sum, rest);
@@ -218,19 +208,19 @@ Tokens Bill::refund(const CounterMark& made, Tokens amount) {
   };
   edit(counter_.purse, [&](Purse& purse) {
     if (!is_full || rules_ == Rules::kOwnDraws) {
-      const Drawn& sums = windows_ago == 0 ? purse.drawn : purse.previous;
+      const Drawn& sums = purse.drawn;
       rest -=
           purse.give_back({.window_credit = std::min(made.drawn.window_credit, sums.window_credit),
                            .credit = std::min(made.drawn.credit, sums.credit),
                            .overage = std::min(made.drawn.overage, sums.overage)},
-                          rest, windows_ago);
+                          rest, 0);
       return;
     }
-    if (to_quota && purse.room({}) == Tokens{}) {
+    if (purse.room({}) == Tokens{}) {
       lower(purse.calls.unpaid);
       counter_.spent -= lower(counter_.debt);
     }
-    rest -= purse.give_back_any(made.drawn, rest, windows_ago);
+    rest -= purse.give_back_any(made.drawn, rest);
   });
   if (to_quota) {
     add_to_sum(counter_.debt, -lower(counter_.spent));
@@ -241,13 +231,13 @@ Tokens Bill::refund(const CounterMark& made, Tokens amount) {
 void Bill::close(const CounterMark& made, Tokens cost, bool is_billed) {
   edit(counter_.purse, [&](Purse& purse) {
     OpenUse& calls = purse.calls;
-    add_to_sum(made.period == counter_.period ? calls.open : calls.previous_open, -cost);
+    add_to_sum(calls.open, -cost);
     calls.unpaid = std::min(calls.unpaid, calls.open);
     calls.revoked.window_credit = std::min(calls.revoked.window_credit, calls.open);
     calls.revoked.credit = std::min(calls.revoked.credit, calls.open + calls.previous_open);
   });
   unsettled_ = std::max(Tokens{}, unsettled_ - cost);
-  const bool confirms = is_billed && made.new_terms && made.period == counter_.period;
+  const bool confirms = is_billed && made.new_terms;
   if (counter_.past->former && (confirms || open() == Tokens{})) {
     const BilledTerms terms = confirms ? counter_.terms() : *counter_.past->former;
     counter_.quota = terms.quota;
@@ -256,26 +246,25 @@ void Bill::close(const CounterMark& made, Tokens cost, bool is_billed) {
   }
 }
 
-Bill::Correction Bill::settle(const CounterMark& made, Tokens cost, Tokens actual) {
-  const bool ended = made.period != counter_.period;
-  const bool has_bill = made.epoch == counter_.epoch && made.period + 1 >= counter_.period;
+// Requires: the call is of the counter's window.
+Bill::Correction Bill::correct(const CounterMark& made, Tokens cost, Tokens actual) {
   Correction done{.overdraft = std::max(Tokens{}, actual - cost)};
-  if (actual < cost && !made.only_use && made.period + 1 >= counter_.period) {
+  if (actual < cost && !made.only_use) {
     done.refunded = refund(made, cost - actual);
   }
-  if (!has_bill) {
-    return done;
+  if (made.epoch != counter_.epoch) {
+    return done;  // its bill is void
   }
-  add_to_sum(ended ? counter_.previous : counter_.used, std::min(Tokens{}, actual - cost));
+  add_to_sum(counter_.used, std::min(Tokens{}, actual - cost));
   const BilledTerms terms = counter_.terms();
   if (made.open) {
     close(made, cost, actual > Tokens{});
   }
   if (actual > cost) {
-    if (cost == Tokens{} && (!ended || counter_.quota == Tokens{})) {
+    if (cost == Tokens{}) {
       note_terms(true);  // its admission counted nothing
     }
-    done.overdraft = add_excess(actual - cost, ended, made.only_use);
+    done.overdraft = add_excess(actual - cost, made.only_use);
   }
   // Under former terms, the thresholds that a larger quota has armed would seem reached.
   if (actual > Tokens{} && (counter_.terms() == terms || cost == Tokens{})) {
@@ -283,6 +272,18 @@ Bill::Correction Bill::settle(const CounterMark& made, Tokens cost, Tokens actua
   }
   if (counter_.used + counter_.spent == Tokens{} && counter_.resets == 0) {
     counter_.group = 0;
+  }
+  return done;
+}
+
+Bill::Correction Bill::settle(const CounterMark& made, Tokens cost, Tokens actual) {
+  Correction done{.overdraft = std::max(Tokens{}, actual - cost)};
+  if (made.period == counter_.period) {
+    done = correct(made, cost, actual);
+  } else if (made.period + 1 == counter_.period && made.epoch == counter_.epoch) {
+    CounterMark before_resets = made;
+    before_resets.resets = 0;  // nothing is admitted in that window any more
+    in_ended_window([&](Bill& bill) { done = bill.correct(before_resets, cost, actual); });
   }
   return done;
 }

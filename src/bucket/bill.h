@@ -23,7 +23,9 @@ class Bill {
   // `policy` has the key's terms. `unsettled`: what its reservations may still give back.
   Bill(Counter& counter, const LimitSpec& policy, const CounterAge& age, base::Tokens unsettled,
        Rules rules = Rules::kTotals)
-      : counter_(counter), policy_(policy), age_(age), unsettled_(unsettled), rules_(rules) {}
+      : counter_(counter), policy_(policy), age_(age), unsettled_(unsettled), rules_(rules) {
+    counter.keeps_ended = counter.keeps_ended || rules != Rules::kReleased;
+  }
 
   // Counts a cost that is final. Returns the part that nothing has taken.
   base::Tokens count(base::Tokens cost, Counting counting);
@@ -45,8 +47,12 @@ class Bill {
   void notice();
   bool notice_credit();
   void note_unpaid(base::Tokens amount);
-  base::Tokens take_in_previous(base::Tokens cost);
-  base::Tokens add_excess(base::Tokens excess, bool ended, bool only_use);
+  // Lets `step` work on the bill of the window before.
+  template <class Step>
+  void in_ended_window(const Step& step);
+  void add_served(base::Tokens estimate, base::Tokens actual, bool only_use);
+  base::Tokens add_excess(base::Tokens excess, bool only_use);
+  Correction correct(const CounterMark& made, base::Tokens cost, base::Tokens actual);
   base::Tokens refund(const CounterMark& made, base::Tokens amount);
   void close(const CounterMark& made, base::Tokens cost, bool is_billed);
 

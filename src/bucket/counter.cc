@@ -22,6 +22,13 @@ Tokens level_of(const Counter& counter, Tokens quota, const CounterAge& age) {
   return quota - counter.spent - withheld_of(counter, quota, age);
 }
 
+EndedWindow end_of(const Counter& last) {
+  return {.window_credit = last.purse->window_credit,
+          .debt = last.debt,
+          .unpaid = last.purse->calls.unpaid,
+          .untaken = last.used - countable(last.spent + last.purse->drawn.total())};
+}
+
 // The purse in a later window. `follows`: it is the next one.
 Purse rolled(const Purse& last, bool follows) {
   Purse next{.credit = last.credit,
@@ -54,12 +61,15 @@ Counter Counter::at(const CounterAge& age) const {
             .quota = quota,
             .plan = plan,
             .period = age.period,
-            .calendar = calendar};
+            .calendar = calendar,
+            .keeps_ended = keeps_ended};
     if (past && follows) {
       next.past.set({.previous_began = past->began});
     }
-    if (purse) {
-      next.purse.set(rolled(*purse, follows));
+    if (purse || keeps_ended) {
+      Purse later = rolled(*purse, follows);
+      later.ended = follows && keeps_ended ? end_of(*this) : EndedWindow();
+      next.purse.set(later);
     }
   }
   if (epoch != age.epoch) {
@@ -76,6 +86,44 @@ Counter Counter::at(const CounterAge& age) const {
   }
   next.epoch = age.epoch;
   return next;
+}
+
+// Its own window before stands for this one, whose reservations may hold revoked credit too.
+Counter Counter::ended() const {
+  const BilledTerms billed = previous_terms();
+  const EndedWindow& end = purse->ended;
+  Counter last{.used = previous,
+               .spent = countable(previous - end.untaken - purse->previous.total()),
+               .debt = end.debt,
+               .quota = billed.quota,
+               .plan = billed.plan,
+               .period = period - 1,
+               .epoch = epoch,
+               .calendar = calendar};
+  last.purse.set({.window_credit = end.window_credit,
+                  .credit = purse->credit,
+                  .drawn = purse->previous,
+                  .calls = {.open = purse->calls.previous_open,
+                            .previous_open = purse->calls.open,
+                            .uncharged = purse->calls.previous_uncharged,
+                            .unpaid = end.unpaid,
+                            .revoked = {.credit = purse->calls.revoked.credit}}});
+  return last;
+}
+
+void Counter::set_ended(const Counter& last) {
+  Purse next = *purse;
+  const Tokens more_debt = last.debt - next.ended.debt;
+  spent = countable(spent + (resets == 0 ? more_debt : std::max(Tokens{}, more_debt)));
+  debt = std::min(debt, spent);
+  previous = last.used;
+  next.credit = last.purse->credit;
+  next.previous = last.purse->drawn;
+  next.calls.previous_open = last.purse->calls.open;
+  next.calls.previous_uncharged = last.purse->calls.uncharged;
+  next.calls.revoked.credit = last.purse->calls.revoked.credit;
+  next.ended = end_of(last);
+  purse.set(next);
 }
 
 CounterMark Counter::mark_since(const Purse& before, Counting counting) const {

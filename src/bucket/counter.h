@@ -89,12 +89,18 @@ struct Counter {
   std::uint16_t noticed = 0;  // the highest of `notify_at` that it has reached in this window
   std::uint8_t resets = 0;    // in this window
   std::uint8_t rearmed = 0;   // so often a larger quota has lowered `noticed` in this window
+  bool keeps_ended =
+      false;  // it fills Purse::ended when a window begins; from cluster version 11 on
   base::Boxed<Purse> purse = {};
   base::Boxed<CounterPast> past = {};
   friend bool operator==(const Counter&, const Counter&) = default;
 
   // The same counter, seen from a later time. The functions below need one that is up to date.
   [[nodiscard]] Counter at(const CounterAge& age) const;
+  // The counter as the window before has left it, with the lasting credit that there is now.
+  [[nodiscard]] Counter ended() const;
+  // Takes over what a late call has changed in such a counter.
+  void set_ended(const Counter& last);
   // Whether it says no more than the counter of a key that was never seen.
   [[nodiscard]] bool is_blank() const {
     return used == base::Tokens{} && previous == base::Tokens{} && spent == base::Tokens{} &&

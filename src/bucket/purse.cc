@@ -52,15 +52,14 @@ Tokens Purse::give_back(const Drawn& made, Tokens most, unsigned windows_ago) {
   return back.total();
 }
 
-Tokens Purse::give_back_any(const Drawn& made, Tokens most, unsigned windows_ago) {
-  const Drawn& sums = windows_ago == 0 ? drawn : previous;
-  Drawn first = sums;
-  if (windows_ago == 0 && window_credit + credit > Tokens{}) {
-    first.overage = std::min(made.overage, sums.overage);
-    first.credit = window_credit > Tokens{} ? std::min(made.credit, sums.credit) : sums.credit;
+Tokens Purse::give_back_any(const Drawn& made, Tokens most) {
+  Drawn first = drawn;
+  if (window_credit + credit > Tokens{}) {
+    first.overage = std::min(made.overage, drawn.overage);
+    first.credit = window_credit > Tokens{} ? std::min(made.credit, drawn.credit) : drawn.credit;
   }
-  const Tokens back = give_back(first, most, windows_ago);
-  return back + give_back(Drawn(sums), most - back, windows_ago);
+  const Tokens back = give_back(first, most, 0);
+  return back + give_back(Drawn(drawn), most - back, 0);
 }
 
 void Purse::top_up(Tokens amount, bool this_window) {

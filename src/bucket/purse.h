@@ -30,6 +30,15 @@ struct OpenUse {
   friend bool operator==(const OpenUse&, const OpenUse&) = default;
 };
 
+// How the window before ended, so that its late calls are billed as if it had not.
+struct EndedWindow {
+  base::Tokens window_credit = {};  // that was left
+  base::Tokens debt = {};
+  base::Tokens unpaid = {};
+  base::Tokens untaken = {};  // its use less what it spent and drew; below zero after a debt
+  friend bool operator==(const EndedWindow&, const EndedWindow&) = default;
+};
+
 struct Purse {
   base::Tokens window_credit = {};  // is left, and ends with the window
   base::Tokens credit = {};         // is left, and lasts
@@ -40,13 +49,15 @@ struct Purse {
   base::Tokens advanced = {};
   base::Tokens previous_advanced = {};
   OpenUse calls = {};
+  EndedWindow ended = {};
   std::uint16_t credit_notices = 0;  // in this window
   bool credit_noticed = false;       // since the last top-up
   friend bool operator==(const Purse&, const Purse&) = default;
 
-  // Whether it differs in more than `calls`.
+  // Whether it differs in more than `calls` and `ended`.
   [[nodiscard]] bool differs_in_tokens(Purse other) const {
     other.calls = calls;
+    other.ended = ended;
     return other != *this;
   }
 
@@ -57,9 +68,9 @@ struct Purse {
   // Takes back up to `most` of what a request drew so many windows ago, the dearest tokens first.
   // Returns how much that was.
   base::Tokens give_back(const Drawn& made, base::Tokens most, unsigned windows_ago);
-  // The same from all that the window has drawn, in the reverse order of drawing. A kind that is
+  // The same from all that this window has drawn, in the reverse order of drawing. A kind that is
   // dearer than one with room left dates from before a top-up, so it returns `made` first.
-  base::Tokens give_back_any(const Drawn& made, base::Tokens most, unsigned windows_ago);
+  base::Tokens give_back_any(const Drawn& made, base::Tokens most);
   // A negative amount takes credit away, down to none, and then what open reservations return.
   void top_up(base::Tokens amount, bool this_window);
 };

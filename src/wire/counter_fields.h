@@ -81,6 +81,7 @@ void put_counter(Builder to, const base::KeyHash& key, const bucket::Counter& co
   to.setNoticed(counter.noticed);
   to.setResets(counter.resets);
   to.setRearmed(counter.rearmed);
+  to.setKeepsEnded(counter.keeps_ended);
 }
 template <class Reader>
 bucket::Counter get_counter(Reader from, Checks& checks, std::int64_t usual_quota) {
@@ -101,7 +102,8 @@ bucket::Counter get_counter(Reader from, Checks& checks, std::int64_t usual_quot
       .cleared = from.getCleared(),
       .noticed = from.getNoticed(),
       .resets = from.getResets(),
-      .rearmed = from.getRearmed()};
+      .rearmed = from.getRearmed(),
+      .keeps_ended = from.getKeepsEnded()};
 }
 
 // ---- records ----

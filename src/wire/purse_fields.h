@@ -58,6 +58,13 @@ void put_purse(Builder owner, const bucket::Purse& purse) {
     if (purse.calls != bucket::OpenUse()) {
       put_open_use(to.initCalls(), purse.calls);
     }
+    if (purse.ended != bucket::EndedWindow()) {
+      auto ended = to.initEnded();
+      ended.setWindowCredit(purse.ended.window_credit.micro());
+      ended.setDebt(purse.ended.debt.micro());
+      ended.setUnpaid(purse.ended.unpaid.micro());
+      ended.setUntaken(purse.ended.untaken.micro());
+    }
   }
 }
 template <class Reader>
@@ -70,6 +77,10 @@ bucket::Purse get_purse(Reader owner, Checks& checks) {
           .advanced = checks.held(from.getAdvanced()),
           .previous_advanced = checks.held(from.getPreviousAdvanced()),
           .calls = get_open_use(from.getCalls(), checks),
+          .ended = {.window_credit = checks.held(from.getEnded().getWindowCredit()),
+                    .debt = checks.held(from.getEnded().getDebt()),
+                    .unpaid = checks.held(from.getEnded().getUnpaid()),
+                    .untaken = checks.tokens(from.getEnded().getUntaken())},
           .credit_notices = from.getCreditNotices(),
           .credit_noticed = from.getCreditNoticed()};
 }

@@ -60,7 +60,8 @@ std::int64_t below(base::Prng& rng, std::int64_t bound) {
 }
 
 // Overlapping calls that use nothing, less than their estimate, or more. Returns their sum.
-std::int64_t make_calls(Customer& key, base::Prng& rng) {
+// With `window_ends`, the last ones are settled in the next window.
+std::int64_t make_calls(Customer& key, base::Prng& rng, bool window_ends) {
   std::vector<Call> open;
   std::int64_t total = 0;
   for (int step = 0; step < 20 || !open.empty(); ++step) {
@@ -68,6 +69,8 @@ std::int64_t make_calls(Customer& key, base::Prng& rng) {
       if (key.fits(estimate)) {
         open.push_back(key.reserve(estimate));
       }
+    } else if (step >= 20 && window_ends && key.age == CounterAge()) {
+      key.begin_window();
     } else if (!open.empty()) {
       rng.shuffle(open);
       const std::int64_t actual =
@@ -88,7 +91,12 @@ TEST_CASE("in any order of calls, the bill is that of one charge of their sum") 
     key.top_up(below(rng, 2) * 300, true);
     key.top_up(below(rng, 2) * 500);
     Customer once = key;
-    once.bill().count(Tokens::whole(make_calls(key, rng)), Counting::kCharge);
+    once.bill().count(Tokens::whole(make_calls(key, rng, seed % 2 == 0)), Counting::kCharge);
+    if (key.age != once.age) {
+      once.begin_window();
+    }
+    REQUIRE(key.counter.previous == once.counter.previous);
+    REQUIRE(key.counter.purse->previous == once.counter.purse->previous);
     REQUIRE(key.counter.used == once.counter.used);
     REQUIRE(key.counter.purse->drawn == once.counter.purse->drawn);
     REQUIRE(key.counter.purse->room({}) == once.counter.purse->room({}));

@@ -335,6 +335,7 @@ class WindowUsageCommand final : public AdminCommand {
         row.purse.previous_advanced = row.purse.calls.previous_open = {};
         row.purse.calls.previous_uncharged = {};
       }
+      row.purse.ended = {};
       const bool has_use = row.use.used + row.use.before > Tokens{} || row.purse != bucket::Purse();
       if (!view_.per_key || (has_use && (!end || row.use.key < *end) && is_visible(row.use))) {
         const bucket::OpenUse& calls = row.purse.calls;

@@ -105,8 +105,8 @@ std::optional<SettleReply> DecisionClient::report(const SettleRequest& request, 
   if (report.age > Reservations::kWindow) {
     return answer(SettleVerdict::kConflict);
   }
-  if (source_of(spec) != Source::kStrict && (!report.uncharged || used == Tokens{})) {
-    return answer(report.uncharged ? SettleVerdict::kSettled : SettleVerdict::kConflict);
+  if (source_of(spec) != Source::kStrict && report.uncharged && used == Tokens{}) {
+    return answer(SettleVerdict::kSettled);
   }
   call.charge = true;  // so it passes no ban, takes no slot, and is never called off
   PendingDecision pending = pending_for({.spec = spec, .keys = served->keys, .request = call}, now);
@@ -127,6 +127,11 @@ void DecisionClient::finish_settlement(const PendingDecision& pending, const Dec
     // The use of an exempt key may have found no leader.
     const bool is_lost = pending.is(State::kCounting);
     reply.verdict = is_lost ? SettleVerdict::kNoWay : verdict_of_report(decision.verdict);
+    const bool is_in_error = decision.source != Source::kStrict && !decision.exempt &&
+                             !pending.request.report->value_or(UseReport()).uncharged;
+    if (reply.verdict == SettleVerdict::kSettled && is_in_error) {
+      reply.verdict = SettleVerdict::kConflict;
+    }
   } else {
     reply.overdraft = decision.overdraft.value_or(reply.overdraft);
   }

@@ -119,19 +119,22 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
   return true;
 }
 
-// Nothing here knows whether the call was counted, so only its client can say that it was not.
+// Nothing here knows whether the call was counted. Unless its client does, it adds to the error.
 bool OwnedCounters::report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next,
                            Instant now, DecisionReply& reply) {
   const auto& [table, policy, take, ticket] = ask;
-  reply.verdict = Verdict::kNever;
-  if (!take.report->uncharged ||
-      (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged_of(table)))) {
+  if (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged_of(table))) {
+    reply.verdict = Verdict::kNever;
     return true;
   }
   UseReport dated = *take.report;
   dated.window = window_before(table, take.key, dated.age, now);
-  quota_key(table, policy, take.key, next)
-      .count_reported(reservations_, take.cost, dated, take.only_counts);
+  const QuotaKey key = quota_key(table, policy, take.key, next);
+  if (dated.uncharged) {
+    key.count_reported(reservations_, take.cost, dated, take.only_counts);
+  } else {
+    key.doubt_reported(reservations_, take.cost, dated);
+  }
   next.group = CounterTables::group_of(policy.name);
   reply.verdict = Verdict::kAdmitted;
   reply.remaining = std::max(Tokens{}, next.left(policy, table.head.age_of(next)));

@@ -24,9 +24,10 @@ void StrictCalls::change_counter(const LedgerId& id, std::string_view text, cons
   }
   bucket::Counter counter = strict_.counter_to_change(*table, id.key, shard_);
   const Tokens used = counter.used;
+  const bool was_blank = counter.is_blank();
   const bucket::LimitSpec& policy = shard_.catalog.policy_of(id.limit, id.key, text)->spec;
   change(QuotaKey{table->head, policy, id.key, counter, kCallsVersion, strict_.bug()});
-  if (counter.group == 0 && counter.used > used) {
+  if (counter.group == 0 && (counter.used > used || (was_blank && !counter.is_blank()))) {
     counter.group = CounterTables::group_of(policy.name);
   }
   shard_.counters.count(id.limit, id.key, counter, text, shard_.wall_ms);
@@ -237,8 +238,7 @@ void StrictCalls::report(const StrictTake& take, const bucket::LimitSpec& policy
     change_counter(take.ledger, take.key_text, [&](const QuotaKey& key) {
       if (is_doubtful) {
         COVERED("a report may be about a forgotten call, and adds to the error");
-        key.bill(strict_.reservations())
-            .doubt(std::max(take.cost, report.used), key.has_ended(report));
+        key.doubt_reported(strict_.reservations(), take.cost, report);
       } else {
         key.count_reported(strict_.reservations(), take.cost, report, take.only_counts);
       }

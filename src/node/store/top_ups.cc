@@ -61,6 +61,7 @@ void apply_top_up(const TopUp& top_up, ClusterVersion version, CounterTables& ta
     return refuse("the key has had " + std::to_string(TopUp::kKeptMax) +
                   " top-ups in 90 days, which is the most: add larger amounts less often");
   }
+  next.counter.keeps_ended = version >= kCallsVersion;
   outcome.topped_up = top_up_counter(next.counter, order);
   next.top_ups.push_back(order);
   if (version >= kTopUpEffectVersion) {

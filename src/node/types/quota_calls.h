@@ -2,6 +2,7 @@
 // (protocol 6.27). The log does this for a strict quota, and the leader for another.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -28,6 +29,11 @@ struct QuotaKey {
   // Counts a reported call that took nothing, and whose estimate was `cost`.
   void count_reported(const Reservations& reservations, Tokens cost, const UseReport& report,
                       bool only_counts) const;
+  // The same for one that may be counted already: it adds to the error.
+  void doubt_reported(const Reservations& reservations, Tokens cost,
+                      const UseReport& report) const {
+    bill(reservations).doubt(std::max(cost, report.used), has_ended(report));
+  }
   [[nodiscard]] bool has_ended(const UseReport& report) const {
     return report.window < table.logged(counter.calendar).present.number;
   }
