@@ -332,6 +332,7 @@ struct Reservation {
   keyText @21 :Data;
   settler @22 :UInt64;
   overdraft @23 :Int64;
+  told @24 :List(UInt64);
 }
 
 # Where to look, as a walk through the records has it.

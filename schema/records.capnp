@@ -169,16 +169,16 @@ struct StrictIdRecord {
   call @7 :UInt64;
   cost @8 :Int64;
   end @9 :CallEnd;  # null: all its fields are zero
+  told @10 :List(UInt64);
 }
 
 struct CallEnd {
   by @0 :By;
-  repeated @1 :Bool;
-  onlyUse @2 :Bool;
-  used @3 :Int64;
-  refunded @4 :Int64;
-  settler @5 :UInt64;
-  age @6 :Int64;
+  onlyUse @1 :Bool;
+  used @2 :Int64;
+  refunded @3 :Int64;
+  settler @4 :UInt64;
+  age @5 :Int64;
 
   enum By {
     nobody @0;
@@ -186,5 +186,6 @@ struct CallEnd {
     settlement @2;
     report @3;
     lapse @4;
+    doubt @5;
   }
 }

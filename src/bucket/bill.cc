@@ -63,7 +63,8 @@ void Bill::notice() {
   counter_.notice_use(policy_, open());
   const Purse& purse = *counter_.purse;
   if (purse.room({}) == Tokens{} &&
-      open() <= purse.drawn.overage + counter_.debt + purse.calls.unpaid) {
+      open() <= purse.drawn.overage + counter_.debt + purse.calls.unpaid &&
+      std::min(purse.calls.previous_open, unsettled_) <= purse.previous.overage) {
     notice_credit();
   }
 }
@@ -71,7 +72,7 @@ void Bill::notice() {
 bool Bill::notice_credit() {
   const Drawn& drawn = counter_.purse->drawn;
   if (!notifies_of_credit(policy_) || counter_.purse->credit_noticed ||
-      drawn.total() == drawn.overage) {
+      drawn.total() + counter_.purse->previous.credit == drawn.overage) {
     return false;
   }
   edit(counter_.purse, [](Purse& purse) {
@@ -182,7 +183,6 @@ void Bill::add_served(Tokens estimate, Tokens actual, bool only_use) {
   const Tokens cost = std::min(estimate, actual);
   count(cost, only_use ? Counting::kOnlyUse : Counting::kTake);
   add_excess(actual - cost, only_use);
-  notice();
 }
 
 void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting counting) {
@@ -190,6 +190,7 @@ void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting cou
     bill.add_served(estimate, actual, counting == Counting::kOnlyUse);
   };
   ended ? in_ended_window(add) : add(*this);
+  notice();
 }
 
 // ---- settling ----
@@ -283,7 +284,11 @@ Bill::Correction Bill::settle(const CounterMark& made, Tokens cost, Tokens actua
   } else if (made.period + 1 == counter_.period && made.epoch == counter_.epoch) {
     CounterMark before_resets = made;
     before_resets.resets = 0;  // nothing is admitted in that window any more
+    const Tokens drawn = counter_.purse->previous.total();
     in_ended_window([&](Bill& bill) { done = bill.correct(before_resets, cost, actual); });
+    // The quota of that window is of no use to the key.
+    done.refunded = std::clamp(drawn - counter_.purse->previous.total(), Tokens{}, done.refunded);
+    notice();
   }
   return done;
 }

@@ -32,7 +32,8 @@ EndedWindow end_of(const Counter& last) {
 // The purse in a later window. `follows`: it is the next one.
 Purse rolled(const Purse& last, bool follows) {
   Purse next{.credit = last.credit,
-             .credit_noticed = last.credit_noticed && last.credit > Tokens{}};
+             .credit_noticed = last.credit_noticed &&
+                               last.credit + (follows ? last.drawn.credit : Tokens{}) > Tokens{}};
   if (follows) {
     next.previous = last.drawn;
     next.previous_advanced = last.advanced;

@@ -49,7 +49,6 @@ void put_call_end(Builder owner, const node::CallEnd& end) {
   if (end != node::CallEnd()) {
     auto to = owner.initEnd();
     to.setBy(static_cast<decltype(to.getBy())>(end.by));
-    to.setRepeated(end.repeated);
     to.setOnlyUse(end.only_use);
     to.setUsed(end.used.micro());
     to.setRefunded(end.refunded.micro());
@@ -60,8 +59,7 @@ void put_call_end(Builder owner, const node::CallEnd& end) {
 template <class Reader>
 node::CallEnd get_call_end(Reader owner, Checks& checks) {
   const auto from = owner.getEnd();
-  return {.by = checks.choice(from.getBy(), node::CallEnd::By::kLapse, "end of a call"),
-          .repeated = from.getRepeated(),
+  return {.by = checks.choice(from.getBy(), node::CallEnd::By::kDoubt, "end of a call"),
           .only_use = from.getOnlyUse(),
           .used = checks.held(from.getUsed()),
           .refunded = checks.held(from.getRefunded()),

@@ -186,6 +186,7 @@ void put(EncodeOptions, Builder to, const node::StrictIdRecord& record) {
   to.setCall(record.call);
   to.setCost(record.cost.micro());
   put_call_end(to, record.end);
+  put_numbers(record.told.numbers, [&](unsigned size) { return to.initTold(size); });
 }
 template <class Reader>
 void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
@@ -198,6 +199,7 @@ void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
   record.call = from.getCall();
   record.cost = checks.held(from.getCost());
   record.end = get_call_end(from, checks);
+  get_numbers(from.getTold(), record.told.numbers, checks);
 }
 
 // ---- buckets that an owner decides ----

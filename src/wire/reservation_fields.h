@@ -31,6 +31,7 @@ void put(EncodeOptions options, Builder to, const node::Reservation& one) {
   put_call(to, one.call);
   put_key_text(to, one.key_text);
   to.setSettler(one.settler);
+  put_numbers(one.told.numbers, [&](unsigned size) { return to.initTold(size); });
   to.setOverdraft(one.overdraft.micro());
 }
 // Whether its amounts fit together is for node::consistent to say.
@@ -58,6 +59,7 @@ void get(Reader from, node::Reservation& one, Checks& checks) {
   one.call = get_call(from);
   one.key_text = to_key_text(from.getKeyText(), checks);
   one.settler = from.getSettler();
+  get_numbers(from.getTold(), one.told.numbers, checks);
   one.overdraft = checks.held(from.getOverdraft());
 }
 

@@ -45,7 +45,7 @@ void get(Reader from, node::SlotSettleReply& message, Checks& checks) {
       .refunded = checks.held(from.getRefunded()),
       .overdraft = checks.held(from.getOverdraft())};
   message.reply.hold = checks.span(from.getHold());
-  message.excess = checks.choice(from.getExcess(), node::Excess::kUnreserved, "excess");
+  message.excess = checks.choice(from.getExcess(), node::Excess::kTaken, "excess");
   get(from.getLedger(), message.ledger, checks);
   message.key_text = to_blob(from.getKeyText());
 }

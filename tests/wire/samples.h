@@ -53,7 +53,7 @@ constexpr auto last(node::Excess) {
   return node::Excess::kTaken;
 }
 constexpr auto last(node::CallEnd::By) {
-  return node::CallEnd::By::kLapse;
+  return node::CallEnd::By::kDoubt;
 }
 constexpr auto last(node::Reason) {
   return node::Reason::kUnavailable;

@@ -426,8 +426,11 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
     decision.verdict = Verdict::kTooManyWaiting;
   }
   decision.decided_by = from == node_.config.id ? NodeId() : from;
-  if (!decision.admitted()) {
-    settle_doubt(pending, decision, now, reply.round.number != 0);
+  // No copy of a closed round is charged, and a call-off would also hit the count of free use.
+  const bool is_closed = reply.round.number != 0;
+  if (!decision.admitted() && !(is_closed && decision.refused() && !pending.slot.is_slot() &&
+                                is_free_use(pending.terms, decision))) {
+    settle_doubt(pending, decision, now, is_closed);
   }
   finish(reply.ticket, std::move(decision), !repeats, now);
 }

@@ -75,7 +75,11 @@ std::optional<Decision> MultiAcquires::begin(std::span<const AcquireRequest> req
     copy.priority = multi.texts.emplace_back(copy.priority);
     copy.id = multi.texts.emplace_back(copy.id);
     copy.slot_name = multi.texts.emplace_back(copy.slot_name);
-    copy.call = multi.texts.emplace_back(copy.call);
+    // A second part with the same name would be taken for a copy of the first.
+    const bool is_twin = std::ranges::any_of(multi.requests, [&](const AcquireRequest& other) {
+      return other.call == copy.call && other.limit == copy.limit && other.key == copy.key;
+    });
+    copy.call = multi.texts.emplace_back(is_twin ? std::string_view() : copy.call);
     const bool here = !served->has_owner;
     multi.ledgers.push_back({.limit = std::string(here ? copy.limit : ""), .key = {}});
     (here ? multi.local : multi.remote).push_back(i);
@@ -182,7 +186,7 @@ void MultiAcquires::give_back_locals(Acquire& multi) {
 void MultiAcquires::give_back(Acquire& multi, Instant now) {
   give_back_locals(multi);
   for (const Acquire::Part& part : multi.parts) {
-    if (part.ours) {
+    if (part.ours || part.call != 0) {
       COVERED("an acquire of several limits gives back what it took elsewhere");
       reservations_.call_off(part.settle, true, now);
       slots_.release(part.settle.id);
@@ -192,6 +196,7 @@ void MultiAcquires::give_back(Acquire& multi, Instant now) {
 }
 
 void MultiAcquires::close(Acquire::Part& part, Instant now) {
+  part.settle.call.number = part.call;
   if (part.is_reserved) {
     reservations_.close(std::move(part.settle), part.cost, part.asked_once, now);
   }
@@ -215,7 +220,7 @@ Decision MultiAcquires::admit(Ticket ticket, Acquire& multi, Instant now) {
       part.settle.holder = 0;
       multi.decisions[i].reservation = reservations_.give_out(
           {.bucket = {}, .request = std::move(part.settle), .reserved = part.cost}, part.call, now);
-    } else if (part.ours && may_expire && part.settle.call.number != 0) {
+    } else if (part.ours && may_expire && part.call != 0) {
       unclosed_.try_emplace(ticket, Unclosed{.admitted = now.slow})
           .first->second.parts.push_back(std::move(part));
     } else if (part.ours) {

@@ -68,9 +68,15 @@ void DecisionClient::charge(const ReservationClient::Overdraft& used, Instant no
   pending.request.shard = used.request.shard;
   pending.request.ledger = used.request.ledger;
   pending.request.key_text = used.request.key_text;
-  pending.request.call = {};
+  pending.request.call = used.lost ? used.request.call : CallName();
+  if (used.lost) {
+    pending.request.id = used.request.id;
+    pending.request.report.set(UseReport{.used = used.reply.overdraft, .age = *used.lost});
+    pending.aged_at = now.slow;
+    pending.terms.shadow = false;
+  }
   // A client that has repeated its id can settle twice, and the excess is still charged once.
-  if (const KeyHash& id = used.request.id; is_clients(id)) {
+  if (const KeyHash& id = used.request.id; is_clients(id) && !used.lost) {
     pending.request.id = {.high = ~id.high, .low = id.low};
   }
   pending.client = node_.outbox.new_ticket();
@@ -112,6 +118,7 @@ std::optional<SettleReply> DecisionClient::report(const SettleRequest& request, 
   PendingDecision pending = pending_for({.spec = spec, .keys = served->keys, .request = call}, now);
   pending.request.report.set(
       UseReport{.used = used, .age = report.age, .uncharged = report.uncharged});
+  pending.aged_at = now.slow;
   pending.terms.shadow = false;
   pending.client = node_.outbox.new_ticket();
   pending.settles = {.client = {.node = node_.config.id, .ticket = ticket}};
@@ -123,7 +130,7 @@ void DecisionClient::finish_settlement(const PendingDecision& pending, const Dec
                                        Instant now) {
   const auto used = pending.settles.value_or(ReservationClient::Overdraft());
   SettleReply reply = used.reply;
-  if (pending.request.report) {
+  if (pending.request.report && !used.lost) {
     // The use of an exempt key may have found no leader.
     const bool is_lost = pending.is(State::kCounting);
     reply.verdict = is_lost ? SettleVerdict::kNoWay : verdict_of_report(decision.verdict);
@@ -132,7 +139,7 @@ void DecisionClient::finish_settlement(const PendingDecision& pending, const Dec
     if (reply.verdict == SettleVerdict::kSettled && is_in_error) {
       reply.verdict = SettleVerdict::kConflict;
     }
-  } else {
+  } else if (!used.lost) {
     reply.overdraft = decision.overdraft.value_or(reply.overdraft);
   }
   reservations_.charged(used, reply, now);

@@ -50,6 +50,7 @@ struct PendingDecision {
   std::optional<ReservationClient::Overdraft> settles;  // charges it: nobody else waits
   ReservationId slot = {};                              // the id of the slot that it asks for
   TimePoint attempt_began = {};
+  TimePoint aged_at = {};  // when the age of its report was right
   std::uint64_t attempt_term = 0;
   std::unique_ptr<Decision> told = {};  // what the client will be told
   State state = State::kAsking;
@@ -84,6 +85,10 @@ struct PendingDecision {
     request.attempt_age = term == attempt_term ? Duration(0) : now - attempt_began + Duration(1);
     request.sent =
         dated && !request.charge && !request.only_counts ? now.time_since_epoch() : Duration(0);
+    if (std::optional<UseReport> report = *request.report) {
+      report->age += now - std::exchange(aged_at, now);
+      request.report.set(report);
+    }
     ++unanswered;
     ++misses;
   }

@@ -68,9 +68,23 @@ ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t
     }
     return give_out(std::move(given), now);
   }
-  return reservation_id({.shard = given.request->shard,
-                         .id = given.request->id,
-                         .name = {.number = call, .user = given.request->call.user}},
+  const SettlementRequest& request = *given.request;
+  const ServedLimit* const served = limits_.find(request.ledger.limit);
+  if (served != nullptr && served->config.spec.mode != bucket::Mode::kStrict &&
+      kept_
+          .try_emplace(request.id, now.slow, Kept{request.ledger, request.key_text, given.reserved})
+          .second) {
+    kept_by_age_.emplace(now.slow, request.id);
+  }
+  while (!kept_by_age_.empty() &&
+         (kept_.size() > kReservations ||
+          kept_by_age_.begin()->first + Reservations::kWindow < now.slow)) {
+    kept_.erase(kept_by_age_.extract(kept_by_age_.begin()).value().second);
+  }
+  return reservation_id({.shard = request.shard,
+                         .id = request.id,
+                         .name = {.number = call, .user = request.call.user},
+                         .of_repeat = call != request.call.number},
                         wall_clock_.ms_at(now));
 }
 
@@ -214,7 +228,8 @@ std::optional<SettleReply> ReservationClient::settle_kept(const ReservationId& i
                      .id = call->id,
                      .actual = actual,
                      .call = call->name,
-                     .settler = before ? before.mapped() : node_.outbox.new_ticket()},
+                     .settler = (before ? before.mapped() / 2 : node_.outbox.new_ticket()) * 2 +
+                                (call->of_repeat ? 1 : 0)},
          .forwarded = {},
          .client = {.node = node_.config.id, .ticket = ticket},
          .counted = false,
@@ -225,9 +240,27 @@ std::optional<SettleReply> ReservationClient::settle_kept(const ReservationId& i
 }
 
 // A call that its owner does not know has expired, or was lost in a crash and stays as it was.
-SettleReply ReservationClient::reply_to_kept(const Settlement& settlement, const Settled& settled) {
+void ReservationClient::finish_kept(const Settlement& settlement, const Settled& settled,
+                                    Instant now) {
+  const auto given = kept_.extract(settlement.request.id);
+  if (given) {
+    kept_by_age_.erase({given.mapped().first, given.key()});
+  }
   if (settled.conflict || (settled.unknown && settlement.expired)) {
-    return {.verdict = SettleVerdict::kConflict};
+    return answer(settlement.client, {.verdict = SettleVerdict::kConflict}, now);
+  }
+  if (settled.unknown && given) {
+    const auto& [since, call] = given.mapped();
+    Overdraft excess{.request = settlement.request,
+                     .client = settlement.client,
+                     .reply = {.verdict = SettleVerdict::kSettled,
+                               .overdraft = settlement.request.actual - call.reserved},
+                     .lost = now.slow - since};
+    excess.request.ledger = call.ledger;
+    excess.request.key_text = call.key_text;
+    if (excess.reply.overdraft > Tokens{} && limits_.find(call.ledger.limit) != nullptr) {
+      return charge_(excess, now);
+    }
   }
   SettleReply reply{.verdict = SettleVerdict::kSettled,
                     .refunded = settled.refunded,
@@ -237,7 +270,7 @@ SettleReply ReservationClient::reply_to_kept(const Settlement& settlement, const
     served->admitted -= std::min(served->admitted, settled.refunded);
   }
   note_uncharged(served, reply);
-  return reply;
+  answer(settlement.client, reply, now);
 }
 
 // ---- what other nodes gave out ----
@@ -391,7 +424,7 @@ void ReservationClient::finish(const Settlement& settlement, const Settled& sett
     return;
   }
   if (settlement.request.settler != 0) {
-    return answer(settlement.client, reply_to_kept(settlement, settled), now);
+    return finish_kept(settlement, settled, now);
   }
   const Tokens over = settlement.request.actual - settlement.reserved;
   SettleReply reply{.verdict = SettleVerdict::kConflict};

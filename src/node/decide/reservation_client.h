@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -79,6 +80,9 @@ class ReservationClient {
     Requester client;
     std::uint64_t number = 0;  // of the reservation
     SettleReply reply;
+    // The age of a kept call that its owner has lost. An earlier settlement may have charged the
+    // excess, so it only adds to the bill's error.
+    std::optional<Duration> lost = {};
   };
   using Charge = std::function<void(const Overdraft&, Instant)>;
   void on_overdraft(Charge charge) { charge_ = std::move(charge); }
@@ -148,7 +152,7 @@ class ReservationClient {
                                      bucket::Outcome outcome, Ticket ticket, Instant now);
   std::optional<SettleReply> settle_kept(const ReservationId& id, Tokens actual, Ticket ticket,
                                          Instant now);
-  [[nodiscard]] SettleReply reply_to_kept(const Settlement& settlement, const Settled& settled);
+  void finish_kept(const Settlement& settlement, const Settled& settled, Instant now);
   Ticket begin(Settlement settlement, Instant now);
   void ask(Settlement& settlement, Instant now);
   void finish(const Settlement& settlement, const Settled& settled, Instant now);
@@ -164,6 +168,14 @@ class ReservationClient {
   base::Schedule<Ticket> due_;
   TimePoint closes_due_ = base::kNever;  // when deferred closes leave at the latest
   RecentAnswers<ForwardedSettleReply> told_to_others_;
+  // The kept calls that were given out here and that a crash of their owner would lose.
+  struct Kept {
+    LedgerId ledger;
+    std::string key_text;
+    Tokens reserved;
+  };
+  std::map<KeyHash, std::pair<TimePoint, Kept>> kept_;
+  std::set<std::pair<TimePoint, KeyHash>> kept_by_age_;
   // The `settler` of each kept call whose client was told to settle again.
   std::map<KeyHash, std::uint64_t> unanswered_;
   WallClock wall_clock_;

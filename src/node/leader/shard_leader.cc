@@ -391,8 +391,8 @@ void ShardLeader::on(NodeId from, const SettlementRequest& request, Instant now)
   if (const auto call =
           open == nullptr ? context_.store.request_ids().find(request.id) : std::nullopt) {
     return send(from, SettlementReply{.ticket = request.ticket,
-                                      .settled = StrictCalls::settled_before(*call, request.call,
-                                                                             request.settler)});
+                                      .settled = StrictCalls::settled_before(
+                                          *call, request.call, request.actual, request.settler)});
   }
   SettlementRequest addressed = request;
   addressed.ledger = open != nullptr ? open->bucket : LedgerId();

@@ -235,7 +235,9 @@ std::optional<DecisionReply> OwnedBuckets::decide(const KeyRequest& take, Instan
     tell_window();
     reply.remaining = made->remaining;
     reply.call = made->call.number;
-    const bool was_admitted = made->reserved > Tokens{} || reply.call != 0;
+    // A client may have used its name again.
+    const bool was_admitted =
+        reply.call != 0 ? !made->settled && take.cost <= made->reserved : made->reserved > Tokens{};
     reply.verdict = was_admitted ? Verdict::kAdmitted : Verdict::kRefused;
     return !was_admitted || counters_.confirm(ask, now);
   }

@@ -7,6 +7,19 @@
 #include "base/coverage.h"
 
 namespace brigade::node {
+namespace {
+
+constexpr std::uint64_t kHoleMark = 0x686f'6c65'686f'6c65;
+
+bool is_hole(const KeyHash& id) {
+  return id.low == kHoleMark;
+}
+
+}  // namespace
+
+ShardTime RequestIds::applied(const KeyHash& id) const {
+  return is_hole(id) ? ShardTime(static_cast<std::int64_t>(id.high)) : ids_.find(id)->applied;
+}
 
 std::optional<StrictIdRecord> RequestIds::find(const KeyHash& id) const {
   const Effect* const effect = ids_.find(id);
@@ -25,15 +38,18 @@ std::optional<StrictIdRecord> RequestIds::find(const KeyHash& id) const {
     record.refused = details->refused;
     record.overdraft = details->overdraft;
     record.drawn = details->drawn;
+    record.told = details->told;
   }
   return record;
 }
 
 void RequestIds::note_details(const StrictIdRecord& record) {
-  if (record.refused || record.overdraft > Tokens{} || record.drawn != bucket::Drawn()) {
-    details_.insert(
-        record.id,
-        {.refused = record.refused, .overdraft = record.overdraft, .drawn = record.drawn});
+  if (record.refused || record.overdraft > Tokens{} || record.drawn != bucket::Drawn() ||
+      !record.told.numbers.empty()) {
+    details_.insert(record.id, {.refused = record.refused,
+                                .overdraft = record.overdraft,
+                                .drawn = record.drawn,
+                                .told = record.told});
   }
   if (record.end != CallEnd()) {
     ends_.insert(record.id, record.end);
@@ -98,7 +114,9 @@ void RequestIds::erase(const KeyHash& id) {
   sort(line);
   const auto from = std::ranges::lower_bound(line.oldest_first, applied(id), {},
                                              [&](const KeyHash& one) { return applied(one); });
-  line.oldest_first.erase(std::find(from, line.oldest_first.end(), id));
+  *std::find(from, line.oldest_first.end(), id) = {
+      .high = static_cast<std::uint64_t>(applied(id).count()), .low = kHoleMark};
+  ++line.holes;
   ids_.erase(id);
   erase_details(id);
 }
@@ -109,8 +127,13 @@ std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most
     sort(line);
     std::deque<KeyHash>& ids = line.oldest_first;
     while (!ids.empty() && old.size() < most) {
+      if (is_hole(ids.front())) {
+        ids.pop_front();
+        --line.holes;
+        continue;
+      }
       const ShardTime oldest = applied(ids.front());
-      const bool too_many = ids.size() > line.most;
+      const bool too_many = ids.size() - line.holes > line.most;
       if (oldest + kWindow >= now && !too_many) {
         break;
       }
@@ -119,11 +142,14 @@ std::vector<StrictIdRecord> RequestIds::take_old(ShardTime now, std::size_t most
       }
       // All of one stamp together: which of them was first, replicas that began with a snapshot do
       // not know.
-      while (!ids.empty() && applied(ids.front()) == oldest) {
+      for (; !ids.empty() && applied(ids.front()) == oldest; ids.pop_front()) {
+        if (is_hole(ids.front())) {
+          --line.holes;
+          continue;
+        }
         old.push_back(*find(ids.front()));
         ids_.erase(ids.front());
         erase_details(ids.front());
-        ids.pop_front();
       }
     }
   }
@@ -146,7 +172,8 @@ std::size_t RequestIds::memory() const {
 }
 
 void RequestIds::check_invariants() const {
-  BRIGADE_CHECK(ids_.size() == lines_[0].oldest_first.size() + lines_[1].oldest_first.size());
+  BRIGADE_CHECK(ids_.size() + lines_[0].holes + lines_[1].holes ==
+                lines_[0].oldest_first.size() + lines_[1].oldest_first.size());
 }
 
 }  // namespace brigade::node

@@ -40,7 +40,7 @@ class RequestIds {
   void replace(const StrictIdRecord& record);
   // The same with an equal `applied`, which is quicker.
   void update(const StrictIdRecord& record);
-  // Quick for an id that is recent. Requires: it is known.
+  // Requires: it is known.
   void erase(const KeyHash& id);
   // Takes out ids that are too old now, or too many; about `most` of them, the others stay until
   // the next time.
@@ -70,15 +70,18 @@ class RequestIds {
     bool refused = false;
     Tokens overdraft;
     bucket::Drawn drawn;
+    ToldRequests told;
   };
   struct Line {
     std::size_t most;
     std::deque<KeyHash> oldest_first;
     bool sorted = true;
+    std::size_t holes = 0;  // places of erased ids, which keep only their time
   };
 
   [[nodiscard]] Line& line_of(const KeyHash& id) { return lines_.at(is_clients(id) ? 1 : 0); }
-  [[nodiscard]] ShardTime applied(const KeyHash& id) const { return ids_.find(id)->applied; }
+  // Of an id in a line, or of a hole.
+  [[nodiscard]] ShardTime applied(const KeyHash& id) const;
   void sort(Line& line) const;
   void note_details(const StrictIdRecord& record);
   void erase_details(const KeyHash& id);

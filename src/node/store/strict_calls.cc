@@ -11,7 +11,7 @@ namespace {
 
 using By = CallEnd::By;
 
-// A report must come so long before its call's record would be too old.
+// A report may have been under way for so long, which its age leaves out.
 constexpr base::Duration kReportMargin = base::seconds(5);
 
 }  // namespace
@@ -35,18 +35,34 @@ void StrictCalls::change_counter(const LedgerId& id, std::string_view text, cons
 
 // ---- acquires ----
 
-std::optional<StrictAnswer> StrictCalls::repeat(const StrictTake& take) {
-  const Reservation* const open = strict_.reservations().find(take.id);
-  std::optional<StrictIdRecord> call = strict_.ids().find(take.id);
-  if (open != nullptr) {
-    call = {.remaining = open->remaining, .call = open->call.number, .cost = open->reserved};
+std::optional<StrictIdRecord> StrictCalls::find(const KeyHash& id) const {
+  const Reservation* const open = strict_.reservations().find(id);
+  if (open == nullptr) {
+    return strict_.ids().find(id);
   }
+  return StrictIdRecord{.id = id,
+                        .remaining = open->remaining,
+                        .call = open->call.number,
+                        .cost = open->reserved,
+                        .told = open->told};
+}
+
+void StrictCalls::note_told(const StrictIdRecord& call) {
+  if (strict_.reservations().find(call.id) != nullptr) {
+    strict_.reservations().set_told(call.id, call.told);
+  } else if (call.end.by == By::kNobody) {
+    strict_.put(call);
+  }
+}
+
+std::optional<StrictAnswer> StrictCalls::repeat(const StrictTake& take) {
+  std::optional<StrictIdRecord> call = find(take.id);
   if (!call || call->call == 0) {
     return std::nullopt;
   }
   const bool own = call->call == take.call.number;
   const bool is_void = call->end.is_void() && strict_.bug() != Bug::kRefundedIdFree;
-  if (own && (is_void || call->end.by == By::kReport)) {
+  if (own && (is_void || call->end.is_reported())) {
     COVERED("a request comes after its call has ended, and takes nothing");
     return StrictAnswer{.applied = Applied::kDone};
   }
@@ -57,10 +73,9 @@ std::optional<StrictAnswer> StrictCalls::repeat(const StrictTake& take) {
   if (take.cost > call->cost) {
     return StrictAnswer{.applied = Applied::kDuplicate, .costlier = true};
   }
-  if (!own && open != nullptr) {
-    strict_.reservations().repeat(take.id, take.holder);
-  } else if (!own && call->end.by == By::kNobody && !std::exchange(call->end.repeated, true)) {
-    strict_.put(*call);
+  if (!own) {
+    call->told.add(call->call, take.call.number);
+    note_told(*call);
   }
   return StrictAnswer{.applied = own ? Applied::kDone : Applied::kDuplicate,
                       .admitted = call->remaining >= Tokens{} && !call->refused,
@@ -105,9 +120,8 @@ Settled StrictCalls::finish(const KeyHash& id, CallEnd end) {
   call.end.refunded = told.refunded;
   if (end.by == By::kNobody) {  // a report may yet correct it
     call.drawn = open.counted.drawn;
-    call.end = {.repeated = open.repeated,
-                .only_use = open.counted.only_use,
-                .age = shard_.now - open.since};
+    call.end = {.only_use = open.counted.only_use, .age = shard_.now - open.since};
+    call.told = open.told;
   }
   strict_.put(call);
   return told;
@@ -128,14 +142,30 @@ Tokens StrictCalls::correct(StrictIdRecord call, const LedgerId& ledger, std::st
     }
   });
   call.drawn = {};
+  call.told = {};
   call.end = end;
   strict_.put(call);
   return end.refunded;
 }
 
-Settled StrictCalls::settled_before(const StrictIdRecord& call, const CallName& name,
+Settled StrictCalls::withdraw(StrictIdRecord call, std::uint64_t number, const LedgerId& ledger,
+                              By by) {
+  if (!call.told.withdraw(call.call, number)) {
+    COVERED("others were told that this id is admitted: it stays charged");
+    note_told(call);
+    return {};
+  }
+  return strict_.reservations().find(call.id) != nullptr
+             ? finish(call.id, {.by = by})
+             : Settled{.refunded = correct(call, ledger, {}, {.by = by})};
+}
+
+Settled StrictCalls::settled_before(const StrictIdRecord& call, const CallName& name, Tokens actual,
                                     std::uint64_t settler) {
-  if (call.call != name.number || call.end.settler != settler) {
+  // The first request and a repeat may each settle their reservation, with one cost.
+  const bool agrees = call.end.by == By::kSettlement && (call.end.settler ^ settler) % 2 != 0 &&
+                      call.end.used == actual;
+  if (call.call != name.number || (call.end.settler != settler && !agrees)) {
     return {.conflict = true};
   }
   COVERED("a settlement is repeated");
@@ -143,91 +173,81 @@ Settled StrictCalls::settled_before(const StrictIdRecord& call, const CallName& 
 }
 
 std::optional<Settled> StrictCalls::settle(const StrictSettle& settle) {
+  if (settle.call.number == 0 && strict_.call_of(settle.id) == 0) {
+    return std::nullopt;
+  }
   const Reservation* const open = strict_.reservations().find(settle.id);
-  const auto call = open == nullptr ? strict_.ids().find(settle.id) : std::nullopt;
+  const std::optional<StrictIdRecord> call = find(settle.id);
   if (settle.settler != 0) {
     if (open != nullptr && open->call == settle.call) {
       return finish(settle.id,
                     {.by = By::kSettlement, .used = settle.actual, .settler = settle.settler});
     }
-    return call ? settled_before(*call, settle.call, settle.settler)
-                : Settled{.conflict = open != nullptr, .unknown = open == nullptr};
+    return call ? settled_before(*call, settle.call, settle.actual, settle.settler)
+                : Settled{.unknown = true};
   }
-  const std::uint64_t number = open != nullptr ? open->call.number : call ? call->call : 0;
-  const bool is_known = open != nullptr || call;
-  if (settle.call.number == 0 || (is_known && number == 0) ||
-      shard_.counters.counting(settle.ledger.limit) == nullptr) {
-    return number == 0 ? std::nullopt : std::optional(Settled());
+  const bool is_quota = shard_.counters.counting(settle.ledger.limit) != nullptr;
+  if (call ? call->call == 0 : !is_quota) {
+    return std::nullopt;
   }
-  const bool own = number == settle.call.number;
-  if (settle.actual > Tokens{}) {  // its node closes it
+  const bool own = call && call->call == settle.call.number;
+  if (settle.call.number == 0 || !is_quota || settle.actual > Tokens{}) {  // its node closes it
     return own && open != nullptr ? finish(settle.id, {.used = open->reserved}) : Settled();
   }
-  if (!is_known || (!own && call && call->end.is_void())) {
+  if (!call || (!own && call->end.is_void())) {
     strict_.put(
         {.id = settle.id, .applied = shard_.now, .call = settle.call.number, .end = {By::kNode}});
     return Settled();
   }
-  const bool may_refund = open != nullptr ? !open->repeated
-                          : call->end.by == By::kReport
-                              ? strict_.bug() == Bug::kReportCalledOff
-                              : call->end.by == By::kNobody && !call->end.repeated;
-  if (!own || !may_refund) {
-    COVERED("others were told that this id is admitted: it stays charged");
-    return Settled();
-  }
-  return open != nullptr
-             ? finish(settle.id, {.by = By::kNode})
-             : Settled{.refunded = correct(*call, settle.ledger, {}, {.by = By::kNode})};
+  const bool may_refund = call->end.by == By::kNobody ||
+                          (call->end.by == By::kReport && strict_.bug() == Bug::kReportCalledOff);
+  return may_refund ? withdraw(*call, settle.call.number, settle.ledger, By::kNode) : Settled();
 }
 
 // ---- reports ----
 
-// Returns false unless the report is about a call that is billed, or has ended for good.
+// Returns false unless the report is about a call that is billed, or was reported before.
 bool StrictCalls::report_known(const StrictTake& take, StrictAnswer& answer) {
-  const CallEnd end{.by = By::kReport, .used = take.report->used};
-  const bool was_served = end.used > Tokens{};
-  if (const Reservation* const open = strict_.reservations().find(take.id)) {
-    const bool own = open->call.number == take.call.number;
-    answer.admitted = open->call.number != 0;
-    if (answer.admitted && (was_served || (own && !open->repeated))) {
-      COVERED("a report settles the reservation of its call");
-      finish(take.id, end);
-    }
-    return answer.admitted;
-  }
-  auto call = strict_.ids().find(take.id);
+  const CallEnd end{.by = By::kReport, .used = take.report.value_or(UseReport()).used};
+  std::optional<StrictIdRecord> call = find(take.id);
+  const bool is_open = strict_.reservations().find(take.id) != nullptr;
   const bool own = call && call->call == take.call.number;
-  if (!call || call->call == 0 || (call->end.is_void() && (!own || call->end.by == By::kNode)) ||
-      strict_.bug() == Bug::kReportRepeated) {
+  if (!call || call->call == 0 || (call->end.is_void() && !(own && call->end.is_reported())) ||
+      (strict_.bug() == Bug::kReportRepeated && !is_open)) {
     return false;
   }
-  answer.admitted = !call->refused;
+  answer.admitted = call->end.by != By::kDoubt;
   if (call->end.by != By::kNobody) {
     return true;
   }
-  if (own && (was_served || !call->end.repeated)) {
-    COVERED("a report corrects the cost of its call");
+  COVERED("a report corrects the cost of its call");
+  if (end.used == Tokens{}) {
+    withdraw(*call, take.call.number, take.ledger, By::kReport);
+  } else if (is_open) {
+    finish(take.id, end);
+  } else if (own) {
     correct(*call, take.ledger, take.key_text, end);
-  } else if (was_served && !std::exchange(call->end.repeated, true)) {
-    strict_.put(*call);
+  } else {
+    call->told.add(call->call, take.call.number);
+    note_told(*call);
   }
   return true;
 }
 
 void StrictCalls::report(const StrictTake& take, const bucket::LimitSpec& policy,
                          StrictAnswer& answer) {
-  const UseReport& report = *take.report;
+  const UseReport report = take.report.value_or(UseReport());
   if (report_known(take, answer)) {
     return;
   }
-  const auto before = strict_.ids().find(take.id);
-  const bool is_older =
-      strict_.reservations().find(take.id) != nullptr || (before && before->call == 0);
+  const std::optional<StrictIdRecord> before = find(take.id);
+  const bool is_older = before && before->call == 0;
+  const bool was_refunded = before && before->cost > Tokens{};  // and not called off unseen
   const ShardTime forgotten = std::max(shard_.calls_forgotten, strict_.forgotten());
-  const bool may_be_forgotten = report.age + kReportMargin > RequestIds::kWindow ||
-                                (forgotten > ShardTime{0} && shard_.now - report.age <= forgotten);
-  const bool is_doubtful = is_older || (!before && may_be_forgotten && !report.uncharged);
+  const base::Duration age = report.age + kReportMargin;
+  const bool may_be_forgotten =
+      age > RequestIds::kWindow || (forgotten > ShardTime{0} && shard_.now - age <= forgotten);
+  const bool is_doubtful = is_older || (!was_refunded && may_be_forgotten && !report.uncharged);
   if (is_doubtful || report.used > Tokens{}) {
     const CounterTables::Table& table = *shard_.counters.counting(take.ledger.limit);
     if (!has_place(take, policy, strict_.counter_to_change(table, take.ledger.key, shard_),
@@ -248,10 +268,9 @@ void StrictCalls::report(const StrictTake& take, const bucket::LimitSpec& policy
   if (!is_older) {
     strict_.put({.id = take.id,
                  .applied = shard_.now,
-                 .refused = is_doubtful && report.used > Tokens{},
                  .call = take.call.number,
                  .cost = take.cost,
-                 .end = {.by = By::kReport, .used = report.used}});
+                 .end = {.by = is_doubtful ? By::kDoubt : By::kReport, .used = report.used}});
   }
 }
 

@@ -28,12 +28,18 @@ class StrictCalls {
 
   // What a settlement is told of a call that has ended, or whose id another call has now.
   [[nodiscard]] static Settled settled_before(const StrictIdRecord& call, const CallName& name,
-                                              std::uint64_t settler);
+                                              Tokens actual, std::uint64_t settler);
 
  private:
   // Lets `change` work on the key's counter, and stores that.
   template <class Change>
   void change_counter(const LedgerId& id, std::string_view text, const Change& change);
+  // The record of a call, also if that is open.
+  [[nodiscard]] std::optional<StrictIdRecord> find(const KeyHash& id) const;
+  void note_told(const StrictIdRecord& call);
+  // The request with this number was not served. Refunds the call unless another one may have been.
+  Settled withdraw(StrictIdRecord call, std::uint64_t number, const LedgerId& ledger,
+                   CallEnd::By by);
   Settled finish(const KeyHash& id, CallEnd end);
   Tokens correct(StrictIdRecord call, const LedgerId& ledger, std::string_view text, CallEnd end);
   bool report_known(const StrictTake& take, StrictAnswer& answer);

@@ -1,8 +1,10 @@
 // How requests, settlements and reports name one call of a quota (protocol 6.27).
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <vector>
 
 #include "base/time.h"
 #include "base/tokens.h"
@@ -26,6 +28,30 @@ struct CallName {
   friend bool operator==(const CallName&, const CallName&) = default;
 };
 
+// The requests that were told of a call's admission and have not withdrawn, if its id was repeated.
+struct ToldRequests {
+  static constexpr std::size_t kMost = 8;  // beyond that, the call stays charged
+
+  std::vector<std::uint64_t> numbers = {};
+  friend bool operator==(const ToldRequests&, const ToldRequests&) = default;
+
+  // `first` is the number of the call's own request.
+  void add(std::uint64_t first, std::uint64_t number) {
+    if (numbers.empty()) {
+      numbers.push_back(first);
+    }
+    if (std::ranges::find(numbers, number) == numbers.end() && numbers.size() <= kMost) {
+      numbers.push_back(number);
+    }
+  }
+  // Returns whether it was the last one, so that the call is to be refunded.
+  bool withdraw(std::uint64_t first, std::uint64_t number) {
+    return numbers.empty()
+               ? number == first
+               : numbers.size() <= kMost && std::erase(numbers, number) > 0 && numbers.empty();
+  }
+};
+
 // How a call ended whose id a strict quota remembers.
 struct CallEnd {
   enum class By : std::uint8_t {
@@ -33,10 +59,10 @@ struct CallEnd {
     kNode,        // called off
     kSettlement,  // of a client
     kReport,
-    kLapse  // its reservation was dropped for lack of room
+    kLapse,  // its reservation was dropped for lack of room
+    kDoubt   // as kReport, but it went to the bill's error
   };
   By by = By::kNobody;
-  bool repeated = false;  // another request was told of its admission
   bool only_use = false;  // as in its CounterMark
   base::Tokens used = {};
   base::Tokens refunded = {};
@@ -44,6 +70,7 @@ struct CallEnd {
   base::Duration age{0};      // of the call, when its record was made
   friend bool operator==(const CallEnd&, const CallEnd&) = default;
 
+  [[nodiscard]] bool is_reported() const { return by == By::kReport || by == By::kDoubt; }
   // Nothing is billed for the call, so its id counts anew.
   [[nodiscard]] bool is_void() const { return by != By::kNobody && used == base::Tokens{}; }
 };

@@ -284,7 +284,7 @@ struct SettlementRequest {
   std::optional<Tokens> melted = {};  // set exactly if it is about an advance (D5)
   CallName call = {};
   // Not 0: a client settles the call, and only the owner knows its ledger. Its copies have the same
-  // number, and any other settlement is a conflict.
+  // number, which is odd for the reservation of a repeat.
   std::uint64_t settler = 0;
   bool forgets = false;  // as kClose, but it is answered
 };

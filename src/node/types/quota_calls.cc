@@ -10,9 +10,11 @@
 namespace brigade::node {
 namespace {
 
-// The sequence of an id has the second of its issue, a check sum, and the shard.
+// The sequence of an id has whether it is a repeat's, the second of its issue, a check sum, and the
+// shard.
 constexpr unsigned kSecondShift = 40;
-constexpr std::uint64_t kSecondMask = (std::uint64_t{1} << 22U) - 1;
+constexpr std::uint64_t kSecondMask = (std::uint64_t{1} << 21U) - 1;
+constexpr std::uint64_t kOfRepeat = ReservationId::kKept >> 1U;
 constexpr std::uint64_t kCheckMask = 0xff'ffff'0000;
 constexpr std::uint64_t kShardMask = 0xffff;
 
@@ -103,6 +105,7 @@ ReservationId reservation_id(const KeptCall& call, std::int64_t wall_ms) {
       .sequence = ReservationId::kKept | second_of(wall_ms) << kSecondShift | call.shard.value(),
       .secret = call.name.number,
       .user = call.name.user};
+  id.sequence |= call.of_repeat ? kOfRepeat : 0;
   id.sequence |= check_sum(id);
   return id;
 }
@@ -113,7 +116,8 @@ std::optional<KeptCall> kept_call(const ReservationId& id) {
   }
   return KeptCall{.shard = ShardId(static_cast<std::uint32_t>(id.sequence & kShardMask)),
                   .id = {.high = id.node, .low = id.boot},
-                  .name = {.number = id.secret, .user = id.user}};
+                  .name = {.number = id.secret, .user = id.user},
+                  .of_repeat = (id.sequence & kOfRepeat) != 0};
 }
 
 bool has_expired(const ReservationId& id, std::int64_t wall_ms) {

@@ -47,6 +47,7 @@ struct KeptCall {
   ShardId shard;
   KeyHash id;
   CallName name;
+  bool of_repeat = false;  // it was given to a repeat of the call's id
 };
 [[nodiscard]] ReservationId reservation_id(const KeptCall& call, std::int64_t wall_ms);
 // Nullopt: no node has given this id to `id.user`.

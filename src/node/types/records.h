@@ -81,6 +81,7 @@ struct StrictIdRecord {
   std::uint64_t call = 0;  // CallName::number
   Tokens cost = {};        // that was asked for
   CallEnd end = {};
+  ToldRequests told = {};
   friend bool operator==(const StrictIdRecord&, const StrictIdRecord&) = default;
 };
 // The buckets of a limit that the log knows, but for its keys (logged_buckets.h).

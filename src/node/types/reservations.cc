@@ -182,6 +182,12 @@ void Reservations::mark_settled(Reservation& reservation, Tokens actual, Tokens 
   note(reservation);
 }
 
+void Reservations::set_told(const KeyHash& id, ToldRequests told) {
+  Reservation& one = by_id_.at(id);
+  one.told = std::move(told);
+  note(one);
+}
+
 void Reservations::end(const KeyHash& id, Tokens actual, const Settled& told,
                        std::uint64_t settler) {
   Reservation& one = by_id_.at(id);

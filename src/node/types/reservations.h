@@ -45,7 +45,8 @@ struct Reservation {
   CallName call = {};
   std::string key_text = {};  // if the key's terms or its bill may need it
   std::uint64_t settler = 0;  // as in SettlementRequest
-  Tokens overdraft = {};      // settled: what was used, and taken from nothing
+  ToldRequests told = {};
+  Tokens overdraft = {};  // settled: what was used, and taken from nothing
   friend bool operator==(const Reservation&, const Reservation&) = default;
 };
 // What is read from elsewhere may be senseless.
@@ -136,6 +137,7 @@ class Reservations {
   // The same for a reservation of this limit that `counter` has counted. It corrects the counter.
   Settled settle(const KeyHash& id, Tokens actual, const bucket::LimitSpec& limit,
                  bucket::Counter& counter);
+  void set_told(const KeyHash& id, ToldRequests told);
   // Notes a settlement that the caller has applied to the counter.
   void end(const KeyHash& id, Tokens actual, const Settled& told, std::uint64_t settler);
   // Moves reservations from buckets to the counters that `counter_of` finds for their limits' keys.

@@ -65,6 +65,7 @@ struct Row {
 const std::map<std::string, Row> kRoutes{
     {"POST /v1/acquire", {"/v1/acquire", R"({"limit":"api"})", kDeciders}},
     {"POST /v1/settle", {"/v1/settle", R"({"reservation":"1-2-3-4","cost":1})", kDeciders}},
+    {"POST /v1/used", {"/v1/used", R"({"limit":"api","call":"c","used":1,"age_ms":0})", kDeciders}},
     {"POST /v1/renew", {"/v1/renew", R"({"reservation":"1-2-3-4"})", kDeciders}},
     {"POST /v1/report", {"/v1/report", R"({"limit":"api","outcomes":[]})", kDeciders}},
     {"GET /v1/limits", {"/v1/limits", "", kReaders}},

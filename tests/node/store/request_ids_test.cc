@@ -65,13 +65,30 @@ TEST_CASE("too many ids that nodes made do not push out those of clients") {
   CHECK(all(ids).size() == 6);
 }
 
-TEST_CASE("an id takes 75 bytes at most") {
+TEST_CASE("an id that is erased and used again is as young as its new record") {
+  RequestIds ids({.of_clients = 2, .of_nodes = 2});
+  const auto add = [&](std::uint64_t id, std::int64_t at) {
+    CHECK(ids.add({.id = {id, 0}, .applied = ShardTime(at), .remaining = {}}));
+  };
+  add(1, 1);
+  add(2, 2);
+  ids.erase({1, 0});
+  add(1, 3);
+  CHECK(ids.take_old(ShardTime(4)).empty());
+  add(3, 4);
+  const auto old = ids.take_old(ShardTime(5));
+  REQUIRE(old.size() == 1);
+  CHECK(old.front().id == KeyHash{2, 0});
+  ids.check_invariants();
+}
+
+TEST_CASE("an id takes 100 bytes at most") {
   RequestIds ids;
   base::Prng rng(1);
   for (std::int64_t i = 0; i < 100'000; ++i) {
     ids.add({.id = {rng.next(), rng.next()}, .applied = ShardTime(i), .remaining = {}});
     if (i > 10'000) {
-      REQUIRE(ids.memory() <= ids.count() * 75);
+      REQUIRE(ids.memory() <= ids.count() * 100);
     }
   }
 }

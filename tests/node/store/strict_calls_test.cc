@@ -1,6 +1,7 @@
 // What the log remembers of the calls of a strict quota (protocol 6.27).
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -104,6 +105,35 @@ TEST_CASE("a report decides, in any order with the request, its call-off and its
   }
 }
 
+TEST_CASE("a repeated id is refunded when none of its requests was served") {
+  for (const bool reserve : {false, true}) {
+    Shard shard;
+    const auto as = [&](std::uint64_t number, std::optional<int> used) {
+      StrictTake one = Shard::take(1, reserve && !used);
+      one.call.number = number;
+      if (used) {
+        one.report = {.used = Tokens::whole(*used), .window = kJanuary};
+      }
+      CHECK(shard.run({.takes = {one}}).answers.at(0).admitted);
+      return shard.bill().first;
+    };
+    CHECK(as(1, {}) == 10);
+    CHECK(as(2, {}) == 10);
+    CHECK(as(1, 0) == 10);
+    CHECK(as(1, 0) == 10);
+    CHECK(as(2, 0) == 0);
+    CHECK(as(3, {}) == 10);
+  }
+}
+
+TEST_CASE("a report counts a call that its gateway has settled with nothing") {
+  Shard shard;
+  shard.acquire(1, true);
+  shard.settle(Shard::end(1, 0, 7));
+  CHECK(shard.report(1, 4));
+  CHECK(shard.bill() == std::pair(4, 0));
+}
+
 TEST_CASE("a report corrects a part that its node has closed") {
   Shard shard;
   shard.acquire(1, true);
@@ -129,6 +159,7 @@ TEST_CASE("a report that may be about a forgotten call adds to the error, once")
   CHECK_FALSE(shard.report(3, 10, base::seconds(30)));
   CHECK_FALSE(shard.report(3, 10, base::seconds(30)));
   CHECK(shard.bill() == std::pair(10, 10));
+  shard.now += base::seconds(6);
   CHECK(shard.report(4, 10));
   CHECK(shard.bill() == std::pair(20, 10));
 }
@@ -141,7 +172,7 @@ TEST_CASE("only the copies of a settlement get its answer again") {
   CHECK(shard.settle(of_other_user).conflict);
   CHECK(shard.settle(Shard::end(1, 4, 7)).refunded == Tokens::whole(6));
   CHECK(shard.settle(Shard::end(1, 4, 7)).refunded == Tokens::whole(6));
-  CHECK(shard.settle(Shard::end(1, 4, 8)).conflict);
+  CHECK(shard.settle(Shard::end(1, 4, 9)).conflict);
   CHECK(shard.settle(Shard::end(2, 4, 9)).unknown);
   CHECK(shard.bill() == std::pair(4, 0));
 }
