@@ -10,19 +10,21 @@ import threading
 import time
 import typing
 
+from ._backlog import UNSENT, Attempt
 from ._costs import cost_word, whole_word
+from ._courier import Courier
 from ._keys import key_bytes
 from ._limits import Limits
 from ._outcomes import OVERLOADED
 from ._reports import Reports
-from ._requests import Ask, Charge, Silence
+from ._requests import Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
 
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
 CHARGING = 2.0  # seconds for a cost that was used already
-OLD_NODE = 60.0  # seconds for which a node that rejected the option SLOT, or BRIGADE.ACQUIREALL, is asked without it
+OLD_NODE = 60.0  # seconds for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
 
 
 class RequestError(Exception):
@@ -49,6 +51,8 @@ class Decision:
     # With the option `reasons`: why it was refused, such as "empty", "blocked", "banned" or "too_costly"
     reason: typing.Optional[str] = dataclasses.field(default=None, repr=False)
     reserved: object = dataclasses.field(default=None, repr=False, compare=False)  # the cost of the reservation
+    repeated: bool = dataclasses.field(default=False, repr=False)  # the limit had counted its id before
+    call: typing.Optional[str] = dataclasses.field(default=None, repr=False, compare=False)  # names an undecided call for settle()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,13 +63,13 @@ class Decisions:
     retry_after_ms: int = -1  # the longest wait
     refused_by: typing.Optional[str] = None  # the limit with that wait
     reason: typing.Optional[str] = None
-    results: tuple = ()  # a Decision for each request; none if no node decided
+    results: tuple = ()  # a Decision for each request; none if no node decided and the client refuses
     headers: dict = dataclasses.field(default_factory=dict)  # RateLimit-Policy and RateLimit, as the node writes them
 
 
 @dataclasses.dataclass(frozen=True)
 class Settlement:
-    settled: bool  # False: nothing was reserved, it was settled before, or no node could do it
+    settled: bool  # False: nothing was reserved, it was settled before, or it is left to the backlog
     refunded: int = 0
     overdraft: int = 0
 
@@ -73,7 +77,7 @@ class Settlement:
 class Counts(typing.NamedTuple):
     undecided: int  # decisions that no node took
     failovers: int  # requests that one node did not answer, or could not decide
-    unsettled: int  # reservations that are spent since no node settled them
+    unsettled: int  # settlements, and reports of undecided calls, that no node took
 
 
 class Node:
@@ -87,7 +91,20 @@ class Node:
         self.failed_until = 0.0  # 0: it answered last time
         self.id, self.id_expires = "", 0.0  # kept by Routes
         self.old_until = 0.0  # its release does not know the option SLOT
+        self.unnamed_until = 0.0  # nor CALL
         self.connections = []  # Client: those that wait for a request
+
+    def learn_release(self, attempt, answer):
+        """Returns whether it has rejected an option of the attempt that its release does not know."""
+        if not isinstance(answer, Failure):
+            return False
+        if attempt.names_slot and answer.startswith("ERR unknown option 'SLOT'"):
+            self.old_until = time.monotonic() + OLD_NODE
+        elif not (attempt.is_named and answer.startswith("ERR unknown option 'CALL'")):
+            return False
+        self.unnamed_until = time.monotonic() + OLD_NODE
+        attempt.is_named = False
+        return True
 
     def close(self):
         connections, self.connections = self.connections, []
@@ -102,24 +119,8 @@ class Request(typing.NamedTuple):
     key: bytes = b""
     wait: float = 0.0  # seconds more, for tokens that are still to come
     once: bool = False  # each copy that arrives has its effect
-    cost: object = None  # of an acquire
+    parts: tuple = ()  # of an acquire
     holds: bool = False  # its answer is likely to call for a settlement
-    named: bool = False  # it may take a slot, which gets a name in case the answer is lost
-    buckets: tuple = ()  # of several limits: the limit and the key of each
-
-
-class Part(typing.NamedTuple):
-    """One request of acquire_all()."""
-    limit: object
-    key: bytes
-    cost: object
-    priority: object
-    reserve: bool
-    id: bytes
-
-    @classmethod
-    def of(cls, limit, key=None, cost=1, priority=None, reserve=False, id=None):
-        return cls(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id))
 
 
 class BaseClient:
@@ -148,6 +149,7 @@ class BaseClient:
         self._reason = ["REASON"] if reasons else []
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
+        self._courier = None
         self._told_of_cost = False
         self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
 
@@ -159,7 +161,7 @@ class BaseClient:
     def acquire_all(self, requests, *, wait_ms=0):
         """Either all limits admit their request, or none is charged. Each request is a dict with `limit`, and perhaps `key`,
         `cost`, `priority`, `reserve` and `id`. Returns Decisions."""
-        return self._run(self._acquire_all([Part.of(**request) for request in requests], wait_ms))
+        return self._run(self._acquire_all([_part(**request) for request in requests], wait_ms))
 
     def peek(self, limit, key=None, *, cost=1, priority=None):
         """What acquire() would say; takes nothing. Of a spread limit: whether the asked node has enough without loans."""
@@ -175,7 +177,8 @@ class BaseClient:
 
     def settle(self, decision, cost=None, *, outcome=None):
         """Frees the decision's slot, and gives back what `cost` left of its reservation; None: all was used. `outcome`: "ok",
-        "overload" or "ignore". Does nothing when the decision reserved nothing."""
+        "overload" or "ignore". Does nothing when the decision reserved nothing. The cost of an undecided call is reported in the
+        background, and a settlement that no node takes is repeated there."""
         return self._run(self._settle(decision, cost, outcome))
 
     def renew(self, decision):
@@ -201,9 +204,22 @@ class BaseClient:
     def counts(self):
         return Counts(**self._counts)
 
+    def _own_courier(self):
+        with self._counting:
+            if self._courier is None or self._courier.process != os.getpid():  # the parent goes on with its backlog
+                self._courier = Courier(self._nodes, self._token, self._tls, functools.partial(self._count, "unsettled"))
+            return self._courier
+
+    def _backlog(self):
+        return self._own_courier().backlog()
+
+    def _begin_call(self, decision):
+        with self._backlog() as backlog:
+            backlog.hold(decision.call, time.monotonic())
+
     def _end_call(self, limit, decision, outcome, seconds, cost):
         """Returns the task of an AsyncClient that settles the slot, if there is one."""
-        if decision.reservation is not None:
+        if decision.reservation is not None or decision.call:
             return self._start(self._release(decision, cost, outcome))
         if cost is not None and decision.decided and not self._told_of_cost:
             self._told_of_cost = True
@@ -215,14 +231,13 @@ class BaseClient:
     # Generators: they yield an Ask and are sent the node's answer, or a Silence. _run() does what they ask.
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
-        key = _optional_key(key)
-        words = ["BRIGADE.ACQUIRE", limit, *_options(key, cost, priority, id)]
+        part = _part(limit, key, cost, priority, reserve, id)._replace(charge=charge)
+        words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
-        once = not _optional_key(id)  # a strict limit charges an id once, however often it comes
-        named = once and not charge  # any limit may have got slots since the last call
-        holds = reserve or (named and self._limits.may_have_slots(limit))
-        request = Request(words, timeout, limit, key, wait_ms / 1000, once, 1 if cost is None else cost, holds, named)
+        once = not part.id  # a strict limit charges an id once, however often it comes
+        holds = reserve or (once and not charge and self._limits.may_have_slots(limit))
+        request = Request(words, timeout, limit, part.key, wait_ms / 1000, once, (part,), holds)
         return self._decide(request, _acquired, shows_slot=not (reserve or charge))
 
     def _acquire_all(self, parts, wait_ms):
@@ -235,24 +250,23 @@ class BaseClient:
                 if len(parts) > 1 or not str(error).startswith("unknown command"):
                     raise
                 self._lacks_all_until = time.monotonic() + OLD_NODE
-        limit, key, cost, priority, reserve, id = parts[0]
+        limit, key, cost, priority, reserve, id, _ = parts[0]
         one = yield from self._acquire(limit, key, cost, wait_ms, priority, reserve, id)
         refused_by = limit if one.decided and not one.admitted else None
-        return Decisions(one.decided, one.admitted, one.retry_after_ms, refused_by, one.reason, (one,) * one.decided)
+        return Decisions(one.decided, one.admitted, one.retry_after_ms, refused_by, one.reason, (one,) * (one.decided or one.admitted))
 
     def _decide_all(self, parts, wait_ms):
         words = ["BRIGADE.ACQUIREALL"]
         for part in parts:
             words += [part.limit, *_options(part.key, part.cost, part.priority, part.id), *["RESERVE"] * part.reserve, "AND"]
-        words[-1] = "EACH"  # for WAIT and SLOT
+        words[-1] = "EACH"  # for WAIT, SLOT and CALL
         once = not all(part.id for part in parts)
         holds = any(part.reserve or (once and self._limits.may_have_slots(part.limit)) for part in parts)
         first = next((part for part in parts if part.key), parts[0])  # its owner is asked
-        request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, first.cost, holds, once,
-                          tuple(part[:2] for part in parts))
+        request = Request(words, self._timeout, first.limit, first.key, wait_ms / 1000, once, tuple(parts), holds)
         node, answer = yield from self._ask_owner(request)
         if node is None:
-            return Decisions(False, self.undecided().admitted)
+            return _undecided_all(self.undecided(), answer)
         admitted, retry_after_ms, refused_by, reason, each, policy, state = answer[:7]
         results = tuple(_acquired(one, node.address, part.cost) for one, part in zip(each, parts))
         for part, one in zip(parts, results if admitted else ()):
@@ -276,18 +290,55 @@ class BaseClient:
     def _decide(self, request, read, shows_slot=False):
         node, answer = yield from self._ask_owner(request)
         if node is None:
-            return self.undecided()
-        decision = read(answer, node.address, request.cost)
+            return dataclasses.replace(self.undecided(), call=answer[0]) if answer else self.undecided()
+        decision = read(answer, node.address, request.parts[0].cost if request.parts else None)
         self._learn(request.limit, decision, shows_slot)
         return decision
 
     def _ask_owner(self, request):
+        """The node and its answer. If none answers: None, and the names of the calls that are served."""
         now = time.monotonic()
         owner = self._routes and self._routes.owner(request.limit, request.key, now)
-        node, answer = yield from self._ask(self._in_order(now, owner), request, owner)
-        if node is not None and self._routes:
+        attempts, is_charge = [], bool(request.parts) and request.parts[0].charge
+        try:
+            node, answer = yield from self._ask(self._in_order(now, owner), request, owner, attempts)
+        except BaseException as error:
+            self._give_up(attempts, is_charge and not isinstance(error, RequestError))
+            raise
+        if node is None:
+            if request.parts and self._serves(request):
+                return None, self._give_up(attempts or [self._unsent(request.parts, now)], True)
+            return None, self._give_up(attempts, False)
+        self._give_up(attempts, False)
+        if self._routes:
             self._routes.decided(request.limit)
         return node, answer
+
+    def _serves(self, request):
+        return self._admit_undecided or request.parts[0].charge
+
+    def _unsent(self, parts, now):
+        attempt = Attempt(parts, now, is_named=any(node.unnamed_until <= now for node in self._nodes))
+        attempt.answer = UNSENT
+        return attempt
+
+    def _let_in(self, decision, requests):
+        """For a middleware that serves a request which acquire_all() has rejected."""
+        parts = [_part(**request) for request in requests]
+        return _undecided_all(decision, self._give_up([self._unsent(parts, time.monotonic())], True))
+
+    def _give_up(self, attempts, served):
+        """If the call is served, the last attempt bears its cost, and the names of its calls are returned."""
+        if not attempts:
+            return []
+        with self._backlog() as backlog:
+            names = [backlog.give_up(one, time.monotonic(), served and one is attempts[-1]) for one in attempts]
+        return names[-1] if served else []
+
+    def _hear(self, node, attempt, answer):
+        node.learn_release(attempt, answer)
+        with self._backlog() as backlog:
+            backlog.hear(attempt, answer, time.monotonic())
 
     def _release(self, decision, cost, outcome):
         """Raises nothing: the request is over, and its own result or exception must not be lost."""
@@ -307,6 +358,9 @@ class BaseClient:
                     return
 
     def _settle(self, decision, cost, outcome):
+        if decision.call:
+            with self._backlog() as backlog:
+                backlog.end(decision.call, cost, outcome or "ok", time.monotonic())
         if decision.reservation is None:
             return Settlement(settled=False)
         nodes = sorted(self._nodes, key=lambda node: node.address != decision.node)
@@ -314,22 +368,26 @@ class BaseClient:
         words = ["BRIGADE.SETTLE", decision.reservation] + ([] if cost is None else [cost_word(cost)])
         if outcome is not None or cost is None:
             words += ["OUTCOME", outcome or "ok"]
-        answer = None
+        answer, repeats = None, True
         try:
             _, answer = yield from self._ask(nodes, Request(words, SETTLING))
+            repeats = answer is None
         except RequestError as error:
-            if error.code == "CONFLICT":
-                return Settlement(settled=False)
-            if "no such reservation" not in str(error):
+            repeats = False
+            if "no such reservation" in str(error):
+                self._count("unsettled")
+            elif error.code != "CONFLICT":
                 raise
-        if answer is None:
-            self._count("unsettled")
-            return Settlement(settled=False)
-        return Settlement(True, *answer)
+        finally:
+            if repeats:  # also if the caller was cancelled
+                with self._backlog() as backlog:
+                    backlog.settle(words, time.monotonic())
+        return Settlement(settled=False) if answer is None else Settlement(True, *answer)
 
-    def _ask(self, nodes, request, owner=None):
+    def _ask(self, nodes, request, owner=None, attempts=None):
         """The first node that answers, and its answer. Each but the last may take half of the time that is left, beside
-        what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to."""
+        what the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to.
+        `attempts` gets those of an acquire that may have arrived, but were not decided."""
         left = request.wait + request.timeout
         nodes = list(nodes)
         for i, node in enumerate(nodes):
@@ -338,8 +396,18 @@ class BaseClient:
             begun = time.monotonic()
             # A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
             batch = None if i or request.wait or request.limit is None else (request.limit, node is owner)
-            ask = self._try(node, request, left, i + 1 < len(nodes), batch, begun)
+            attempt = None
+            if request.parts:
+                names_slot = request.once and not request.parts[0].charge  # any limit may have got slots since the last call
+                attempt = Attempt(request.parts, begun, is_named=node.unnamed_until <= begun,
+                                  names_slot=names_slot and node.old_until <= begun)
+                attempts.append(attempt)
+            ask = self._try(node, request, left, i + 1 < len(nodes), batch, attempt)
             answer = yield ask
+            if attempt and isinstance(answer, Failure) and answer.code == "UNCERTAIN":
+                attempt.answer = answer
+            elif attempt and not (isinstance(answer, Silence) and answer.sent):
+                attempts.pop()
             if not isinstance(answer, (Silence, Failure)):
                 node.failed_until = 0.0
                 return node, answer
@@ -351,8 +419,7 @@ class BaseClient:
                     node.failed_until = time.monotonic() + LEFT_ALONE
                 if not silent and answer.moves and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
-            elif answer.startswith("ERR unknown option 'SLOT'") and request.named and ask.words[-2] == "SLOT":
-                node.old_until = time.monotonic() + OLD_NODE
+            elif attempt and node.learn_release(attempt, answer):
                 nodes.insert(i + 1, node)
                 continue
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
@@ -360,23 +427,26 @@ class BaseClient:
             self._count("failovers")
             if request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()
-                may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes) and len(request.buckets) <= 1
+                may_go_on = silent and answer.closed and left > 0 and i + 1 < len(nodes) and len(request.parts) <= 1
                 if not (may_go_on and (yield from self._share_has_crashed(request.limit, node, nodes[i + 1], left / 3))):
                     break
                 left -= min(time.monotonic() - begun, 2 * left / 3)
         return None, None
 
-    def _try(self, node, request, left, has_next, batch, now):
+    def _try(self, node, request, left, has_next, batch, attempt):
+        now = time.monotonic()
         waiting = max(0.0, left - request.timeout)
         patience = (left - waiting) / (2 if has_next else 1)
         words = request.words + ["WAIT", int(waiting * 1000)] if request.wait else request.words
         route = request.limit if self._routes and not node.is_fallback and self._routes.begin_query(request.limit, node, now) else None
-        if not request.once:
-            return Ask(node, words, patience, waiting + patience, request.wait > 0, route, batch)
-        name = os.urandom(12).hex() if request.named and node.old_until <= now else None
-        late = None if request.cost is None else functools.partial(self._give_back, node, request, name)
-        charge = Charge(has_next or node.failed_until > 0, late, request.holds)
-        return Ask(node, words + ["SLOT", name] if name else words, patience, left, request.wait > 0, route, batch, charge)
+        charge = None
+        if attempt:
+            words = words + ["SLOT", attempt.name] * attempt.names_slot + ["CALL", attempt.name] * attempt.is_named
+            charge = Charge(has_next or node.failed_until > 0, functools.partial(self._hear, node, attempt), request.holds,
+                            self._serves(request))
+        elif request.once:
+            charge = Charge(has_next or node.failed_until > 0, None, False, False)
+        return Ask(node, words, patience, left if request.once else waiting + patience, request.wait > 0, route, batch, charge)
 
     def _share_has_crashed(self, limit, node, other, seconds):
         """Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing."""
@@ -387,20 +457,6 @@ class BaseClient:
             return False
         peeked = yield Ask(other, ["BRIGADE.PEEK", limit, "COST", 0], seconds, seconds)
         return isinstance(peeked, list) and peeked[3] == "local"
-
-    def _give_back(self, node, request, name, answer):
-        """Nobody waits for this answer to an acquire, so nobody else would settle what it holds."""
-        if isinstance(answer, list) and len(answer) > 4:
-            nodes = sorted(self._nodes, key=lambda one: one is not node)
-            held = [[one[4], 0, "OUTCOME", "ignore"] for one in (answer[4] if request.buckets else [answer]) if one[4]]
-        elif isinstance(answer, Silence) and name:
-            nodes = sorted(self._nodes, key=lambda one: (one.old_until > time.monotonic(), one is node))
-            held = [["SLOT", name, *bucket] for bucket in request.buckets or [(request.limit, request.key)]]
-        else:
-            return
-        for words in held:
-            with contextlib.suppress(RequestError):  # it holds nothing
-                yield from self._ask(nodes, Request(["BRIGADE.SETTLE", *words], SETTLING))
 
     def _in_order(self, now, owner):
         """The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE, which finds out how they
@@ -419,9 +475,10 @@ class BaseClient:
         if shows_slot and decision.admitted:
             self._limits.note_admission(limit, decision.reservation is not None)
 
-    def _count(self, what):
+    def _count(self, what, number=1):
         with self._counting:
-            self._counts[what] += 1
+            self._counts[what] += number
+            return self._counts[what]
 
 
 def _listed(addresses: str | typing.Iterable[str]) -> typing.Iterable[str]:
@@ -430,6 +487,14 @@ def _listed(addresses: str | typing.Iterable[str]) -> typing.Iterable[str]:
 
 def _optional_key(key):
     return b"" if key is None else key_bytes(key)
+
+
+def _part(limit, key=None, cost=1, priority=None, reserve=False, id=None):
+    return Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id))
+
+
+def _undecided_all(decision, calls):
+    return Decisions(False, decision.admitted, results=tuple(dataclasses.replace(decision, call=call) for call in calls))
 
 
 def _options(key, cost, priority, id=None):
@@ -449,7 +514,7 @@ def _acquired(answer, node, cost):
     admitted, remaining, retry_after_ms, source, reservation = answer[:5]
     reason = answer[7] if len(answer) > 7 else None
     return Decision(True, admitted == 1, remaining, retry_after_ms, -1, source, reservation, node, answer[6:7] == ["report"], reason,
-                    reservation and cost)
+                    reservation and cost, answer[8:9] == [1])
 
 
 def _throttled(answer, node, _cost):

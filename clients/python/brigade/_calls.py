@@ -26,8 +26,8 @@ class Call:
     holds a slot or a reservation used fewer tokens than it asked for."""
 
     def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool,
-                 used: Callable[[], object] | None = None) -> None:
-        self._used = used  # tells the cost when the call ends
+                 used: Callable[[int | None], object] | None = None) -> None:
+        self._used = used  # is given the status, and tells the cost when the call ends
         self.decision = decision
         self.status: int | None = None
         self.outcome: str | None = None
@@ -36,13 +36,15 @@ class Call:
         self._begun = time.monotonic()
         self._ended = False
         self._telling: asyncio.Task[None] | None = None
+        if getattr(decision, "call", None):
+            client._begin_call(decision)
 
     def end(self, error: BaseException | None = None) -> None:
         """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended()."""
         if not self._ended:
             self._ended = True
             seconds = time.monotonic() - self._begun
-            cost = self.cost if self._used is None else self._used()
+            cost = self.cost if self._used is None else self._used(self.status)
             self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost)
 
     async def ended(self, error: BaseException | None = None) -> None:

@@ -23,7 +23,7 @@ SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application 
 class Limit:
     """One limit of a middleware. `key` is given the request and says who is limited, for a limit with `per: key`. `cost` and
     `priority` are values, or such functions; these three may be async. `used` is given the request when its response has
-    ended, and tells the real cost, or None; `cost` is then reserved."""
+    ended, and tells the real cost, or None; `cost` is then reserved. A 3xx or 4xx without a real cost is free."""
     name: str
     key: typing.Any = None
     cost: typing.Any = 1
@@ -66,6 +66,10 @@ class HttpLimit:
             return Decision(decided=True, admitted=False, retry_after_ms=-2)
         return self.client.undecided()
 
+    def _rejected(self, error):
+        decision = self.undecided(error)
+        return _Rejected(getattr(decision, "decided", True), True) if decision.admitted else _as_decisions(decision)
+
     def _judge(self, request, path):
         """For a Client."""
         steps, value = self._steps(request, path), None
@@ -78,7 +82,7 @@ class HttpLimit:
                 try:
                     value = value()
                 except RequestError as error:
-                    value = _as_decisions(self.undecided(error))
+                    value = self._rejected(error)
             elif is_pending(value):
                 value = wait_for(value)
 
@@ -94,7 +98,7 @@ class HttpLimit:
                     value = value()
                     value = await value if is_pending(value) else value
                 except RequestError as error:
-                    value = _as_decisions(self.undecided(error))
+                    value = self._rejected(error)
             elif is_pending(value):
                 value = await value
 
@@ -113,10 +117,12 @@ class HttpLimit:
                            "reserve": limit.used is not None})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
         decisions = (yield from self._decide(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
+        if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
+            decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
             return Verdict(headers, [self._call_of(limit, one, request) for limit, one in zip(self.limits, decisions.results)
-                                     if one.reservation is not None or one.wants_report])
+                                     if one.reservation is not None or one.wants_report or getattr(one, "call", None)])
         if decisions.retry_after_ms >= 0:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
         named = {"Brigade-Limit": decisions.refused_by, "Brigade-Reason": decisions.reason}
@@ -143,14 +149,16 @@ class HttpLimit:
         used = limit.used and functools.partial(self._used, limit, request)
         return Call(self.client, limit.name, decision, outgoing=False, used=used)
 
-    def _used(self, limit, request):
+    def _used(self, limit, request, status):
         """Raises nothing: the slot must be freed, also if a handler that failed has left no cost."""
+        untold = 0 if status is not None and 300 <= status < 500 else None  # the framework may have answered without a handler
         try:
             used = limit.used(request)
-            return None if used is None else _checked(used)
+            return untold if used is None else _checked(used)
         except Exception as error:
-            self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
-            return None
+            if untold is None:
+                self._complain(f"`used` failed, so the reserved cost counts: {error!r}")
+            return untold
 
     def _complain(self, what):
         if time.monotonic() - self._said > SAID_AGAIN_AFTER:
@@ -160,6 +168,10 @@ class HttpLimit:
 
 class _Acquire(functools.partial):
     """A call of the client, which may raise RequestError."""
+
+
+class _Rejected(Decisions):
+    """Lets a request pass for which the client has raised RequestError."""
 
 
 def _has_own(client, name):

@@ -15,12 +15,23 @@ class Silence(typing.NamedTuple):
     closed: bool  # the other side refused or closed the connection; False: the time was over
 
 
+class Part(typing.NamedTuple):
+    """What an acquire asks of one limit."""
+    limit: object
+    key: bytes
+    cost: object
+    priority: object
+    reserve: bool
+    id: bytes
+    charge: bool = False
+
+
 class Charge(typing.NamedTuple):
-    """A request that takes something each time it arrives, so it must arrive only once."""
+    """A request that takes something, so a connection must not send it again."""
     checks_new: bool  # a new connection must answer a PING first, too: there is still time to ask another node
-    # Given the answer that nobody waited for, or a Silence if it never came. Returns the steps that give back what it took.
-    late: Callable[[object], Steps] | None
+    late: Callable[[object], None] | None  # is given the answer that nobody waited for, or a Silence if it never came
     holds: bool  # its answer may call for a settlement
+    serves: bool  # its call is served if no answer comes
 
 
 class Ask(typing.NamedTuple):
@@ -35,8 +46,7 @@ class Ask(typing.NamedTuple):
     charge: Charge | None = None  # None: it may be repeated
     fresh: bool = False  # it needs a new connection
 
-    @property
-    def stays_open(self) -> bool:
+    def stays_open(self, *, cancelled: bool) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending
         side, so that the node withdraws what it has not decided. Some proxies then drop the answer."""
-        return self.charge is not None and self.charge.holds and not self.alone
+        return self.charge is not None and ((self.charge.serves and not cancelled) or (self.charge.holds and not self.alone))

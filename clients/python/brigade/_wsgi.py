@@ -38,17 +38,24 @@ class EndsCalls:
 class _Body:
     def __init__(self, body: Iterable[bytes], calls: list[Call]) -> None:
         self._body, self._calls = body, calls
+        self._is_closed = False
 
     def __iter__(self) -> Iterator[bytes]:
         try:
             for chunk in self._body:  # noqa: UP028 (`yield from` would close the body a second time)
                 yield chunk
+        except GeneratorExit:  # the body may tell its cost when it is closed
+            self.close()
+            raise
         except BaseException as error:
             _end(self._calls, error)
             raise
         _end(self._calls, None)
 
     def close(self) -> None:
+        if self._is_closed:
+            return
+        self._is_closed = True
         try:
             getattr(self._body, "close", lambda: None)()
         finally:

@@ -26,6 +26,11 @@ class AsyncClient(BaseClient):
         self._pools = {}  # by event loop
 
     async def close(self):
+        await self._close_pool()
+        if not (courier := self._own_courier()).is_idle():
+            await asyncio.to_thread(courier.drain)
+
+    async def _close_pool(self):
         pool = self._pool()
         for limit in self._reports.limits():
             self._start(self._report(limit))
@@ -44,7 +49,7 @@ class AsyncClient(BaseClient):
             for other in self._pools.copy():
                 if other.is_closed():
                     self._pools.pop(other, None)
-            pool = self._pools[loop] = _Pool(self._token, self._tls, self._start)
+            pool = self._pools[loop] = _Pool(self._token, self._tls)
         return pool
 
     async def _close_with_loop(self):
@@ -53,7 +58,7 @@ class AsyncClient(BaseClient):
             yield
         finally:
             if (pool := self._pools.get(asyncio.get_running_loop())) is not None:
-                await self.close()
+                await self._close_pool()
                 pool.closer = None
 
     def _start(self, steps):
@@ -67,6 +72,10 @@ class AsyncClient(BaseClient):
         asyncio.get_running_loop().call_later(COLLECTING, self._start, self._report(limit))
 
     async def _run(self, steps):
+        with contextlib.closing(steps):  # they must learn of a cancellation
+            return await self._follow(steps)
+
+    async def _follow(self, steps):
         pool = self._pool()
         if pool.closer is None:
             pool.closer = self._close_with_loop()
@@ -114,8 +123,8 @@ class AsyncClient(BaseClient):
 class _Pool:
     """What a client has in one event loop."""
 
-    def __init__(self, token, tls, start):
-        self.token, self.tls, self.start = token, tls, start
+    def __init__(self, token, tls):
+        self.token, self.tls = token, tls
         self.connections = collections.defaultdict(list)  # by node
         self.tasks = set()  # settlements and reports; the loop keeps only weak references
         self.in_flight = 0  # requests
@@ -145,18 +154,16 @@ class _Pool:
             if not any(connection.expects_holding() for connection in self.all()):
                 break
             await asyncio.sleep(STEP)
-        for _ in range(2):  # closing a connection may start a settlement
-            if self.tasks:
-                await asyncio.wait(self.tasks)
-            for connection in self.all():
-                connection.close()
+        if self.tasks:
+            await asyncio.wait(self.tasks)
+        for connection in self.all():
+            connection.close()
 
 
 class _Connection(asyncio.Protocol):
     def __init__(self, ask, pool):
         # As they were asked: a future, the clock at which it ends without an answer, and the Ask of an acquire.
         self.pending = collections.deque()
-        self.pool = pool
         self.alone = self.closed = False
         self.transport = self.socket = None
         self.unsent = self.unread = b""
@@ -233,7 +240,7 @@ class _Connection(asyncio.Protocol):
 
     def give_back(self, ask, answer):
         if ask is not None and ask.charge is not None and ask.charge.late is not None:
-            self.pool.start(ask.charge.late(answer))
+            ask.charge.late(answer)
 
     def expects_holding(self):
         """Whether an answer that nobody waits for may still call for a settlement."""
@@ -246,11 +253,11 @@ class _Connection(asyncio.Protocol):
 
     def _abandon(self):
         """Nobody waits for the answers that are still to come."""
-        acquires = [acquire for _, _, acquire in self.pending if acquire]
+        acquires = [(acquire, answer.cancelled()) for answer, _, acquire in self.pending if acquire]
         if not acquires or not self.transport:
             self.close()
             return
-        if not any(acquire.stays_open for acquire in acquires):
+        if not any(acquire.stays_open(cancelled=cancelled) for acquire, cancelled in acquires):
             # A transport with TLS has no write_eof(), and uvloop's sockets have no shutdown().
             with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(self.socket.fileno())) as copy:
                 copy.shutdown(socket.SHUT_WR)

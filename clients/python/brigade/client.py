@@ -5,7 +5,7 @@ import os
 import threading
 import time
 
-from ._base import SETTLING, BaseClient
+from ._base import BaseClient
 from ._calls import Scope
 from ._connection import Connection
 from ._renewals import Watcher
@@ -23,15 +23,12 @@ class Client(BaseClient):
     def __init__(self, nodes, **options):
         super().__init__(nodes, **options)
         self._process = os.getpid()
-        self._threads = set()  # they give back what late answers hold, so close() waits for them
         self._calls = Watcher()
 
     def close(self):
         for limit in self._reports.limits():
             self._run(self._report(limit))
-        ends = time.monotonic() + SETTLING
-        for thread in self._threads.copy():
-            thread.join(max(0.0, ends - time.monotonic()))
+        self._own_courier().drain()
         for node in self._nodes:
             node.close()
 
@@ -62,7 +59,11 @@ class Client(BaseClient):
                 ask = steps.send(answer)
             except StopIteration as end:
                 return end.value
-            answer = self._exchange(ask)
+            try:
+                answer = self._exchange(ask)
+            except BaseException:
+                steps.close()
+                raise
 
     def _exchange(self, ask):
         if self._process != os.getpid():  # the parent goes on to use its connections
@@ -96,7 +97,7 @@ class Client(BaseClient):
                 answer = connection.receive(begun + ask.answering)
         except BaseException as error:
             if sent and ask.charge and ask.charge.late:
-                self._listen_later(connection, ask, isinstance(error, OSError) and not isinstance(error, TimeoutError))
+                self._listen_later(connection, ask, not isinstance(error, OSError))
             else:
                 connection.close()
             if not isinstance(error, OSError):
@@ -123,15 +124,11 @@ class Client(BaseClient):
         answer = connection.receive(ends)
         return answer if isinstance(answer, Failure) and not (logs_in and answer.code == "ERR") else None  # ERR: it has no users
 
-    def _listen_later(self, connection, ask, broken):
-        if not ask.stays_open:
+    def _listen_later(self, connection, ask, cancelled):
+        if not ask.stays_open(cancelled=cancelled):
             connection.stop_sending()
-        thread = threading.Thread(target=self._listen, args=(connection, ask), daemon=True)
         with contextlib.suppress(RuntimeError):  # the interpreter is ending, or has no thread left
-            thread.start()
-        if ask.charge.holds or broken:
-            self._threads.add(thread)
-            self._threads.difference_update([one for one in self._threads.copy() if not one.is_alive()])
+            threading.Thread(target=self._listen, args=(connection, ask), daemon=True).start()
 
     def _listen(self, connection, ask):
         answer = lost = Silence(sent=True, closed=True)
@@ -142,4 +139,4 @@ class Client(BaseClient):
         except OSError:
             answer = lost
         connection.close()
-        self._run(ask.charge.late(answer))
+        ask.charge.late(answer)

@@ -5,8 +5,9 @@
 `client` is a Client, also under ASGI, where Django runs this middleware in a thread.
 """
 
+import asyncio
 import importlib
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
 from ._calls import Call
@@ -37,6 +38,9 @@ class RateLimit(HttpLimit):
         if verdict.calls and response.streaming:
             _end_at_close(response, verdict.calls)
             _end_at_close(request, verdict.calls)  # Django closes it with the response that it finally sends
+            if hasattr(request, "scope"):  # under ASGI, it closes neither after a stream has failed
+                watch = _watch_async if getattr(response, "is_async", False) else _watch
+                response.streaming_content = watch(response.streaming_content, verdict.calls)
         else:  # a middleware before this one may replace the response, and never close it
             _end(verdict.calls)
         return response
@@ -50,6 +54,23 @@ class RateLimit(HttpLimit):
 def _end(calls: Sequence[Call], error: BaseException | None = None) -> None:
     for call in calls:
         call.end(error)
+
+
+def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:
+    try:
+        yield from content
+    except Exception as error:
+        _end(calls, error)
+        raise
+
+
+async def _watch_async(content: AsyncIterator[bytes], calls: Sequence[Call]) -> AsyncIterator[bytes]:
+    try:
+        async for part in content:
+            yield part
+    except BaseException as error:
+        await asyncio.shield(asyncio.to_thread(_end, calls, error))  # the client blocks
+        raise
 
 
 def _end_at_close(closed: Any, calls: Sequence[Call]) -> None:

@@ -4,8 +4,10 @@ limited, for a limit with `per: key`. It may be async, and read the body.
     app.add_middleware(RateLimit, client=client, limit="web", key=lambda request: address_key(request.client.host))
 """
 
+import asyncio
 import collections
 
+from ._base import BaseClient
 from ._http import HttpLimit
 
 
@@ -34,6 +36,8 @@ class RateLimit(HttpLimit):
         self.app = app
 
     async def __call__(self, scope, receive, send):
+        if scope["type"] == "lifespan" and isinstance(self.client, BaseClient):
+            send = _draining(self.client, send)
         if scope["type"] != "http":
             return await self.app(scope, receive, send)
         from starlette.requests import ClientDisconnect, Request
@@ -90,6 +94,16 @@ class RateLimit(HttpLimit):
             end()
             for call in calls:
                 await call.ended()
+
+
+def _draining(client, send):
+    """uvicorn ends by its signal, which leaves out atexit."""
+    async def drain_and_send(message):
+        if message["type"].startswith("lifespan.shutdown.") and not (courier := client._own_courier()).is_idle():
+            await asyncio.to_thread(courier.drain)
+        await send(message)
+
+    return drain_and_send
 
 
 def _adding(headers, send):

@@ -1,0 +1,212 @@
+"""What the nodes must still be told: the final cost of undecided calls, and settlements that failed. Does no I/O."""
+
+import collections
+import dataclasses
+import math
+import os
+import typing
+from collections.abc import Sequence
+
+from ._costs import cost_word
+from ._requests import Part, Silence
+from ._resp import Failure
+
+KEPT = 600.0  # seconds after which a bill is final
+HELD = 540.0  # seconds after which a call that nobody has ended counts at its estimate
+AWAITED = 2.0  # seconds for which a report waits for the late answer, which may make it needless
+CLAIMED = 0.1  # seconds in which a scope or middleware may hold a call that was just let in
+REPEATED = 1.0  # seconds after which a command that failed is sent again
+NO_QUOTA = 1.0  # seconds for which the answer `no_quota` stands for later calls, too
+BYTES_MAX = 32 << 20
+JOB_BYTES = 512  # besides a key and an id
+UNSENT = Failure("UNAVAILABLE")
+
+
+class Attempt:
+    """An acquire as it is sent to one node. Its random name is its CALL if `is_named`, and its SLOT if `names_slot`."""
+
+    def __init__(self, parts: Sequence[Part], sent: float, *, is_named: bool, names_slot: bool = False) -> None:
+        self.parts, self.sent, self.is_named, self.names_slot = parts, sent, is_named, names_slot
+        self.name = os.urandom(12).hex()
+        self.answer: typing.Any = None  # None: it may still come
+        self.calls: list[_Call] = []  # one for each part, once nobody waits for the answer
+
+
+@dataclasses.dataclass(eq=False)
+class Job:
+    """A settlement."""
+    since: float
+    command: list[object]
+    size: int = JOB_BYTES
+    is_guess: bool = False  # there may be nothing to settle
+    limit: object = None  # of a call
+    name: str = dataclasses.field(default_factory=lambda: os.urandom(12).hex())
+    due: float = 0.0  # infinite while it is under way
+    copies: int = 0  # that may have arrived
+
+    def words(self, _now: float) -> list[object]:
+        """Empty if there is nothing to tell."""
+        return self.command
+
+
+class _Call(Job):
+    """One limit's part of an attempt."""
+
+    def __init__(self, attempt: Attempt, index: int, now: float, *, served: bool) -> None:
+        self._attempt, self._index, self._served = attempt, index, served
+        self._part = part = attempt.parts[index]
+        super().__init__(attempt.sent, [], JOB_BYTES + len(part.key) + len(part.id), False, part.limit, f"{attempt.name}/{index}")
+        self._awaited_until = now + AWAITED
+        self.is_held = served and part.reserve
+        self.cost = part.cost if served else 0
+        self.outcome = "ignore"
+
+    def due_after(self, now: float) -> float:
+        if self.is_held:
+            return self.since + HELD
+        return self._awaited_until if self._attempt.answer is None else now
+
+    def words(self, now: float) -> list[object]:
+        part, answer = self._part, self._attempt.answer
+        used = part.cost if self._served and not part.reserve else self.cost
+        is_decided = isinstance(answer, list) and len(answer) > 4
+        is_taken = is_decided and (answer[0] == 1 or part.charge)
+        if is_taken:
+            reservation = (answer[4][self._index] if isinstance(answer[4], list) else answer)[4]
+            if reservation and (self._served or not part.id):  # an id's reservation may be that of a repeat, too
+                return ["BRIGADE.SETTLE", reservation, cost_word(self.cost), "OUTCOME", self.outcome]
+        is_uncharged = not is_taken if is_decided else isinstance(answer, Failure) and answer.code != "UNCERTAIN"
+        if not self._attempt.is_named or (is_taken and self._served) or (used == 0 and (is_uncharged or part.cost == 0)):
+            return []
+        words = ["BRIGADE.USED", part.limit, cost_word(used), "CALL", self._attempt.name, "AGE", int(1000 * (now - self.since)),
+                 "COST", cost_word(part.cost)]
+        for name, value in (("KEY", part.key), ("ID", part.id)):
+            words += [name, value] if value else []
+        return [*words, "UNCHARGED"] if is_uncharged and not self.copies else words
+
+
+class Backlog:
+    """`dropped` collects why jobs were given up, for the caller to count and log."""
+
+    def __init__(self) -> None:
+        self._jobs: dict[str, Job] = {}
+        self._bytes = 0
+        self._no_quota: dict[object, float] = {}  # when each limit last said so
+        self.dropped: list[str] = []
+
+    def __len__(self) -> int:
+        return len(self._jobs)
+
+    def settle(self, words: list[object], now: float) -> None:
+        self._add(Job(now, words), now)
+
+    def give_up(self, attempt: Attempt, now: float, served: bool) -> list[str]:
+        """Returns the names of the calls, for hold() and end()."""
+        attempt.calls = [_Call(attempt, index, now, served=served) for index in range(len(attempt.parts))]
+        for call in attempt.calls:
+            self._add(call, call.due_after(now + CLAIMED * served))
+        return [call.name for call in attempt.calls]
+
+    def hear(self, attempt: Attempt, answer: object, now: float) -> None:
+        """Takes an answer that nobody waits for, or a Silence if it is lost."""
+        attempt.answer = answer
+        for part in attempt.parts if isinstance(answer, Silence) and attempt.names_slot else ():
+            words = ["BRIGADE.SETTLE", "SLOT", attempt.name, part.limit, part.key]
+            self._add(Job(now, words, JOB_BYTES + len(part.key), is_guess=True), now)
+        for call in attempt.calls:
+            if isinstance(answer, list) or not call.copies:
+                self._add(call, call.due_after(now))
+
+    def hold(self, name: str, now: float) -> None:
+        """The call runs until end()."""
+        if isinstance(call := self._jobs.get(name), _Call) and not call.copies:
+            call.is_held = True
+            call.due = call.due_after(now)
+
+    def end(self, name: str, cost: object, outcome: str, now: float) -> None:
+        if isinstance(call := self._jobs.get(name), _Call) and call.is_held:
+            call.is_held, call.outcome = False, outcome
+            call.cost = call.cost if cost is None else cost
+            call.due = call.due_after(now)
+
+    def end_all(self, now: float) -> None:
+        for name in self._jobs:
+            self.end(name, None, "ignore", now)
+
+    def due(self, now: float, most: int) -> list[Job]:
+        """Also forgets those that are needless or too old."""
+        found: list[Job] = []
+        over: list[Job] = []
+        for job in self._jobs.values():
+            if job.due <= now:
+                (found if now - job.since < KEPT and self._words(job, now) else over).append(job)
+                if len(found) == most:
+                    break
+        for job in over:
+            self._drop(job, "no node took it in ten minutes", now)
+        return found
+
+    def take(self, jobs: Sequence[Job], now: float) -> list[tuple[Job, list[object]]]:
+        """The commands to send. Each needs a call of answered()."""
+        taken = [(job, words) for job in jobs if job.due <= now and (words := self._words(job, now))]
+        for job, _ in taken:
+            job.due = math.inf
+            job.copies += 1
+            if isinstance(job, _Call):
+                job.is_held = False
+        return taken
+
+    def answered(self, job: Job, answer: object, now: float) -> bool:
+        """Returns False if the job must be repeated."""
+        code = answer.code if isinstance(answer, Failure) else None
+        if code == "UNAVAILABLE":
+            job.copies -= 1
+        if answer == "no_quota":
+            self._no_quota[job.limit] = now
+        elif answer in ("counted", "uncounted"):
+            self._no_quota.pop(job.limit, None)
+        is_final = not isinstance(answer, Silence) and code not in ("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN")
+        if job.due == math.inf and job.name in self._jobs:  # otherwise its late answer has come meanwhile, or it was dropped
+            if not is_final:
+                self._add(job, now + REPEATED)
+            elif code in (None, "CONFLICT") or str(answer).startswith("ERR unknown command"):  # an earlier release takes no reports
+                self._remove(job)
+            else:
+                self._drop(job, str(answer), now)
+        return is_final
+
+    def drop_all(self, now: float) -> None:
+        for job in list(self._jobs.values()):
+            self._drop(job, "the client was closed", now)
+
+    def _words(self, job: Job, now: float) -> list[object]:
+        words = job.words(now)
+        is_useless = words[:1] == ["BRIGADE.USED"] and job.since < self._no_quota.get(job.limit, -math.inf) + NO_QUOTA
+        return [] if is_useless else words
+
+    def _add(self, job: Job, due: float) -> None:
+        self._remove(job)
+        self._jobs[job.name], job.due = job, due
+        self._bytes += job.size
+        if self._bytes > BYTES_MAX:
+            self._make_room(due)
+
+    def _make_room(self, now: float) -> None:
+        """Drops a tenth: first of limits without a quota, then the oldest of the limit that has most."""
+        sizes: collections.Counter[object] = collections.Counter()
+        for job in self._jobs.values():
+            sizes[job.limit] += job.size
+        for job in sorted(self._jobs.values(), key=lambda job: (job.limit not in self._no_quota, -sizes[job.limit])):
+            if self._bytes <= 0.9 * BYTES_MAX:
+                return
+            self._drop(job, "the backlog is full", now)
+
+    def _drop(self, job: Job, why: str, now: float) -> None:
+        self._remove(job)
+        words = job.words(now)
+        if words and not job.is_guess and not (words[0] == "BRIGADE.USED" and job.limit in self._no_quota):
+            self.dropped.append(why)
+
+    def _remove(self, job: Job) -> None:
+        if self._jobs.pop(job.name, None):
+            self._bytes -= job.size

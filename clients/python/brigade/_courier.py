@@ -1,0 +1,111 @@
+"""Takes a client's backlog to the nodes, in a thread and on connections of its own, so that no decision waits behind it."""
+
+import atexit
+import contextlib
+import math
+import os
+import ssl
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from ._backlog import Backlog, Job
+from ._connection import Connection
+from ._requests import Silence
+from ._resp import Failure, encode
+from ._warnings import RareWarning
+
+BATCH = 256  # commands in one write
+GREETING = 1.0  # seconds for a node to answer a PING
+ANSWERING = 5.0  # seconds for a batch
+PAUSE, PAUSE_MAX = 0.1, 2.0  # seconds between batches; it doubles while none gets through
+DRAINING = 3.0  # seconds that closing may take
+
+_working: set["Courier"] = set()
+
+
+class Courier:
+    def __init__(self, nodes: Sequence[Any], token: str | None, tls: ssl.SSLContext | None, count: Callable[[int], int]) -> None:
+        """`count` is given a number of dropped jobs, and returns their total."""
+        self._nodes, self._token, self._tls, self._count = nodes, token, tls, count
+        self.process = os.getpid()
+        self._backlog, self._lock = Backlog(), threading.Lock()
+        self._warning = RareWarning()
+
+    @contextlib.contextmanager
+    def backlog(self, *, closing: bool = False) -> Iterator[Backlog]:
+        """Lends it out, and then sees to what has changed."""
+        with self._lock:
+            yield self._backlog
+            dropped, self._backlog.dropped = self._backlog.dropped, []
+            starts = bool(self._backlog) and self not in _working
+            if starts:
+                _working.add(self)
+        if dropped:
+            self._warning.say(f"a settlement or the report of an undecided call was dropped, so a bill may be wrong: {dropped[-1]} "
+                              f"({self._count(len(dropped))} so far)", always=closing)
+        if starts:
+            try:
+                threading.Thread(target=self._run, name="brigade", daemon=True).start()
+            except RuntimeError:  # the interpreter is ending, or has no thread left
+                _working.discard(self)
+
+    def is_idle(self) -> bool:
+        return not self._backlog
+
+    def drain(self) -> None:
+        """Calls that still run count at their estimate."""
+        with self.backlog() as backlog:
+            backlog.end_all(time.monotonic())
+        self._work(time.monotonic() + DRAINING, PAUSE)
+        with self.backlog(closing=True) as backlog:
+            backlog.drop_all(time.monotonic())
+
+    def _run(self) -> None:
+        try:
+            self._work(math.inf, PAUSE_MAX)
+        finally:
+            with self.backlog():  # it starts another thread for what has just come
+                _working.discard(self)
+
+    def _work(self, ends: float, pause_max: float) -> None:
+        node = min(self._nodes, key=lambda node: (node.failed_until, node.old_until))
+        pause = PAUSE
+        while self._backlog and time.monotonic() < ends:
+            with self.backlog() as backlog:
+                jobs = backlog.due(time.monotonic(), BATCH)
+            done = self._deliver(node, jobs, ends) if jobs else 0
+            if done < len(jobs):
+                node = self._nodes[(self._nodes.index(node) + 1) % len(self._nodes)]
+            if jobs:
+                pause = PAUSE if done else min(2 * pause, pause_max)
+            if self._backlog and done < BATCH:
+                time.sleep(pause)
+
+    def _deliver(self, node: Any, jobs: list[Job], ends: float) -> int:
+        """Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED."""
+        taken: list[tuple[Job, list[object]]] = []
+        answers: list[object] = []
+        greeted = min(ends, time.monotonic() + GREETING)
+        with contextlib.suppress(OSError), contextlib.closing(Connection(node.host, node.port, self._tls, greeted)) as connection:
+            greeting = [["AUTH", self._token], ["PING"]] if self._token else [["PING"]]
+            connection.send(b"".join(map(encode, greeting)), len(greeting), greeted)
+            if isinstance([connection.receive(greeted) for _ in greeting][-1], Failure):
+                return 0
+            with self.backlog() as backlog:
+                taken = backlog.take(jobs, time.monotonic())
+            ends = min(ends, time.monotonic() + ANSWERING)
+            connection.send(b"".join(encode(words) for _, words in taken), len(taken), ends)
+            while connection.unanswered:
+                answers.append(connection.receive(ends))
+        answers += [Silence(sent=True, closed=True)] * (len(taken) - len(answers))
+        with self.backlog() as backlog:
+            return sum(backlog.answered(job, answer, time.monotonic()) for (job, _), answer in zip(taken, answers, strict=True))
+
+
+@atexit.register
+def _drain_all() -> None:
+    for courier in _working.copy():
+        if courier.process == os.getpid():
+            courier.drain()
