@@ -20,6 +20,10 @@ export interface Decision {
   source: 'local' | 'borrowed' | 'home' | 'strict' | 'shadow' | 'none';
   reservation: string | null;
   node: string | null;
+  /** The limit had counted its id before. */
+  repeated?: boolean;
+  /** Names an undecided call for settle(). */
+  call?: string;
   wantsReport?: boolean;
   reserved?: number;
   reason?: 'empty' | 'blocked' | 'banned' | 'too_costly' | 'no_slot' | 'too_many_keys' | 'queue_full' | 'unavailable';
@@ -92,5 +96,6 @@ export class Client {
   call<T>(limit: string, options: Asked & {waitMs?: number; reserve?: boolean}, work: (call: Call) => T | Promise<T>): Promise<T>;
   begin(limit: string, decision: Decision): ((outcome: Outcome, cost?: number) => Promise<void>) | undefined;
   undecided(): Decision;
-  close(): void;
+  undecidedAll(requests: (Asked & {limit: string; reserve?: boolean; id?: string})[]): Decisions;
+  close(): Promise<void>;
 }

@@ -1,20 +1,21 @@
 'use strict';
-const {randomUUID} = require('node:crypto');
+const {setImmediate} = require('node:timers');
 const {addressKey} = require('./addresses');
+const {Attempt} = require('./backlog');
 const {Call, OVERLOADED, RefusedError} = require('./calls');
-const {LEFT, Node, SETTLING_MS, Silence} = require('./connection');
+const {LEFT, Node, OLD_NODE_MS, SETTLING_MS} = require('./connection');
 const {costWord} = require('./costs');
+const {Courier} = require('./courier');
 const {keyWord} = require('./keys');
 const {Limits} = require('./limits');
 const {SHIPPED, asDecisions} = require('./own_acquire');
 const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
-const {Failure, encode} = require('./resp');
+const {Failure, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const CHARGING_MS = 2000; // for a cost that was used already
-const OLD_NODE_MS = 60_000; // for which a node that rejected the option SLOT, or BRIGADE.ACQUIREALL, is asked without it
 
 // The caller's mistake, which every node would answer alike: no such limit, a key that is missing, a wrong token.
 // `code` is the first word of the node's answer.
@@ -30,8 +31,7 @@ class Client {
   #routes; // undefined: every request goes to the first node that works
   #reason; // the words that ask for the reason of a refusal, if any
   #limits = new Limits();
-  #closed = false; // until the next decision
-  #givingBack = 0; // settlements of what came too late
+  #courier = new Courier(this);
   #toldOfCost = false;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((words) => this.#report(words));
@@ -56,8 +56,8 @@ class Client {
     this.overloadStatuses = [...overloadStatuses];
     this.admitUndecided = undecided === 'admit';
     this.connecting = {token, tls};
-    // Decisions that no node took; requests that one node did not answer, or could not decide; reservations that are
-    // spent since no node settled them.
+    // Decisions that no node took; requests that one node did not answer, or could not decide; settlements, and
+    // reports of undecided calls, that no node took.
     this.counts = {undecided: 0, failovers: 0, unsettled: 0};
   }
 
@@ -69,10 +69,10 @@ class Client {
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
-    const once = keyWord(id ?? '').length === 0; // a strict limit charges an id once, however often it comes
-    const named = once && !charge; // any limit may have got slots since the last call
-    const holds = reserve || (named && this.#limits.mayHaveSlots(limit));
-    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, cost: cost ?? 1, holds, named};
+    const part = {...partOf({limit, key: bucket, cost, reserve, id}), charge};
+    const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
+    const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
+    const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part]};
     return this.#decide(request, acquired, !reserve && !charge);
   }
 
@@ -111,23 +111,24 @@ class Client {
   }
 
   // Frees the decision's slot, and gives back what `cost` left of its reservation; undefined: all was used. `outcome`: 'ok',
-  // 'overload' or 'ignore'. Does nothing when the decision reserved nothing.
+  // 'overload' or 'ignore'. Does nothing when the decision reserved nothing. The cost of an undecided call is reported in the
+  // background, and a settlement that no node takes is repeated there.
   async settle(decision, cost = decision.reserved, {outcome} = {}) {
     const not = {settled: false, refunded: 0, overdraft: 0};
+    if (decision.call) this.#courier.change((backlog, now) => backlog.end(decision.call, cost, outcome ?? 'ok', now));
     if (decision.reservation === null) return not;
     const isGiver = (node) => node.address === decision.node;
     const nodes = [...this.nodes.filter(isGiver), ...this.nodes.filter((node) => !isGiver(node))];
     const words = ['BRIGADE.SETTLE', decision.reservation, ...(cost === undefined ? [] : [costWord(cost)])];
     if (outcome !== undefined || cost === undefined) words.push('OUTCOME', outcome ?? 'ok');
-    let found;
     try {
-      found = await this.#ask(nodes, {words, timeoutMs: SETTLING_MS});
+      const found = await this.#ask(nodes, {words, timeoutMs: SETTLING_MS});
+      if (found) return {settled: true, refunded: found.answer[0], overdraft: found.answer[1]};
+      this.#courier.change((backlog, now) => backlog.settle(words, now));
     } catch (error) {
-      if (error.code === 'CONFLICT') return not;
-      if (!error.message.includes('no such reservation')) throw error;
+      if (error.message.includes('no such reservation')) this.counts.unsettled++;
+      else if (error.code !== 'CONFLICT') throw error;
     }
-    if (found) return {settled: true, refunded: found.answer[0], overdraft: found.answer[1]};
-    this.counts.unsettled++;
     return not;
   }
 
@@ -161,7 +162,8 @@ class Client {
   // For a middleware: returns a function to call with the outcome when the admitted request ends, or undefined if the limit
   // need not know. That function never rejects.
   begin(limit, decision) {
-    if (decision.reservation) {
+    if (decision.call) this.#courier.change((backlog, now) => backlog.hold(decision.call, now));
+    if (decision.reservation || decision.call) {
       return (outcome, cost) => this.settle(decision, cost, {outcome}).then(() => {}, (error) => {
         console.error(`brigade: a slot was not settled: ${error.message}`);
         this.counts.unsettled++;
@@ -176,13 +178,21 @@ class Client {
   undecided() {
     this.counts.undecided++;
     return {decided: false, admitted: this.admitUndecided, remaining: 0, retryAfterMs: -1, resetAfterMs: -1,
-      source: 'none', reservation: null, node: null};
+      source: 'none', reservation: null, node: null, repeated: false};
   }
 
-  close() {
-    this.#closed = true;
+  // For a middleware: the answer for requests that acquireAll() has rejected. If it admits them, they are reported as served.
+  undecidedAll(requests) {
+    const calls = this.admitUndecided ? this.#giveUp([this.#unsent(requests.map(partOf))], true) : [];
+    return undecidedAll(this.undecided(), calls);
+  }
+
+  // Resolves when the backlog is empty, or after a few seconds.
+  async close() {
     this.#reports.flush();
     for (const node of this.nodes) node.close();
+    await new Promise(setImmediate); // the calls that this has ended join the backlog
+    await this.#courier.drain();
   }
 
   // Only one node is asked, so that no outcome counts twice. An error means that the limit has changed.
@@ -192,29 +202,26 @@ class Client {
   }
 
   // `request`: `words`, and `timeoutMs` for all nodes that are asked. A decision has `limit`, `key` and perhaps `waitMs`.
-  // `once`: each copy that arrives has its effect. An acquire has `cost`, and `named`: it may take a slot, which gets
-  // a name in case the answer is lost. `holds`: its answer is likely to call for a settlement. `parts`: of several limits.
+  // `once`: each copy that arrives has its effect. An acquire has `parts`, and `holds`: its answer is likely to call for a
+  // settlement.
   async #decide(request, read, showsSlot = false) {
-    const found = await this.#askOwner(request);
-    if (!found) return this.undecided();
-    const decision = read(found.answer, found.node.address, request.cost);
+    const {node, answer, calls} = await this.#askOwner(request);
+    if (!node) return calls.length > 0 ? {...this.undecided(), call: calls[0]} : this.undecided();
+    const decision = read(answer, node.address, request.parts?.[0].cost);
     this.#limits.note(request.limit, decision, showsSlot);
     return decision;
   }
 
   async #decideAll(requests, waitMs) {
-    const parts = requests.map((one) => ({...one, key: keyWord(one.key ?? ''), cost: one.cost ?? 1}));
+    const parts = requests.map(partOf);
     const words = ['BRIGADE.ACQUIREALL', ...parts.flatMap(({limit, key, cost, priority, reserve, id}) =>
       [limit, ...options(key, cost, priority, id), ...(reserve ? ['RESERVE'] : []), 'AND'])];
-    words[words.length - 1] = 'EACH'; // for WAIT and SLOT
-    const once = parts.some(({id}) => keyWord(id ?? '').length === 0);
+    words[words.length - 1] = 'EACH'; // for WAIT, SLOT and CALL
+    const once = parts.some(({id}) => id.length === 0);
     const holds = parts.some(({limit, reserve}) => reserve || (once && this.#limits.mayHaveSlots(limit)));
-    const {limit, key, cost} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
-    const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, cost, holds, named: once, parts});
-    if (!found) {
-      return {decided: false, admitted: this.undecided().admitted, retryAfterMs: -1, refusedBy: null, reason: null, results: [],
-        headers: {}};
-    }
+    const {limit, key} = parts.find((one) => one.key.length > 0) ?? parts[0]; // its owner is asked
+    const found = await this.#askOwner({words, timeoutMs: this.timeoutMs, limit, key, waitMs, once, holds, parts});
+    if (!found.node) return undecidedAll(this.undecided(), found.calls);
     const [admitted, retryAfterMs, refusedBy, reason, each, policy, state] = found.answer;
     const results = each.map((one, i) => acquired(one, found.node.address, parts[i].cost));
     if (admitted) results.forEach((one, i) => this.#limits.note(parts[i].limit, one, !parts[i].reserve));
@@ -222,26 +229,55 @@ class Client {
       headers: policy ? {'RateLimit-Policy': policy, 'RateLimit': state} : {}};
   }
 
+  // The node and its answer. If none answers: the names of the `calls` that are served.
   async #askOwner(request) {
     const now = performance.now();
     const owner = this.#routes?.owner(request.limit, request.key, now);
-    this.#closed = false;
-    const found = await this.#ask(this.#inOrder(now, owner), request, owner);
+    const attempts = [];
+    let found;
+    try {
+      found = await this.#ask(this.#inOrder(now, owner), request, owner, attempts);
+      if (!found && request.parts && this.#serves(request)) {
+        if (attempts.length === 0) attempts.push(Object.assign(this.#unsent(request.parts), {sent: now}));
+        return {calls: this.#giveUp(attempts.splice(-1), true)};
+      }
+    } finally {
+      this.#giveUp(attempts, false);
+    }
     if (found) this.#routes?.decided(request.limit);
-    return found;
+    return found ?? {calls: []};
+  }
+
+  #serves({parts}) {
+    return this.admitUndecided || Boolean(parts[0].charge);
+  }
+
+  #unsent(parts) {
+    const attempt = new Attempt(parts, this.nodes.some((node) => node.unnamedUntil <= performance.now()), false);
+    return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
+  }
+
+  #giveUp(attempts, served) {
+    return attempts.flatMap((attempt) => this.#courier.change((backlog, now) => backlog.giveUp(attempt, now, served)));
   }
 
   // The first node that answers, and its answer. Each but the last may take half of the time that is left, beside what
   // the request may wait for tokens. A request that must arrive only once keeps to the node that it was sent to.
-  async #ask(nodes, request, owner = undefined) {
-    const {limit} = request;
+  // `attempts` gets those of an acquire that may have arrived, but were not decided.
+  async #ask(nodes, request, owner = undefined, attempts = []) {
+    const {limit, parts} = request;
     const budget = {left: (request.waitMs ?? 0) + request.timeoutMs};
     for (const [i, node] of nodes.entries()) {
       if (budget.left <= 0) break;
       // A request that is forwarded or retried may wait for an election: it must not hold up those sent to their owner.
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
-      const name = request.named && node.oldUntil <= performance.now() ? randomUUID() : undefined;
-      const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, name});
+      const now = performance.now();
+      // Any limit may have got slots since the last call.
+      const attempt = parts && new Attempt(parts, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
+      const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
+      const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
+      if (attempt && mayBeCharged) attempts.push(attempt);
+      if (attempt && answer instanceof Failure) attempt.answer = answer;
       if (answer instanceof Silence || answer.code === 'UNAVAILABLE') {
         // The nodes before it may have left too little time for a far one.
         if (!(answer instanceof Silence && node.isFallback && i > 0)) node.failedUntil = performance.now() + LEFT_ALONE_MS;
@@ -249,16 +285,15 @@ class Client {
       } else if (!(answer instanceof Failure)) {
         node.failedUntil = 0;
         return {node, answer};
-      } else if (name && answer.text.startsWith("ERR unknown option 'SLOT'")) {
-        node.oldUntil = performance.now() + OLD_NODE_MS;
+      } else if (attempt && node.learnRelease(attempt, answer)) {
         nodes.splice(i + 1, 0, node);
         continue;
       } else if (!['UNCERTAIN', 'TRYAGAIN'].includes(answer.code)) {
         throw new RequestError(answer);
       }
       this.counts.failovers++;
-      if (request.once && (answer.sent || answer.code === 'UNCERTAIN')) {
-        const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(request.parts?.length > 1);
+      if (request.once && mayBeCharged) {
+        const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(parts?.length > 1);
         if (!mayGoOn || !(await this.#shareHasCrashed(limit, node, nodes[i + 1], budget))) break;
       }
     }
@@ -266,16 +301,18 @@ class Client {
   }
 
   // Takes its time out of `budget`. The route of the limit is fetched on the way when it is due.
-  async #try(node, request, {budget, hasNext, batch, name}) {
+  async #try(node, request, {budget, hasNext, batch, attempt}) {
     const {limit, waitMs = 0, once, holds} = request;
     const waiting = Math.max(0, budget.left - request.timeoutMs);
     const patience = (budget.left - waiting) / (hasNext ? 2 : 1);
-    const words = waitMs ? [...request.words, 'WAIT', Math.floor(waiting)] : request.words;
-    const bytes = encode(name ? [...words, 'SLOT', name] : words); // may throw: then no connection waits for an answer
+    const words = waitMs ? [...request.words, 'WAIT', Math.floor(waiting)] : [...request.words];
+    if (attempt?.namesSlot) words.push('SLOT', attempt.name);
+    if (attempt?.isNamed) words.push('CALL', attempt.name);
+    const bytes = encode(words); // may throw: then no connection waits for an answer
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
     let begun = performance.now();
-    if (once && connection.isDoubtful(hasNext || node.failedUntil > 0, begun)) {
+    if ((once || attempt) && connection.isDoubtful(hasNext || node.failedUntil > 0, begun)) {
       const pinged = connection.ping(patience, holds ? '' : bytes);
       const {clock} = connection;
       const pong = await pinged;
@@ -290,8 +327,8 @@ class Client {
         .then((reply) => reply instanceof Silence || this.#routes.learn(limit, node, reply));
     }
     const ms = once ? budget.left : waiting + patience;
-    const late = once && request.cost !== undefined && {holds, giveBack: (answer) => this.#giveBack(node, request, name, answer)};
-    const answer = await connection.ask(bytes, ms, late || undefined);
+    const late = attempt && {holds, serves: this.#serves(request), hear: (answer) => this.#hear(node, attempt, answer)};
+    const answer = await connection.ask(bytes, ms, late);
     budget.left -= Math.min(performance.now() - begun, ms); // more is the time of a program that was busy
     return answer;
   }
@@ -307,29 +344,9 @@ class Client {
     return Array.isArray(peeked) && peeked[3] === 'local';
   }
 
-  // Nobody waits for this answer to an acquire, so nobody else would settle what it holds.
-  #giveBack(node, request, name, answer) {
-    if (Array.isArray(answer)) {
-      for (const [, , , , reservation] of request.parts ? answer[4] : [answer]) {
-        if (reservation) this.#settleLater([reservation, 0, 'OUTCOME', 'ignore'], (one) => Number(one !== node));
-      }
-    } else if (answer instanceof Silence && name) {
-      const now = performance.now();
-      for (const {limit, key} of request.parts ?? [request]) {
-        this.#settleLater(['SLOT', name, limit, key], (one) => 2 * (one.oldUntil > now) + (one === node));
-      }
-    }
-  }
-
-  async #settleLater(words, rank) {
-    this.#givingBack++;
-    await undefined; // the connection that called has not finished reading
-    const nodes = [...this.nodes].sort((a, b) => rank(a) - rank(b));
-    const settle = () => this.#ask(nodes, {words: ['BRIGADE.SETTLE', ...words], timeoutMs: SETTLING_MS})
-      .catch(() => true); // it holds nothing
-    const wasOpen = !this.#closed;
-    if (!(await settle()) && wasOpen && this.#closed) await settle(); // close() ends a connection that is still opening
-    if (--this.#givingBack === 0 && this.#closed) this.close();
+  #hear(node, attempt, answer) {
+    node.learnRelease(attempt, answer);
+    this.#courier.change((backlog, now) => backlog.hear(attempt, answer, now));
   }
 
   // The owner comes first. Nodes that failed come last, but for one request after LEFT_ALONE_MS, which finds out how
@@ -352,8 +369,18 @@ function options(key, cost, priority, id) {
   return words;
 }
 
-function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason], node, cost) {
-  const decision = {decided: true, admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation, node};
+function partOf({limit, key, cost, priority, reserve, id}) {
+  return {limit, key: keyWord(key ?? ''), cost: cost ?? 1, priority, reserve, id: keyWord(id ?? '')};
+}
+
+function undecidedAll(decision, calls) {
+  return {decided: false, admitted: decision.admitted, retryAfterMs: -1, refusedBy: null, reason: null,
+    results: calls.map((call) => ({...decision, call})), headers: {}};
+}
+
+function acquired([admitted, remaining, retryAfterMs, source, reservation, , wants, reason, repeated], node, cost) {
+  const decision = {decided: true, admitted: admitted === 1, remaining, retryAfterMs, resetAfterMs: -1, source, reservation, node,
+    repeated: repeated === 1};
   if (reason) decision.reason = reason;
   if (reservation) decision.reserved = cost;
   return wants === 'report' ? {...decision, wantsReport: true} : decision;
@@ -363,7 +390,7 @@ function throttled([limited, , remaining, retryAfter, resetAfter], node) {
   // -1 means both here: it was admitted, or it never can be.
   const retryAfterMs = retryAfter >= 0 ? 1000 * retryAfter : limited ? -2 : -1;
   return {decided: true, admitted: !limited, remaining, retryAfterMs, resetAfterMs: 1000 * resetAfter, source: 'home',
-    reservation: null, node};
+    reservation: null, node, repeated: false};
 }
 
 function shuffled(nodes) {

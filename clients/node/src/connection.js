@@ -2,7 +2,7 @@
 const net = require('node:net');
 const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const tls = require('node:tls');
-const {Failure, decode, encode} = require('./resp');
+const {Failure, Silence, decode, encode} = require('./resp');
 
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
@@ -10,16 +10,8 @@ const STEP_MS = 10; // that a connection's clock counts at a time, see #tick()
 const TRUSTED_MS = 1000; // after its last answer, in which a connection gets a charge without a PING first
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
+const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
 const PING = encode(['PING']);
-
-// In place of an answer. `sent`: the request may have reached the node. `closed`: the other side refused or closed the
-// connection; otherwise the time was over.
-class Silence {
-  constructor(sent, closed) {
-    this.sent = sent;
-    this.closed = closed;
-  }
-}
 
 const LEFT = new Silence(true, false); // the client was closed
 
@@ -68,8 +60,8 @@ class Connection {
   }
 
   // The answer, or a Silence. All requests of one turn of the event loop are written together. An acquire has `late`:
-  // {giveBack, holds}. giveBack() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
-  // answer may call for a settlement.
+  // {hear, holds, serves}. hear() gets the answer if nobody waits for it any more, or a Silence if it is lost. `holds`: that
+  // answer may call for a settlement. `serves`: the call is served if no answer comes.
   ask(bytes, ms, late) {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
@@ -92,7 +84,7 @@ class Connection {
     const silence = new Silence(this.#openUntil === Infinity, byNode);
     for (const request of this.pending.splice(0)) {
       this.#end(request, silence);
-      if (silence.sent) request.late?.giveBack(silence);
+      if (silence.sent) request.late?.hear(silence);
     }
   }
 
@@ -147,14 +139,15 @@ class Connection {
   }
 
   // Nobody waits for the answers that are still to come. Ending the sending side makes the node withdraw what it has not
-  // decided. Some proxies then drop its answers, so that is done only if they hold nothing, or may take long.
+  // decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if they hold nothing,
+  // or may take long.
   #abandon() {
     const acquires = this.pending.filter(({late}) => late);
     if (acquires.length === 0 || this.#openUntil !== Infinity) return this.close();
     const holds = acquires.some(({late}) => late.holds);
     this.leaves = true;
     this.#flush();
-    if (!holds || this.alone) this.socket.end();
+    if ((!holds || this.alone) && !acquires.some(({late}) => late.serves)) this.socket.end();
     this.#timer = setTimeout(() => {
       this.socket.unref();
       this.#timer = setTimeout(() => this.close(), LISTENING_MS).unref();
@@ -173,7 +166,7 @@ class Connection {
       const [answer] = found;
       if (request === this.login && answer instanceof Failure && answer.code !== 'ERR') this.refused = answer; // ERR: it has no users
       this.leaves ||= answer instanceof Failure && answer.moves;
-      if (request.answered) request.late?.giveBack(answer);
+      if (request.answered) request.late?.hear(answer);
       this.#end(request, this.refused ?? answer);
       at = found[1];
     }
@@ -203,7 +196,18 @@ class Node {
     this.id = ''; // this and idExpires are kept by Routes
     this.idExpires = 0;
     this.oldUntil = 0; // its release does not know the option SLOT
+    this.unnamedUntil = 0; // nor CALL
     this.connections = [];
+  }
+
+  // Returns whether it has rejected an option of the attempt that its release does not know.
+  learnRelease(attempt, answer) {
+    const until = performance.now() + OLD_NODE_MS;
+    if (attempt.namesSlot && answer.text?.startsWith("ERR unknown option 'SLOT'")) this.oldUntil = until;
+    else if (!(attempt.isNamed && answer.text?.startsWith("ERR unknown option 'CALL'"))) return false;
+    this.unnamedUntil = until;
+    attempt.isNamed = false;
+    return true;
   }
 
   // `alone`: for a request that may wait for long. Requests with the same `batch` in one turn of the event loop share a
@@ -230,4 +234,4 @@ class Node {
   }
 }
 
-module.exports = {LEFT, Node, SETTLING_MS, Silence};
+module.exports = {Connection, LEFT, Node, OLD_NODE_MS, SETTLING_MS};

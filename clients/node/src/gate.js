@@ -4,15 +4,15 @@ const {RequestError} = require('./client');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {watchResponse} = require('./responses');
-const {Warnings} = require('./warnings');
+const {RareWarning, Warnings} = require('./warnings');
 
 /**
  * @typedef {import('./middleware').Limit} Limit
  * @typedef {import('./client').Decisions} Decisions
+ * @typedef {Awaited<ReturnType<typeof requestOf>>[]} Wanted
  * @typedef {{headers: Record<string, string>, refusal?: {status: number, type: string, body: string | Buffer}}} Verdict
  */
 
-const SAID_AGAIN_AFTER_MS = 60_000;
 const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
@@ -29,7 +29,7 @@ class Gate {
   #refusal;
   #graceMs;
   #names;
-  #said = -Infinity;
+  #warning = new RareWarning();
 
   /** @param {import('./middleware').Options} options */
   constructor({client, limit, key, limits, skip = [], headers = true, refusal, graceMs = 2000, ...others}) {
@@ -57,18 +57,22 @@ class Gate {
     for (const rule of this.#skip) {
       if (typeof rule === 'function' ? await rule(request) : skips(rule, request)) return {headers: {}};
     }
+    /** @type {Wanted} */
     const wanted = [];
     for (const limit of this.#limits) wanted.push(await requestOf(limit, request));
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
-    const decisions = !fits ? NEVER : await this.#acquire(wanted).catch((error) => this.#undecided(error));
+    const decisions = !fits ? NEVER : await this.#acquire(wanted).catch((error) => this.#undecided(error, wanted));
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     const ends = decisions.results.map((one, i) => this.#client.begin?.(this.#limits[i].name, one));
     if (ends.some(Boolean)) {
-      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, async (outcome) => {
-        ends.forEach(async (end, i) => end?.(outcome, await this.#used(this.#limits[i], request, response)));
-      });
+      const watchers = ends.map((end, i) => ({
+        needsCost: this.#limits[i].used !== undefined,
+        end: async (/** @type {import('./calls').Outcome} */ outcome) =>
+          end?.(outcome, await this.#used(this.#limits[i], request, response, raw.statusCode)),
+      }));
+      watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, watchers);
     }
     return {headers};
   }
@@ -94,12 +98,14 @@ class Gate {
    * A limit that somebody deleted must not take the whole site down. A forbidden key or an unknown priority must not get a
    * visitor in.
    * @param {unknown} error
+   * @param {Wanted} wanted
    * @returns {Decisions}
    */
-  #undecided(error) {
+  #undecided(error, wanted) {
     if (!(error instanceof RequestError)) throw error;
     this.#complain(error.message);
     if (forbidsKey(error) || error.message.startsWith('the PRIORITY is none')) return NEVER;
+    if (wanted.length > 1 && this.#client.undecidedAll) return this.#client.undecidedAll(wanted); // the other limits still count it
     return {...NEVER, decided: false, admitted: this.#client.undecided().admitted, retryAfterMs: -1};
   }
 
@@ -108,22 +114,22 @@ class Gate {
    * @param {Limit} limit
    * @param {any} request
    * @param {any} response
+   * @param {number} status
    */
-  async #used(limit, request, response) {
+  async #used(limit, request, response, status) {
+    const untold = limit.used && status >= 300 && status < 500 ? 0 : undefined; // the framework may have answered without a handler
     try {
       const used = await limit.used?.(request, response);
-      return used === undefined || used === null ? undefined : checked(used);
+      return used === undefined || used === null ? untold : checked(used);
     } catch (error) {
-      this.#complain(`\`used\` failed, so the reserved cost counts: ${error}`);
-      return undefined;
+      if (untold === undefined) this.#complain(`\`used\` failed, so the reserved cost counts: ${error}`);
+      return untold;
     }
   }
 
   /** @param {string} what */
   #complain(what) {
-    if (performance.now() - this.#said <= SAID_AGAIN_AFTER_MS) return;
-    this.#said = performance.now();
-    console.error(`brigade: limit ${this.#names}: ${what}`);
+    this.#warning.say(`limit ${this.#names}: ${what}`);
   }
 }
 

@@ -8,7 +8,7 @@ export interface Limit {
   key?: OfRequest<Key | undefined>;
   cost?: number | OfRequest<number>;
   priority?: string | OfRequest<string | undefined>;
-  /** The real cost, when the response has ended. `cost` is then reserved. */
+  /** The real cost, when the response has ended. `cost` is then reserved. A 3xx or 4xx without a real cost is free. */
   used?: (request: any, response: any) => number | undefined | Promise<number | undefined>;
 }
 

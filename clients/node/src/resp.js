@@ -13,6 +13,15 @@ class Failure {
   }
 }
 
+// In place of an answer. `sent`: the request may have reached the node. `closed`: the other side refused or closed the
+// connection; otherwise the time was over.
+class Silence {
+  constructor(sent, closed) {
+    this.sent = sent;
+    this.closed = closed;
+  }
+}
+
 function encode(words) {
   if (words.some(Buffer.isBuffer)) {
     const parts = words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word))));
@@ -57,4 +66,4 @@ function value(data, at) {
   return [kind === '-' ? new Failure(text) : text, at];
 }
 
-module.exports = {Failure, decode, encode};
+module.exports = {Failure, Silence, decode, encode};

@@ -1,24 +1,24 @@
 'use strict';
 // Finds out when and how the work for an HTTP response ends.
-const {clearTimeout, setTimeout} = require('node:timers');
+const {clearTimeout, setImmediate, setTimeout} = require('node:timers');
 const {outcomeOfStatus} = require('./calls');
 
 /**
- * Calls `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
- * notice the visitor's leaving and never answer: their request ends after `graceMs`.
+ * Calls each `end` once. A handler goes on after its visitor has left, so its request ends only when it answers. Some handlers
+ * notice the visitor's leaving and never answer: their request ends after `graceMs`. A stream that was piped never ends
+ * either, so once an answer has begun, only a limit that `needsCost` waits.
  * @param {import('node:http').ServerResponse} res
  * @param {{graceMs: number, overloaded: number[]}} settings
- * @param {import('./calls').End} end
+ * @param {{end: import('./calls').End, needsCost: boolean}[]} watchers
  */
-function watchResponse(res, {graceMs, overloaded}, end) {
-  let ended = false;
+function watchResponse(res, {graceMs, overloaded}, watchers) {
+  const open = new Set(watchers);
   /** @type {NodeJS.Timeout | undefined} */
   let grace;
   /** @param {import('./calls').Outcome} outcome */
-  function endOnce(outcome) {
+  function endOnce(outcome, ending = watchers) {
     clearTimeout(grace);
-    if (!ended) end(outcome);
-    ended = true;
+    for (const watcher of ending) if (open.delete(watcher)) watcher.end(outcome);
   }
 
   const {socket} = res.req;
@@ -26,12 +26,14 @@ function watchResponse(res, {graceMs, overloaded}, end) {
     res.off('close', closed);
     socket.off('close', closed);
     if (res.writableFinished) return endOnce(outcomeOfStatus(res.statusCode, false, overloaded));
-    if (res.headersSent) return endOnce('left');
+    if (res.writableEnded) return endOnce('left');
+    if (res.headersSent) endOnce('left', watchers.filter(({needsCost}) => !needsCost));
+    if (open.size === 0) return;
     grace = setTimeout(() => endOnce('left'), graceMs).unref();
     // A closed response emits no event when its handler answers.
     const answer = res.end;
     res.end = /** @type {typeof answer} */ ((/** @type {Parameters<typeof answer>} */ ...parts) => {
-      endOnce('left');
+      setImmediate(endOnce, 'left'); // the handler may tell its cost in its next line
       return answer.apply(res, parts);
     });
   }

@@ -1,6 +1,21 @@
 'use strict';
-// How an adapter says that it cannot honour an option.
+// Warnings that do not flood the log.
 
+const SAID_AGAIN_AFTER_MS = 60_000;
+
+// For a trouble that may come with every request.
+class RareWarning {
+  #said = -Infinity;
+
+  /** @param {string} message */
+  say(message, always = false) {
+    if (!always && performance.now() - this.#said <= SAID_AGAIN_AFTER_MS) return;
+    this.#said = performance.now();
+    console.error(`brigade: ${message}`);
+  }
+}
+
+// How an adapter says that it cannot honour an option.
 class Warnings {
   /** @type {Set<string>} */
   #said = new Set();
@@ -29,4 +44,4 @@ class Warnings {
   }
 }
 
-module.exports = {Warnings};
+module.exports = {RareWarning, Warnings};

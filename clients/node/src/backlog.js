@@ -1,0 +1,301 @@
+'use strict';
+// What the nodes must still be told: the final cost of undecided calls, and settlements that failed. Does no I/O.
+const {randomUUID} = require('node:crypto');
+const {costWord} = require('./costs');
+const {Failure, Silence} = require('./resp');
+
+/**
+ * @typedef {{limit: string, key: string | Buffer, cost: number, id: string | Buffer, reserve?: boolean, charge?: boolean}} Part
+ * @typedef {unknown[]} Words
+ */
+
+const KEPT_MS = 600_000; // after which a bill is final
+const HELD_MS = 540_000; // after which a call that nobody has ended counts at its estimate
+const AWAITED_MS = 2000; // for which a report waits for the late answer, which may make it needless
+const CLAIMED_MS = 100; // in which a scope or middleware may hold a call that was just let in
+const REPEATED_MS = 1000; // after which a command that failed is sent again
+const NO_QUOTA_MS = 1000; // for which the answer `no_quota` stands for later calls, too
+const BYTES_MAX = 32 << 20;
+const JOB_BYTES = 512; // besides a key and an id
+
+// An acquire as it is sent to one node. Its random name is its CALL if `isNamed`, and its SLOT if `namesSlot`.
+class Attempt {
+  name = randomUUID();
+  sent = performance.now();
+  /** @type {any} undefined: it may still come */
+  answer;
+  /** @type {Call[]} one for each part, once nobody waits for the answer */
+  calls = [];
+
+  /**
+   * @param {Part[]} parts
+   * @param {boolean} isNamed
+   * @param {boolean} namesSlot
+   */
+  constructor(parts, isNamed, namesSlot) {
+    this.parts = parts;
+    this.isNamed = isNamed;
+    this.namesSlot = namesSlot;
+  }
+}
+
+// A settlement.
+class Job {
+  /** @type {string} */
+  name = randomUUID();
+  limit = ''; // of a call
+  size = JOB_BYTES;
+  isGuess = false; // there may be nothing to settle
+  isHeld = false; // a call that still runs
+  due = 0; // infinite while it is under way
+  copies = 0; // that may have arrived
+
+  /**
+   * @param {number} since
+   * @param {Words} command
+   */
+  constructor(since, command) {
+    this.since = since;
+    this.command = command;
+  }
+
+  /** @type {(now: number) => Words} empty if there is nothing to tell */
+  words() {
+    return this.command;
+  }
+}
+
+// One limit's part of an attempt.
+class Call extends Job {
+  outcome = 'ignore';
+
+  /**
+   * @param {Attempt} attempt
+   * @param {number} index
+   * @param {number} now
+   * @param {boolean} served
+   */
+  constructor(attempt, index, now, served) {
+    super(attempt.sent, []);
+    const part = attempt.parts[index];
+    this.attempt = attempt;
+    this.index = index;
+    this.served = served;
+    this.awaitedUntil = now + AWAITED_MS;
+    this.name = `${attempt.name}/${index}`;
+    this.limit = part.limit;
+    this.size += part.key.length + part.id.length;
+    this.isHeld = served && Boolean(part.reserve);
+    this.cost = served ? part.cost : 0;
+  }
+
+  /** @param {number} now */
+  dueAfter(now) {
+    if (this.isHeld) return this.since + HELD_MS;
+    return this.attempt.answer === undefined ? this.awaitedUntil : now;
+  }
+
+  /** @param {number} now */
+  words(now) {
+    const {answer, isNamed, name, parts} = this.attempt;
+    const {limit, key, cost, id, reserve, charge} = parts[this.index];
+    const used = this.served && !reserve ? cost : this.cost;
+    const isDecided = Array.isArray(answer);
+    const isTaken = isDecided && (answer[0] === 1 || charge);
+    const reservation = isTaken && (Array.isArray(answer[4]) ? answer[4][this.index] : answer)[4];
+    if (reservation && (this.served || id.length === 0)) { // an id's reservation may be that of a repeat, too
+      return ['BRIGADE.SETTLE', reservation, costWord(this.cost), 'OUTCOME', this.outcome];
+    }
+    const isUncharged = isDecided ? !isTaken : answer instanceof Failure && answer.code !== 'UNCERTAIN';
+    if (!isNamed || (isTaken && this.served) || (used === 0 && (isUncharged || cost === 0))) return [];
+    return ['BRIGADE.USED', limit, costWord(used), 'CALL', name, 'AGE', Math.floor(now - this.since), 'COST', costWord(cost),
+      ...(key.length > 0 ? ['KEY', key] : []), ...(id.length > 0 ? ['ID', id] : []),
+      ...(isUncharged && this.copies === 0 ? ['UNCHARGED'] : [])];
+  }
+}
+
+class Backlog {
+  /** @type {Map<string, Job>} */
+  #jobs = new Map();
+  #bytes = 0;
+  /** @type {Map<string, number>} when each limit last said so */
+  #noQuota = new Map();
+  /** @type {string[]} why jobs were given up, for the caller to count and log */
+  dropped = [];
+
+  get isEmpty() {
+    return this.#jobs.size === 0;
+  }
+
+  /**
+   * @param {Words} words
+   * @param {number} now
+   */
+  settle(words, now) {
+    this.#add(new Job(now, words), now);
+  }
+
+  /**
+   * Returns the names of the calls, for hold() and end().
+   * @param {Attempt} attempt
+   * @param {number} now
+   * @param {boolean} served
+   */
+  giveUp(attempt, now, served) {
+    attempt.calls = attempt.parts.map((_, index) => new Call(attempt, index, now, served));
+    for (const call of attempt.calls) this.#add(call, call.dueAfter(served ? now + CLAIMED_MS : now));
+    return attempt.calls.map(({name}) => name);
+  }
+
+  /**
+   * Takes an answer that nobody waits for, or a Silence if it is lost.
+   * @param {Attempt} attempt
+   * @param {unknown} answer
+   * @param {number} now
+   */
+  hear(attempt, answer, now) {
+    attempt.answer = answer;
+    for (const {limit, key} of answer instanceof Silence && attempt.namesSlot ? attempt.parts : []) {
+      const job = new Job(now, ['BRIGADE.SETTLE', 'SLOT', attempt.name, limit, key]);
+      this.#add(Object.assign(job, {isGuess: true, size: JOB_BYTES + key.length}), now);
+    }
+    for (const call of attempt.calls) {
+      if (Array.isArray(answer) || call.copies === 0) this.#add(call, call.dueAfter(now));
+    }
+  }
+
+  /**
+   * The call runs until end().
+   * @param {string} name
+   * @param {number} now
+   */
+  hold(name, now) {
+    const call = this.#jobs.get(name);
+    if (!(call instanceof Call) || call.copies > 0) return;
+    call.isHeld = true;
+    call.due = call.dueAfter(now);
+  }
+
+  /**
+   * @param {string} name
+   * @param {number | undefined} cost
+   * @param {string} outcome
+   * @param {number} now
+   */
+  end(name, cost, outcome, now) {
+    const call = this.#jobs.get(name);
+    if (!(call instanceof Call) || !call.isHeld) return;
+    Object.assign(call, {isHeld: false, outcome, cost: cost ?? call.cost});
+    call.due = call.dueAfter(now);
+  }
+
+  /** @param {number} now */
+  endAll(now) {
+    for (const name of this.#jobs.keys()) this.end(name, undefined, 'ignore', now);
+  }
+
+  /**
+   * Also forgets those that are needless or too old.
+   * @param {number} now
+   * @param {number} most
+   */
+  due(now, most) {
+    const found = [];
+    for (const job of this.#jobs.values()) {
+      if (job.due > now) continue;
+      if (now - job.since >= KEPT_MS || this.#words(job, now).length === 0) this.#drop(job, 'no node took it in ten minutes', now);
+      else if (found.push(job) === most) break;
+    }
+    return found;
+  }
+
+  /**
+   * The commands to send. Each needs a call of answered().
+   * @param {Job[]} jobs
+   * @param {number} now
+   */
+  take(jobs, now) {
+    const taken = jobs.map((job) => ({job, words: job.due <= now ? this.#words(job, now) : []})).filter(({words}) => words.length > 0);
+    for (const {job} of taken) Object.assign(job, {due: Infinity, isHeld: false, copies: job.copies + 1});
+    return taken;
+  }
+
+  /**
+   * Returns false if the job must be repeated.
+   * @param {Job} job
+   * @param {unknown} answer
+   * @param {number} now
+   */
+  answered(job, answer, now) {
+    const {code = '', text = ''} = answer instanceof Failure ? answer : {};
+    if (code === 'UNAVAILABLE') job.copies--;
+    if (answer === 'no_quota') this.#noQuota.set(job.limit, now);
+    else if (typeof answer === 'string') this.#noQuota.delete(job.limit);
+    const isFinal = !(answer instanceof Silence) && !['UNAVAILABLE', 'UNCERTAIN', 'TRYAGAIN'].includes(code);
+    if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
+      if (!isFinal) this.#add(job, now + REPEATED_MS);
+      else if (['', 'CONFLICT'].includes(code)) this.#remove(job);
+      else if (text.startsWith('ERR unknown command')) this.#remove(job); // an earlier release takes no reports
+      else this.#drop(job, text, now);
+    }
+    return isFinal;
+  }
+
+  /** @param {number} now */
+  dropAll(now) {
+    for (const job of this.#jobs.values()) this.#drop(job, 'the client was closed', now);
+  }
+
+  /**
+   * @param {Job} job
+   * @param {number} now
+   */
+  #words(job, now) {
+    const words = job.words(now);
+    return words[0] === 'BRIGADE.USED' && job.since < (this.#noQuota.get(job.limit) ?? -Infinity) + NO_QUOTA_MS ? [] : words;
+  }
+
+  /**
+   * @param {Job} job
+   * @param {number} due
+   */
+  #add(job, due) {
+    this.#remove(job);
+    this.#jobs.set(job.name, job);
+    job.due = due;
+    this.#bytes += job.size;
+    if (this.#bytes > BYTES_MAX) this.#makeRoom(due);
+  }
+
+  /**
+   * Drops a tenth: first of limits without a quota, then the oldest of the limit that has most.
+   * @param {number} now
+   */
+  #makeRoom(now) {
+    const sizes = new Map();
+    for (const {limit, size} of this.#jobs.values()) sizes.set(limit, (sizes.get(limit) ?? 0) + size);
+    const rank = (/** @type {Job} */ {limit}) => (this.#noQuota.has(limit) ? 2 * BYTES_MAX : sizes.get(limit));
+    for (const job of [...this.#jobs.values()].sort((a, b) => rank(b) - rank(a))) {
+      if (this.#bytes <= 0.9 * BYTES_MAX) return;
+      this.#drop(job, 'the backlog is full', now);
+    }
+  }
+
+  /**
+   * @param {Job} job
+   * @param {string} why
+   * @param {number} now
+   */
+  #drop(job, why, now) {
+    this.#remove(job);
+    const [command] = job.words(now);
+    if (command && !job.isGuess && !(command === 'BRIGADE.USED' && this.#noQuota.has(job.limit))) this.dropped.push(why);
+  }
+
+  /** @param {Job} job */
+  #remove(job) {
+    if (this.#jobs.delete(job.name)) this.#bytes -= job.size;
+  }
+}
+
+module.exports = {Attempt, Backlog, Job};

@@ -1,0 +1,102 @@
+'use strict';
+// Takes a client's backlog to the nodes, on connections of its own, so that no decision waits behind it.
+const {setTimeout: sleep} = require('node:timers/promises');
+const {Backlog} = require('./backlog');
+const {Connection} = require('./connection');
+const {encode} = require('./resp');
+const {RareWarning} = require('./warnings');
+
+/** @typedef {import('./connection').Node} Node */
+
+const BATCH = 256; // commands in one write
+const GREETING_MS = 1000; // for a node to answer a PING
+const ANSWERING_MS = 5000; // for a batch
+const PAUSE_MS = 100; // between batches; it doubles while none gets through
+const PAUSE_MAX_MS = 2000;
+const DRAINING_MS = 3000; // that closing may take
+
+/** @type {Set<Courier>} */
+const working = new Set();
+const drainAll = () => working.forEach((courier) => courier.drain());
+
+class Courier {
+  #client;
+  #backlog = new Backlog();
+  #warning = new RareWarning();
+  /** @type {Set<Connection>} */
+  #connections = new Set();
+
+  /** @param {{nodes: Node[], connecting: any, counts: {unsettled: number}}} client */
+  constructor(client) {
+    this.#client = client;
+  }
+
+  /**
+   * Lends the backlog out, and then sees to what has changed.
+   * @template T
+   * @param {(backlog: Backlog, now: number) => T} change
+   */
+  change(change, closing = false) {
+    const result = change(this.#backlog, performance.now());
+    const dropped = this.#backlog.dropped.splice(0);
+    if (dropped.length > 0) {
+      this.#client.counts.unsettled += dropped.length;
+      this.#warning.say(`a settlement or the report of an undecided call was dropped, so a bill may be wrong: ${dropped.at(-1)} `
+        + `(${this.#client.counts.unsettled} so far)`, closing);
+    }
+    if (!this.#backlog.isEmpty && !working.has(this)) this.#run();
+    return result;
+  }
+
+  // Calls that still run count at their estimate.
+  async drain() {
+    if (this.#backlog.isEmpty) return;
+    this.change((backlog, now) => backlog.endAll(now));
+    await this.#work(performance.now() + DRAINING_MS);
+    this.change((backlog, now) => backlog.dropAll(now), true);
+    for (const connection of this.#connections) connection.close();
+  }
+
+  async #run() {
+    if (working.add(this).size === 1) process.on('beforeExit', drainAll);
+    await undefined; // the client may be about to note which node has failed
+    while (!this.#backlog.isEmpty) await this.#work(Infinity);
+    if (working.delete(this) && working.size === 0) process.off('beforeExit', drainAll);
+  }
+
+  /** @param {number} ends only a drain keeps the program alive between batches */
+  async #work(ends) {
+    const {nodes} = this.#client;
+    let [node] = [...nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.oldUntil - b.oldUntil);
+    let pause = PAUSE_MS;
+    while (!this.#backlog.isEmpty && performance.now() < ends) {
+      const jobs = this.change((backlog, now) => backlog.due(now, BATCH));
+      const done = jobs.length > 0 ? await this.#deliver(node, jobs, ends) : 0;
+      if (done < jobs.length) node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
+      if (jobs.length > 0) pause = done > 0 || ends < Infinity ? PAUSE_MS : Math.min(2 * pause, PAUSE_MAX_MS);
+      if (!this.#backlog.isEmpty && done < BATCH) await sleep(pause, undefined, {ref: ends < Infinity});
+    }
+  }
+
+  /**
+   * Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED.
+   * @param {Node} node
+   * @param {import('./backlog').Job[]} jobs
+   * @param {number} ends
+   */
+  async #deliver(node, jobs, ends) {
+    const within = (/** @type {number} */ ms) => Math.min(ms, ends - performance.now());
+    const connection = new Connection(node, this.#client.connecting, within(GREETING_MS));
+    this.#connections.add(connection);
+    const taken = await connection.ping(within(GREETING_MS)) === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
+    const done = await Promise.all(taken.map(async ({job, words}) => {
+      const answer = await connection.ask(encode(words), within(ANSWERING_MS));
+      return this.change((backlog, now) => backlog.answered(job, answer, now));
+    }));
+    connection.close();
+    this.#connections.delete(connection);
+    return done.filter(Boolean).length;
+  }
+}
+
+module.exports = {Courier};
