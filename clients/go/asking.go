@@ -2,17 +2,13 @@ package brigade
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
-	"sort"
 	"strconv"
-	"strings"
 	"time"
 )
 
 // Which node is asked next, and what its answer means.
 
-const oldNode = time.Minute // a node that rejected the option SLOT, or BRIGADE.ACQUIREALL, is asked without it for so long
+const oldNode = time.Minute // a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it for so long
 
 // command is a request, for however many nodes are asked.
 type command struct {
@@ -20,10 +16,9 @@ type command struct {
 	timeout, wait time.Duration // wait is added, for tokens that are still to come
 	limit, key    string        // of a decision
 	once          bool          // each copy that arrives has its effect
-	cost          string        // of an acquire
+	parts         []taking      // of an acquire
 	holds         bool          // its answer is likely to call for a settlement
-	named         bool          // it may take a slot, which gets a name in case the answer is lost
-	parts         []Part        // of BRIGADE.ACQUIREALL
+	attempts      []*attempt    // that may have arrived, but were not decided
 }
 
 // ask returns the first node that answers, and its answer. Each but the last may take half of the time that is left, beside
@@ -31,12 +26,21 @@ type command struct {
 func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node, []any, error) {
 	ends := time.Now().Add(asked.wait + asked.timeout)
 	for i := 0; i < len(nodes) && time.Now().Before(ends) && ctx.Err() == nil; i++ {
-		node, name := nodes[i], ""
-		if asked.named && !node.isOld() {
-			name = newName()
+		node := nodes[i]
+		var tried *attempt
+		if asked.parts != nil { // any limit may have got slots since the last call
+			tried = &attempt{parts: asked.parts, name: newName(), sent: time.Now(), isNamed: node.takesNames(),
+				namesSlot: asked.once && !asked.parts[0].charge && !node.isOld()}
 		}
-		told := c.try(ctx, node, asked, name, &ends, i+1 < len(nodes))
-		mayBeCharged := false
+		told := c.try(ctx, node, asked, tried, &ends, i+1 < len(nodes))
+		silent, _ := told.(silence)
+		wrong, _ := told.(failure)
+		mayBeCharged := silent.sent || wrong.code() == "UNCERTAIN"
+		if tried != nil && mayBeCharged {
+			if asked.attempts = append(asked.attempts, tried); !silent.sent {
+				tried.answer = told
+			}
+		}
 		switch answer := told.(type) {
 		case []any:
 			node.setFailed(time.Time{})
@@ -51,13 +55,10 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 				if answer.moves() && isOnlyAddress(node, nodes) {
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
-			case name != "" && strings.HasPrefix(string(answer), "ERR unknown option 'SLOT'"):
-				node.setOld(time.Now().Add(oldNode))
+			case tried != nil && node.learnRelease(tried, answer):
 				i--
 				continue
-			case code == "UNCERTAIN":
-				mayBeCharged = true
-			case code != "TRYAGAIN":
+			case code != "UNCERTAIN" && code != "TRYAGAIN":
 				return nil, nil, newRequestError(answer)
 			}
 		default:
@@ -67,8 +68,8 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if !node.isFallback || i == 0 { // the nodes before it may have left too little time for a far one
 				node.setFailed(time.Now().Add(leftAlone))
 			}
-			silent, is := told.(silence)
-			mayBeCharged = !is || silent.sent
+			_, isSilence := told.(silence)
+			mayBeCharged = mayBeCharged || !isSilence
 		}
 		c.failovers.Add(1)
 		if asked.once && mayBeCharged {
@@ -93,7 +94,7 @@ func isOnlyAddress(n *node, nodes []*node) bool {
 }
 
 // try asks one node. The route of the limit is fetched on the way when it is due.
-func (c *Client) try(ctx context.Context, n *node, asked *command, name string, ends *time.Time, hasNext bool) any {
+func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attempt, ends *time.Time, hasNext bool) any {
 	left := time.Until(*ends)
 	waiting := left - asked.timeout
 	if waiting < 0 {
@@ -107,17 +108,25 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, name string, 
 	if asked.wait > 0 {
 		words = append(words, "WAIT", strconv.FormatInt(waiting.Milliseconds(), 10))
 	}
-	if name != "" {
-		words = append(words, "SLOT", name)
-	}
 	var late *lateAnswer
-	if asked.once && asked.cost != "" {
-		late = &lateAnswer{asked.holds, func(answer any) { c.giveBack(n, asked, name, answer) }}
+	if tried != nil {
+		if tried.namesSlot {
+			words = append(words, "SLOT", tried.name)
+		}
+		if tried.isNamed {
+			words = append(words, "CALL", tried.name)
+		}
+		late = &lateAnswer{asked.holds, c.serves(asked), func(answer any) {
+			c.courier.change(func(b *backlog, now time.Time) {
+				n.learnRelease(tried, answer)
+				b.hear(tried, answer, now)
+			})
+		}}
 	}
 	var answer any = unsent{}
 	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
 		connection := n.connection(c.options, patience, asked.wait > 0)
-		if asked.once && connection.isDoubtful(hasNext || !n.failed().IsZero()) {
+		if (asked.once || tried != nil) && connection.isDoubtful(hasNext || !n.failed().IsZero()) {
 			begun := time.Now()
 			switch pong := connection.ping(ctx, patience).(type) {
 			case unsent:
@@ -166,39 +175,27 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	return len(peeked) > 3 && peeked[3] == "local"
 }
 
-// giveBack gets an answer to an acquire that nobody waits for, so nobody else would settle what it holds. It does not block.
-func (c *Client) giveBack(from *node, asked *command, name string, answer any) {
-	each, parts := []any{answer}, []Part{{Limit: asked.limit, Key: asked.key}}
-	if asked.parts != nil {
-		each, parts = nil, asked.parts
-		if items, _ := answer.([]any); len(items) > 4 {
-			each, _ = items[4].([]any)
-		}
-	}
-	for _, one := range each {
-		if items, _ := one.([]any); len(items) > 4 && items[4] != nil {
-			c.settleLater([]string{items[4].(string), "0", "OUTCOME", string(Ignore)}, func(n *node) bool { return n == from })
-		}
-	}
-	if _, lost := answer.(silence); lost && name != "" {
-		for _, part := range parts {
-			c.settleLater([]string{"SLOT", name, part.Limit, keyWord(part.Key)}, func(n *node) bool { return n != from && !n.isOld() })
-		}
-	}
+// serves is whether the call of an acquire is served if no node decides.
+func (c *Client) serves(asked *command) bool {
+	return asked.parts != nil && (c.options.Undecided == Admit || asked.parts[0].charge)
 }
 
-func (c *Client) settleLater(words []string, comesFirst func(*node) bool) {
-	c.ending.start(func() {
-		nodes := append([]*node(nil), c.nodes...)
-		sort.SliceStable(nodes, func(i, j int) bool { return !nodes[i].isOld() && nodes[j].isOld() })
-		sort.SliceStable(nodes, func(i, j int) bool { return comesFirst(nodes[i]) && !comesFirst(nodes[j]) })
-		asked := &command{words: append([]string{"BRIGADE.SETTLE"}, words...), timeout: settling}
-		_, _, _ = c.ask(context.Background(), nodes, asked) // an error: it holds nothing
-	})
+// unsentAttempt stands for an acquire that no node has got.
+func (c *Client) unsentAttempt(parts []taking, begun time.Time) *attempt {
+	a := &attempt{parts: parts, name: newName(), sent: begun, answer: failure("UNAVAILABLE")}
+	for _, n := range c.nodes {
+		a.isNamed = a.isNamed || n.takesNames()
+	}
+	return a
 }
 
-func newName() string {
-	var bytes [12]byte
-	_, _ = rand.Read(bytes[:])
-	return hex.EncodeToString(bytes[:])
+// giveUp leaves attempts to the backlog. If the call is served, the last one bears its cost, and the names of its calls are returned.
+func (c *Client) giveUp(attempts []*attempt, served bool) (calls []string) {
+	for i, a := range attempts {
+		c.courier.change(func(b *backlog, now time.Time) { calls = b.giveUp(a, now, served && i+1 == len(attempts)) })
+	}
+	if !served {
+		return nil
+	}
+	return calls
 }

@@ -111,7 +111,7 @@ func (c *Client) Call(ctx context.Context, limit string, request Request, work f
 
 // SettleOutcome is SettleFloat for a decision that holds a slot, with the outcome of its request.
 func (c *Client) SettleOutcome(ctx context.Context, decision Decision, cost float64, outcome Outcome) (Settlement, error) {
-	return c.settle(ctx, decision, costWord(cost), "OUTCOME", string(outcome))
+	return c.settle(ctx, decision, costWord(cost), outcome)
 }
 
 // Running is an admitted request whose limit wants to know how it ends.
@@ -124,7 +124,9 @@ type Running struct {
 
 // Begin notes the start of an admitted request. It returns nil if the limit need not know the end; End accepts that.
 func (c *Client) Begin(limit string, decision Decision) *Running {
-	if decision.Reservation == "" && !decision.WantsReport {
+	if decision.call != "" {
+		c.courier.change(func(b *backlog, now time.Time) { b.hold(decision.call, now) })
+	} else if decision.Reservation == "" && !decision.WantsReport {
 		return nil
 	}
 	return &Running{c, limit, decision, time.Now()}
@@ -140,7 +142,7 @@ func (r *Running) Used(cost float64) {
 // End frees the request's slot or reports its outcome. Call it once. It does not block: the channel is closed when the slot
 // has been settled.
 func (r *Running) End(outcome Outcome) <-chan struct{} {
-	if r != nil && r.decision.Reservation != "" {
+	if r != nil && (r.decision.Reservation != "" || r.decision.call != "") {
 		return r.client.ending.start(func() { r.release(outcome) })
 	}
 	if r != nil && r.client.reports.add(r.limit, outcome, time.Since(r.begun)) {
@@ -153,11 +155,7 @@ func (r *Running) End(outcome Outcome) <-chan struct{} {
 
 // release does not use the request's context, which may be what has ended the request.
 func (r *Running) release(outcome Outcome) {
-	arguments := []string{"OUTCOME", string(outcome)}
-	if r.decision.reserved != "" { // only a slot can be settled without a cost
-		arguments = append([]string{r.decision.reserved}, arguments...)
-	}
-	if _, err := r.client.settle(context.Background(), r.decision, arguments...); err != nil {
+	if _, err := r.client.settle(context.Background(), r.decision, r.decision.reserved, outcome); err != nil {
 		log.Printf("brigade: a slot was not settled: %v", err)
 		r.client.unsettled.Add(1)
 	}

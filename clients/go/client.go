@@ -45,12 +45,15 @@ type Decision struct {
 	// With Options.Reasons: why it was refused, such as empty, blocked, banned or too_costly.
 	Reason string `json:"reason,omitempty"`
 
+	Repeated bool `json:"repeated,omitempty"` // the limit had counted its ID before
+
 	reserved string // the cost of the reservation
+	call     string // names an undecided call in the backlog
 }
 
 // Settlement is the answer to Settle.
 type Settlement struct {
-	Settled   bool `json:"settled"` // false: nothing was reserved, it was settled before, or no node could do it
+	Settled   bool `json:"settled"` // false: nothing was reserved, it was settled before, or it is left to the backlog
 	Refunded  int  `json:"refunded"`
 	Overdraft int  `json:"overdraft"`
 }
@@ -59,7 +62,7 @@ type Settlement struct {
 type Counts struct {
 	Undecided int64 `json:"undecided"` // decisions that no node took
 	Failovers int64 `json:"failovers"` // requests that one node did not answer, or could not decide
-	Unsettled int64 `json:"unsettled"` // reservations that are spent since no node settled them
+	Unsettled int64 `json:"unsettled"` // settlements, and reports of undecided calls, that no node took
 }
 
 // Undecided says what to answer when no node decides.
@@ -100,6 +103,7 @@ type Client struct {
 	limits                          limits
 	reports                         reports
 	ending                          ending
+	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	lacksAllUntil                   atomic.Int64 // in Unix nanoseconds: a node does not know BRIGADE.ACQUIREALL
 }
@@ -111,6 +115,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options}
+	c.courier.client, c.courier.backlog = c, newBacklog()
 	for _, address := range strings.Split(nodes, ",") {
 		node, err := newNode(address)
 		if err != nil {
@@ -173,10 +178,10 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 		timeout = charging
 	}
 	asked := &command{words: c.withReason(words), timeout: timeout, wait: time.Duration(request.WaitMs) * time.Millisecond,
-		limit: limit, key: request.Key, cost: cost}
-	asked.once = request.ID == ""               // a strict limit charges an id once, however often it comes
-	asked.named = asked.once && !request.Charge // any limit may have got slots since the last call
-	asked.holds = request.Reserve || asked.named && c.limits.of(limit).mayHaveSlots()
+		limit: limit, key: request.Key,
+		parts: []taking{{limit, keyWord(request.Key), cost, keyWord(request.ID), request.Reserve, request.Charge}}}
+	asked.once = request.ID == "" // a strict limit charges an id once, however often it comes
+	asked.holds = request.Reserve || asked.once && !request.Charge && c.limits.of(limit).mayHaveSlots()
 	return c.decide(ctx, asked, acquired, !request.Reserve && !request.Charge)
 }
 
@@ -208,35 +213,49 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 	return c.decide(ctx, &command{words: words, timeout: c.timeout(), limit: limit, key: key, once: quantity != 0}, throttled, false)
 }
 
-// Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing.
+// Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing. The cost of an undecided
+// call is reported in the background, and a settlement that no node takes is repeated there.
 func (c *Client) Settle(ctx context.Context, decision Decision, cost int) (Settlement, error) {
-	return c.settle(ctx, decision, strconv.Itoa(cost))
+	return c.settle(ctx, decision, strconv.Itoa(cost), "")
 }
 
 // SettleFloat is Settle for a cost with a fraction, which is rounded up to a millionth.
 func (c *Client) SettleFloat(ctx context.Context, decision Decision, cost float64) (Settlement, error) {
-	return c.settle(ctx, decision, costWord(cost))
+	return c.settle(ctx, decision, costWord(cost), "")
 }
 
-func (c *Client) settle(ctx context.Context, decision Decision, arguments ...string) (Settlement, error) {
+// settle may get an empty cost or outcome, but not both.
+func (c *Client) settle(ctx context.Context, decision Decision, cost string, outcome Outcome) (Settlement, error) {
+	if decision.call != "" {
+		if outcome == "" {
+			outcome = OK
+		}
+		c.courier.change(func(b *backlog, now time.Time) { b.end(decision.call, cost, outcome, now) })
+	}
 	if decision.Reservation == "" {
 		return Settlement{}, nil
 	}
 	nodes := append([]*node(nil), c.nodes...)
 	sort.SliceStable(nodes, func(i, j int) bool { return nodes[i].address == decision.Node && nodes[j].address != decision.Node })
-	words := append([]string{"BRIGADE.SETTLE", decision.Reservation}, arguments...)
+	words := []string{"BRIGADE.SETTLE", decision.Reservation}
+	if cost != "" { // only a slot can be settled without
+		words = append(words, cost)
+	}
+	if outcome != "" {
+		words = append(words, "OUTCOME", string(outcome))
+	}
 	_, answer, err := c.ask(ctx, nodes, &command{words: words, timeout: settling})
-	if wrong, is := err.(*RequestError); is && wrong.Code == "CONFLICT" {
+	switch wrong, isWrong := err.(*RequestError); {
+	case isWrong && wrong.Code == "CONFLICT":
 		return Settlement{}, nil
-	} else if is && strings.Contains(wrong.Message, "no such reservation") {
-		err = nil
-	}
-	if err != nil {
-		return Settlement{}, err
-	}
-	if answer == nil {
+	case isWrong && strings.Contains(wrong.Message, "no such reservation"):
 		c.unsettled.Add(1)
 		return Settlement{}, nil
+	case isWrong:
+		return Settlement{}, err
+	case answer == nil: // also if the context has ended
+		c.courier.change(func(b *backlog, now time.Time) { b.settle(words, now) })
+		return Settlement{}, err
 	}
 	return Settlement{true, answer[0].(int), answer[1].(int)}, nil
 }
@@ -251,6 +270,7 @@ func (c *Client) Counts() Counts {
 	return Counts{c.undecided.Load(), c.failovers.Load(), c.unsettled.Load()}
 }
 
+// Close waits for a few seconds at most, until settlements and reports have reached the nodes. Call it before the program ends.
 func (c *Client) Close() {
 	for _, limit := range c.reports.limits() {
 		c.report(limit)
@@ -261,12 +281,11 @@ func (c *Client) Close() {
 			time.Sleep(late)
 		}
 	}
-	for pass := 0; pass < 2; pass++ { // closing a connection may start a settlement
-		c.ending.wait()
-		for _, node := range c.nodes {
-			node.close()
-		}
+	c.ending.wait()
+	for _, node := range c.nodes {
+		node.close()
 	}
+	c.courier.drain()
 }
 
 func (c *Client) timeout() time.Duration {
@@ -274,14 +293,22 @@ func (c *Client) timeout() time.Duration {
 }
 
 func (c *Client) decide(ctx context.Context, asked *command, read func([]any) Decision, showsSlot bool) (Decision, error) {
-	node, answer, err := c.askOwner(ctx, asked)
+	node, answer, calls, err := c.askOwner(ctx, asked)
 	if err != nil {
 		return Decision{}, err
 	}
 	if answer == nil {
-		return c.NoDecision(), nil
+		decision := c.NoDecision()
+		if calls != nil {
+			decision.call = calls[0]
+		}
+		return decision, nil
 	}
-	decision := read(answer).from(node, asked.cost)
+	cost := ""
+	if asked.parts != nil {
+		cost = asked.parts[0].cost
+	}
+	decision := read(answer).from(node, cost)
 	c.limits.note(asked.limit, decision, showsSlot)
 	return decision, nil
 }
@@ -294,16 +321,22 @@ func (d Decision) from(n *node, cost string) Decision {
 	return d
 }
 
-func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, error) {
+// askOwner returns the node and its answer. If none answers, it returns the names of the calls that are served.
+func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []string, error) {
 	var first *node
+	now := time.Now()
 	if c.routes != nil {
-		first = c.routes.owner(asked.limit, asked.key, time.Now())
+		first = c.routes.owner(asked.limit, asked.key, now)
 	}
 	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
 	}
-	return node, answer, err
+	served := answer == nil && c.serves(asked) && (err == nil || err == ctx.Err() && asked.parts[0].charge)
+	if served && err == nil && asked.attempts == nil {
+		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, now)}
+	}
+	return node, answer, c.giveUp(asked.attempts, served), err
 }
 
 func (c *Client) fetchRoute(connection *connection, n *node, limit string, patience time.Duration) {
@@ -374,7 +407,8 @@ func acquired(answer []any) Decision {
 		reason, _ = answer[7].(string)
 	}
 	return Decision{Admitted: answer[0] == 1, Remaining: answer[1].(int), RetryAfterMs: answer[2].(int), ResetAfterMs: -1,
-		Source: answer[3].(string), Reservation: reservation, WantsReport: len(answer) > 6 && answer[6] == "report", Reason: reason}
+		Source: answer[3].(string), Reservation: reservation, WantsReport: len(answer) > 6 && answer[6] == "report", Reason: reason,
+		Repeated: len(answer) > 8 && answer[8] == 1}
 }
 
 func throttled(answer []any) Decision {

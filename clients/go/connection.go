@@ -30,8 +30,9 @@ type silence struct {
 
 // lateAnswer says what becomes of the answer to an acquire if nobody waits for it any more.
 type lateAnswer struct {
-	holds    bool      // it may call for a settlement
-	giveBack func(any) // gets it, or a silence if it is lost; called with the connection's mutex
+	holds  bool      // it may call for a settlement
+	serves bool      // its call is served if no answer comes
+	hear   func(any) // gets it, or a silence if it is lost; called with the connection's mutex
 }
 
 type request struct {
@@ -124,7 +125,7 @@ func (c *connection) receive(answer any, login *request) bool {
 		c.leaves = true
 	}
 	if first.ended && first.late != nil {
-		first.late.giveBack(answer)
+		first.late.hear(answer)
 	}
 	first.end(answer)
 	c.alone = c.alone && len(c.pending) > 0
@@ -182,7 +183,9 @@ func (c *connection) await(ctx context.Context, r *request, patience time.Durati
 		case <-ctx.Done():
 			timer.Stop()
 			c.mutex.Lock()
-			r.end(silence{sent: true})
+			if r.end(silence{sent: true}); r.late != nil {
+				r.late.serves = false
+			}
 			c.mutex.Unlock()
 			time.AfterFunc(underWay, func() {
 				if c.isUnanswered(r) {
@@ -212,16 +215,18 @@ func (c *connection) isUnanswered(r *request) bool {
 }
 
 // giveUp abandons the connection if nobody waits for the answers that are still to come. Ending the sending side makes the node
-// withdraw what it has not decided. Some proxies then drop its answers, so that is done only if they hold nothing, or may take long.
+// withdraw what it has not decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if
+// they hold nothing, or may take long.
 func (c *connection) giveUp(r *request) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	r.end(silence{sent: true})
-	abandoned, acquires, holds := len(c.pending) > 0 && c.expiry == nil, false, false
+	abandoned, acquires, holds, serves := len(c.pending) > 0 && c.expiry == nil, false, false, false
 	for _, other := range c.pending {
 		abandoned = abandoned && other.ended
 		acquires = acquires || other.late != nil
 		holds = holds || other.late != nil && other.late.holds
+		serves = serves || other.late != nil && other.late.serves
 	}
 	if !abandoned {
 		return
@@ -231,7 +236,7 @@ func (c *connection) giveUp(r *request) {
 		c.closeLocked(false)
 		return
 	}
-	if !holds || c.alone {
+	if !serves && (!holds || c.alone) {
 		_ = sender.CloseWrite()
 	}
 	c.leaves, c.expiry = true, time.AfterFunc(listening, func() { c.close(false) })
@@ -256,7 +261,7 @@ func (c *connection) closeLocked(byNode bool) {
 	for _, r := range c.pending {
 		r.end(lost)
 		if lost.sent && r.late != nil {
-			r.late.giveBack(lost)
+			r.late.hear(lost)
 		}
 	}
 	c.pending = nil

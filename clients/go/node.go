@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,8 +17,10 @@ type node struct {
 	isFallback  bool
 	mutex       sync.Mutex
 	failedUntil time.Time // zero: it answered last time
-	oldUntil    time.Time // its release does not know the option SLOT
 	connections []*connection
+
+	// In Unix nanoseconds: its release does not know the option SLOT, or CALL.
+	oldUntil, unnamedUntil atomic.Int64
 }
 
 func newNode(address string) (*node, error) {
@@ -42,15 +45,25 @@ func (n *node) setFailed(until time.Time) {
 }
 
 func (n *node) isOld() bool {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	return time.Now().Before(n.oldUntil)
+	return time.Now().UnixNano() < n.oldUntil.Load()
 }
 
-func (n *node) setOld(until time.Time) {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	n.oldUntil = until
+func (n *node) takesNames() bool {
+	return time.Now().UnixNano() >= n.unnamedUntil.Load()
+}
+
+// learnRelease returns whether the node has rejected an option of the attempt that its release does not know.
+func (n *node) learnRelease(a *attempt, answer any) bool {
+	wrong, _ := answer.(failure)
+	until := time.Now().Add(oldNode).UnixNano()
+	if a.namesSlot && strings.HasPrefix(string(wrong), "ERR unknown option 'SLOT'") {
+		n.oldUntil.Store(until)
+	} else if !a.isNamed || !strings.HasPrefix(string(wrong), "ERR unknown option 'CALL'") {
+		return false
+	}
+	n.unnamedUntil.Store(until)
+	a.isNamed = false
+	return true
 }
 
 // expectsHolding is whether an answer that nobody waits for may still call for a settlement.

@@ -25,7 +25,7 @@ type Decisions struct {
 	RetryAfterMs int               `json:"retry_after_ms"` // the longest wait
 	RefusedBy    string            `json:"refused_by"`     // the limit with that wait
 	Reason       string            `json:"reason"`
-	Results      []Decision        `json:"results"` // one for each part; none if no node decided
+	Results      []Decision        `json:"results"` // one for each part; none if no node decided and the client refuses
 	Headers      map[string]string `json:"headers"` // RateLimit-Policy and RateLimit, as the node writes them
 }
 
@@ -46,7 +46,7 @@ func (c *Client) AcquireAll(ctx context.Context, parts []Part, waitMs int) (Deci
 	one, err := c.AcquireFloat(ctx, part.Limit, part.cost(),
 		Request{Key: part.Key, WaitMs: waitMs, Priority: part.Priority, Reserve: part.Reserve, ID: part.ID})
 	decisions := Decisions{Decided: one.Decided, Admitted: one.Admitted, RetryAfterMs: one.RetryAfterMs, Reason: one.Reason}
-	if one.Decided {
+	if one.Decided || one.Admitted {
 		decisions.Results = []Decision{one}
 	}
 	if one.Decided && !one.Admitted {
@@ -62,9 +62,34 @@ func (p Part) cost() float64 {
 	return p.Cost
 }
 
+func takings(parts []Part) []taking {
+	all := make([]taking, len(parts))
+	for i, p := range parts {
+		all[i] = taking{limit: p.Limit, key: keyWord(p.Key), cost: costWord(p.cost()), id: keyWord(p.ID), reserve: p.Reserve}
+	}
+	return all
+}
+
+// NoDecisions is for a middleware: the answer for parts that AcquireAll has rejected. If it admits them, they are reported as served.
+func (c *Client) NoDecisions(parts []Part) Decisions {
+	if c.options.Undecided != Admit {
+		return c.undecidedAll(nil)
+	}
+	return c.undecidedAll(c.giveUp([]*attempt{c.unsentAttempt(takings(parts), time.Now())}, true))
+}
+
+func (c *Client) undecidedAll(calls []string) Decisions {
+	one := c.NoDecision()
+	decisions := Decisions{Admitted: one.Admitted, RetryAfterMs: -1}
+	for _, one.call = range calls {
+		decisions.Results = append(decisions.Results, one)
+	}
+	return decisions
+}
+
 func (c *Client) commandFor(parts []Part, waitMs int) *command {
 	asked := &command{words: []string{"BRIGADE.ACQUIREALL"}, timeout: c.timeout(), wait: time.Duration(waitMs) * time.Millisecond,
-		limit: parts[0].Limit, cost: costWord(parts[0].cost()), parts: parts}
+		limit: parts[0].Limit, parts: takings(parts)}
 	mayHaveSlots := false
 	for _, part := range parts {
 		asked.words = append(append(asked.words, part.Limit), Request{Key: part.Key, Priority: part.Priority}.options()...)
@@ -83,18 +108,18 @@ func (c *Client) commandFor(parts []Part, waitMs int) *command {
 		asked.holds = asked.holds || part.Reserve
 		mayHaveSlots = mayHaveSlots || c.limits.of(part.Limit).mayHaveSlots()
 	}
-	asked.words[len(asked.words)-1] = "EACH" // for WAIT and SLOT
-	asked.named, asked.holds = asked.once, asked.holds || asked.once && mayHaveSlots
+	asked.words[len(asked.words)-1] = "EACH" // for WAIT, SLOT and CALL
+	asked.holds = asked.holds || asked.once && mayHaveSlots
 	return asked
 }
 
 func (c *Client) decideAll(ctx context.Context, parts []Part, waitMs int) (Decisions, error) {
-	node, answer, err := c.askOwner(ctx, c.commandFor(append([]Part(nil), parts...), waitMs))
+	node, answer, calls, err := c.askOwner(ctx, c.commandFor(parts, waitMs))
 	if err != nil {
 		return Decisions{}, err
 	}
 	if answer == nil {
-		return Decisions{Admitted: c.NoDecision().Admitted, RetryAfterMs: -1}, nil
+		return c.undecidedAll(calls), nil
 	}
 	decisions := Decisions{Decided: true, Admitted: answer[0] == 1, RetryAfterMs: answer[1].(int)}
 	decisions.RefusedBy, _ = answer[2].(string)

@@ -28,7 +28,7 @@ type Limit struct {
 	Key      func(*http.Request) string  // who is limited, for a limit with `per: key`
 	Cost     func(*http.Request) float64 // nil: 1
 	Priority func(*http.Request) string
-	Reserve  bool // the handler may tell the real cost with SetUsed
+	Reserve  bool // the handler may tell the real cost with SetUsed; a 3xx or 4xx without one is free
 }
 
 // Options of a middleware. Only Limits is needed.
@@ -114,24 +114,25 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 		return
 	}
 	decisions, err := g.client.AcquireAll(r.Context(), parts, 0)
-	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
-	for i, one := range decisions.Results {
-		running[i] = g.client.Begin(g.Limits[i].Name, one)
-		mustEnd = mustEnd || running[i] != nil
-	}
-	if r.Context().Err() != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
-		for _, one := range running {
-			one.Used(0)
-			one.End(brigade.Ignore)
-		}
+	if err != nil && r.Context().Err() != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
 		http.Error(w, "no decision", http.StatusServiceUnavailable)
 		return
 	}
 	if err != nil { // a limit that somebody deleted must not take the whole site down
 		g.complain(err)
-		if decisions = (brigade.Decisions{Decided: mayBeChosen(err)}); !decisions.Decided {
-			decisions.Admitted = g.client.NoDecision().Admitted
+		switch {
+		case mayBeChosen(err):
+			decisions = brigade.Decisions{Decided: true}
+		case len(parts) > 1: // the other limits still count it
+			decisions = g.client.NoDecisions(parts)
+		default:
+			decisions = brigade.Decisions{Admitted: g.client.NoDecision().Admitted}
 		}
+	}
+	running, mustEnd := make([]*brigade.Running, len(decisions.Results)), false
+	for i, one := range decisions.Results {
+		running[i] = g.client.Begin(g.Limits[i].Name, one)
+		mustEnd = mustEnd || running[i] != nil
 	}
 	for name, value := range decisions.Headers {
 		if !g.NoHeaders {

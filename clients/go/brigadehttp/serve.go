@@ -21,6 +21,8 @@ func serve(client *brigade.Client, running []*brigade.Running, costs *usedCosts,
 		for i, one := range running {
 			if cost, told := costs.of(i); told {
 				one.Used(cost)
+			} else if costs.limits[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
+				one.Used(0)
 			}
 			one.End(outcome)
 		}

@@ -1,0 +1,306 @@
+package brigade
+
+import (
+	"container/list"
+	"crypto/rand"
+	"encoding/hex"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// What the nodes must still be told: the final cost of undecided calls, and settlements that failed. It does no I/O.
+
+const (
+	kept      = 10 * time.Minute       // after which a bill is final
+	held      = 9 * time.Minute        // after which a call that nobody has ended counts at its estimate
+	awaited   = 2 * time.Second        // a report waits so long for the late answer, which may make it needless
+	claimed   = 100 * time.Millisecond // in which a scope or middleware may hold a call that was just let in
+	repeated  = time.Second            // after which a command that failed is sent again
+	noQuota   = time.Second            // for so long, the answer `no_quota` stands for later calls, too
+	bytesMax  = 32 << 20
+	jobBytes  = 512 // besides a key and an id
+	reporting = "BRIGADE.USED"
+)
+
+// taking is what an acquire asks of one limit, in a command's words.
+type taking struct {
+	limit, key, cost, id string
+	reserve, charge      bool
+}
+
+// attempt is an acquire as it is sent to one node. Its random name is its CALL if isNamed, and its SLOT if namesSlot.
+type attempt struct {
+	parts              []taking
+	name               string
+	sent               time.Time
+	isNamed, namesSlot bool
+	answer             any    // nil: it may still come
+	calls              []*job // one for each part, once nobody waits for the answer
+}
+
+func newName() string {
+	var bytes [12]byte
+	_, _ = rand.Read(bytes[:])
+	return hex.EncodeToString(bytes[:])
+}
+
+// job is a settlement with its command, or a call: one limit's part of an attempt.
+type job struct {
+	name       string
+	since, due time.Time
+	size       int
+	isUnderWay bool
+	copies     int // that may have arrived
+
+	command []string
+	isGuess bool // there may be nothing to settle
+
+	attempt        *attempt
+	index          int
+	limit, cost    string
+	outcome        Outcome
+	served, isHeld bool
+	awaitedUntil   time.Time
+}
+
+func (j *job) isDue(now time.Time) bool {
+	return !j.isUnderWay && !j.due.After(now)
+}
+
+func (j *job) dueAfter(now time.Time) time.Time {
+	if j.isHeld {
+		return j.since.Add(held)
+	} else if j.attempt.answer == nil {
+		return j.awaitedUntil
+	}
+	return now
+}
+
+// words returns nil if there is nothing to tell.
+func (j *job) words(now time.Time) []string {
+	if j.attempt == nil {
+		return j.command
+	}
+	part, used := j.attempt.parts[j.index], j.cost
+	if j.served && !part.reserve {
+		used = part.cost
+	}
+	answer, _ := j.attempt.answer.([]any)
+	isTaken := len(answer) > 4 && (answer[0] == 1 || part.charge)
+	if isTaken {
+		if each, several := answer[4].([]any); several {
+			answer = each[j.index].([]any)
+		}
+		// An id's reservation may be that of a repeat, too.
+		if reservation, has := answer[4].(string); has && (j.served || part.id == "") {
+			return []string{"BRIGADE.SETTLE", reservation, j.cost, "OUTCOME", string(j.outcome)}
+		}
+	}
+	wrong, failed := j.attempt.answer.(failure)
+	isUncharged := answer != nil && !isTaken || failed && wrong.code() != "UNCERTAIN"
+	if !j.attempt.isNamed || isTaken && j.served || used == "0" && (isUncharged || part.cost == "0") {
+		return nil
+	}
+	age := strconv.FormatInt(now.Sub(j.since).Milliseconds(), 10)
+	words := []string{reporting, part.limit, used, "CALL", j.attempt.name, "AGE", age, "COST", part.cost}
+	if part.key != "" {
+		words = append(words, "KEY", part.key)
+	}
+	if part.id != "" {
+		words = append(words, "ID", part.id)
+	}
+	if isUncharged && j.copies == 0 {
+		words = append(words, "UNCHARGED")
+	}
+	return words
+}
+
+type backlog struct {
+	order   list.List // of *job
+	byName  map[string]*list.Element
+	bytes   int
+	noQuota map[string]time.Time // when each limit last said so
+	dropped []string             // why jobs were given up, for the caller to count and log
+}
+
+func newBacklog() *backlog {
+	return &backlog{byName: map[string]*list.Element{}, noQuota: map[string]time.Time{}}
+}
+
+func (b *backlog) settle(words []string, now time.Time) {
+	b.add(&job{name: newName(), since: now, size: jobBytes, command: words}, now)
+}
+
+// giveUp returns the names of the calls, for hold and end.
+func (b *backlog) giveUp(a *attempt, now time.Time, served bool) (names []string) {
+	for i, part := range a.parts {
+		call, from := &job{name: a.name + "/" + strconv.Itoa(i), since: a.sent, size: jobBytes + len(part.key) + len(part.id),
+			attempt: a, index: i, limit: part.limit, cost: "0", outcome: Ignore, awaitedUntil: now.Add(awaited)}, now
+		if served {
+			call.served, call.isHeld, call.cost, from = true, part.reserve, part.cost, now.Add(claimed)
+		}
+		a.calls, names = append(a.calls, call), append(names, call.name)
+		b.add(call, call.dueAfter(from))
+	}
+	return names
+}
+
+// hear takes an answer that nobody waits for, or a silence if it is lost.
+func (b *backlog) hear(a *attempt, answer any, now time.Time) {
+	a.answer = answer
+	if _, lost := answer.(silence); lost && a.namesSlot {
+		for _, part := range a.parts {
+			b.add(&job{name: newName(), since: now, size: jobBytes + len(part.key), isGuess: true,
+				command: []string{"BRIGADE.SETTLE", "SLOT", a.name, part.limit, part.key}}, now)
+		}
+	}
+	for _, call := range a.calls {
+		if _, isDecided := answer.([]any); isDecided || call.copies == 0 {
+			b.add(call, call.dueAfter(now))
+		}
+	}
+}
+
+// hold notes that the call runs until end.
+func (b *backlog) hold(name string, now time.Time) {
+	if call := b.find(name); call != nil && call.copies == 0 {
+		call.isHeld = true
+		call.due = call.dueAfter(now)
+	}
+}
+
+// end keeps the estimate if cost is empty.
+func (b *backlog) end(name, cost string, outcome Outcome, now time.Time) {
+	if call := b.find(name); call != nil && call.isHeld {
+		if call.isHeld, call.outcome = false, outcome; cost != "" {
+			call.cost = cost
+		}
+		call.due = call.dueAfter(now)
+	}
+}
+
+func (b *backlog) endAll(now time.Time) {
+	for name := range b.byName {
+		b.end(name, "", Ignore, now)
+	}
+}
+
+// due also forgets those that are needless or too old.
+func (b *backlog) due(now time.Time, most int) (found []*job) {
+	for at := b.order.Front(); at != nil && len(found) < most; {
+		j := at.Value.(*job)
+		if at = at.Next(); !j.isDue(now) {
+			continue
+		}
+		if now.Sub(j.since) < kept && b.words(j, now) != nil {
+			found = append(found, j)
+		} else {
+			b.drop(j, "no node took it in ten minutes", now)
+		}
+	}
+	return found
+}
+
+// take returns the command to send, or nil. A command needs a call of answered.
+func (b *backlog) take(j *job, now time.Time) []string {
+	words := b.words(j, now)
+	if words == nil || !j.isDue(now) {
+		return nil
+	}
+	j.isUnderWay, j.isHeld = true, false
+	j.copies++
+	return words
+}
+
+// answered returns false if the job must be repeated.
+func (b *backlog) answered(j *job, answer any, now time.Time) bool {
+	wrong, _ := answer.(failure)
+	code := wrong.code()
+	isFinal := code != "UNAVAILABLE" && code != "UNCERTAIN" && code != "TRYAGAIN"
+	switch answer.(type) {
+	case silence, unsent:
+		isFinal = false
+	case string:
+		if delete(b.noQuota, j.limit); answer == "no_quota" {
+			b.noQuota[j.limit] = now
+		}
+	}
+	if code == "UNAVAILABLE" {
+		j.copies--
+	}
+	switch {
+	case !j.isUnderWay || b.find(j.name) == nil: // its late answer has come meanwhile, or it was dropped
+	case !isFinal:
+		b.add(j, now.Add(repeated))
+	case code == "" || code == "CONFLICT" || strings.HasPrefix(string(wrong), "ERR unknown command"): // an earlier release takes no reports
+		b.remove(j)
+	default:
+		b.drop(j, string(wrong), now)
+	}
+	return isFinal
+}
+
+func (b *backlog) dropAll(now time.Time) {
+	for name := range b.byName {
+		b.drop(b.find(name), "the client was closed", now)
+	}
+}
+
+func (b *backlog) find(name string) *job {
+	if at := b.byName[name]; at != nil {
+		return at.Value.(*job)
+	}
+	return nil
+}
+
+func (b *backlog) words(j *job, now time.Time) []string {
+	words := j.words(now)
+	if words != nil && words[0] == reporting && j.since.Before(b.noQuota[j.limit].Add(noQuota)) {
+		return nil
+	}
+	return words
+}
+
+func (b *backlog) add(j *job, due time.Time) {
+	b.remove(j)
+	b.byName[j.name], j.due, j.isUnderWay = b.order.PushBack(j), due, false
+	if b.bytes += j.size; b.bytes > bytesMax {
+		b.makeRoom(due)
+	}
+}
+
+// makeRoom drops a tenth: first of limits without a quota, then the oldest of the limit that has most.
+func (b *backlog) makeRoom(now time.Time) {
+	var jobs []*job
+	ranks := map[string]int{}
+	for at := b.order.Front(); at != nil; at = at.Next() {
+		j := at.Value.(*job)
+		jobs = append(jobs, j)
+		ranks[j.limit] += j.size
+	}
+	for limit := range b.noQuota {
+		ranks[limit] = 2 * bytesMax
+	}
+	sort.SliceStable(jobs, func(i, j int) bool { return ranks[jobs[i].limit] > ranks[jobs[j].limit] })
+	for ; b.bytes > bytesMax/10*9; jobs = jobs[1:] {
+		b.drop(jobs[0], "the backlog is full", now)
+	}
+}
+
+func (b *backlog) drop(j *job, why string, now time.Time) {
+	b.remove(j)
+	_, hasNoQuota := b.noQuota[j.limit]
+	if words := j.words(now); words != nil && !j.isGuess && !(words[0] == reporting && hasNoQuota) {
+		b.dropped = append(b.dropped, why)
+	}
+}
+
+func (b *backlog) remove(j *job) {
+	if at := b.byName[j.name]; at != nil {
+		b.order.Remove(at)
+		delete(b.byName, j.name)
+		b.bytes -= j.size
+	}
+}

@@ -1,0 +1,142 @@
+package brigade
+
+import (
+	"context"
+	"log"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	batchMax       = 256                    // commands that are sent together
+	greeting       = time.Second            // for a node to answer a PING
+	answering      = 5 * time.Second        // for a batch
+	pauseMin       = 100 * time.Millisecond // between batches; it doubles while none gets through
+	pauseMax       = 2 * time.Second
+	draining       = 3 * time.Second // that closing may take
+	saidAgainAfter = time.Minute
+)
+
+// rareWarning logs a trouble that may come with every request.
+type rareWarning struct {
+	said atomic.Int64
+}
+
+func (w *rareWarning) say(always bool, format string, values ...any) {
+	now := time.Now().UnixNano()
+	if last := w.said.Load(); (always || now-last > int64(saidAgainAfter)) && w.said.CompareAndSwap(last, now) {
+		log.Printf("brigade: "+format, values...)
+	}
+}
+
+// courier takes a client's backlog to the nodes, on connections of its own, so that no decision waits behind it.
+type courier struct {
+	client  *Client
+	mutex   sync.Mutex
+	backlog *backlog
+	works   bool
+	warning rareWarning
+}
+
+// change lends the backlog out, and then sees to what has changed. It returns whether jobs are left.
+func (c *courier) change(change func(b *backlog, now time.Time)) bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	change(c.backlog, time.Now())
+	c.count(false)
+	hasJobs := len(c.backlog.byName) > 0
+	if hasJobs && !c.works {
+		c.works = true
+		go func() {
+			c.work(time.Now().Add(kept), pauseMax)
+			c.change(func(*backlog, time.Time) { c.works = false }) // it starts another for what is left
+		}()
+	}
+	return hasJobs
+}
+
+func (c *courier) count(closing bool) {
+	if dropped := c.backlog.dropped; len(dropped) > 0 {
+		c.backlog.dropped = nil
+		c.warning.say(closing, "a settlement or the report of an undecided call was dropped, so a bill may be wrong: %s (%d so far)",
+			dropped[len(dropped)-1], c.client.unsettled.Add(int64(len(dropped))))
+	}
+}
+
+// drain counts calls that still run at their estimate.
+func (c *courier) drain() {
+	if c.change((*backlog).endAll) {
+		c.work(time.Now().Add(draining), pauseMin)
+		c.change(func(b *backlog, now time.Time) {
+			b.dropAll(now)
+			c.count(true)
+		})
+	}
+}
+
+func (c *courier) work(ends time.Time, longestPause time.Duration) {
+	nodes, at, pause := c.client.nodes, 0, pauseMin
+	for i, n := range nodes {
+		if best := nodes[at]; n.failed().Before(best.failed()) || n.failed().Equal(best.failed()) && best.isOld() {
+			at = i
+		}
+	}
+	for time.Now().Before(ends) {
+		var jobs []*job
+		if !c.change(func(b *backlog, now time.Time) { jobs = b.due(now, batchMax) }) {
+			return
+		}
+		done := 0
+		if len(jobs) > 0 {
+			if done = c.deliver(nodes[at], jobs, ends); done > 0 {
+				pause = pauseMin
+			} else if pause *= 2; pause > longestPause {
+				pause = longestPause
+			}
+		}
+		if done < len(jobs) {
+			at = (at + 1) % len(nodes)
+		}
+		if done < batchMax && c.change(func(*backlog, time.Time) {}) {
+			time.Sleep(pause)
+		}
+	}
+}
+
+// deliver returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED.
+func (c *courier) deliver(n *node, jobs []*job, ends time.Time) (done int) {
+	begun := time.Now()
+	within := func(span time.Duration) time.Duration {
+		if span -= time.Since(begun); span > time.Until(ends) {
+			span = time.Until(ends)
+		}
+		if span < 0 {
+			return 0
+		}
+		return span
+	}
+	connection := open(n.address, c.client.options, within(greeting)+time.Millisecond)
+	defer connection.close(false)
+	if connection.ping(context.Background(), within(greeting)) != "PONG" {
+		return 0
+	}
+	sent := make([]*request, len(jobs))
+	for i, j := range jobs {
+		var words []string
+		if c.change(func(b *backlog, now time.Time) { words = b.take(j, now) }); words != nil {
+			sent[i] = connection.send(words, nil)
+		}
+	}
+	for i, j := range jobs {
+		if sent[i] != nil {
+			answer := connection.await(context.Background(), sent[i], within(answering))
+			c.change(func(b *backlog, now time.Time) {
+				if b.answered(j, answer, now) {
+					done++
+				}
+			})
+		}
+	}
+	return done
+}
