@@ -5,23 +5,17 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import brigade.Connection.Silence;
 import brigade.Resp.Failure;
-import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Takes one command from node to node until one answers. Each but the last may use half of the time that is left. A command that
  * must arrive only once keeps to the node that it was sent to. Its steps run one after the other, and none blocks.
  */
 final class Asking<T> {
-    // A slot's name is this program's random prefix, and a number.
-    private static final String NAME_PREFIX = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
-    private static final AtomicLong NAMES = new AtomicLong();
     // A program's first requests load classes, which can take longer than the timeout. They have time until then.
     private static final long WARM = now() + Background.SECOND;
 
@@ -29,6 +23,8 @@ final class Asking<T> {
     private final List<Node> nodes;
     private final Executor executor;
     private final CompletableFuture<T> result = new CompletableFuture<>();
+    private final long begun = now();
+    private Attempt undecided; // the latest that may have arrived
     private Command<T> command;
     private long ends;
     private int at;
@@ -63,61 +59,67 @@ final class Asking<T> {
             return;
         }
         Node node = nodes.get(at);
-        String name = command.effect().named() && !node.isOld() ? NAME_PREFIX + Long.toHexString(NAMES.incrementAndGet()) : null;
+        List<Request> parts = command.effect().parts();
+        Attempt attempt = parts.isEmpty() ? null // any limit may have got slots since the last call
+                : new Attempt(parts, now(), node.takesNames(), command.effect().once() && !parts.get(0).charge() && !node.isOld());
         long left = ends - now();
         long waiting = Math.max(0, Math.min(left - command.timeout(), command.effect().waiting()));
-        Attempt attempt = new Attempt(node, name, waiting, (left - waiting) / (hasNext() ? 2 : 1));
-        send(attempt)
-                .thenCompose(told -> told == Connection.UNSENT ? send(attempt) : completedFuture(told))
-                .thenAccept(told -> judge(attempt, told == Connection.UNSENT ? new Silence(false, false) : told))
+        Turn turn = new Turn(node, attempt, waiting, (left - waiting) / (hasNext() ? 2 : 1));
+        send(turn)
+                .thenCompose(told -> told == Connection.UNSENT ? send(turn) : completedFuture(told))
+                .thenAccept(told -> judge(turn, told == Connection.UNSENT ? new Silence(false, false) : told))
                 .exceptionally(this::fail);
     }
 
-    /** {@code name} is that of its slot, or null. */
-    private record Attempt(Node node, String name, long waiting, long patience) {
+    /** One node's. Only an acquire has an attempt. */
+    private record Turn(Node node, Attempt attempt, long waiting, long patience) {
     }
 
     private boolean hasNext() {
         return at + 1 < nodes.size();
     }
 
-    private CompletableFuture<Object> send(Attempt attempt) {
-        Node node = attempt.node();
+    private CompletableFuture<Object> send(Turn turn) {
+        Node node = turn.node();
         boolean waits = command.effect().waiting() > 0;
-        Connection connection = node.connection(attempt.patience(), waits);
-        if (!command.effect().once() || !connection.isDoubtful(hasNext() || node.failedUntil() != 0)) {
-            return sendOn(connection, attempt);
+        Connection connection = node.connection(turn.patience(), waits);
+        if (!command.effect().once() && turn.attempt() == null || !connection.isDoubtful(hasNext() || node.failedUntil() != 0)) {
+            return sendOn(connection, turn);
         }
-        long due = now() + attempt.patience();
-        return await(connection.send(List.of("PING"), null), attempt.patience()).thenCompose(pong -> {
+        long due = now() + turn.patience();
+        return await(connection.send(List.of("PING"), null), turn.patience()).thenCompose(pong -> {
             if (!(pong instanceof String)) {
                 return completedFuture(pong instanceof Silence silence ? new Silence(false, silence.closed()) : pong);
             }
             ends += Math.max(0, now() - due); // this program was held up, not the node
-            return sendOn(waits || connection.load() < 0 ? node.connection(attempt.patience(), waits) : connection, attempt);
+            return sendOn(waits || connection.load() < 0 ? node.connection(turn.patience(), waits) : connection, turn);
         });
     }
 
-    private CompletableFuture<Object> sendOn(Connection connection, Attempt attempt) {
+    private CompletableFuture<Object> sendOn(Connection connection, Turn turn) {
         if (result.isDone()) {
             return completedFuture(new Silence(false, false));
         }
         Command.Effect effect = command.effect();
         List<String> words = new ArrayList<>(command.words());
         if (effect.waiting() > 0) {
-            Collections.addAll(words, "WAIT", Long.toString(attempt.waiting() / Background.MILLISECOND));
+            Collections.addAll(words, "WAIT", Long.toString(turn.waiting() / Background.MILLISECOND));
         }
-        if (attempt.name() != null) {
+        Attempt attempt = turn.attempt();
+        if (attempt != null && attempt.namesSlot()) {
             Collections.addAll(words, "SLOT", attempt.name());
         }
-        Connection.Late late = !effect.once() || effect.parts().isEmpty() ? null
-                : new Connection.Late(effect.holds(), told -> cluster.giveBack(attempt.node(), effect.parts(), attempt.name(), told));
-        cluster.fetchRoute(connection, attempt.node(), command.target().limit(), attempt.patience());
+        if (attempt != null && attempt.isNamed()) {
+            Collections.addAll(words, "CALL", attempt.name());
+        }
+        Connection.Late late = attempt == null ? null
+                : new Connection.Late(effect.holds(), cluster.serves(effect.parts()), told -> cluster.hear(turn.node(), attempt, told));
+        cluster.fetchRoute(connection, turn.node(), command.target().limit(), turn.patience());
         Connection.Sent sent = connection.send(words, late);
         if (effect.waiting() > 0) {
             connection.stayAlone();
         }
-        return await(sent, effect.once() ? ends - now() : attempt.waiting() + attempt.patience());
+        return await(sent, effect.once() ? ends - now() : turn.waiting() + turn.patience());
     }
 
     private CompletableFuture<Object> await(Connection.Sent sent, long patience) {
@@ -128,14 +130,20 @@ final class Asking<T> {
         return sent.within(Math.max(0, patience));
     }
 
-    private void judge(Attempt attempt, Object told) {
-        Node node = attempt.node();
+    private void judge(Turn turn, Object told) {
+        Node node = turn.node();
+        if (turn.attempt() != null && mayHaveArrived(told)) {
+            giveUp(false);
+            undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
+        }
         if (told instanceof Failure failure) {
-            judgeFailure(attempt, failure);
+            judgeFailure(turn, failure);
         } else if (!(told instanceof Silence silence)) {
             node.setFailed(false);
             finish(node, told);
-        } else if (!result.isDone()) { // a cancellation is not the node's fault
+        } else if (result.isDone()) { // a cancellation is not the node's fault
+            finish(null, null);
+        } else {
             if (!node.isFallback() || at == 0) { // the nodes before it may have left too little time for a far one
                 node.setFailed(true);
             }
@@ -149,18 +157,27 @@ final class Asking<T> {
         }
     }
 
-    private void judgeFailure(Attempt attempt, Failure failure) {
-        if (attempt.name() != null && failure.text().startsWith("ERR unknown option 'SLOT'")) {
-            attempt.node().setOld();
+    private static boolean mayHaveArrived(Object told) {
+        return told instanceof Silence silence ? silence.sent() : !(told instanceof Failure failure) || failure.code().equals("UNCERTAIN");
+    }
+
+    private Command.Served giveUp(boolean served) {
+        Attempt last = undecided;
+        undecided = null;
+        return last == null ? null : cluster.giveUp(last, served);
+    }
+
+    private void judgeFailure(Turn turn, Failure failure) {
+        if (turn.attempt() != null && turn.node().learnRelease(turn.attempt(), failure)) {
             next();
         } else if (command.older() != null && failure.text().startsWith("ERR unknown command")) {
             cluster.setLacksAcquireAll();
             command = command.older();
             next();
         } else if (failure.code().equals("UNAVAILABLE")) {
-            attempt.node().setFailed(true);
-            if (failure.moves() && nodes.stream().filter(node -> node.isFallback() == attempt.node().isFallback()).count() == 1) {
-                nodes.add(at + 1, attempt.node());
+            turn.node().setFailed(true);
+            if (failure.moves() && nodes.stream().filter(node -> node.isFallback() == turn.node().isFallback()).count() == 1) {
+                nodes.add(at + 1, turn.node());
             }
             failOver(false);
         } else if (failure.code().equals("UNCERTAIN") || failure.code().equals("TRYAGAIN")) {
@@ -177,21 +194,30 @@ final class Asking<T> {
     }
 
     private void finish(Node node, Object answer) {
+        List<Request> parts = command.effect().parts();
+        boolean isCharge = !parts.isEmpty() && parts.get(0).charge();
         if (answer == null && result.isDone()) {
+            giveUp(isCharge);
             return;
         }
-        T value = command.read().apply(node, answer);
+        boolean served = answer == null && cluster.serves(parts);
+        if (served && undecided == null) {
+            undecided = cluster.unsent(parts, begun);
+        }
+        Attempt last = answer != null || served ? undecided : null;
+        T value = command.read().apply(node, answer != null ? answer : giveUp(served));
         if (answer != null) {
             cluster.decided(command.target().limit());
         }
         executor.execute(() -> {
-            if (!result.complete(value) && command.effect().once() && !command.effect().parts().isEmpty()) {
-                cluster.giveBack(node, command.effect().parts(), null, answer);
+            if (!result.complete(value) && last != null && !isCharge) { // it was cancelled just now
+                cluster.giveUp(last, false);
             }
         });
     }
 
     private Void fail(Throwable error) {
+        giveUp(false);
         executor.execute(() -> result.completeExceptionally(error));
         return null;
     }

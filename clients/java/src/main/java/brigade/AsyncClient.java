@@ -121,6 +121,11 @@ public final class AsyncClient implements AutoCloseable {
         return cluster.undecided();
     }
 
+    public Decisions undecidedAll(List<Request> requests) {
+        List<Request> parts = List.copyOf(requests);
+        return commands.undecidedAll(parts, cluster.serves(parts) ? cluster.giveUp(cluster.unsent(parts, Background.now()), true) : null);
+    }
+
     public Options options() {
         return cluster.options();
     }
@@ -129,7 +134,7 @@ public final class AsyncClient implements AutoCloseable {
         return cluster.counts();
     }
 
-    /** Blocks for a few seconds at most, until outcomes and settlements have reached the nodes. */
+    /** Blocks for a few seconds at most, until reports and settlements have reached the nodes. */
     @Override
     public void close() {
         reports.send();

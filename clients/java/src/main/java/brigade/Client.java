@@ -55,7 +55,10 @@ public final class Client implements AutoCloseable {
         return Futures.join(direct.settle(decision));
     }
 
-    /** Gives back what the real cost leaves of a reservation. It does nothing if the decision has none. */
+    /**
+     * Gives back what the real cost leaves of a reservation. It does nothing if the decision has none. The cost of an undecided
+     * call is reported in the background, and a settlement that no node takes is repeated there.
+     */
     public Settlement settle(Decision decision, double cost) {
         return Futures.join(direct.settle(decision, cost));
     }
@@ -97,6 +100,11 @@ public final class Client implements AutoCloseable {
         return direct.undecided();
     }
 
+    /** For a middleware: the answer for requests that acquireAll has rejected. If it admits them, they are reported as served. */
+    public Decisions undecidedAll(List<Request> requests) {
+        return direct.undecidedAll(requests);
+    }
+
     public Options options() {
         return direct.options();
     }
@@ -105,7 +113,7 @@ public final class Client implements AutoCloseable {
         return direct.counts();
     }
 
-    /** Waits for a few seconds at most, until outcomes and settlements have reached the nodes. */
+    /** Waits for a few seconds at most, until reports and settlements have reached the nodes. */
     @Override
     public void close() {
         direct.close();

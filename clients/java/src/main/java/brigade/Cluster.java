@@ -26,6 +26,7 @@ final class Cluster {
     private final AtomicLong undecided = new AtomicLong();
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
+    private final Courier courier;
     private volatile long lacksAcquireAllUntil;
 
     Cluster(String addresses, Options options) {
@@ -40,6 +41,7 @@ final class Cluster {
                 nodes.add(new Node(address.strip(), true, options));
             }
         }
+        courier = new Courier(nodes, options, unsettled);
     }
 
     Options options() {
@@ -48,6 +50,10 @@ final class Cluster {
 
     Limits limits() {
         return limits;
+    }
+
+    Courier courier() {
+        return courier;
     }
 
     Counts counts() {
@@ -128,6 +134,9 @@ final class Cluster {
 
     /** Asks the node that issued the reservation first. It cannot be cancelled. */
     CompletableFuture<Settlement> settle(Decision decision, double cost, Outcome outcome) {
+        if (decision.call() != null) {
+            courier.change(backlog -> backlog.end(decision.call(), cost, outcome == null ? Outcome.OK : outcome, now()));
+        }
         if (decision.reservation() == null) {
             return completedFuture(Settlement.NONE);
         }
@@ -135,42 +144,54 @@ final class Cluster {
         if (outcome != null) {
             Collections.addAll(words, "OUTCOME", outcome.word());
         }
-        return deliver(preferring(node -> node.address().equals(decision.node())), words, Effect.NONE).handle((answer, error) -> {
+        List<Node> order = nodes.stream().sorted(Comparator.comparing(node -> !node.address().equals(decision.node()))).toList();
+        return awaitedAtClose(Asking.start(this, order, Command.plain(words, Effect.NONE), Runnable::run).handle((answer, error) -> {
             if (answer instanceof List<?> fields) {
                 return new Settlement(true, (Long) fields.get(0), (Long) fields.get(1));
             }
-            RuntimeException wrong = error == null ? null : Futures.unchecked(error);
+            if (error == null) {
+                courier.change(backlog -> backlog.settle(words, now()));
+                return Settlement.NONE;
+            }
+            RuntimeException wrong = Futures.unchecked(error);
             if (wrong instanceof RequestException told && told.code().equals("CONFLICT")) {
                 return Settlement.NONE;
             }
             unsettled.incrementAndGet();
-            if (wrong != null && !String.valueOf(wrong.getMessage()).contains("no such reservation")) {
+            if (!String.valueOf(wrong.getMessage()).contains("no such reservation")) {
                 throw wrong;
             }
             return Settlement.NONE;
-        });
+        }));
     }
 
-    /** Takes the answer to an acquire that nobody waits for, since nobody else would settle what it holds. */
-    void giveBack(Node from, List<Request> parts, String name, Object answer) {
-        for (String reservation : Commands.reservations(answer)) {
-            deliver(preferring(node -> node == from), List.of("BRIGADE.SETTLE", reservation, "0", "OUTCOME", "ignore"), Effect.NONE);
-        }
-        if (answer instanceof Connection.Silence && name != null) {
-            for (Request part : parts) {
-                deliver(preferring(node -> node != from && !node.isOld()),
-                        List.of("BRIGADE.SETTLE", "SLOT", name, Words.of(part.limit()), Words.key(part.key())), Effect.NONE);
-            }
-        }
+    /** Whether the call of an acquire is served if no node decides. */
+    boolean serves(List<Request> parts) {
+        return !parts.isEmpty() && (options.undecided() == Options.Undecided.ADMIT || parts.get(0).charge());
     }
 
-    private List<Node> preferring(Predicate<Node> comesFirst) {
-        return nodes.stream().sorted(Comparator.comparing(node -> !comesFirst.test(node))).toList();
+    /** Stands for an acquire that no node has got. */
+    Attempt unsent(List<Request> parts, long begun) {
+        return new Attempt(parts, begun, nodes.stream().anyMatch(Node::takesNames), false).answered(new Resp.Failure("UNAVAILABLE"));
+    }
+
+    /** Leaves an attempt to the backlog. */
+    Command.Served giveUp(Attempt attempt, boolean served) {
+        courier.change(backlog -> backlog.giveUp(attempt, now(), served));
+        return served ? new Command.Served(attempt.calls().stream().map(Job::name).toList()) : null;
+    }
+
+    void hear(Node node, Attempt attempt, Object answer) {
+        node.learnRelease(attempt, answer);
+        courier.change(backlog -> backlog.hear(attempt, answer, now()));
     }
 
     /** Sends a command that closing waits for. */
-    CompletableFuture<Object> deliver(List<Node> order, List<String> words, Effect effect) {
-        CompletableFuture<Object> answer = Asking.start(this, order, Command.plain(words, effect), Runnable::run);
+    void deliver(List<Node> order, List<String> words, Effect effect) {
+        awaitedAtClose(Asking.start(this, order, Command.plain(words, effect), Runnable::run));
+    }
+
+    private <T> CompletableFuture<T> awaitedAtClose(CompletableFuture<T> answer) {
         underWay.add(answer);
         answer.whenComplete((value, error) -> underWay.remove(answer));
         return answer;
@@ -181,10 +202,9 @@ final class Cluster {
         while (connections().stream().anyMatch(Connection::expectsHolding) && now() < ends) {
             LockSupport.parkNanos(Connection.LATE);
         }
-        for (int pass = 0; pass < 2; pass++) { // closing a connection may start a settlement
-            CompletableFuture.allOf(underWay.toArray(CompletableFuture<?>[]::new)).exceptionally(error -> null).join();
-            connections().forEach(connection -> connection.close(false));
-        }
+        CompletableFuture.allOf(underWay.toArray(CompletableFuture<?>[]::new)).exceptionally(error -> null).join();
+        connections().forEach(connection -> connection.close(false));
+        courier.drain();
     }
 
     private List<Connection> connections() {

@@ -6,11 +6,11 @@ import java.util.function.BiFunction;
 /**
  * One request, however many nodes are asked for it.
  *
- * @param words without WAIT and SLOT, which each attempt adds
+ * @param words without WAIT, SLOT and CALL, which each attempt adds
  * @param timeout for all attempts
  * @param target what it decides about
  * @param effect what a copy that arrives does
- * @param read makes the result from a node and its answer, which are null if none answered
+ * @param read makes the result from a node and its answer, which are null if none answered, or null and a {@link Served}
  * @param older for a node that does not know this command, or null
  * @param <T> the result
  */
@@ -27,14 +27,17 @@ record Command<T>(List<String> words, long timeout, Target target, Effect effect
      * What a command takes.
      *
      * @param once each copy that arrives has its effect, so it must not be repeated
-     * @param named it may take a slot, which gets a name in case the answer is lost
      * @param holds its answer is likely to call for a settlement
      * @param waiting for tokens, beyond the timeout
      * @param parts of an acquire; otherwise empty
      */
-    record Effect(boolean once, boolean named, boolean holds, long waiting, List<Request> parts) {
-        static final Effect NONE = new Effect(false, false, false, 0, List.of());
-        static final Effect ONCE = new Effect(true, false, false, 0, List.of());
+    record Effect(boolean once, boolean holds, long waiting, List<Request> parts) {
+        static final Effect NONE = new Effect(false, false, 0, List.of());
+        static final Effect ONCE = new Effect(true, false, 0, List.of());
+    }
+
+    /** In place of the answer to an acquire that is served undecided: the backlog's name for each part. */
+    record Served(List<String> calls) {
     }
 
     /** A command that is no decision. Its result is the answer, or null. */

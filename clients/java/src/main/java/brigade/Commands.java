@@ -1,6 +1,7 @@
 package brigade;
 
 import brigade.Command.Effect;
+import brigade.Command.Served;
 import brigade.Command.Target;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -8,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 
 /** Writes the commands that decide, and reads their answers. It does no I/O. */
 final class Commands {
@@ -48,7 +50,7 @@ final class Commands {
             addTaking(words, part);
             words.add("AND");
         }
-        words.set(words.size() - 1, "EACH"); // for WAIT and SLOT
+        words.set(words.size() - 1, "EACH"); // for WAIT, SLOT and CALL
         Request routed = parts.stream().filter(part -> !part.key().isEmpty()).findFirst().orElse(parts.get(0));
         Command<Decisions> older = null;
         if (parts.size() == 1) {
@@ -73,15 +75,6 @@ final class Commands {
             return new Decision(true, admitted, (Long) fields.get(2), seconds >= 0 ? 1000 * seconds : never,
                     1000 * (Long) fields.get(4), "home", null, null, node.address(), false, quantity);
         }, null);
-    }
-
-    /** The reservations in the answer to an acquire of one limit or of several. */
-    static List<String> reservations(Object answer) {
-        if (!(answer instanceof List<?> fields) || fields.size() <= 4 || fields.get(4) == null) {
-            return List.of();
-        }
-        return fields.get(4) instanceof List<?> each ? each.stream().flatMap(one -> reservations(one).stream()).toList()
-                : List.of((String) fields.get(4));
     }
 
     private static void addAsking(List<String> words, Request request) {
@@ -126,14 +119,14 @@ final class Commands {
             mayHaveSlots |= limits.mayHaveSlots(part.limit());
             waitMs = Math.max(waitMs, part.waitMs());
         }
-        boolean named = once && !parts.get(0).charge(); // any limit may have got slots since the last call
-        return new Effect(once, named, reserves || named && mayHaveSlots, Background.ofMillis(waitMs), parts);
+        boolean holds = reserves || once && !parts.get(0).charge() && mayHaveSlots;
+        return new Effect(once, holds, Background.ofMillis(waitMs), parts);
     }
 
     private BiFunction<Node, Object, Decision> reader(Request request, boolean showsSlot) {
         return (node, answer) -> {
             if (!(answer instanceof List<?> fields)) {
-                return undecided.get();
+                return answer instanceof Served served ? undecided.get().of(request, served.calls().get(0)) : undecided.get();
             }
             Decision decision = decision(request, node, fields);
             limits.note(request.limit(), decision, showsSlot);
@@ -141,9 +134,17 @@ final class Commands {
         };
     }
 
+    /** {@code served} is null if the client refuses. */
+    Decisions undecidedAll(List<Request> parts, Served served) {
+        Decision one = undecided.get();
+        List<Decision> results = served == null ? List.of()
+                : IntStream.range(0, parts.size()).mapToObj(i -> one.of(parts.get(i), served.calls().get(i))).toList();
+        return new Decisions(false, one.admitted(), -1, null, null, results, Map.of());
+    }
+
     private Decisions readAll(List<Request> parts, Node node, Object answer) {
         if (!(answer instanceof List<?> fields)) {
-            return Decisions.of(null, undecided.get());
+            return undecidedAll(parts, (Served) answer);
         }
         boolean admitted = (Long) fields.get(0) == 1;
         List<Decision> results = new ArrayList<>();
@@ -164,6 +165,6 @@ final class Commands {
     private static Decision decision(Request request, Node node, List<?> fields) {
         return new Decision(true, (Long) fields.get(0) == 1, (Long) fields.get(1), (Long) fields.get(2), -1, (String) fields.get(3),
                 (String) fields.get(4), fields.size() > 7 ? (String) fields.get(7) : null, node.address(),
-                fields.size() > 6 && "report".equals(fields.get(6)), request.cost());
+                fields.size() > 6 && "report".equals(fields.get(6)), request.cost(), fields.size() > 8 && (Long) fields.get(8) == 1, null);
     }
 }

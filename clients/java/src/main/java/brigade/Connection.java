@@ -36,8 +36,11 @@ final class Connection {
     record Silence(boolean sent, boolean closed) {
     }
 
-    /** Takes an acquire's answer, or its silence, when nobody waits for it. {@code holds}: it may call for a settlement. */
-    record Late(boolean holds, Consumer<Object> giveBack) {
+    /**
+     * Hears an acquire's answer, or its silence, when nobody waits for it. {@code holds}: it may call for a settlement.
+     * {@code serves}: its call is served if no answer comes.
+     */
+    record Late(boolean holds, boolean serves, Consumer<Object> hear) {
     }
 
     /** A request on this connection. */
@@ -46,6 +49,7 @@ final class Connection {
         private final Late late;
         private final int bytes;
         private boolean ended;
+        private volatile boolean isCancelled;
         private volatile Future<?> timer;
 
         private Sent(Late late, int bytes) {
@@ -72,6 +76,7 @@ final class Connection {
 
         void cancel() {
             if (end()) {
+                isCancelled = true;
                 tell(new Silence(true, false));
                 Background.after(UNDER_WAY, () -> giveUp(this));
             }
@@ -157,7 +162,7 @@ final class Connection {
         if (waited) {
             first.tell(answer);
         } else if (first.late != null) {
-            first.late.giveBack().accept(answer);
+            first.late.hear().accept(answer);
         }
         return !isDone;
     }
@@ -183,7 +188,8 @@ final class Connection {
 
     /**
      * Abandons the connection if nobody waits for its answers. Ending the sending side makes the node withdraw what it has not
-     * decided. Some proxies then drop its answers, so that is done only if they hold nothing, or may take long.
+     * decided, so a call that is served forbids it. Some proxies then drop its answers, so it is done only if they hold nothing, or
+     * may take long.
      */
     private void giveUp(Sent sent) {
         boolean waited;
@@ -194,7 +200,8 @@ final class Connection {
                 closes = !link.wasOpened() || pending.stream().allMatch(other -> other.late == null);
                 leaves = true;
                 expiry = Background.after(LISTENING, () -> close(false));
-                if (!closes && (isAlone || !expectsHolding())) {
+                boolean serves = pending.stream().anyMatch(other -> other.late != null && other.late.serves() && !other.isCancelled);
+                if (!closes && !serves && (isAlone || !expectsHolding())) {
                     link.endSending();
                 }
             }
@@ -223,7 +230,7 @@ final class Connection {
         }
         for (Sent sent : unanswered) {
             if (lost.sent() && sent.late != null) {
-                sent.late.giveBack().accept(lost);
+                sent.late.hear().accept(lost);
             }
             if (sent.end()) {
                 sent.tell(lost);

@@ -11,7 +11,7 @@ import java.util.Map;
  * @param retryAfterMs the longest wait
  * @param refusedBy the limit with that wait, or null
  * @param reason why it refused, or null
- * @param results one for each request; empty if no node decided
+ * @param results one for each request; empty if no node decided and the client refuses
  * @param headers RateLimit-Policy and RateLimit, as the node writes them
  */
 public record Decisions(boolean decided, boolean admitted, long retryAfterMs, String refusedBy, String reason,
@@ -19,6 +19,6 @@ public record Decisions(boolean decided, boolean admitted, long retryAfterMs, St
     /** The answer that one limit's decision amounts to. */
     public static Decisions of(String limit, Decision one) {
         return new Decisions(one.decided(), one.admitted(), one.retryAfterMs(), one.decided() && !one.admitted() ? limit : null,
-                one.reason(), one.decided() ? List.of(one) : List.of(), Map.of());
+                one.reason(), one.decided() || one.call() != null ? List.of(one) : List.of(), Map.of());
     }
 }

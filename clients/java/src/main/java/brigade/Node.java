@@ -31,6 +31,7 @@ final class Node {
     private CompletableFuture<InetSocketAddress> lookup;
     private volatile long failedUntil; // 0: it answered last time
     private volatile long oldUntil;
+    private volatile long unnamedUntil;
 
     Node(String address, boolean isFallback, Options options) {
         Matcher parts = ADDRESS.matcher(address);
@@ -73,8 +74,22 @@ final class Node {
         return now() < oldUntil;
     }
 
-    void setOld() {
-        oldUntil = now() + OLD;
+    /** Whether its release has the option CALL. */
+    boolean takesNames() {
+        return now() >= unnamedUntil;
+    }
+
+    /** Returns whether it has rejected an option of the attempt that its release does not know. */
+    boolean learnRelease(Attempt attempt, Object answer) {
+        String text = answer instanceof Resp.Failure failure ? failure.text() : "";
+        if (attempt.namesSlot() && text.startsWith("ERR unknown option 'SLOT'")) {
+            oldUntil = now() + OLD;
+        } else if (!attempt.isNamed() || !text.startsWith("ERR unknown option 'CALL'")) {
+            return false;
+        }
+        unnamedUntil = now() + OLD;
+        attempt.setUnnamed();
+        return true;
     }
 
     /** The one with the fewest requests. {@code alone} is for a request that may wait for long. */

@@ -25,6 +25,9 @@ public final class Running {
         this.limit = limit;
         this.decision = decision;
         this.cost = decision.cost();
+        if (decision.call() != null) {
+            cluster.courier().change(backlog -> backlog.hold(decision.call(), begun));
+        }
     }
 
     public Decision decision() {

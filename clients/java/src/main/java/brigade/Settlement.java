@@ -3,7 +3,7 @@ package brigade;
 /**
  * The answer to a settlement.
  *
- * @param settled false if nothing was reserved, it was settled before, or no node could do it
+ * @param settled false if nothing was reserved, it was settled before, or it is left to the backlog
  * @param refunded whole tokens that went back
  * @param overdraft whole tokens that were used beyond the reservation
  */

@@ -10,26 +10,29 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Tells an admitted request's limits how it has ended, also if it ends in another thread. */
 final class Ending implements AsyncListener {
     private static final String ATTRIBUTE = Ending.class.getName();
     private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
 
-    private final List<Map.Entry<String, Running>> limits;
+    private final List<Map.Entry<Limit, Running>> limits;
     private final Options options;
     private final HttpServletResponse response;
     private final Ending outer; // of a filter before this one
+    private final Set<String> told = ConcurrentHashMap.newKeySet(); // the limits that have their cost
     private volatile Outcome failure;
 
-    private Ending(List<Map.Entry<String, Running>> limits, Options options, HttpServletResponse response, Ending outer) {
+    private Ending(List<Map.Entry<Limit, Running>> limits, Options options, HttpServletResponse response, Ending outer) {
         this.limits = limits;
         this.options = options;
         this.response = response;
         this.outer = outer;
     }
 
-    static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<String, Running>> limits,
+    static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Limit, Running>> limits,
             Options options) {
         Ending ending = new Ending(limits, options, response, (Ending) request.getAttribute(ATTRIBUTE));
         request.setAttribute(ATTRIBUTE, ending);
@@ -38,7 +41,8 @@ final class Ending implements AsyncListener {
 
     static void setUsed(HttpServletRequest request, String limit, double cost) {
         for (Ending ending = (Ending) request.getAttribute(ATTRIBUTE); ending != null; ending = ending.outer) {
-            ending.limits.stream().filter(one -> one.getKey().equals(limit)).forEach(one -> one.getValue().used(cost));
+            ending.told.add(limit);
+            ending.limits.stream().filter(one -> one.getKey().name().equals(limit)).forEach(one -> one.getValue().used(cost));
         }
     }
 
@@ -56,8 +60,15 @@ final class Ending implements AsyncListener {
     }
 
     void end() {
-        Outcome outcome = failure != null ? failure : options.outcomeOf(response.getStatus());
-        limits.forEach(one -> one.getValue().end(outcome));
+        int status = response.getStatus();
+        Outcome outcome = failure != null ? failure : options.outcomeOf(status);
+        boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
+        for (Map.Entry<Limit, Running> one : limits) {
+            if (isFree && one.getKey().reserve() && !told.contains(one.getKey().name())) { // the framework may have answered
+                one.getValue().used(0);
+            }
+            one.getValue().end(outcome);
+        }
     }
 
     @Override

@@ -15,7 +15,7 @@ import java.util.function.ToDoubleFunction;
  * @param key who is limited, for a limit with {@code per: key}; otherwise null
  * @param cost of a request
  * @param priority of a request; it may return null
- * @param reserve whether the handler may tell the real cost with {@link RateLimitFilter#setUsed}
+ * @param reserve whether the handler may tell the real cost with {@link RateLimitFilter#setUsed}; a 3xx or 4xx without one is free
  */
 public record Limit(String name, Function<HttpServletRequest, String> key, ToDoubleFunction<HttpServletRequest> cost,
         Function<HttpServletRequest, String> priority, boolean reserve) {

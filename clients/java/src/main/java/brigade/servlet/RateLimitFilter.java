@@ -105,10 +105,9 @@ public final class RateLimitFilter implements Filter {
             refuse(request, response, decisions);
             return;
         }
-        List<Map.Entry<String, Running>> running = new ArrayList<>();
+        List<Map.Entry<Limit, Running>> running = new ArrayList<>();
         for (int i = 0; i < decisions.results().size(); i++) {
-            String name = limits.get(i).name();
-            running.add(Map.entry(name, client.begin(name, decisions.results().get(i))));
+            running.add(Map.entry(limits.get(i), client.begin(limits.get(i).name(), decisions.results().get(i))));
         }
         Ending ending = Ending.attach(request, response, running, client.options());
         boolean endsLater = false;
@@ -142,7 +141,11 @@ public final class RateLimitFilter implements Filter {
         } catch (RequestException e) {
             complain(e.getMessage());
             boolean isForbiddenKey = e.code().equals("NOPERM") && e.getMessage().contains(" may not use the key ");
-            return isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none") ? NEVER : Decisions.of(null, client.undecided());
+            if (isForbiddenKey || e.getMessage().startsWith("the PRIORITY is none")) {
+                return NEVER;
+            }
+            // The other limits still count it.
+            return requests.size() > 1 ? client.undecidedAll(requests) : Decisions.of(null, client.undecided());
         }
     }
 

@@ -1,0 +1,77 @@
+package brigade;
+
+import java.security.SecureRandom;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** An acquire as it is sent to one node. Its name is its CALL if it is named, and may be its SLOT. */
+final class Attempt {
+    // A name is this program's random prefix, and a number.
+    private static final String PREFIX = HexFormat.of().formatHex(randomBytes());
+    private static final AtomicLong NAMES = new AtomicLong();
+
+    private final String name = PREFIX + Long.toHexString(NAMES.incrementAndGet());
+    private final List<Request> parts;
+    private final long sent;
+    private final boolean namesSlot;
+    private volatile boolean isNamed;
+    private volatile Object answer;
+    private List<Job> calls = List.of();
+
+    Attempt(List<Request> parts, long sent, boolean isNamed, boolean namesSlot) {
+        this.parts = parts;
+        this.sent = sent;
+        this.isNamed = isNamed;
+        this.namesSlot = namesSlot;
+    }
+
+    private static byte[] randomBytes() {
+        byte[] bytes = new byte[12];
+        new SecureRandom().nextBytes(bytes);
+        return bytes;
+    }
+
+    String name() {
+        return name;
+    }
+
+    List<Request> parts() {
+        return parts;
+    }
+
+    long sent() {
+        return sent;
+    }
+
+    boolean namesSlot() {
+        return namesSlot;
+    }
+
+    boolean isNamed() {
+        return isNamed;
+    }
+
+    void setUnnamed() {
+        isNamed = false;
+    }
+
+    /** Null while it may still come. */
+    Object answer() {
+        return answer;
+    }
+
+    Attempt answered(Object value) {
+        answer = value;
+        return this;
+    }
+
+    /** One for each part, once nobody waits for the answer. */
+    List<Job> calls() {
+        return calls;
+    }
+
+    void setCalls(List<Job> value) {
+        calls = value;
+    }
+}

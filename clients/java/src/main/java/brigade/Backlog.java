@@ -1,0 +1,178 @@
+package brigade;
+
+import static brigade.Background.SECOND;
+
+import brigade.Connection.Silence;
+import brigade.Resp.Failure;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/** What the nodes must still be told: the final cost of undecided calls, and settlements that failed. It does no I/O. */
+final class Backlog {
+    // After so long, a bill is final.
+    private static final long KEPT = 600 * SECOND;
+    // For so long, a scope or middleware may hold a call that was just let in.
+    private static final long CLAIMED = SECOND / 10;
+    // After so long, a command that failed is sent again.
+    private static final long REPEATED = SECOND;
+    // For so long, the answer `no_quota` stands for later calls, too.
+    private static final long NO_QUOTA = SECOND;
+    private static final int BYTES_MAX = 32 << 20;
+
+    private final Map<String, Job> jobs = new LinkedHashMap<>();
+    private final Map<String, Long> noQuota = new HashMap<>(); // when each limit last said so
+    private final List<String> dropped = new ArrayList<>();
+    private int bytes;
+
+    boolean isEmpty() {
+        return jobs.isEmpty();
+    }
+
+    /** Why jobs were given up since the last call. */
+    List<String> takeDropped() {
+        List<String> reasons = List.copyOf(dropped);
+        dropped.clear();
+        return reasons;
+    }
+
+    void settle(List<String> words, long now) {
+        add(new Job(words, now), now);
+    }
+
+    /** A second call for an attempt replaces the first. */
+    void giveUp(Attempt attempt, long now, boolean served) {
+        attempt.setCalls(IntStream.range(0, attempt.parts().size()).mapToObj(index -> new Job(attempt, index, now, served)).toList());
+        attempt.calls().forEach(call -> add(call, served ? now + CLAIMED : now));
+    }
+
+    /** Takes an answer that nobody waits for, or a silence if it is lost. */
+    void hear(Attempt attempt, Object answer, long now) {
+        attempt.answered(answer);
+        if (answer instanceof Silence && attempt.namesSlot()) {
+            attempt.parts().forEach(part ->
+                    settle(List.of("BRIGADE.SETTLE", "SLOT", attempt.name(), Words.of(part.limit()), Words.key(part.key())), now));
+        }
+        attempt.calls().stream().filter(call -> answer instanceof List || !call.mayHaveArrived()).forEach(call -> add(call, now));
+    }
+
+    /** The call runs until {@link #end}. */
+    void hold(String name, long now) {
+        if (jobs.containsKey(name)) {
+            jobs.get(name).hold(now);
+        }
+    }
+
+    void end(String name, double cost, Outcome outcome, long now) {
+        if (jobs.containsKey(name)) {
+            jobs.get(name).end(cost, outcome, now);
+        }
+    }
+
+    void endAll(long now) {
+        jobs.values().forEach(job -> job.end(null, Outcome.IGNORE, now));
+    }
+
+    /** Also forgets those that are needless or too old. */
+    List<Job> due(long now, int most) {
+        List<Job> found = new ArrayList<>();
+        List<Job> over = new ArrayList<>();
+        for (Job job : jobs.values()) {
+            if (found.size() == most) {
+                break;
+            } else if (job.isDue(now)) {
+                (now - job.since() < KEPT && !words(job, now).isEmpty() ? found : over).add(job);
+            }
+        }
+        over.forEach(job -> drop(job, "no node took it in ten minutes", now));
+        return found;
+    }
+
+    /** The command to send, which may be empty. Any other needs a call of {@link #answered}. */
+    List<String> take(Job job, long now) {
+        List<String> words = job.isDue(now) && jobs.get(job.name()) == job ? words(job, now) : List.of();
+        if (!words.isEmpty()) {
+            job.leave();
+        }
+        return words;
+    }
+
+    /** Returns false if the job must be repeated. */
+    boolean answered(Job job, Object answer, long now) {
+        String code = answer instanceof Failure failure ? failure.code() : "";
+        String text = answer instanceof Failure failure ? failure.text() : "";
+        if (code.equals("UNAVAILABLE")) {
+            job.noteNotArrived();
+        } else if ("no_quota".equals(answer)) {
+            noQuota.put(job.limit(), now);
+        } else if (answer instanceof String) {
+            noQuota.remove(job.limit());
+        }
+        boolean isFinal = !(answer instanceof Silence || answer == Connection.UNSENT
+                || List.of("UNAVAILABLE", "UNCERTAIN", "TRYAGAIN").contains(code));
+        if (!job.isUnderWay() || jobs.get(job.name()) != job) { // its late answer has come meanwhile, or it was dropped
+            return isFinal;
+        }
+        if (!isFinal) {
+            add(job, now + REPEATED);
+        } else if (code.isEmpty() || code.equals("CONFLICT") || text.startsWith("ERR unknown command")) { // an earlier release takes no reports
+            remove(job);
+        } else {
+            drop(job, text, now);
+        }
+        return isFinal;
+    }
+
+    void dropAll(long now) {
+        List.copyOf(jobs.values()).forEach(job -> drop(job, "the client was closed", now));
+    }
+
+    private List<String> words(Job job, long now) {
+        List<String> words = job.words(now);
+        return isOfNoQuota(job, words) && job.since() < noQuota.get(job.limit()) + NO_QUOTA ? List.of() : words;
+    }
+
+    private boolean isOfNoQuota(Job job, List<String> words) {
+        return !words.isEmpty() && words.get(0).equals(Job.REPORT) && noQuota.containsKey(job.limit());
+    }
+
+    private void add(Job job, long earliest) {
+        remove(job);
+        jobs.put(job.name(), job);
+        job.schedule(earliest);
+        bytes += job.size();
+        if (bytes > BYTES_MAX) {
+            makeRoom(earliest);
+        }
+    }
+
+    /** Drops a tenth: first of limits without a quota, then the oldest of the limit that has most. */
+    private void makeRoom(long now) {
+        Map<String, Integer> ranks = new HashMap<>();
+        jobs.values().forEach(job -> ranks.merge(job.limit(), job.size(), Integer::sum));
+        noQuota.keySet().forEach(limit -> ranks.put(limit, Integer.MAX_VALUE));
+        for (Job job : jobs.values().stream().sorted(Comparator.comparingInt(one -> -ranks.get(one.limit()))).toList()) {
+            if (bytes > BYTES_MAX / 10 * 9) {
+                drop(job, "the backlog is full", now);
+            }
+        }
+    }
+
+    private void drop(Job job, String why, long now) {
+        remove(job);
+        List<String> words = job.words(now);
+        if (!words.isEmpty() && !job.isGuess() && !isOfNoQuota(job, words)) {
+            dropped.add(why);
+        }
+    }
+
+    private void remove(Job job) {
+        if (jobs.remove(job.name()) != null) {
+            bytes -= job.size();
+        }
+    }
+}

@@ -1,0 +1,136 @@
+package brigade;
+
+import static brigade.Background.SECOND;
+import static brigade.Background.now;
+
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
+
+/** Takes a client's backlog to the nodes, on connections of its own, so that no decision waits behind it. */
+final class Courier {
+    private static final int BATCH = 256; // commands that are sent together
+    private static final long GREETING = SECOND; // for a node to answer a PING
+    private static final long ANSWERING = 5 * SECOND; // for a batch
+    private static final long PAUSE = SECOND / 10; // between batches; it doubles while none gets through
+    private static final long PAUSE_MAX = 2 * SECOND;
+    private static final long DRAINING = 3 * SECOND; // that closing may take
+
+    private final List<Node> nodes;
+    private final Options options;
+    private final AtomicLong unsettled;
+    private final Backlog backlog = new Backlog();
+    private final RareWarning warning = new RareWarning();
+    private boolean works;
+
+    Courier(List<Node> nodes, Options options, AtomicLong unsettled) {
+        this.nodes = nodes;
+        this.options = options;
+        this.unsettled = unsettled;
+    }
+
+    /** Lends the backlog out, and then sees to what has changed. */
+    void change(Consumer<Backlog> change) {
+        with(false, lent -> {
+            change.accept(lent);
+            return null;
+        });
+    }
+
+    private <T> T with(boolean closing, Function<Backlog, T> change) {
+        T result;
+        List<String> dropped;
+        synchronized (this) {
+            result = change.apply(backlog);
+            dropped = backlog.takeDropped();
+            if (!works && !backlog.isEmpty()) {
+                works = true;
+                Background.THREADS.execute(this::run);
+            }
+        }
+        if (!dropped.isEmpty()) {
+            warning.say("a settlement or the report of an undecided call was dropped, so a bill may be wrong: "
+                    + dropped.get(dropped.size() - 1) + " (" + unsettled.addAndGet(dropped.size()) + " so far)", closing);
+        }
+        return result;
+    }
+
+    /** Calls that still run count at their estimate. */
+    void drain() {
+        change(lent -> lent.endAll(now()));
+        work(now() + DRAINING, PAUSE);
+        with(true, lent -> {
+            lent.dropAll(now());
+            return null;
+        });
+    }
+
+    private void run() {
+        Thread hook = new Thread(() -> {
+            work(now() + DRAINING, PAUSE); // other hooks may still let requests end
+            drain();
+        });
+        unlessEnding(() -> Runtime.getRuntime().addShutdownHook(hook));
+        try {
+            work(Long.MAX_VALUE, PAUSE_MAX);
+        } finally {
+            change(lent -> works = false); // it starts another thread for what has just come
+            unlessEnding(() -> Runtime.getRuntime().removeShutdownHook(hook));
+        }
+    }
+
+    private static void unlessEnding(Runnable step) {
+        try {
+            step.run();
+        } catch (IllegalStateException e) {
+            Background.LOG.log(System.Logger.Level.DEBUG, "the program is ending", e);
+        }
+    }
+
+    private void work(long ends, long pauseMax) {
+        Node node = Collections.min(nodes, Comparator.comparingLong(Node::failedUntil).thenComparing(Node::isOld));
+        long pause = PAUSE;
+        while (!with(false, Backlog::isEmpty) && now() < ends) {
+            List<Job> jobs = with(false, lent -> lent.due(now(), BATCH));
+            int done = jobs.isEmpty() ? 0 : deliver(node, jobs, ends);
+            if (done < jobs.size()) {
+                node = nodes.get((nodes.indexOf(node) + 1) % nodes.size());
+            }
+            if (!jobs.isEmpty()) {
+                pause = done > 0 ? PAUSE : Math.min(2 * pause, pauseMax);
+            }
+            if (done < BATCH && !with(false, Backlog::isEmpty)) {
+                LockSupport.parkNanos(pause);
+            }
+        }
+    }
+
+    /** Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED. */
+    private int deliver(Node node, List<Job> jobs, long ends) {
+        long greeting = Math.max(0, Math.min(GREETING, ends - now()));
+        Connection connection = Connection.open(node, options, greeting);
+        Map<Job, CompletableFuture<Object>> answers = new LinkedHashMap<>();
+        if ("PONG".equals(connection.send(List.of("PING"), null).within(greeting).join())) {
+            for (Job job : jobs) {
+                List<String> words = with(false, lent -> lent.take(job, now()));
+                if (!words.isEmpty()) {
+                    answers.put(job, connection.send(words, null).within(Math.min(ANSWERING, ends - now())));
+                }
+            }
+        }
+        int done = 0;
+        for (Map.Entry<Job, CompletableFuture<Object>> sent : answers.entrySet()) {
+            Object answer = sent.getValue().join();
+            done += with(false, lent -> lent.answered(sent.getKey(), answer, now())) ? 1 : 0;
+        }
+        connection.close(false);
+        return done;
+    }
+}

@@ -1,0 +1,162 @@
+package brigade;
+
+import static brigade.Background.SECOND;
+
+import brigade.Resp.Failure;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.UUID;
+
+/** What a backlog holds: a settlement with its command, or a call, which is one limit's part of an attempt. */
+final class Job {
+    static final String REPORT = "BRIGADE.USED";
+
+    // After so long, a call that nobody has ended counts at its estimate.
+    private static final long HELD = 540 * SECOND;
+    // A report waits so long for the late answer, which may make it needless.
+    private static final long AWAITED = 2 * SECOND;
+    private static final long UNDER_WAY = Long.MAX_VALUE;
+    private static final int BYTES = 512; // besides a key and an id
+
+    private final String name;
+    private final long since;
+    private final int size;
+    private List<String> command;
+    private Attempt attempt;
+    private int index;
+    private boolean served;
+    private long awaitedUntil;
+    private boolean isHeld;
+    private double cost;
+    private Outcome outcome = Outcome.IGNORE;
+    private long due;
+    private int copies; // that may have arrived
+
+    Job(List<String> command, long now) {
+        this.name = UUID.randomUUID().toString();
+        this.since = now;
+        this.size = BYTES + command.get(command.size() - 1).length();
+        this.command = command;
+    }
+
+    Job(Attempt attempt, int index, long now, boolean served) {
+        Request part = attempt.parts().get(index);
+        this.name = attempt.name() + "/" + index;
+        this.since = attempt.sent();
+        this.size = BYTES + part.key().length() + part.id().length();
+        this.attempt = attempt;
+        this.index = index;
+        this.served = served;
+        this.awaitedUntil = now + AWAITED;
+        this.isHeld = served && part.reserve();
+        this.cost = served ? part.cost() : 0;
+    }
+
+    String name() {
+        return name;
+    }
+
+    long since() {
+        return since;
+    }
+
+    int size() {
+        return size;
+    }
+
+    /** Empty for a settlement. */
+    String limit() {
+        return attempt == null ? "" : attempt.parts().get(index).limit();
+    }
+
+    /** Whether there may be nothing to settle. */
+    boolean isGuess() {
+        return command != null && command.get(1).equals("SLOT");
+    }
+
+    boolean isDue(long now) {
+        return due <= now;
+    }
+
+    boolean isUnderWay() {
+        return due == UNDER_WAY;
+    }
+
+    boolean mayHaveArrived() {
+        return copies > 0;
+    }
+
+    /** Makes it due at this time, unless it is a call that waits for its end or its answer. */
+    void schedule(long earliest) {
+        boolean awaits = attempt != null && attempt.answer() == null && copies == 0;
+        due = Math.max(earliest, isHeld ? since + HELD : awaits ? awaitedUntil : 0);
+    }
+
+    void hold(long now) {
+        if (copies == 0) {
+            isHeld = true;
+            schedule(now);
+        }
+    }
+
+    /** A null cost keeps the estimate. */
+    void end(Double told, Outcome how, long now) {
+        if (isHeld) {
+            isHeld = false;
+            cost = told == null ? cost : told;
+            outcome = how;
+            schedule(now);
+        }
+    }
+
+    void leave() {
+        due = UNDER_WAY;
+        isHeld = false;
+        copies++;
+    }
+
+    void noteNotArrived() {
+        copies--;
+    }
+
+    /** Empty if there is nothing to tell. */
+    List<String> words(long now) {
+        if (attempt == null) {
+            return command;
+        }
+        Request part = attempt.parts().get(index);
+        Object answer = attempt.answer();
+        boolean isUncharged = answer instanceof Failure failure && !failure.code().equals("UNCERTAIN");
+        if (answer instanceof List<?> fields && fields.size() > 4) {
+            isUncharged = (Long) fields.get(0) == 0 && !part.charge();
+            Object reservation = fields.get(4) instanceof List<?> each ? ((List<?>) each.get(index)).get(4) : fields.get(4);
+            // An id's reservation may be that of a repeat, too.
+            if (!isUncharged && reservation != null && (served || part.id().isEmpty())) {
+                return List.of("BRIGADE.SETTLE", (String) reservation, Words.cost(cost), "OUTCOME", outcome.word());
+            } else if (!isUncharged && served) {
+                return List.of();
+            }
+        }
+        return report(part, isUncharged, now);
+    }
+
+    private List<String> report(Request part, boolean isUncharged, long now) {
+        double used = served && !part.reserve() ? part.cost() : cost;
+        if (!attempt.isNamed() || used == 0 && (isUncharged || part.cost() == 0)) {
+            return List.of();
+        }
+        List<String> words = new ArrayList<>(List.of(REPORT, Words.of(part.limit()), Words.cost(used), "CALL", attempt.name(),
+                "AGE", Long.toString((now - since) / Background.MILLISECOND), "COST", Words.cost(part.cost())));
+        if (!part.key().isEmpty()) {
+            Collections.addAll(words, "KEY", Words.key(part.key()));
+        }
+        if (!part.id().isEmpty()) {
+            Collections.addAll(words, "ID", Words.key(part.id()));
+        }
+        if (isUncharged && copies == 0) {
+            words.add("UNCHARGED");
+        }
+        return words;
+    }
+}
