@@ -1,8 +1,9 @@
-# The cases that every client package must pass. test_charged_once.py and test_addresses.py run them against real nodes.
+# The cases that every client package must pass. test_charged_once.py, test_billing_shops.py and test_addresses.py run them against real nodes.
 
 # One call with a new key meets a fault of faulty_relay.py, or is cancelled while its answer is late. It costs 100 of 1,000 tokens.
 # `with` has more arguments of the call, and `answer` what it must return, by default no decision.
-# With `fallback`, the client prefers one node, and has the others as its fallback.
+# With `fallback`, the client prefers one node, and has the others as its fallback. `undecided` is the client's option.
+# `settle` is the real cost, which the caller tells after the fault has passed.
 # `left` names the limits that it asks, and the tokens that each must have in the end. "" stands for a throttle.
 faults:
   # A request that may have arrived is not sent again.
@@ -23,15 +24,62 @@ faults:
   - {fault: lost, fallback: true, with: {id: order 3}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: lost, with: {id: order 1}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
   - {fault: uncertain, with: {id: order 2}, answer: {decided: true, remaining: 900}, left: {once-strict: 900}}
-  # A slot or reservation that nobody heard of is given back.
-  - {fault: late, left: {once-slots: 1000}}
-  - {fault: stalled, left: {once-slots: 1000}}
+  - {fault: lost, with: {id: order 4}, answer: {decided: true, repeated: true}, left: {once-bill: 900}}
+  - {fault: late, with: {id: order 5, reserve: true}, settle: 30, answer: {admitted: true}, left: {once-bill: 970}}
+  # A call that is served counts once, wherever its request got to.
+  - {fault: late, left: {once-bill: 900}}
+  - {fault: stalled, left: {once-bill: 900}}
+  - {fault: lost, left: {once-bill: 900}}
+  - {fault: uncertain, left: {once-bill: 900}}
+  - {fault: dropped, left: {once-bill: 900}}
+  - {fault: dropped, left: {once-slow: 1000, once-bill: 900}}
+  - {fault: unavailable, left: {once-bill: 900, once-quota: 900}}
+  - {fault: dropped, undecided: refuse, with: {charge: true}, left: {once-bill: 900}}
+  # It counts with the cost that is settled, or else with its estimate.
+  - {fault: late, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
+  - {fault: late, with: {reserve: true}, settle: 30, left: {once-quota: 970}}
+  - {fault: late, with: {reserve: true}, settle: 30, left: {once-slots: 970, once-bill: 970}}
+  - {fault: lost, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
+  - {fault: lost, with: {reserve: true}, settle: 130, left: {once-bill: 870}}
+  - {fault: dropped, with: {reserve: true}, settle: 30, left: {once-bill: 970}}
+  - {fault: unavailable, with: {reserve: true}, settle: 30, left: {once-quota: 970}}
+  - {fault: late, with: {reserve: true}, left: {once-quota: 900}}
+  - {fault: dropped, settle: 30, left: {once-bill: 900}}
+  # A call that is not served does not count.
+  - {fault: late, undecided: refuse, left: {once-bill: 1000}}
+  - {fault: stalled, undecided: refuse, left: {once-bill: 1000}}
+  - {fault: lost, undecided: refuse, left: {once-bill: 1000}}
+  - {fault: uncertain, undecided: refuse, with: {reserve: true}, left: {once-bill: 1000}}
+  - {fault: late, undecided: refuse, with: {reserve: true}, left: {once-quota: 1000}}
+  - {fault: cancelled, answer: {cancelled: true}, left: {once-bill: 1000}}
+  # A slot that nobody heard of is given back.
+  - {fault: late, left: {once-slots: 900}}
+  - {fault: late, undecided: refuse, left: {once-slots: 1000}}
+  - {fault: stalled, undecided: refuse, left: {once-slots: 1000}}
   - {fault: lost, left: {once-slots: 1000}}
-  - {fault: late, with: {reserve: true}, left: {once-quota: 1000}}
-  - {fault: late, left: {once-slots: 1000, once-strict: 900}}
+  - {fault: late, undecided: refuse, left: {once-slots: 1000, once-strict: 900}}
   - {fault: lost, left: {once-slots: 1000, once-strict: 900}}
   - {fault: cancelled, answer: {cancelled: true}, left: {once-slots: 1000}}
   - {fault: cancelled, with: {reserve: true}, answer: {cancelled: true}, left: {once-quota: 1000}}
+
+# A visit to a shop of billing_shops/, whose middleware reserves 100 of one quota, and takes 1 of another whatever happens.
+# `billed` is what the first must count. The acquire may meet a `fault`, and a visitor who `leaves` hangs up after the first byte.
+visits:
+  - {path: "/answer?status=200&used=30", billed: 30}
+  - {path: "/answer?status=200", billed: 100}
+  - {path: "/answer?status=500", billed: 100}
+  - {path: "/answer?status=422&used=30", billed: 30}
+  - {path: "/answer?status=422", billed: 0}
+  - {path: "/answer?status=307", billed: 0}
+  - {path: /nosuch, billed: 0}
+  - {path: /stream, leaves: true, billed: 30}
+  - {path: /failing-stream, billed: 30}
+  - {path: "/answer?status=200&used=30", fault: late, billed: 30}
+  - {path: "/answer?status=200&used=30", fault: lost, billed: 30}
+  - {path: "/answer?status=200&used=30", fault: dropped, billed: 30}
+  - {path: "/answer?status=200&used=30", fault: rejected, billed: 30}
+  - {path: /nosuch, fault: lost, billed: 0}
+  - {path: /stream, leaves: true, fault: late, billed: 30}
 
 # The headers after one call of acquire_all with a new key and a cost of 100. `#` stands for a number.
 headers:

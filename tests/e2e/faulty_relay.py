@@ -1,6 +1,7 @@
 """Relays in front of the nodes' Redis ports, which can hold back, drop or replace the answer to one request."""
 
 import contextlib
+import select
 import socket
 import threading
 from collections.abc import Iterator
@@ -8,6 +9,7 @@ from collections.abc import Iterator
 from nodes import HOST, PATIENCE
 
 CHARGING = (b"BRIGADE.ACQUIRE", b"CL.THROTTLE")
+INSTEAD = {"unavailable": b"-UNAVAILABLE no leader\r\n", "rejected": b"-ERR no such limit\r\n"}
 
 
 class Fault:
@@ -16,15 +18,24 @@ class Fault:
     late: its answer is held until release(). stalled: so is the request, as at a paused node. lost: the connection is closed in
     place of the answer. uncertain: the answer is replaced by -UNCERTAIN. crash: the relay ends, and the request never arrives.
     late crash: the relay ends in place of the answer. late loss: the connection is closed at release(), in place of the answer.
+    dropped: the connection is closed, and the request never arrives. unavailable, rejected: the relays answer -UNAVAILABLE or
+    -ERR by themselves, the first until release().
     """
 
     def __init__(self, kind: str) -> None:
         self.kind, self.answer = kind, b""
+        self.client: socket.socket | None = None
         self.struck, self.answered, self.released = threading.Event(), threading.Event(), threading.Event()
 
+    def is_withdrawn(self) -> bool:
+        """Whether the client has ended its sending side."""
+        return bool(select.select([self.client], [], [], 0)[0]) and not self.client.recv(1, socket.MSG_PEEK)
+
     def release(self) -> bool:
-        """Returns whether a request met this fault, and its node decided it."""
+        """Returns whether a request met this fault, and its node decided it if it arrived."""
         self.released.set()
+        if self.kind in ("dropped", *INSTEAD):
+            return self.struck.is_set()
         return self.struck.wait(1) and self.answered.wait(PATIENCE) and self.answer.startswith(b"*")
 
 
@@ -32,7 +43,9 @@ class Relays:
     def __init__(self, targets: list[tuple[str, int]]) -> None:
         self.faults: list[Fault] = []
         self.decisions: list[bytes] = []  # of the nodes, about the acquires and throttles since arm()
-        self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
+        self.commands: list[bytes] = []  # all that clients have sent
+        self.is_down = False  # connections are closed at their next command
+        self.rejects_call = self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
         self._servers = [socket.create_server((HOST, 0)) for _ in targets]
         self.addresses = [f"{HOST}:{server.getsockname()[1]}" for server in self._servers]
@@ -58,16 +71,30 @@ class Relays:
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             answers = node.makefile("rb")
             for command in _values(client.makefile("rb")):
+                if self.is_down:
+                    break
+                self.commands.append(command)
+                if self.rejects_call and b"\r\nCALL\r\n" in command:
+                    client.sendall(b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
+                    continue
                 fault, decisions = None, []
                 if any(word in command for word in CHARGING):
                     decisions = self.decisions
                     with contextlib.suppress(IndexError):
                         fault = self.faults.pop()
+                        fault.client = client
                         fault.struck.set()
                 kind = fault and fault.kind
                 if kind == "crash":
                     _end(server)
                     break
+                if kind == "dropped":
+                    break
+                if kind in INSTEAD:
+                    if kind == "unavailable" and not fault.released.is_set():
+                        self.faults.append(fault)
+                    client.sendall(INSTEAD[kind])
+                    continue
                 if kind == "stalled":
                     fault.released.wait(PATIENCE)
                 if self.rejects_slot and b"\r\nSLOT\r\n" in command:

@@ -1,4 +1,4 @@
-"""In every language, one call of a client package is charged at most once and leaves no slot behind."""
+"""In every language, one call of a client package is charged at most once, is billed as it was served, and leaves no slot behind."""
 
 import itertools
 import re
@@ -20,6 +20,7 @@ LIMITS = f"""limits:
   - {{name: once-slow, per: key, rate: 1/d, burst: {BURST}}}
   - {{name: once-quota, per: key, window: year, burst: {BURST}}}
   - {{name: once-strict, per: key, mode: strict, rate: 1/d, burst: {BURST}}}
+  - {{name: once-bill, per: key, mode: strict, window: year, burst: {BURST}, overdraft: charge}}
   - {{name: once-charged, per: key, rate: 1/d, burst: {BURST}, overdraft: charge}}
   - {{name: once-slots, per: key, rate: 1/d, burst: {BURST}, in_flight: 1, hold: 10m}}
   - {{name: once-waits, per: key, in_flight: 1, hold: 10m, queue: {{max_wait: 10m}}}}
@@ -81,7 +82,8 @@ def call(client, limit, key, **options):
 
 
 @pytest.mark.parametrize(("client", "case"), [
-    pytest.param(name, case, id="-".join([name, case["fault"], *case["left"], *case.get("with", ()), *case.keys() & {"fallback"}]))
+    pytest.param(name, case, id="-".join([name, case["fault"], *case["left"], *case.get("with", ()),
+                                          *(f"{field}={case[field]}" for field in ("fallback", "undecided", "settle") if field in case)]))
     for name in DRIVERS for case in CASES["faults"] if case["fault"] != "cancelled" or name in CANCELLING], indirect=["client"])
 def test_a_call_that_meets_a_fault(client, relays, nodes, case):
     kind, limits, options = case["fault"], list(case["left"]), case.get("with", {})
@@ -90,23 +92,118 @@ def test_a_call_that_meets_a_fault(client, relays, nodes, case):
 
     def struck():
         """Repeats if a busy machine kept the request from being decided."""
-        client.do("open", **where, timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
+        client.do("open", **where, undecided=case.get("undecided", "admit"),
+                  timeout_ms=IMPATIENT_MS if kind in ("late", "stalled") else PATIENT_MS)
         fault, key = relays.arm("late" if kind == "cancelled" else kind), next(KEYS)
         if kind == "cancelled":
             answer = client.do("cancel", after_ms=IMPATIENT_MS, limit=limits[0], key=key, cost=COST, **options)
         elif len(limits) > 1:
-            answer = client.do("acquire_all", parts=[{"limit": limit, "key": key, "cost": COST} for limit in limits])
+            answer = client.do("acquire_all", parts=[{"limit": limit, "key": key, "cost": COST, **options} for limit in limits])
         else:
             answer = call(client, limits[0], key, **options)
         return fault.release() and (key, answer)
 
     key, answer = until(struck, "the request is decided")
     assert answer.items() >= (case.get("answer") or {"decided": False}).items()
-    for limit, tokens in case["left"].items():
-        if tokens == BURST:
-            until(lambda limit=limit: left(nodes[0], limit, key) == BURST, "the slot and the tokens are back")
-        else:
-            assert until(lambda limit=limit: left(nodes[0], limit, key), "the owner answers") == tokens
+    if "settle" in case:
+        client.do("settle", cost=case["settle"])
+    for step in ("counts", "close"):  # closing sends whatever the client still has to tell
+        client.do(step)
+        until(lambda: {limit: left(nodes[0], limit, key) for limit in limits} == case["left"], "the tokens are right")
+    assert client.do("counts")["unsettled"] == 0
+
+
+def opened(client, relays, timeout_ms=PATIENT_MS, **options):
+    """Returns a new key."""
+    client.do("open", nodes=relays.addresses, timeout_ms=timeout_ms, **options)
+    return next(KEYS)
+
+
+@pytest.mark.parametrize("undecided", ["admit", "refuse"])
+def test_only_a_call_that_is_refused_is_withdrawn(client, relays, undecided):
+    def struck():
+        key = opened(client, relays, IMPATIENT_MS, undecided=undecided)
+        if call(client, "once-bill", key)["decided"]:  # the client now knows that the limit has no slots
+            fault = relays.arm("late")
+            call(client, "once-bill", key)
+            return fault.struck.wait(1) and fault
+        return None
+
+    fault = until(struck, "the request is sent")
+    if undecided == "refuse":
+        until(fault.is_withdrawn, "the client ends its sending side")
+    else:
+        until(lambda: any(b"BRIGADE.USED" in command for command in relays.commands), "the client stops waiting")
+        assert not fault.is_withdrawn()
+    fault.release()
+
+
+def test_each_request_has_a_new_name(client, relays):
+    key = opened(client, relays)
+    relays.arm("lost")
+    assert call(client, "once-bill", key, id=key)["repeated"] and not call(client, "once-bill", key).get("repeated")
+    names = [re.search(rb"CALL\r\n.*\r\n(.*)\r\n", command)[1] for command in relays.commands if b"ACQUIRE" in command]
+    assert len(set(names)) == len(names) >= 3
+
+
+def test_a_node_of_an_earlier_release_gets_no_name_and_no_report(client, relays, nodes):
+    relays.rejects_call, key = True, next(KEYS)
+    client.do("open", nodes=relays.addresses[:1], timeout_ms=PATIENT_MS)
+    assert call(client, "once-bill", key)["decided"]
+    for kind in ("lost", "unavailable"):
+        relays.arm(kind)
+        assert not call(client, "once-bill", key)["decided"]
+    client.do("close")
+    assert sum(b"\r\nCALL\r\n" in command for command in relays.commands) == 1
+    assert (left(nodes[0], "once-bill", key), client.do("counts")["unsettled"]) == (BURST - 2 * COST, 0)
+
+
+def test_settlements_and_reports_outlast_an_outage(client, relays, nodes):
+    key = opened(client, relays)
+    assert call(client, "once-bill", key, reserve=True)["reservation"]
+    relays.is_down = True
+    assert not client.do("settle", cost=30)["settled"]
+    for limit in ("once-slow", "once-bill", "once-quota"):
+        client.do("each", limit=limit, keys=[key] * 300)  # more than one batch
+    relays.is_down = False
+    until(lambda: [left(nodes[0], limit, key) for limit in ("once-bill", "once-quota")] == [BURST - 330, BURST - 300], "all is billed")
+    client.do("close")
+    assert client.do("counts")["unsettled"] == 0
+
+
+def test_what_a_closed_client_could_not_tell_is_counted(client, relays):
+    key, relays.is_down = opened(client, relays), True
+    call(client, "once-bill", key)
+    client.do("close")
+    assert client.do("counts")["unsettled"] == 1
+
+
+def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, relays, nodes):
+    key, relays.is_down = opened(client, relays), True
+    call(client, "once-bill", key)
+    client.do("each", limit="once-slow", keys=["k" * 60_000] * 600)  # more than the backlog holds
+    assert client.do("counts")["unsettled"] > 0
+    relays.is_down = False
+    until(lambda: left(nodes[0], "once-bill", key) == BURST - COST, "the call is billed")
+
+
+@pytest.mark.parametrize("name", DRIVERS)
+def test_a_program_that_ends_reports_its_calls(drivers, relays, nodes, name):
+    if name not in drivers:
+        pytest.skip(f"{name} is not installed")
+
+    def billed():
+        """Repeats if a busy machine made the report late."""
+        program, key = language_drivers.start(name), next(KEYS)
+        opened(program, relays)
+        relays.arm("dropped")
+        call(program, "once-bill", key, reserve=True)
+        if name == "go":  # it runs nothing at a program's end
+            program.do("close")
+        program.end()
+        return left(nodes[0], "once-bill", key) == BURST - COST
+
+    until(billed, "the call is billed at its estimate")
 
 
 @pytest.mark.parametrize("kind", ["lost", "late"])
@@ -118,7 +215,7 @@ def test_the_first_slot_of_a_limit_that_had_none_is_given_back(client, relays, n
             nodes[0].cli("limit", "apply", "-", stdin=f"limits: [{{name: {limit}, per: key, rate: 1/d, burst: {BURST}{slots}}}]")
 
         declare("")
-        client.do("open", nodes=relays.addresses, timeout_ms=IMPATIENT_MS if kind == "late" else PATIENT_MS)
+        client.do("open", nodes=relays.addresses, undecided="refuse", timeout_ms=IMPATIENT_MS if kind == "late" else PATIENT_MS)
         until(lambda: call(client, limit, next(KEYS))["decided"], "the client knows the limit")
         declare(", in_flight: 1, hold: 10m")
         fault = relays.arm(kind)
@@ -156,11 +253,11 @@ def test_a_cancelled_call_leaves_the_queue(client, nodes):
 
 def knows_the_spread_limit(client, relays, limit, timeout_ms):
     """Opens a client whose last decision came from a node's share."""
-    def opened():
-        client.do("open", nodes=relays.addresses, timeout_ms=timeout_ms)
+    def has_share():
+        opened(client, relays, timeout_ms)
         return call(client, limit, "")["source"] == "local"
 
-    until(opened, "a node decides from its share")
+    until(has_share, "a node decides from its share")
 
 
 @pytest.mark.parametrize("kind", ["late", "late loss", "stalled", "lost"])

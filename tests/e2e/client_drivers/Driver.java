@@ -1,5 +1,6 @@
 import brigade.Client;
 import brigade.Decision;
+import brigade.Decisions;
 import brigade.Options;
 import brigade.Outcome;
 import brigade.Request;
@@ -74,7 +75,7 @@ final class Driver {
     }
 
     private Client client;
-    private Decision reserved;
+    private List<Decision> reserved;
 
     public static void main(String[] arguments) throws Exception {
         Driver driver = new Driver();
@@ -98,16 +99,20 @@ final class Driver {
             case "open" -> open(told);
             case "acquire" -> {
                 Decision decision = client.acquire(told.request());
-                reserved = told.flag("reserve") ? decision : reserved;
+                reserved = told.flag("reserve") || !decision.decided() ? List.of(decision) : reserved;
                 yield decision;
             }
-            case "acquire_all" -> client.acquireAll(told.fields().getAsJsonArray("parts").asList().stream()
-                    .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0))).toList());
+            case "acquire_all" -> {
+                Decisions decisions = client.acquireAll(told.fields().getAsJsonArray("parts").asList().stream()
+                        .map(part -> new Told(part.getAsJsonObject()).request().waitMs(told.whole("wait_ms", 0))).toList());
+                reserved = decisions.results();
+                yield decisions;
+            }
             case "peek" -> client.peek(told.request());
             case "throttle" -> client.throttle(told.text("key"), told.whole("max_burst", 0), told.whole("count", 0),
                     told.whole("period", 0), told.whole("quantity", 1));
             case "cancel" -> Map.of("cancelled", cancel(told));
-            case "renew" -> Map.of("hold_ms", client.renew(reserved));
+            case "renew" -> Map.of("hold_ms", client.renew(reserved.get(0)));
             case "call" -> call(told);
             case "addresses" -> Map.of("keys", told.texts("keys").stream().map(Visitors.DIRECT::key).toList());
             case "visitor" -> Map.of("key", Visitors.DIRECT.proxies(told.text("proxies")).ipv4Prefix(told.whole("ipv4_prefix", 32))
@@ -116,8 +121,8 @@ final class Driver {
                 client.close();
                 yield Map.of();
             }
-            case "settle" -> client.settle(reserved, told.number("cost", reserved.cost()),
-                    told.has("outcome") ? Outcome.valueOf(told.text("outcome").toUpperCase(Locale.ROOT)) : null);
+            case "settle" -> reserved.stream().map(one -> client.settle(one, told.number("cost", one.cost()),
+                    told.has("outcome") ? Outcome.valueOf(told.text("outcome").toUpperCase(Locale.ROOT)) : null)).toList().get(0);
             case "counts" -> client.counts();
             case "burst" -> Map.of("decided", IntStream.range(0, told.whole("requests", 0))
                     .mapToObj(i -> client.async().acquire(told.request())).toList().stream().filter(one -> one.join().decided()).count());

@@ -63,7 +63,7 @@ type call struct {
 var (
 	background = context.Background()
 	client     *brigade.Client
-	reserved   brigade.Decision
+	reserved   []brigade.Decision
 )
 
 func visitor(c call) any {
@@ -115,8 +115,8 @@ func do(c call) (any, error) {
 		return open(c)
 	case "acquire":
 		decision, err := client.Acquire(background, c.Limit, request)
-		if c.Reserve {
-			reserved = decision
+		if c.Reserve || !decision.Decided {
+			reserved = []brigade.Decision{decision}
 		}
 		return decision, err
 	case "cancel":
@@ -135,7 +135,9 @@ func do(c call) (any, error) {
 		client.Close()
 		return struct{}{}, nil
 	case "acquire_all":
-		return client.AcquireAll(background, c.Parts, c.WaitMs)
+		decisions, err := client.AcquireAll(background, c.Parts, c.WaitMs)
+		reserved = decisions.Results
+		return decisions, err
 	case "peek":
 		return client.Peek(background, c.Limit, request)
 	case "throttle":
@@ -146,12 +148,17 @@ func do(c call) (any, error) {
 		return client.Throttle(background, c.Key, c.MaxBurst, c.Count, c.Period, quantity)
 	case "settle":
 		if c.Cost == 0 && c.Outcome != "" { // only a middleware's way has no cost
-			<-client.Begin("", reserved).End(brigade.Outcome(c.Outcome))
+			<-client.Begin("", reserved[0]).End(brigade.Outcome(c.Outcome))
 			return struct{}{}, nil
 		}
-		return client.Settle(background, reserved, c.Cost)
+		for _, other := range reserved[1:] {
+			if _, err := client.Settle(background, other, c.Cost); err != nil {
+				return nil, err
+			}
+		}
+		return client.Settle(background, reserved[0], c.Cost)
 	case "renew":
-		hold, err := client.Renew(background, reserved)
+		hold, err := client.Renew(background, reserved[0])
 		return map[string]any{"hold_ms": hold.Milliseconds()}, err
 	case "call":
 		return struct{}{}, client.Call(background, c.Limit, request, func() (int, error) {

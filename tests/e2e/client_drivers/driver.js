@@ -18,22 +18,26 @@ const calls = {
   },
   async acquire({limit, wait_ms: waitMs, ...options}) {
     const decision = await client.acquire(limit, {waitMs, ...options});
-    if (options.reserve) reserved = decision;
+    if (options.reserve || !decision.decided) reserved = [decision];
     return decision;
   },
-  acquire_all: ({parts, wait_ms: waitMs}) => client.acquireAll(parts, {waitMs}),
+  async acquire_all({parts, wait_ms: waitMs}) {
+    const decisions = await client.acquireAll(parts, {waitMs});
+    reserved = decisions.results;
+    return decisions;
+  },
   peek: ({limit, ...options}) => client.peek(limit, options),
   throttle: ({key, max_burst: maxBurst, count, period, quantity}) =>
     client.throttle(key, maxBurst, count, period, quantity),
-  settle: ({cost, outcome}) => client.settle(reserved, cost, {outcome}),
+  settle: async ({cost, outcome}) => (await Promise.all(reserved.map((one) => client.settle(one, cost, {outcome}))))[0],
   counts: () => client.counts,
-  renew: async () => ({holdMs: await client.renew(reserved)}),
+  renew: async () => ({holdMs: await client.renew(reserved[0])}),
   call: ({limit, used, seconds = 0, ...options}) =>
     client.call(limit, options, (call) => sleep(1000 * seconds, {cost: call.cost = used})),
   addresses: ({keys}) => ({keys: keys.map(addressKey)}),
   visitor: ({peer, forwarded_for: forwardedFor, proxies, ipv4_prefix: ipv4Prefix, ipv6_prefix: ipv6Prefix}) =>
     ({key: addressKey(peer, {forwardedFor, proxies, ipv4Prefix, ipv6Prefix})}),
-  close: () => client.close() ?? {},
+  close: () => client.close().then(() => ({})),
 
   async burst({limit, requests}) {
     const decisions = await Promise.all(Array.from({length: requests}, () => client.acquire(limit)));

@@ -34,11 +34,13 @@ class Calls:
 
     def acquire(self, **options):
         decision = self.ask("acquire", **options)
-        self.reserved = decision if options.get("reserve") else self.reserved
+        self.reserved = [decision] if options.get("reserve") or not decision.decided else self.reserved
         return vars(decision)
 
     def acquire_all(self, parts, **options):
-        return dataclasses.asdict(self.ask("acquire_all", parts, **options))
+        decisions = self.ask("acquire_all", parts, **options)
+        self.reserved = decisions.results
+        return dataclasses.asdict(decisions)
 
     def peek(self, **options):
         return vars(self.ask("peek", **options))
@@ -52,7 +54,7 @@ class Calls:
         return {"cancelled": asyncio.run_coroutine_threadsafe(waited, self.loop).exception() is not None}
 
     def renew(self):
-        return {"hold_ms": self.ask("renew", self.reserved)}
+        return {"hold_ms": self.ask("renew", self.reserved[0])}
 
     def call(self, used=None, seconds=0, **options):
         def blocking():
@@ -79,7 +81,7 @@ class Calls:
         return {}
 
     def settle(self, cost=None, outcome=None):
-        return vars(self.ask("settle", self.reserved, cost, outcome=outcome))
+        return [vars(self.ask("settle", one, cost, outcome=outcome)) for one in self.reserved][0]
 
     def counts(self):
         return self.client.counts._asdict()

@@ -1,0 +1,70 @@
+import brigade.Client;
+import brigade.Options;
+import brigade.servlet.Limit;
+import brigade.servlet.RateLimitFilter;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpServlet;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.apache.catalina.Context;
+import org.apache.catalina.startup.Tomcat;
+import org.apache.tomcat.util.descriptor.web.FilterDef;
+import org.apache.tomcat.util.descriptor.web.FilterMap;
+
+/** The shop of test_billing_shops.py with Tomcat: Shop.java PORT NODES TIMEOUT_MS. It writes below its working directory. */
+public final class Shop extends HttpServlet {
+    private static final long serialVersionUID = 1;
+
+    public static void main(String[] arguments) throws Exception {
+        Client client = new Client(arguments[1], Options.DEFAULT.timeoutMs(Long.parseLong(arguments[2])));
+        List<Limit> limits = Stream.of(Limit.of("shop-used").cost(request -> 100).reserve(true), Limit.of("shop-fixed"), Limit.of("shop-busy"))
+                .map(limit -> limit.key(request -> request.getHeader("X-Api-Key"))).toList();
+        FilterDef filter = new FilterDef();
+        filter.setFilterName("brigade");
+        filter.setFilter(new RateLimitFilter(client, limits).skip(List.of("/health")));
+        FilterMap everywhere = new FilterMap();
+        everywhere.setFilterName("brigade");
+        everywhere.addURLPattern("/*");
+
+        Tomcat tomcat = new Tomcat();
+        tomcat.setPort(Integer.parseInt(arguments[0]));
+        tomcat.getConnector().setProperty("address", "127.0.0.1");
+        Context context = tomcat.addContext("", null);
+        context.addFilterDef(filter);
+        context.addFilterMap(everywhere);
+        Tomcat.addServlet(context, "shop", new Shop()).addMapping("/");
+        tomcat.start();
+        tomcat.getServer().await();
+    }
+
+    @Override
+    protected void doGet(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+        if (request.getRequestURI().endsWith("stream")) {
+            stream(request, response);
+        } else if (request.getRequestURI().equals("/answer")) {
+            if (request.getParameter("used") != null) {
+                RateLimitFilter.setUsed(request, "shop-used", Double.parseDouble(request.getParameter("used")));
+            }
+            response.setStatus(Integer.parseInt(request.getParameter("status")));
+        } else {
+            response.sendError(HttpServletResponse.SC_NOT_FOUND);
+        }
+    }
+
+    private static void stream(HttpServletRequest request, HttpServletResponse response) throws IOException, ServletException {
+        try {
+            do {
+                response.getOutputStream().print("word");
+                response.flushBuffer();
+                LockSupport.parkNanos(20_000_000);
+            } while (request.getRequestURI().equals("/stream"));
+            throw new ServletException("on purpose");
+        } finally {
+            RateLimitFilter.setUsed(request, "shop-used", 30);
+        }
+    }
+}

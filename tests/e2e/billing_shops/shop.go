@@ -1,0 +1,47 @@
+// The shop of test_billing_shops.py with net/http: shop PORT NODES TIMEOUT_MS
+package main
+
+import (
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"strconv"
+
+	"brigade"
+	"brigade/brigadehttp"
+)
+
+func answer(w http.ResponseWriter, r *http.Request) {
+	if used, err := strconv.ParseFloat(r.FormValue("used"), 64); err == nil {
+		brigadehttp.SetUsed(r, "shop-used", used)
+	}
+	status, _ := strconv.Atoi(r.FormValue("status"))
+	w.WriteHeader(status)
+}
+
+func stream(w http.ResponseWriter, r *http.Request) {
+	defer brigadehttp.SetUsed(r, "shop-used", 30)
+	io.WriteString(w, "word")
+	w.(http.Flusher).Flush()
+	if r.URL.Path == "/failing-stream" {
+		panic(http.ErrAbortHandler)
+	}
+	<-r.Context().Done()
+}
+
+func main() {
+	timeoutMs, _ := strconv.Atoi(os.Args[3])
+	client, err := brigade.NewClient(os.Args[2], brigade.Options{TimeoutMs: timeoutMs})
+	if err != nil {
+		log.Fatal(err)
+	}
+	http.HandleFunc("/answer", answer)
+	http.HandleFunc("/stream", stream)
+	http.HandleFunc("/failing-stream", stream)
+	key := func(r *http.Request) string { return r.Header.Get("X-Api-Key") }
+	limited := brigadehttp.New(client, brigadehttp.Options{Skip: []string{"/health"}, Limits: []brigadehttp.Limit{
+		{Name: "shop-used", Key: key, Cost: func(*http.Request) float64 { return 100 }, Reserve: true},
+		{Name: "shop-fixed", Key: key}, {Name: "shop-busy", Key: key}}})
+	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], limited(http.DefaultServeMux)))
+}

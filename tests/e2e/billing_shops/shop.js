@@ -1,0 +1,34 @@
+'use strict';
+// The shops of test_billing_shops.py in Node: shop.js FRAMEWORK PORT NODES TIMEOUT_MS
+const {setTimeout: sleep} = require('node:timers/promises');
+const {Client} = require('../../../clients/node');
+
+const [framework, port, nodes, timeoutMs] = process.argv.slice(2);
+const {rateLimit} = require(`../../../clients/node/src/${framework}`);
+const key = (request) => request.headers['x-api-key'];
+const limited = rateLimit({client: new Client(nodes, {timeoutMs: Number(timeoutMs)}), skip: '/health', graceMs: 600_000,
+  limits: [{name: 'shop-used', key, cost: 100, used: (request) => request.used}, {name: 'shop-fixed', key}, {name: 'shop-busy', key}]});
+const app = require(framework)();
+if (framework === 'fastify') app.addHook('onRequest', limited);
+else app.use(limited);
+
+app.get('/answer', (request, reply) => {
+  if (request.query.used) request.used = Number(request.query.used);
+  reply.status(Number(request.query.status)).send();
+});
+
+for (const path of ['/stream', '/failing-stream']) {
+  app.get(path, async (request, reply) => {
+    const raw = framework === 'fastify' ? reply.hijack().raw : reply;
+    while (!raw.destroyed) {
+      raw.write('word');
+      await sleep(20);
+      if (path === '/failing-stream') raw.destroy();
+    }
+    await sleep(20);
+    raw.end();
+    request.used = 30;
+  });
+}
+
+app.listen({port: Number(port), host: '127.0.0.1'});

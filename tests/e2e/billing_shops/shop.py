@@ -1,0 +1,91 @@
+"""The shops of test_billing_shops.py in Python: shop.py FRAMEWORK PORT NODES TIMEOUT_MS"""
+
+import asyncio
+import sys
+import time
+
+import uvicorn
+from brigade import AsyncClient, Client, Limit
+
+framework, port, nodes, timeout_ms = sys.argv[1:]
+
+
+def options(kind, used):
+    def customer(request):
+        return request.headers.get("x-api-key")
+
+    return {"client": kind(nodes, timeout_ms=int(timeout_ms)), "skip": "/health",
+            "limits": [Limit("shop-used", customer, cost=100, used=used), Limit("shop-fixed", customer), Limit("shop-busy", customer)]}
+
+
+def answer(state, query):
+    if "used" in query:
+        state.used = int(query["used"])
+    return int(query["status"])
+
+
+def words(state, path):
+    try:
+        yield "word"
+        while "failing" not in path:
+            time.sleep(0.02)
+            yield "word"
+        raise ConnectionError("on purpose")
+    finally:
+        state.used = 30
+
+
+async def later_words(state, path):
+    try:
+        yield "word"
+        while "failing" not in path:
+            await asyncio.sleep(0.02)
+            yield "word"
+        raise ConnectionError("on purpose")
+    finally:
+        state.used = 30
+
+
+def with_fastapi():
+    from brigade.fastapi import RateLimit
+    from fastapi import FastAPI
+    from fastapi.responses import Response, StreamingResponse
+    app = FastAPI()
+    app.add_middleware(RateLimit, **options(AsyncClient, lambda request: request.state.used))
+    app.add_route("/answer", lambda request: Response(status_code=answer(request.state, request.query_params)))
+    for path in ("/stream", "/failing-stream"):
+        app.add_route(path, lambda request: StreamingResponse(later_words(request.state, request.url.path)))
+    uvicorn.run(app, port=int(port), log_level="critical")
+
+
+def with_flask():
+    from brigade.flask import RateLimit
+    from flask import Flask, request
+    app = Flask(__name__)
+    RateLimit(app, **options(Client, lambda request: request.used))
+    app.add_url_rule("/answer", "answer", lambda: ("", answer(request, request.args)))
+    for path in ("/stream", "/failing-stream"):
+        app.add_url_rule(path, path, lambda: words(request._get_current_object(), request.path))
+    app.run(port=int(port))
+
+
+def with_django():
+    from django.conf import settings
+    from django.core.asgi import get_asgi_application
+    from django.core.servers.basehttp import run
+    from django.core.wsgi import get_wsgi_application
+    from django.http import HttpResponse, StreamingHttpResponse
+    from django.urls import path, re_path
+    settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], MIDDLEWARE=["brigade.django.RateLimit"],
+                       BRIGADE=options(Client, lambda request: request.used))
+    stream = words if framework == "django" else later_words
+    urlpatterns.extend([path("answer", lambda request: HttpResponse(status=answer(request, request.GET))),
+                        re_path("stream", lambda request: StreamingHttpResponse(stream(request, request.path)))])
+    if framework == "django":
+        run("127.0.0.1", int(port), get_wsgi_application(), threading=True)
+    else:
+        uvicorn.run(get_asgi_application(), port=int(port), log_level="critical")
+
+
+urlpatterns = []
+{"fastapi": with_fastapi, "flask": with_flask}.get(framework, with_django)()
