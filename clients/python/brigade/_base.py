@@ -149,7 +149,7 @@ class BaseClient:
         self._reason = ["REASON"] if reasons else []
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
-        self._courier = None
+        self._courier = self._new_courier()
         self._told_of_cost = False
         self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
 
@@ -204,11 +204,13 @@ class BaseClient:
     def counts(self):
         return Counts(**self._counts)
 
+    def _new_courier(self):
+        return Courier(self._nodes, self._token, self._tls, functools.partial(self._count, "unsettled"))
+
     def _own_courier(self):
-        with self._counting:
-            if self._courier is None or self._courier.process != os.getpid():  # the parent goes on with its backlog
-                self._courier = Courier(self._nodes, self._token, self._tls, functools.partial(self._count, "unsettled"))
-            return self._courier
+        if self._courier.process != os.getpid():  # the parent goes on with its backlog
+            self._courier = self._new_courier()
+        return self._courier
 
     def _backlog(self):
         return self._own_courier().backlog()

@@ -30,7 +30,7 @@ class Courier:
         """`count` is given a number of dropped jobs, and returns their total."""
         self._nodes, self._token, self._tls, self._count = nodes, token, tls, count
         self.process = os.getpid()
-        self._backlog, self._lock = Backlog(), threading.Lock()
+        self._backlog, self._lock = Backlog(), threading.RLock()  # the collector may end a call in any thread
         self._warning = RareWarning()
 
     @contextlib.contextmanager

@@ -7,6 +7,8 @@
 
 import asyncio
 import importlib
+import threading
+import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
@@ -41,6 +43,7 @@ class RateLimit(HttpLimit):
             if hasattr(request, "scope"):  # under ASGI, it closes neither after a stream has failed
                 watch = _watch_async if getattr(response, "is_async", False) else _watch
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
+                weakref.finalize(response, _end_dropped, verdict.calls).atexit = False
         else:  # a middleware before this one may replace the response, and never close it
             _end(verdict.calls)
         return response
@@ -54,6 +57,12 @@ class RateLimit(HttpLimit):
 def _end(calls: Sequence[Call], error: BaseException | None = None) -> None:
     for call in calls:
         call.end(error)
+
+
+def _end_dropped(calls: Sequence[Call]) -> None:
+    """Django drops the response unread if its visitor has left while an async middleware had it."""
+    if not all(call._ended for call in calls):
+        threading.Thread(target=_end, args=(calls, GeneratorExit()), daemon=True).start()
 
 
 def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:
