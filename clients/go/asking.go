@@ -71,9 +71,10 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			_, isSilence := told.(silence)
 			mayBeCharged = mayBeCharged || !isSilence
 		}
+		node.noteTrouble(told)
 		c.failovers.Add(1)
 		if asked.once && mayBeCharged {
-			mayGoOn := told == silence{sent: true, closed: true} && i+1 < len(nodes) && len(asked.parts) <= 1
+			mayGoOn := silent.sent && silent.closed && i+1 < len(nodes) && len(asked.parts) <= 1
 			if !mayGoOn || !c.shareHasCrashed(ctx, asked.limit, node, nodes[i+1], time.Until(ends)/3) {
 				break
 			}
@@ -132,7 +133,8 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 			case unsent:
 				continue
 			case silence:
-				return silence{closed: pong.closed}
+				pong.sent = false
+				return pong
 			case failure:
 				return pong
 			}
@@ -166,7 +168,7 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 		return false
 	}
 	probe := open(n.address, c.options, patience)
-	defer probe.close(false)
+	defer probe.close(nil)
 	if probe.ping(ctx, patience); !probe.wasClosedByNode() {
 		return false
 	}

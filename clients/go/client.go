@@ -103,6 +103,7 @@ type Client struct {
 	limits                          limits
 	reports                         reports
 	ending                          ending
+	warning                         rareWarning
 	courier                         courier
 	undecided, failovers, unsettled atomic.Int64
 	lacksAllUntil                   atomic.Int64 // in Unix nanoseconds: a node does not know BRIGADE.ACQUIREALL
@@ -331,6 +332,10 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []
 	node, answer, err := c.ask(ctx, c.inOrder(first), asked)
 	if answer != nil && c.routes != nil {
 		c.routes.decided(asked.limit)
+	}
+	if answer == nil && err == nil {
+		fate := map[Undecided]string{Admit: "admitted", Refuse: "refused"}[c.options.Undecided]
+		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}
 	served := answer == nil && c.serves(asked) && (err == nil || err == ctx.Err() && asked.parts[0].charge)
 	if served && err == nil && asked.attempts == nil {

@@ -24,8 +24,9 @@ type unsent struct{}
 
 // silence stands in place of an answer.
 type silence struct {
-	sent   bool // the request may have reached the node
-	closed bool // the other side refused or closed the connection; false: the time was over
+	sent   bool  // the request may have reached the node
+	closed bool  // the other side refused or closed the connection; false: the time was over
+	cause  error // if it is closed
 }
 
 // lateAnswer says what becomes of the answer to an acquire if nobody waits for it any more.
@@ -56,9 +57,9 @@ type connection struct {
 	pending []*request
 	alone   bool // its request may wait for long: others would wait for it
 	closed  bool
-	refused any  // the answer to a wrong token
-	leaves  bool // its node is drained or full, or nobody waits for its answers
-	byNode  bool // the other side has closed it
+	refused any   // the answer to a wrong token
+	leaves  bool  // its node is drained or full, or nobody waits for its answers
+	byNode  error // how the other side has closed it
 	heardAt time.Time
 	expiry  *time.Timer // not nil: only late answers are awaited
 }
@@ -86,7 +87,10 @@ func (c *connection) run(address string, trust *tls.Config, login *request, pati
 	conn, err := dial(address, trust, patience)
 	if err != nil {
 		var slow net.Error
-		c.close(!errors.As(err, &slow) || !slow.Timeout())
+		if errors.As(err, &slow) && slow.Timeout() {
+			err = nil
+		}
+		c.close(err)
 		return
 	}
 	c.mutex.Lock()
@@ -96,7 +100,7 @@ func (c *connection) run(address string, trust *tls.Config, login *request, pati
 	}
 	_, err = conn.Write(c.unsent)
 	c.mutex.Unlock()
-	defer func() { c.close(err != nil) }()
+	defer func() { c.close(err) }()
 	for in := bufio.NewReader(conn); err == nil; {
 		var answer any
 		if answer, err = decode(in); err == nil && !c.receive(answer, login) {
@@ -233,23 +237,25 @@ func (c *connection) giveUp(r *request) {
 	}
 	sender, isOpen := c.conn.(interface{ CloseWrite() error })
 	if !acquires || !isOpen {
-		c.closeLocked(false)
+		c.closeLocked(nil)
 		return
 	}
 	if !serves && (!holds || c.alone) {
 		_ = sender.CloseWrite()
 	}
-	c.leaves, c.expiry = true, time.AfterFunc(listening, func() { c.close(false) })
+	c.leaves, c.expiry = true, time.AfterFunc(listening, func() { c.close(nil) })
 }
 
-func (c *connection) close(byNode bool) {
+func (c *connection) close(byNode error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.closeLocked(byNode)
 }
 
-func (c *connection) closeLocked(byNode bool) {
-	c.byNode = c.byNode || byNode && !c.closed
+func (c *connection) closeLocked(byNode error) {
+	if !c.closed {
+		c.byNode = byNode
+	}
 	c.closed = true
 	if c.conn != nil {
 		c.conn.Close()
@@ -257,7 +263,7 @@ func (c *connection) closeLocked(byNode bool) {
 	if c.expiry != nil {
 		c.expiry.Stop()
 	}
-	lost := silence{sent: c.conn != nil, closed: c.byNode}
+	lost := silence{sent: c.conn != nil, closed: c.byNode != nil, cause: c.byNode}
 	for _, r := range c.pending {
 		r.end(lost)
 		if lost.sent && r.late != nil {
@@ -270,7 +276,7 @@ func (c *connection) closeLocked(byNode bool) {
 func (c *connection) wasClosedByNode() bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	return c.byNode
+	return c.byNode != nil
 }
 
 func (c *connection) expectsHolding() bool {

@@ -17,6 +17,7 @@ type node struct {
 	isFallback  bool
 	mutex       sync.Mutex
 	failedUntil time.Time // zero: it answered last time
+	trouble     string    // why it last gave no decision
 	connections []*connection
 
 	// In Unix nanoseconds: its release does not know the option SLOT, or CALL.
@@ -41,7 +42,32 @@ func (n *node) failed() time.Time {
 func (n *node) setFailed(until time.Time) {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	n.failedUntil = until
+	if n.failedUntil = until; until.IsZero() {
+		n.trouble = ""
+	}
+}
+
+func (n *node) noteTrouble(told any) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.trouble = "no answer in time"
+	if wrong, is := told.(failure); is {
+		n.trouble = string(wrong)
+	} else if silent, _ := told.(silence); silent.closed {
+		n.trouble = silent.cause.Error()
+	}
+}
+
+func troubles(nodes []*node) string {
+	var causes []string
+	for _, n := range nodes {
+		n.mutex.Lock()
+		if n.trouble != "" {
+			causes = append(causes, n.address+": "+n.trouble)
+		}
+		n.mutex.Unlock()
+	}
+	return strings.Join(causes, "; ")
 }
 
 func (n *node) isOld() bool {
@@ -90,7 +116,7 @@ func (n *node) connection(options Options, patience time.Duration, alone bool) *
 		}
 		load, can := c.load()
 		if can && load == 0 && free >= connectionsMax { // left by requests that waited
-			c.close(false)
+			c.close(nil)
 			continue
 		}
 		kept = append(kept, c)
@@ -118,7 +144,7 @@ func (n *node) close() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	for _, c := range n.connections {
-		c.close(false)
+		c.close(nil)
 	}
 	n.connections = nil
 }

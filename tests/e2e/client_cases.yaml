@@ -1,4 +1,4 @@
-# The cases that every client package must pass. test_charged_once.py, test_billing_shops.py and test_addresses.py run them against real nodes.
+# The cases that every client package must pass. The tests that import client_cases.py run them against real nodes.
 
 # One call with a new key meets a fault of faulty_relay.py, or is cancelled while its answer is late. It costs 100 of 1,000 tokens.
 # `with` has more arguments of the call, and `answer` what it must return, by default no decision.
@@ -80,6 +80,12 @@ visits:
   - {path: "/answer?status=200&used=30", fault: rejected, billed: 30}
   - {path: /nosuch, fault: lost, billed: 0}
   - {path: /stream, leaves: true, fault: late, billed: 30}
+
+# What keeps a client from its nodes, and a pattern for the cause that it must log.
+causes:
+  wrong port: refused|connect call failed
+  unknown CA: certif
+  silent node: in time
 
 # The headers after one call of acquire_all with a new key and a cost of 100. `#` stands for a number.
 headers:

@@ -19,9 +19,9 @@ GO_DRIVER = ROOT / "build/go_client_driver"
 class Driver:
     """A program that does with one language's client what it is told, a JSON object a line."""
 
-    def __init__(self, name, command, **environment):
+    def __init__(self, name, command, log=None, **environment):
         self.name = name
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True,
                                         env={**os.environ, **environment})
 
     def do(self, call, **words):
@@ -62,8 +62,8 @@ def build():
             subprocess.run(["go", "build", "./..."], cwd=ROOT / "clients/go", check=True, env=environment)
 
 
-def start(name):
-    return Driver(name, DRIVERS[name], PYTHONPATH=str(ROOT / "clients/python"), PYTHONDONTWRITEBYTECODE="1")
+def start(name, log=None):
+    return Driver(name, DRIVERS[name], log, PYTHONPATH=str(ROOT / "clients/python"), PYTHONDONTWRITEBYTECODE="1")
 
 
 def drivers():

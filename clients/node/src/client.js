@@ -13,6 +13,7 @@ const {Renewal} = require('./renewals');
 const {Reports} = require('./reports');
 const {Failure, Silence, encode} = require('./resp');
 const {Routes} = require('./routes');
+const {RareWarning} = require('./warnings');
 
 const LEFT_ALONE_MS = 2000; // for which a node that failed is asked last
 const CHARGING_MS = 2000; // for a cost that was used already
@@ -32,6 +33,7 @@ class Client {
   #reason; // the words that ask for the reason of a refusal, if any
   #limits = new Limits();
   #courier = new Courier(this);
+  #warning = new RareWarning();
   #toldOfCost = false;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((words) => this.#report(words));
@@ -237,6 +239,10 @@ class Client {
     let found;
     try {
       found = await this.#ask(this.#inOrder(now, owner), request, owner, attempts);
+      if (!found) {
+        const causes = this.nodes.filter(({trouble}) => trouble).map(({address, trouble}) => `${address}: ${trouble}`).join('; ');
+        this.#warning.say(`no node decided, so calls are ${this.admitUndecided ? 'admitted' : 'refused'}: ${causes}`);
+      }
       if (!found && request.parts && this.#serves(request)) {
         if (attempts.length === 0) attempts.push(Object.assign(this.#unsent(request.parts), {sent: now}));
         return {calls: this.#giveUp(attempts.splice(-1), true)};
@@ -284,6 +290,7 @@ class Client {
         if (answer.moves && nodes.filter((one) => one.isFallback === node.isFallback).length === 1) nodes.splice(i + 1, 0, node);
       } else if (!(answer instanceof Failure)) {
         node.failedUntil = 0;
+        node.trouble = '';
         return {node, answer};
       } else if (attempt && node.learnRelease(attempt, answer)) {
         nodes.splice(i + 1, 0, node);
@@ -291,6 +298,7 @@ class Client {
       } else if (!['UNCERTAIN', 'TRYAGAIN'].includes(answer.code)) {
         throw new RequestError(answer);
       }
+      node.trouble = answer.cause ?? answer.text;
       this.counts.failovers++;
       if (request.once && mayBeCharged) {
         const mayGoOn = answer.closed && budget.left > 0 && i + 1 < nodes.length && !(parts?.length > 1);
@@ -318,7 +326,7 @@ class Client {
       const pong = await pinged;
       budget.left -= Math.min(connection.clock - clock, patience);
       if (pong instanceof Failure || pong === LEFT) return pong;
-      if (pong instanceof Silence) return new Silence(false, pong.closed);
+      if (pong instanceof Silence) return new Silence(false, pong.closed, pong.cause);
       if (!connection.isFree || waitMs > 0) connection = choose();
       begun = performance.now();
     }

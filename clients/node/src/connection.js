@@ -13,7 +13,7 @@ const SETTLING_MS = 2000; // for which such an answer may delay the end of the p
 const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
 const PING = encode(['PING']);
 
-const LEFT = new Silence(true, false); // the client was closed
+const LEFT = new Silence(true, false, 'the client was closed');
 
 class Connection {
   #unsent = []; // requests of this turn of the event loop
@@ -36,8 +36,9 @@ class Connection {
     this.#openUntil = this.#deadline(connectingMs);
     this.socket.on(trust ? 'secureConnect' : 'connect', () => (this.#openUntil = Infinity));
     this.socket.on('data', (part) => this.#receive(part));
-    this.socket.on('error', () => {});
-    this.socket.on('close', () => this.close(true));
+    let cause = 'closed by the node';
+    this.socket.on('error', (error) => (cause = error.message || error.code));
+    this.socket.on('close', () => this.close(cause));
     if (token) this.ask(encode(['AUTH', token]), connectingMs);
     this.login = this.pending[0];
   }
@@ -76,12 +77,13 @@ class Connection {
     return !this.closed && !this.alone && !this.refused && !this.leaves && !this.pending[0]?.answered;
   }
 
-  close(byNode = false) {
+  // `cause`: how the other side has refused or closed it.
+  close(cause = undefined) {
     this.#flush();
     this.closed = true;
     clearTimeout(this.#timer);
     this.socket.destroy();
-    const silence = new Silence(this.#openUntil === Infinity, byNode);
+    const silence = new Silence(this.#openUntil === Infinity, cause !== undefined, cause);
     for (const request of this.pending.splice(0)) {
       this.#end(request, silence);
       if (silence.sent) request.late?.hear(silence);
@@ -193,6 +195,7 @@ class Node {
     this.port = Number(parts[2]);
     this.isFallback = isFallback;
     this.failedUntil = 0; // 0: it answered last time
+    this.trouble = ''; // why it last gave no decision
     this.id = ''; // this and idExpires are kept by Routes
     this.idExpires = 0;
     this.oldUntil = 0; // its release does not know the option SLOT

@@ -16,9 +16,10 @@ class Failure {
 // In place of an answer. `sent`: the request may have reached the node. `closed`: the other side refused or closed the
 // connection; otherwise the time was over.
 class Silence {
-  constructor(sent, closed) {
+  constructor(sent, closed, cause = 'no answer in time') {
     this.sent = sent;
     this.closed = closed;
+    this.cause = cause;
   }
 }
 

@@ -20,6 +20,7 @@ from ._reports import Reports
 from ._requests import Ask, Charge, Part, Silence
 from ._resp import Failure
 from ._routes import Routes
+from ._warnings import RareWarning
 
 LEFT_ALONE = 2.0  # seconds for which a node that failed is asked last
 SETTLING = 2.0  # seconds for a settlement: it has to reach whoever decided
@@ -89,6 +90,7 @@ class Node:
         self.host, self.port = host.strip("[]"), int(port)
         self.is_fallback = is_fallback
         self.failed_until = 0.0  # 0: it answered last time
+        self.trouble = ""  # why it last gave no decision
         self.id, self.id_expires = "", 0.0  # kept by Routes
         self.old_until = 0.0  # its release does not know the option SLOT
         self.unnamed_until = 0.0  # nor CALL
@@ -150,6 +152,7 @@ class BaseClient:
         self._counts = dict.fromkeys(Counts._fields, 0)
         self._counting = threading.Lock()
         self._courier = self._new_courier()
+        self._warning = RareWarning()
         self._told_of_cost = False
         self._lacks_all_until = 0.0  # a node does not know BRIGADE.ACQUIREALL
 
@@ -308,6 +311,8 @@ class BaseClient:
             self._give_up(attempts, is_charge and not isinstance(error, RequestError))
             raise
         if node is None:
+            causes = "; ".join(f"{one.address}: {one.trouble}" for one in self._nodes if one.trouble)
+            self._warning.say(f"no node decided, so calls are {'admitted' if self._admit_undecided else 'refused'}: {causes}")
             if request.parts and self._serves(request):
                 return None, self._give_up(attempts or [self._unsent(request.parts, now)], True)
             return None, self._give_up(attempts, False)
@@ -411,7 +416,7 @@ class BaseClient:
             elif attempt and not (isinstance(answer, Silence) and answer.sent):
                 attempts.pop()
             if not isinstance(answer, (Silence, Failure)):
-                node.failed_until = 0.0
+                node.failed_until, node.trouble = 0.0, ""
                 return node, answer
             silent = isinstance(answer, Silence)
             # More is the time of a program that was busy.
@@ -426,6 +431,7 @@ class BaseClient:
                 continue
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)
+            node.trouble = answer.cause if silent else str(answer)
             self._count("failovers")
             if request.once and (answer.sent if silent else answer.code == "UNCERTAIN"):
                 begun = time.monotonic()

@@ -13,6 +13,7 @@ class Silence(typing.NamedTuple):
     """In place of an answer."""
     sent: bool  # the request may have reached the node
     closed: bool  # the other side refused or closed the connection; False: the time was over
+    cause: str = "no answer in time"
 
 
 class Part(typing.NamedTuple):

@@ -183,8 +183,8 @@ class _Connection(asyncio.Protocol):
     async def _open(self, node, tls):
         try:
             await self.loop.create_connection(lambda: self, node.host, node.port, ssl=tls)
-        except OSError:
-            self.close(by_node=True)
+        except OSError as error:
+            self.close(error)
 
     def is_doubtful(self, charge):
         """Whether its node may have stopped."""
@@ -223,7 +223,8 @@ class _Connection(asyncio.Protocol):
         """Whether it may be asked more: an answer that is late holds up those behind it."""
         return not (self.closed or self.alone or self.refused or self.leaves or self.pending and self.pending[0][0].done())
 
-    def close(self, by_node=False):
+    def close(self, error=None):
+        """`error`: the other side has refused or closed it."""
         self._write()
         self.closed = True
         self.opening.cancel()
@@ -231,7 +232,8 @@ class _Connection(asyncio.Protocol):
             self.listening.cancel()
         if self.transport:
             self.transport.abort()
-        silence = Silence(sent=self.transport is not None, closed=by_node)
+        silence = Silence(sent=self.transport is not None, closed=error is not None)
+        silence = silence if error is None else silence._replace(cause=str(error) or repr(error))
         while self.pending:
             answer, _, acquire = self.pending.popleft()
             _end(answer, silence)
@@ -287,9 +289,9 @@ class _Connection(asyncio.Protocol):
         else:
             self._write()
 
-    def connection_lost(self, _):
+    def connection_lost(self, error):
         self.unsent = b""
-        self.close(by_node=True)
+        self.close(error or ConnectionError("closed by the node"))
 
     def data_received(self, data):
         self.heard_at = self.loop.time()

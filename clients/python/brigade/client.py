@@ -81,7 +81,7 @@ class Client(BaseClient):
         try:
             connection = Connection(ask.node.host, ask.node.port, self._tls, begun + ask.connecting)
         except OSError as error:
-            return Silence(sent=False, closed=not isinstance(error, TimeoutError))
+            return Silence(sent=False, closed=not isinstance(error, TimeoutError), cause=str(error))
         return self._on(connection, ask, request, begun)
 
     def _on(self, connection, ask, request, begun):
@@ -105,7 +105,7 @@ class Client(BaseClient):
             if isinstance(error, TimeoutError):
                 return Silence(sent, closed=False)
             ask.node.close()  # the others are closed, too
-            return Silence(sent, closed=True)
+            return Silence(sent, closed=True, cause=str(error))
         if not sent or isinstance(answer, Failure) and answer.moves:
             connection.close()
             ask.node.close()  # so may the others

@@ -89,7 +89,7 @@ final class Asking<T> {
         long due = now() + turn.patience();
         return await(connection.send(List.of("PING"), null), turn.patience()).thenCompose(pong -> {
             if (!(pong instanceof String)) {
-                return completedFuture(pong instanceof Silence silence ? new Silence(false, silence.closed()) : pong);
+                return completedFuture(pong instanceof Silence silence ? new Silence(false, silence.closed(), silence.cause()) : pong);
             }
             ends += Math.max(0, now() - due); // this program was held up, not the node
             return sendOn(waits || connection.load() < 0 ? node.connection(turn.patience(), waits) : connection, turn);
@@ -137,13 +137,16 @@ final class Asking<T> {
             undecided = told instanceof Silence ? turn.attempt() : turn.attempt().answered(told);
         }
         if (told instanceof Failure failure) {
+            node.setTrouble(failure.text());
             judgeFailure(turn, failure);
         } else if (!(told instanceof Silence silence)) {
             node.setFailed(false);
+            node.setTrouble(null);
             finish(node, told);
         } else if (result.isDone()) { // a cancellation is not the node's fault
             finish(null, null);
         } else {
+            node.setTrouble(silence.cause());
             if (!node.isFallback() || at == 0) { // the nodes before it may have left too little time for a far one
                 node.setFailed(true);
             }
@@ -199,6 +202,9 @@ final class Asking<T> {
         if (answer == null && result.isDone()) {
             giveUp(isCharge);
             return;
+        }
+        if (answer == null && !command.target().limit().isEmpty()) {
+            cluster.warnOfUndecided();
         }
         boolean served = answer == null && cluster.serves(parts);
         if (served && undecided == null) {

@@ -27,6 +27,7 @@ final class Cluster {
     private final AtomicLong failovers = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
     private final Courier courier;
+    private final RareWarning warning = new RareWarning();
     private volatile long lacksAcquireAllUntil;
 
     Cluster(String addresses, Options options) {
@@ -63,6 +64,12 @@ final class Cluster {
     Decision undecided() {
         undecided.incrementAndGet();
         return new Decision(false, options.undecided() == Options.Undecided.ADMIT, 0, -1, -1, "none", null, null, null, false, 0);
+    }
+
+    void warnOfUndecided() {
+        List<String> causes = nodes.stream().filter(node -> node.trouble() != null).map(node -> node.address() + ": " + node.trouble()).toList();
+        warning.say("no node decided, so calls are " + (options.undecided() == Options.Undecided.ADMIT ? "admitted: " : "refused: ")
+                + String.join("; ", causes), false);
     }
 
     void countFailover() {

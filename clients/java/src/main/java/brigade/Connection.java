@@ -33,7 +33,10 @@ final class Connection {
     private static final long LISTENING = 600 * SECOND;
 
     /** In place of an answer. If {@code sent}, the request may have arrived. If not {@code closed} by the node, time ran out. */
-    record Silence(boolean sent, boolean closed) {
+    record Silence(boolean sent, boolean closed, String cause) {
+        Silence(boolean sent, boolean closed) {
+            this(sent, closed, "no answer in time");
+        }
     }
 
     /**
@@ -107,6 +110,7 @@ final class Connection {
     private boolean isAlone; // its request may wait for long, and would hold up others
     private boolean isClosed;
     private boolean isClosedByNode;
+    private volatile String cause;
     private boolean leaves; // its node is drained or full, or nobody waits for its answers
     private Failure refusal; // of the access token
     private Future<?> expiry; // set while only late answers are awaited
@@ -130,7 +134,7 @@ final class Connection {
             }
         } catch (IOException e) {
             byNode = !(e instanceof SocketTimeoutException);
-            Background.LOG.log(System.Logger.Level.DEBUG, () -> "the connection to " + address + " ended: " + e);
+            cause = e.toString();
         } finally {
             close(byNode);
         }
@@ -224,7 +228,7 @@ final class Connection {
             if (expiry != null) {
                 expiry.cancel(false);
             }
-            lost = new Silence(link.wasOpened(), isClosedByNode);
+            lost = isClosedByNode ? new Silence(link.wasOpened(), true, cause) : new Silence(link.wasOpened(), false);
             unanswered = List.copyOf(pending);
             pending.clear();
         }

@@ -30,6 +30,7 @@ final class Node {
     private final List<Connection> connections = new ArrayList<>();
     private CompletableFuture<InetSocketAddress> lookup;
     private volatile long failedUntil; // 0: it answered last time
+    private volatile String trouble; // why it last gave no decision, or null
     private volatile long oldUntil;
     private volatile long unnamedUntil;
 
@@ -67,6 +68,14 @@ final class Node {
 
     void setFailed(boolean failed) {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
+    }
+
+    String trouble() {
+        return trouble;
+    }
+
+    void setTrouble(String value) {
+        trouble = value;
     }
 
     /** Whether its release lacks the option SLOT. */

@@ -1,0 +1,93 @@
+"""In every language, a client leaves a call undecided only when it must, and never in silence."""
+
+import contextlib
+import re
+import socket
+import subprocess
+import threading
+import time
+
+import language_drivers
+import pytest
+from client_cases import CASES
+from held_service import would_admit
+from language_drivers import DRIVERS
+from nodes import BRIGADE, HOST, PATIENCE, cluster, free_ports, until
+
+LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}]"
+CALL = {"limit": "open", "key": "alice"}
+TIMEOUT_MS = 400
+
+
+class Gateway:
+    """Passes a port's bytes on. A new connection carries nothing for `delay` seconds, and after forget() the old ones never do."""
+
+    def __init__(self, target, delay=0.0):
+        self._server, self._target, self._delay = socket.create_server((HOST, 0)), target, delay
+        self.address = f"{HOST}:{self._server.getsockname()[1]}"
+        self._connections, self._forgotten = [], set()
+        self.heard, self.flowing = threading.Event(), threading.Event()
+        self.flowing.set()
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def forget(self):
+        self._forgotten.update(self._connections)
+
+    def _accept(self):
+        while True:
+            client, node = self._server.accept()[0], socket.create_connection(self._target)
+            self._connections += [client, node]
+            for source, sink, delay in ((client, node, self._delay), (node, client, 0)):
+                source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                threading.Thread(target=self._carry, args=(source, sink, delay), daemon=True).start()
+
+    def _carry(self, source, sink, delay):
+        time.sleep(delay)
+        with contextlib.suppress(OSError):
+            while (data := source.recv(65536)) and source not in self._forgotten:
+                self.heard.set()
+                self.flowing.wait(PATIENCE)
+                sink.sendall(data)
+            if source not in self._forgotten:
+                sink.shutdown(socket.SHUT_WR)
+
+
+@pytest.fixture(scope="module")
+def keys(tmp_path_factory):
+    """A keys file, and one with what clients trust, for the node and for a stranger."""
+    folder = tmp_path_factory.mktemp("keys")
+    for name in ("own", "other"):
+        subprocess.run([BRIGADE, "keys", "new", folder / name], stdout=subprocess.DEVNULL, check=True)
+        (folder / f"{name}.pem").write_bytes(subprocess.check_output([BRIGADE, "keys", "ca", folder / name]))
+    return folder
+
+
+@pytest.fixture(scope="module")
+def node(keys):
+    language_drivers.build()
+    with cluster(1, "--keys", str(keys / "own"), "--tls", "optional", limits=LIMITS) as [one]:
+        until(lambda: would_admit(one, **CALL), "the limit is served")
+        yield one
+
+
+@pytest.fixture(params=DRIVERS)
+def client(request, node, tmp_path):
+    """It logs to the file `log` in tmp_path."""
+    if not language_drivers.is_installed(request.param):
+        pytest.skip(f"{request.param} is not installed")
+    with open(tmp_path / "log", "a") as log:
+        driver = language_drivers.start(request.param, log)
+        yield driver
+        driver.process.kill()
+        driver.process.wait()
+
+
+@pytest.mark.parametrize("cause", CASES["causes"])
+def test_the_cause_is_logged_once(client, node, keys, tmp_path, cause):
+    with socket.create_server((HOST, 0)) as silent:
+        port = {"wrong port": free_ports(1)[0], "unknown CA": node.redis[1], "silent node": silent.getsockname()[1]}[cause]
+        client.do("open", nodes=f"{HOST}:{port}", timeout_ms=50 if cause == "silent node" else 60_000,
+                  tls_ca=str(keys / "other.pem") if cause == "unknown CA" else None)
+        assert not any(client.do("acquire", **CALL)["decided"] for _ in range(3))
+    (line,) = (line for line in (tmp_path / "log").read_text().splitlines() if "no node decided" in line)
+    assert re.search(f"admitted: {HOST}:{port}: .*({CASES['causes'][cause]})", line, re.IGNORECASE)
