@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import signal
 import socket
 import subprocess
 import threading
@@ -91,3 +92,29 @@ def test_the_cause_is_logged_once(client, node, keys, tmp_path, cause):
         assert not any(client.do("acquire", **CALL)["decided"] for _ in range(3))
     (line,) = (line for line in (tmp_path / "log").read_text().splitlines() if "no node decided" in line)
     assert re.search(f"admitted: {HOST}:{port}: .*({CASES['causes'][cause]})", line, re.IGNORECASE)
+
+
+def test_a_program_that_stands_still_does_not_take_its_nodes_for_dead(client, node, keys):
+    """It stops while its connection opens, for longer than its timeout."""
+    gateway = Gateway(node.redis)
+
+    def stand_still():
+        gateway.heard.wait(PATIENCE)
+        client.process.send_signal(signal.SIGSTOP)
+        gateway.flowing.set()
+        time.sleep(2 * TIMEOUT_MS / 1000)
+        client.process.send_signal(signal.SIGCONT)
+
+    def decided():
+        """Repeats if a busy machine held the node up."""
+        client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"))
+        gateway.flowing.clear()
+        gateway.heard.clear()
+        stopping = threading.Thread(target=stand_still)
+        stopping.start()
+        answer = client.do("acquire", **CALL)
+        stopping.join()
+        client.do("close")
+        return answer["decided"]
+
+    until(decided, "the call is decided")

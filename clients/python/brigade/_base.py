@@ -418,6 +418,9 @@ class BaseClient:
             if not isinstance(answer, (Silence, Failure)):
                 node.failed_until, node.trouble = 0.0, ""
                 return node, answer
+            if attempt and node.learn_release(attempt, answer):
+                nodes.insert(i + 1, node)
+                continue
             silent = isinstance(answer, Silence)
             # More is the time of a program that was busy.
             left -= min(time.monotonic() - begun, ask.connecting if silent and not answer.sent else ask.answering)
@@ -426,9 +429,6 @@ class BaseClient:
                     node.failed_until = time.monotonic() + LEFT_ALONE
                 if not silent and answer.moves and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
-            elif attempt and node.learn_release(attempt, answer):
-                nodes.insert(i + 1, node)
-                continue
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)
             node.trouble = answer.cause if silent else str(answer)

@@ -1,49 +1,99 @@
-"""A blocking connection to a node. `ends` is always a reading of time.monotonic()."""
+"""A blocking connection to a node. `until` is always a reading of the Clock that comes with it."""
 
 import contextlib
+import errno
+import os
 import select
 import socket
 import ssl
 import time
+from collections.abc import Callable
+from typing import Any, TypeVar
 
-from ._requests import TRUSTED
+from ._requests import OPENING, TRUSTED
 from ._resp import decode
+
+STEP = 0.005  # seconds; the shortest that a Clock waits at a time
+Result = TypeVar("Result")
+
+
+class Clock:
+    """Counts the seconds that a node was waited for. A step counts as one however late it ends: a program that is busy itself, in
+    other threads or greenlets, must not take its nodes for dead."""
+
+    def __init__(self) -> None:
+        self._spent = 0.0
+
+    def wait(self, until: float, step: Callable[[float], Result]) -> Result:
+        """Repeats `step` while it raises TimeoutError after the seconds that it is given."""
+        while True:
+            begun, seconds = time.monotonic(), max(0.001, min(until - self._spent, max(STEP, until / 8)))
+            try:
+                result = step(seconds)
+            except TimeoutError:
+                self._spent += seconds
+                if self._spent >= until:
+                    raise
+            else:
+                self._spent += min(time.monotonic() - begun, seconds)
+                return result
 
 
 class Connection:
-    def __init__(self, host: str, port: int, tls: ssl.SSLContext | None, ends: float) -> None:
-        self._socket = socket.create_connection((host, port), _left(ends))
-        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        if tls:
-            self._socket.settimeout(_left(ends))
-            self._socket = tls.wrap_socket(self._socket, server_hostname=host)
-        self._poll = select.poll() if hasattr(select, "poll") else None  # Windows has none
-        if self._poll:
-            self._poll.register(self._socket, select.POLLIN)
+    def __init__(self, host: str, port: int, tls: ssl.SSLContext | None) -> None:
+        self._host, self._tls = host, tls
+        self._addresses: list[Any] = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         self._unread = b""
         self._heard_at = 0.0
-        self._timed = False  # the socket's timeout was set just now
+        self._is_open = False
         self.is_new = True
         self.unanswered = 0
+        self._connect()
 
-    def is_doubtful(self) -> bool:
-        """Whether its node may have stopped since the last answer. An idle connection is readable only if it was closed."""
-        if time.monotonic() - self._heard_at > TRUSTED:
-            return True
-        return bool(self._poll.poll(0) if self._poll else select.select([self._socket], [], [], 0)[0])
+    def open(self, clock: Clock, until: float) -> None:
+        """After a TimeoutError, another call goes on with it."""
+        while not self._is_open:
+            try:
+                clock.wait(until, self._await_connection)
+            except TimeoutError:
+                if self._addresses:
+                    self._socket.close()
+                    self._connect()
+                raise
+            except OSError:
+                if not self._addresses:
+                    raise
+                self._socket.close()
+                self._connect()
+                continue
+            self._addresses = []
+            if self._tls and not isinstance(self._socket, ssl.SSLSocket):
+                self._socket = self._tls.wrap_socket(self._socket, server_hostname=self._host, do_handshake_on_connect=False)
+            if self._tls:
+                clock.wait(until, lambda seconds: self._within(seconds).do_handshake())
+            self._is_open = True
 
-    def send(self, request: bytes, commands: int, ends: float) -> None:
-        self.is_new, self._timed = False, True
+    def may_still_open(self) -> bool:
+        return not self._is_open and time.monotonic() - self._begun < OPENING
+
+    def is_idle(self) -> bool:
+        """Whether its node may have stopped, or a gateway may have forgotten it, since the last answer."""
+        return not self.is_new and time.monotonic() - self._heard_at > TRUSTED
+
+    def is_closed(self) -> bool:
+        """A connection without requests is readable only then."""
+        return self._is_ready(0, writable=False)
+
+    def send(self, request: bytes, commands: int, clock: Clock, until: float) -> None:
+        self.is_new = False
         self.unanswered += commands
-        self._socket.settimeout(_left(ends))
-        self._socket.sendall(request)
+        unsent = memoryview(request)
+        while unsent:
+            unsent = unsent[clock.wait(until, lambda seconds: self._within(seconds).send(unsent)):]  # noqa: B023 (it is called at once)
 
-    def receive(self, ends: float) -> object:
+    def receive(self, clock: Clock, until: float) -> object:
         while not (found := self._unread and decode(self._unread)):
-            if not self._timed:
-                self._socket.settimeout(_left(ends))
-            self._timed = False
-            part = self._socket.recv(4096)
+            part = clock.wait(until, lambda seconds: self._within(seconds).recv(4096))
             if not part:
                 raise ConnectionError("closed by the node")
             self._unread += part
@@ -59,6 +109,38 @@ class Connection:
     def close(self) -> None:
         self._socket.close()
 
+    def _connect(self) -> None:
+        """Begins with the next address."""
+        family, kind, protocol, _, address = self._addresses.pop(0)
+        try:
+            self._socket = socket.socket(family, kind, protocol)
+        except OSError:
+            if not self._addresses:
+                raise
+            self._connect()
+            return
+        self._begun, self._timeout = time.monotonic(), 0.0
+        self._socket.setblocking(False)
+        self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._error = self._socket.connect_ex(address)
 
-def _left(ends: float) -> float:
-    return max(0.001, ends - time.monotonic())
+    def _await_connection(self, seconds: float) -> None:
+        if self._error in (errno.EINPROGRESS, errno.EWOULDBLOCK):
+            if not self._is_ready(seconds, writable=True):
+                raise TimeoutError("no connection in time")
+            self._error = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+        if self._error:
+            raise ConnectionError(self._error, os.strerror(self._error))
+
+    def _is_ready(self, seconds: float, *, writable: bool) -> bool:
+        if not hasattr(select, "poll"):  # Windows
+            return any(select.select([self._socket] * (not writable), [self._socket] * writable, [self._socket], seconds))
+        poll = select.poll()
+        poll.register(self._socket, select.POLLOUT if writable else select.POLLIN)
+        return bool(poll.poll(1000 * seconds))
+
+    def _within(self, seconds: float) -> Any:
+        if seconds != self._timeout:
+            self._timeout = seconds
+            self._socket.settimeout(seconds)
+        return self._socket

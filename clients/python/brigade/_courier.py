@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from ._backlog import Backlog, Job
-from ._connection import Connection
+from ._connection import Clock, Connection
 from ._requests import Silence
 from ._resp import Failure, encode
 from ._warnings import RareWarning
@@ -87,18 +87,19 @@ class Courier:
         """Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED."""
         taken: list[tuple[Job, list[object]]] = []
         answers: list[object] = []
-        greeted = min(ends, time.monotonic() + GREETING)
-        with contextlib.suppress(OSError), contextlib.closing(Connection(node.host, node.port, self._tls, greeted)) as connection:
+        clock, left = Clock(), ends - time.monotonic()
+        greeted, answered = min(left, GREETING), min(left, ANSWERING)
+        with contextlib.suppress(OSError), contextlib.closing(Connection(node.host, node.port, self._tls)) as connection:
             greeting = [["AUTH", self._token], ["PING"]] if self._token else [["PING"]]
-            connection.send(b"".join(map(encode, greeting)), len(greeting), greeted)
-            if isinstance([connection.receive(greeted) for _ in greeting][-1], Failure):
+            connection.open(clock, greeted)
+            connection.send(b"".join(map(encode, greeting)), len(greeting), clock, greeted)
+            if isinstance([connection.receive(clock, greeted) for _ in greeting][-1], Failure):
                 return 0
             with self.backlog() as backlog:
                 taken = backlog.take(jobs, time.monotonic())
-            ends = min(ends, time.monotonic() + ANSWERING)
-            connection.send(b"".join(encode(words) for _, words in taken), len(taken), ends)
+            connection.send(b"".join(encode(words) for _, words in taken), len(taken), clock, answered)
             while connection.unanswered:
-                answers.append(connection.receive(ends))
+                answers.append(connection.receive(clock, answered))
         answers += [Silence(sent=True, closed=True)] * (len(taken) - len(answers))
         with self.backlog() as backlog:
             return sum(backlog.answered(job, answer, time.monotonic()) for (job, _), answer in zip(taken, answers, strict=True))

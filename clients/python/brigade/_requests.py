@@ -4,6 +4,7 @@ import typing
 from collections.abc import Callable, Generator
 
 LISTENING = 600.0  # seconds for which a connection is kept for a late answer: as long as a reservation can be settled
+OPENING = 5.0  # seconds for which a connection goes on opening, for later calls
 TRUSTED = 1.0  # seconds after its last answer in which a connection gets a charge without a PING first
 
 Steps = Generator["Ask", object, typing.Any]

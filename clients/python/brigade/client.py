@@ -3,11 +3,10 @@
 import contextlib
 import os
 import threading
-import time
 
 from ._base import BaseClient
 from ._calls import Scope
-from ._connection import Connection
+from ._connection import Clock, Connection
 from ._renewals import Watcher
 from ._reports import COLLECTING
 from ._requests import LISTENING, Silence
@@ -70,34 +69,37 @@ class Client(BaseClient):
             for node in self._nodes:
                 node.close()
             self._process = os.getpid()
-        begun = time.monotonic()
+        clock = Clock()
         commands = [ask.words] if ask.route is None else [["CLIENT", "ROUTE", ask.route], ask.words]
         request = b"".join(map(encode, commands))
         if ask.node.connections and not ask.fresh:
             with contextlib.suppress(IndexError):  # another thread took the last one
-                answer = self._on(ask.node.connections.pop(), ask, request, begun)
+                answer = self._on(ask.node.connections.pop(), ask, request, clock)
                 if not (isinstance(answer, Silence) and answer.closed) or answer.sent and ask.charge:
                     return answer
         try:
-            connection = Connection(ask.node.host, ask.node.port, self._tls, begun + ask.connecting)
+            connection = Connection(ask.node.host, ask.node.port, self._tls)
         except OSError as error:
-            return Silence(sent=False, closed=not isinstance(error, TimeoutError), cause=str(error))
-        return self._on(connection, ask, request, begun)
+            return Silence(sent=False, closed=True, cause=str(error))
+        return self._on(connection, ask, request, clock)
 
-    def _on(self, connection, ask, request, begun):
+    def _on(self, connection, ask, request, clock):
         """A connection is used again only after all answers: what comes late must not answer the next request."""
         sent = False
         try:
-            answer = self._greet(connection, ask, begun + ask.connecting)
+            connection.open(clock, ask.connecting)
+            answer = self._greet(connection, ask, clock)
             if answer is None:
                 sent = True
-                connection.send(request, 1 if ask.route is None else 2, begun + ask.answering)
+                connection.send(request, 1 if ask.route is None else 2, clock, ask.answering)
                 if ask.route is not None:
-                    self._routes.learn(ask.route, ask.node, connection.receive(begun + ask.answering))
-                answer = connection.receive(begun + ask.answering)
+                    self._routes.learn(ask.route, ask.node, connection.receive(clock, ask.answering))
+                answer = connection.receive(clock, ask.answering)
         except BaseException as error:
             if sent and ask.charge and ask.charge.late:
                 self._listen_later(connection, ask, not isinstance(error, OSError))
+            elif isinstance(error, TimeoutError) and connection.may_still_open():
+                ask.node.connections.insert(0, connection)
             else:
                 connection.close()
             if not isinstance(error, OSError):
@@ -115,13 +117,13 @@ class Client(BaseClient):
             connection.close()
         return answer
 
-    def _greet(self, connection, ask, ends):
+    def _greet(self, connection, ask, clock):
         """Logs in, or makes sure that the node answers before it gets a charge. Returns its objection, if it has one."""
         logs_in = connection.is_new and self._token
-        if not logs_in and not (ask.charge and (ask.charge.checks_new if connection.is_new else connection.is_doubtful())):
+        if not logs_in and not (ask.charge and (ask.charge.checks_new if connection.is_new else connection.is_idle() or connection.is_closed())):
             return None
-        connection.send(encode(["AUTH", self._token] if logs_in else ["PING"]), 1, ends)
-        answer = connection.receive(ends)
+        connection.send(encode(["AUTH", self._token] if logs_in else ["PING"]), 1, clock, ask.connecting)
+        answer = connection.receive(clock, ask.connecting)
         return answer if isinstance(answer, Failure) and not (logs_in and answer.code == "ERR") else None  # ERR: it has no users
 
     def _listen_later(self, connection, ask, cancelled):
@@ -132,10 +134,10 @@ class Client(BaseClient):
 
     def _listen(self, connection, ask):
         answer = lost = Silence(sent=True, closed=True)
-        ends = time.monotonic() + LISTENING
+        clock = Clock()
         try:
             while connection.unanswered:
-                answer = connection.receive(ends)
+                answer = connection.receive(clock, LISTENING)
         except OSError:
             answer = lost
         connection.close()
