@@ -167,7 +167,7 @@ func (c *Client) shareHasCrashed(ctx context.Context, limit string, n, other *no
 	if patience <= 0 || c.limits.of(limit).source != "local" {
 		return false
 	}
-	probe := open(n.address, c.options, patience)
+	probe := open(n, c.options, patience)
 	defer probe.close(nil)
 	if probe.ping(ctx, patience); !probe.wasClosedByNode() {
 		return false

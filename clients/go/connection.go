@@ -16,6 +16,7 @@ const (
 	// A connection waits so long for the answer to a cancelled request, so that it can be used again.
 	underWay  = 20 * time.Millisecond
 	trusted   = time.Second      // after its last answer, a connection gets a charge without a PING first
+	opening   = 5 * time.Second  // a connection goes on opening for so long, for later calls
 	listening = 10 * time.Minute // a connection is kept for a late answer as long as a reservation can be settled
 )
 
@@ -39,6 +40,7 @@ type lateAnswer struct {
 type request struct {
 	answer chan any
 	late   *lateAnswer // nil: it is no acquire
+	bytes  []byte      // while its connection opens
 	ended  bool
 }
 
@@ -53,7 +55,6 @@ func (r *request) end(answer any) {
 type connection struct {
 	mutex   sync.Mutex
 	conn    net.Conn // nil until it is open
-	unsent  []byte
 	pending []*request
 	alone   bool // its request may wait for long: others would wait for it
 	closed  bool
@@ -64,14 +65,12 @@ type connection struct {
 	expiry  *time.Timer // not nil: only late answers are awaited
 }
 
-func open(address string, options Options, patience time.Duration) *connection {
-	c := &connection{}
-	var login *request
-	if options.Token != "" {
-		login = c.send([]string{"AUTH", options.Token}, nil)
-		time.AfterFunc(patience, func() { c.giveUp(login) })
+func open(n *node, options Options, patience time.Duration) *connection {
+	if patience < opening {
+		patience = opening
 	}
-	go c.run(address, options.TLS, login, patience)
+	c := &connection{}
+	go c.run(n, options, patience)
 	return c
 }
 
@@ -83,8 +82,9 @@ func dial(address string, trust *tls.Config, patience time.Duration) (net.Conn, 
 	return tls.DialWithDialer(dialer, "tcp", address, trust)
 }
 
-func (c *connection) run(address string, trust *tls.Config, login *request, patience time.Duration) {
-	conn, err := dial(address, trust, patience)
+func (c *connection) run(n *node, options Options, patience time.Duration) {
+	begun := time.Now()
+	conn, err := dial(n.address, options.TLS, patience)
 	if err != nil {
 		var slow net.Error
 		if errors.As(err, &slow) && slow.Timeout() {
@@ -93,12 +93,23 @@ func (c *connection) run(address string, trust *tls.Config, login *request, pati
 		c.close(err)
 		return
 	}
+	n.openingTook.Store(int64(time.Since(begun)))
 	c.mutex.Lock()
 	c.conn = conn
 	if c.closed {
 		conn.Close()
 	}
-	_, err = conn.Write(c.unsent)
+	var login *request
+	if options.Token != "" {
+		login = &request{answer: make(chan any, 1), bytes: encode([]string{"AUTH", options.Token})}
+		c.pending = append([]*request{login}, c.pending...)
+		time.AfterFunc(trusted, func() { c.giveUp(login) })
+	}
+	var waiting []byte
+	for _, r := range c.pending {
+		waiting = append(waiting, r.bytes...)
+	}
+	_, err = conn.Write(waiting)
 	c.mutex.Unlock()
 	defer func() { c.close(err) }()
 	for in := bufio.NewReader(conn); err == nil; {
@@ -165,7 +176,7 @@ func (c *connection) send(words []string, late *lateAnswer) *request {
 	}
 	c.pending = append(c.pending, r)
 	if c.conn == nil {
-		c.unsent = append(c.unsent, encode(words)...)
+		r.bytes = encode(words)
 		return r
 	}
 	_ = c.conn.SetWriteDeadline(time.Now().Add(writing))
@@ -187,7 +198,7 @@ func (c *connection) await(ctx context.Context, r *request, patience time.Durati
 		case <-ctx.Done():
 			timer.Stop()
 			c.mutex.Lock()
-			if r.end(silence{sent: true}); r.late != nil {
+			if c.stopWaiting(r); r.late != nil {
 				r.late.serves = false
 			}
 			c.mutex.Unlock()
@@ -207,6 +218,24 @@ func (c *connection) await(ctx context.Context, r *request, patience time.Durati
 	}
 }
 
+// stopWaiting needs the mutex. A request that has not been sent never is.
+func (c *connection) stopWaiting(r *request) {
+	r.end(silence{sent: c.conn != nil})
+	for i, other := range c.pending {
+		if other == r && c.conn == nil {
+			c.pending = append(c.pending[:i], c.pending[i+1:]...)
+			c.alone = c.alone && len(c.pending) > 0
+			return
+		}
+	}
+}
+
+func (c *connection) isOpen() bool {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return c.conn != nil
+}
+
 func (c *connection) isUnanswered(r *request) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -224,7 +253,7 @@ func (c *connection) isUnanswered(r *request) bool {
 func (c *connection) giveUp(r *request) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	r.end(silence{sent: true})
+	c.stopWaiting(r)
 	abandoned, acquires, holds, serves := len(c.pending) > 0 && c.expiry == nil, false, false, false
 	for _, other := range c.pending {
 		abandoned = abandoned && other.ended

@@ -116,7 +116,7 @@ func (c *courier) deliver(n *node, jobs []*job, ends time.Time) (done int) {
 		}
 		return span
 	}
-	connection := open(n.address, c.client.options, within(greeting)+time.Millisecond)
+	connection := open(n, c.client.options, greeting)
 	defer connection.close(nil)
 	if connection.ping(context.Background(), within(greeting)) != "PONG" {
 		return 0

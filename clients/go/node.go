@@ -22,6 +22,7 @@ type node struct {
 
 	// In Unix nanoseconds: its release does not know the option SLOT, or CALL.
 	oldUntil, unnamedUntil atomic.Int64
+	openingTook            atomic.Int64 // nanoseconds, for its latest connection
 }
 
 func newNode(address string) (*node, error) {
@@ -109,6 +110,7 @@ func (n *node) connection(options Options, patience time.Duration, alone bool) *
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
 	var best *connection
+	isBestOpen := false
 	least, free, kept := 0, 0, n.connections[:0]
 	for _, c := range n.connections {
 		if c.isClosed() {
@@ -122,15 +124,17 @@ func (n *node) connection(options Options, patience time.Duration, alone bool) *
 		kept = append(kept, c)
 		if can {
 			free++
-			if best == nil || load < least {
-				best, least = c, load
+			if isOpen := c.isOpen(); best == nil || isOpen && !isBestOpen || isOpen == isBestOpen && load < least {
+				best, least, isBestOpen = c, load, isOpen
 			}
 		}
 	}
 	n.connections = kept
 	if best == nil || least > 0 && (alone || free < connectionsMax) {
-		best = open(n.address, options, patience)
-		n.connections = append(n.connections, best)
+		n.connections = append(n.connections, open(n, options, patience))
+		if !isBestOpen || alone || n.openingTook.Load() < int64(patience/2) { // otherwise it is for later calls
+			best = n.connections[len(n.connections)-1]
+		}
 	}
 	if alone {
 		best.mutex.Lock()

@@ -118,3 +118,10 @@ def test_a_program_that_stands_still_does_not_take_its_nodes_for_dead(client, no
         return answer["decided"]
 
     until(decided, "the call is decided")
+
+
+@pytest.mark.parametrize("token", [None, "brg_0"])
+def test_a_connection_goes_on_opening_for_later_calls(client, node, keys, token):
+    gateway = Gateway(node.redis, delay=3 * TIMEOUT_MS / 1000)
+    client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), token=token)
+    until(lambda: client.do("acquire", **CALL)["decided"], "a call is decided")

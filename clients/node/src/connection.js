@@ -8,6 +8,7 @@ const {Failure, Silence, decode, encode} = require('./resp');
 const CONNECTIONS_MAX = 16;
 const STEP_MS = 10; // that a connection's clock counts at a time, see #tick()
 const TRUSTED_MS = 1000; // after its last answer, in which a connection gets a charge without a PING first
+const OPENING_MS = 5000; // for which a connection goes on opening, for later calls
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
 const OLD_NODE_MS = 60_000; // for which a node that rejected the option CALL or SLOT, or BRIGADE.ACQUIREALL, is asked without it
@@ -20,27 +21,41 @@ class Connection {
   #timer; // undefined: the clock stands still, since nothing is awaited
   #clock = 0; // milliseconds in which answers could be read
   #tickedAt = 0;
-  #openUntil; // on that clock; Infinity once it is open
+  #opening; // the timer that ends it unless it opens
   #heardAt; // the time of the latest answer
 
   constructor(node, {token, tls: trust}, connectingMs) {
     this.pending = []; // requests in the order of their answers
     this.alone = false; // one that may wait for long: answers keep their order, others would wait for it
     this.batch = undefined; // what its unsent requests have in common, see Node.connection()
+    this.isOpen = false;
     this.closed = false;
     this.data = null;
     this.refused = null; // the answer to a wrong token
     this.leaves = false; // its node is drained or full, or nobody waits for its answers
     const to = {host: node.host, port: node.port, noDelay: true};
     this.socket = trust ? tls.connect({...trust, ...to}) : net.connect(to);
-    this.#openUntil = this.#deadline(connectingMs);
-    this.socket.on(trust ? 'secureConnect' : 'connect', () => (this.#openUntil = Infinity));
+    const begun = performance.now();
+    this.#opening = setTimeout(() => this.close(), Math.max(OPENING_MS, connectingMs)).unref();
+    this.socket.unref().on(trust ? 'secureConnect' : 'connect', () => {
+      node.openingMs = performance.now() - begun;
+      this.#open(token);
+    });
     this.socket.on('data', (part) => this.#receive(part));
     let cause = 'closed by the node';
     this.socket.on('error', (error) => (cause = error.message || error.code));
     this.socket.on('close', () => this.close(cause));
-    if (token) this.ask(encode(['AUTH', token]), connectingMs);
+  }
+
+  #open(token) {
+    clearTimeout(this.#opening);
+    this.isOpen = true;
+    const waiting = this.pending.splice(0);
+    if (token) this.ask(encode(['AUTH', token]), TRUSTED_MS);
     this.login = this.pending[0];
+    this.pending = this.pending.concat(waiting);
+    this.#unsent = this.#unsent.concat(waiting.map(({bytes}) => bytes));
+    this.#flush();
   }
 
   // Whether its node may have stopped. `checksNew`: a connection without any answer is doubtful, too.
@@ -67,8 +82,8 @@ class Connection {
     return new Promise((resolve) => {
       if (this.closed) return resolve(new Silence(false, false));
       if (this.pending.length === 0) this.socket.ref();
-      this.pending.push({resolve, answered: false, until: this.#deadline(ms), late});
-      if (this.#unsent.push(bytes) === 1) setImmediate(() => this.#flush());
+      this.pending.push({resolve, answered: false, until: this.#deadline(ms), late, bytes});
+      if (this.isOpen ? this.#unsent.push(bytes) === 1 : this.batch !== undefined) setImmediate(() => this.#flush());
     });
   }
 
@@ -82,8 +97,9 @@ class Connection {
     this.#flush();
     this.closed = true;
     clearTimeout(this.#timer);
+    clearTimeout(this.#opening);
     this.socket.destroy();
-    const silence = new Silence(this.#openUntil === Infinity, cause !== undefined, cause);
+    const silence = new Silence(this.isOpen, cause !== undefined, cause);
     for (const request of this.pending.splice(0)) {
       this.#end(request, silence);
       if (silence.sent) request.late?.hear(silence);
@@ -92,11 +108,12 @@ class Connection {
 
   // Closes, but first listens for the answers that may call for a settlement.
   leave() {
+    if (!this.isOpen) return this.close();
     for (const request of this.pending.filter(({held, answered}) => held !== undefined && !answered)) {
       this.#unsent.push(request.held); // a caller who does not await a charge may close at once
       this.#end(request, LEFT);
     }
-    if (this.#openUntil !== Infinity || !this.pending.some(({late}) => late?.holds)) return this.close();
+    if (!this.pending.some(({late}) => late?.holds)) return this.close();
     for (const request of this.pending) this.#end(request, LEFT);
     this.leaves = true;
     this.#flush();
@@ -129,14 +146,15 @@ class Connection {
     const now = performance.now();
     this.#clock += Math.min(now - this.#tickedAt, STEP_MS);
     this.#tickedAt = now;
-    if (this.#openUntil <= this.#clock) return this.close();
     let next = Infinity;
     for (const request of this.pending) {
-      if (request.until <= this.#clock) this.#end(request, new Silence(true, false));
+      if (request.until <= this.#clock) this.#end(request, new Silence(this.isOpen, false));
       else next = Math.min(next, request.until);
     }
+    if (!this.isOpen) this.pending = this.pending.filter(({answered}) => !answered); // they are never sent
+    if (this.pending.length === 0) this.#rest();
     if (this.pending.length > 0 && this.pending.every(({answered}) => answered)) return this.#abandon();
-    const wait = Math.min(next - this.#clock, this.#openUntil - this.#clock, STEP_MS);
+    const wait = Math.min(next - this.#clock, STEP_MS);
     this.#timer = this.pending.length > 0 ? setTimeout(() => this.#tick(), Math.ceil(wait)) : undefined;
   }
 
@@ -145,7 +163,7 @@ class Connection {
   // or may take long.
   #abandon() {
     const acquires = this.pending.filter(({late}) => late);
-    if (acquires.length === 0 || this.#openUntil !== Infinity) return this.close();
+    if (acquires.length === 0) return this.close();
     const holds = acquires.some(({late}) => late.holds);
     this.leaves = true;
     this.#flush();
@@ -175,9 +193,13 @@ class Connection {
     this.data = at < this.data.length ? this.data.subarray(at) : null;
     if (this.pending.length === 0) {
       if (this.refused || this.leaves) return this.close(); // the node may know the token by the next request
-      this.alone = false;
-      this.socket.unref(); // an idle connection keeps no program from ending
+      this.#rest();
     }
+  }
+
+  #rest() {
+    this.alone = false;
+    this.socket.unref(); // an idle connection keeps no program from ending
   }
 
   #end(request, answer) {
@@ -200,6 +222,7 @@ class Node {
     this.idExpires = 0;
     this.oldUntil = 0; // its release does not know the option SLOT
     this.unnamedUntil = 0; // nor CALL
+    this.openingMs = 0; // that its latest connection took
     this.connections = [];
   }
 
@@ -222,10 +245,12 @@ class Node {
     const free = this.connections.filter(({isFree}) => isFree);
     const idle = free.filter(({pending}) => pending.length === 0);
     for (const surplus of idle.slice(CONNECTIONS_MAX)) surplus.close(); // left by requests that waited
-    let best = free.reduce((a, b) => (b.pending.length < a.pending.length ? b : a), free[0]);
+    const open = free.filter(({isOpen}) => isOpen);
+    let best = (open.length > 0 ? open : free).reduce((a, b) => (b.pending.length < a.pending.length ? b : a), open[0] ?? free[0]);
     if (!best || fresh || (best.pending.length > 0 && (alone || free.length < CONNECTIONS_MAX))) {
-      best = new Connection(this, options, connectingMs);
-      this.connections.push(best);
+      this.connections.push(new Connection(this, options, connectingMs));
+      // Otherwise it is for later calls.
+      if (!best?.isOpen || fresh || alone || this.openingMs < connectingMs / 2) best = this.connections.at(-1);
     }
     best.alone = alone;
     best.batch = batch;

@@ -94,6 +94,7 @@ class Node:
         self.id, self.id_expires = "", 0.0  # kept by Routes
         self.old_until = 0.0  # its release does not know the option SLOT
         self.unnamed_until = 0.0  # nor CALL
+        self.opening_took = 0.0  # AsyncClient: seconds, for its latest connection
         self.connections = []  # Client: those that wait for a request
 
     def learn_release(self, attempt, answer):

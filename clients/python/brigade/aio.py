@@ -8,7 +8,7 @@ import socket
 from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
 from ._reports import COLLECTING
-from ._requests import LISTENING, TRUSTED, Silence
+from ._requests import LISTENING, OPENING, TRUSTED, Silence
 from ._resp import Failure, decode, encode
 
 # To one node. Requests share them when there are more: a thousand at once must not open a thousand.
@@ -139,10 +139,11 @@ class _Pool:
         free = [c for c in connections if c.is_free()]
         for surplus in [c for c in free if not c.pending][CONNECTIONS_MAX:]:  # left by requests that waited
             surplus.close()
-        best = min(free, key=lambda c: len(c.pending), default=None)
+        best = min(free, key=lambda c: (not c.transport, len(c.pending)), default=None)
         if best is None or ask.fresh or best.pending and (ask.alone or len(free) < CONNECTIONS_MAX):
-            best = _Connection(ask, self)
-            connections.append(best)
+            connections.append(_Connection(ask, self))
+            if best is None or ask.fresh or ask.alone or not best.transport or ask.node.opening_took < ask.connecting / 2:
+                best = connections[-1]  # otherwise it is for later calls
         best.alone = ask.alone
         return best
 
@@ -167,18 +168,20 @@ class _Connection(asyncio.Protocol):
         self.alone = self.closed = False
         self.transport = self.socket = None
         self.unsent = self.unread = b""
+        self.held = {}  # while it opens: the request for each future
         self.batch = None  # not None: requests are collected until the end of this turn of the loop
         self.refused = None  # the answer to a wrong token
         self.leaves = False  # its node is drained or full, or the client has ended its sending side
         self.loop = asyncio.get_running_loop()
         self.clock = 0.0  # seconds in which answers could be read, see _tick()
         self.ticking = None
-        self.listening = None  # a timer: only late answers are awaited, and the clock stands still
+        # It ends a connection that does not open, or on which only late answers are awaited.
+        self.expiry = self.loop.call_later(max(OPENING, ask.connecting), self.close)
         self.asked_at = 0.0  # on that clock, the latest request
         self.heard_at = None  # on the loop's clock, the latest answer
-        self.open_until = ask.connecting
+        self.node, self.token, self.begun = ask.node, pool.token, self.loop.time()
         self.opening = self.loop.create_task(self._open(ask.node, pool.tls))
-        self.login = self.ask(encode(["AUTH", pool.token]), ask.connecting) if pool.token else None
+        self.login = None
 
     async def _open(self, node, tls):
         try:
@@ -202,6 +205,9 @@ class _Connection(asyncio.Protocol):
             self.ticking = self.loop.call_later(STEP, self._tick)
         self.pending.append((answer, self.clock + seconds, acquire))
         self.asked_at = self.clock
+        if not self.transport:
+            self.held[answer] = request
+            return answer
         self.unsent += request
         if self.batch is None:
             self._write()
@@ -228,8 +234,7 @@ class _Connection(asyncio.Protocol):
         self._write()
         self.closed = True
         self.opening.cancel()
-        if self.listening:
-            self.listening.cancel()
+        self.expiry.cancel()
         if self.transport:
             self.transport.abort()
         silence = Silence(sent=self.transport is not None, closed=error is not None)
@@ -256,7 +261,7 @@ class _Connection(asyncio.Protocol):
     def _abandon(self):
         """Nobody waits for the answers that are still to come."""
         acquires = [(acquire, answer.cancelled()) for answer, _, acquire in self.pending if acquire]
-        if not acquires or not self.transport:
+        if not acquires:
             self.close()
             return
         if not any(acquire.stays_open(cancelled=cancelled) for acquire, cancelled in acquires):
@@ -264,21 +269,27 @@ class _Connection(asyncio.Protocol):
             with contextlib.suppress(OSError), socket.socket(fileno=socket.dup(self.socket.fileno())) as copy:
                 copy.shutdown(socket.SHUT_WR)
         self.leaves = True
-        self.listening = self.loop.call_later(LISTENING, self.close)
+        self.expiry = self.loop.call_later(LISTENING, self.close)
 
     def _tick(self):
         """A step counts as one however late it comes: a program that is busy itself must not take its nodes for dead."""
         self.ticking = None
         self.clock += STEP
-        if not self.transport and self.clock >= self.open_until:
-            self.close()
         for answer, until, _ in self.pending:
             if self.clock >= until:
-                _end(answer, Silence(sent=True, closed=False))
+                _end(answer, Silence(sent=self.transport is not None, closed=False))
+        if not self.transport:
+            self._forget_ended()
         if self._is_abandoned():
             self._abandon()
         elif self.pending:
             self.ticking = self.loop.call_later(STEP, self._tick)
+
+    def _forget_ended(self):
+        """Their requests are never sent."""
+        self.pending = collections.deque(one for one in self.pending if not one[0].done())
+        self.held = {answer: self.held[answer] for answer, _, _ in self.pending}
+        self.alone = self.alone and bool(self.pending)
 
     # What the loop calls.
 
@@ -286,8 +297,16 @@ class _Connection(asyncio.Protocol):
         self.transport, self.socket = transport, transport.get_extra_info("socket")
         if self.closed:
             transport.abort()
-        else:
-            self._write()
+            return
+        self.expiry.cancel()
+        self.node.opening_took = self.loop.time() - self.begun
+        self._forget_ended()
+        held, self.pending = self.pending, collections.deque()
+        self.login = self.ask(encode(["AUTH", self.token]), TRUSTED) if self.token else None
+        self.pending += held
+        self.unsent += b"".join(self.held.values())
+        self.held = {}
+        self._write()
 
     def connection_lost(self, error):
         self.unsent = b""

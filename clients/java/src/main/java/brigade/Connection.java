@@ -29,6 +29,8 @@ final class Connection {
     private static final long UNDER_WAY = 20 * MILLISECOND;
     // For so long after an answer, a charge is sent without a PING first.
     private static final long TRUSTED = SECOND;
+    // A connection goes on opening for so long, for later calls.
+    private static final long OPENING = 5 * SECOND;
     // A late answer is awaited for as long as a reservation can be settled.
     private static final long LISTENING = 600 * SECOND;
 
@@ -50,12 +52,12 @@ final class Connection {
     final class Sent {
         private final CompletableFuture<Object> answer = new CompletableFuture<>();
         private final Late late;
-        private final int bytes;
+        private final byte[] bytes;
         private boolean ended;
         private volatile boolean isCancelled;
         private volatile Future<?> timer;
 
-        private Sent(Late late, int bytes) {
+        private Sent(Late late, byte[] bytes) {
             this.late = late;
             this.bytes = bytes;
         }
@@ -78,9 +80,10 @@ final class Connection {
         }
 
         void cancel() {
-            if (end()) {
-                isCancelled = true;
-                tell(new Silence(true, false));
+            isCancelled = true;
+            Silence silence = stopWaiting(this);
+            if (silence != null) {
+                tell(silence);
                 Background.after(UNDER_WAY, () -> giveUp(this));
             }
         }
@@ -104,10 +107,12 @@ final class Connection {
 
     private final Link link = new Link();
     private final Deque<Sent> pending = new ArrayDeque<>();
+    private final CompletableFuture<Boolean> opened = new CompletableFuture<>(); // false: it has ended before
     private Sent login;
     private long pendingBytes;
     private long heardAt;
     private boolean isAlone; // its request may wait for long, and would hold up others
+    private boolean isOpen;
     private boolean isClosed;
     private boolean isClosedByNode;
     private volatile String cause;
@@ -117,11 +122,16 @@ final class Connection {
 
     static Connection open(Node node, Options options, long patience) {
         Connection connection = new Connection();
-        if (options.token() != null) {
-            connection.login = connection.send(List.of("AUTH", Words.of(options.token())), null);
-            connection.login.within(patience);
-        }
-        node.lookUp().thenAcceptAsync(address -> connection.read(address, options, patience), Background.THREADS);
+        long begun = now();
+        long opening = Math.max(OPENING, patience);
+        Future<?> timer = Background.after(opening, () -> connection.close(false));
+        connection.opened.whenComplete((isOpen, error) -> {
+            timer.cancel(false);
+            if (isOpen) {
+                node.setOpeningTook(now() - begun);
+            }
+        });
+        node.lookUp().thenAcceptAsync(address -> connection.read(address, options, opening), Background.THREADS);
         return connection;
     }
 
@@ -129,6 +139,7 @@ final class Connection {
         boolean byNode = false;
         try {
             InputStream in = link.open(address, options.tls(), patience);
+            sendWhatWaits(options.token());
             for (boolean isUseful = true; isUseful;) {
                 isUseful = receive(Resp.decode(in));
             }
@@ -138,6 +149,30 @@ final class Connection {
         } finally {
             close(byNode);
         }
+    }
+
+    private void sendWhatWaits(String token) {
+        opened.complete(true);
+        synchronized (this) {
+            isOpen = true;
+            if (token != null) {
+                login = new Sent(null, Resp.encode(List.of("AUTH", Words.of(token))));
+                login.within(TRUSTED);
+                pending.addFirst(login);
+                pendingBytes += login.bytes.length;
+            }
+            pending.forEach(sent -> link.queue(sent.bytes));
+        }
+        link.flush(false);
+    }
+
+    /** Returns what to tell the caller, or null if none waited. A request that has not been sent never is. */
+    private synchronized Silence stopWaiting(Sent sent) {
+        if (!isOpen && pending.remove(sent)) {
+            pendingBytes -= sent.bytes.length;
+            isAlone &= !pending.isEmpty();
+        }
+        return sent.end() ? new Silence(isOpen, false) : null;
     }
 
     /** Returns whether the connection is still of use. */
@@ -152,7 +187,7 @@ final class Connection {
                 return false;
             }
             heardAt = now();
-            pendingBytes -= first.bytes;
+            pendingBytes -= first.bytes.length;
             if (first == login && received instanceof Failure wrong && !wrong.code().equals("ERR")) { // ERR: it has no users
                 refusal = wrong;
             }
@@ -173,7 +208,7 @@ final class Connection {
 
     Sent send(List<String> words, Late late) {
         byte[] bytes = Resp.encode(words);
-        Sent sent = new Sent(late, bytes.length);
+        Sent sent = new Sent(late, bytes);
         boolean fits;
         synchronized (this) {
             if (isClosed || expiry != null) {
@@ -184,7 +219,9 @@ final class Connection {
             pending.add(sent);
             pendingBytes += bytes.length;
             fits = pendingBytes <= BUFFERED;
-            link.queue(bytes);
+            if (isOpen) {
+                link.queue(bytes);
+            }
         }
         link.flush(fits);
         return sent;
@@ -196,12 +233,12 @@ final class Connection {
      * may take long.
      */
     private void giveUp(Sent sent) {
-        boolean waited;
+        Silence silence;
         boolean closes = false;
         synchronized (this) {
-            waited = sent.end();
+            silence = stopWaiting(sent);
             if (expiry == null && pending.contains(sent) && pending.stream().allMatch(other -> other.ended)) {
-                closes = !link.wasOpened() || pending.stream().allMatch(other -> other.late == null);
+                closes = pending.stream().allMatch(other -> other.late == null);
                 leaves = true;
                 expiry = Background.after(LISTENING, () -> close(false));
                 boolean serves = pending.stream().anyMatch(other -> other.late != null && other.late.serves() && !other.isCancelled);
@@ -213,8 +250,8 @@ final class Connection {
         if (closes) {
             close(false);
         }
-        if (waited) {
-            sent.tell(new Silence(true, false));
+        if (silence != null) {
+            sent.tell(silence);
         }
     }
 
@@ -228,10 +265,11 @@ final class Connection {
             if (expiry != null) {
                 expiry.cancel(false);
             }
-            lost = isClosedByNode ? new Silence(link.wasOpened(), true, cause) : new Silence(link.wasOpened(), false);
+            lost = isClosedByNode ? new Silence(isOpen, true, cause) : new Silence(isOpen, false);
             unanswered = List.copyOf(pending);
             pending.clear();
         }
+        opened.complete(false);
         for (Sent sent : unanswered) {
             if (lost.sent() && sent.late != null) {
                 sent.late.hear().accept(lost);
@@ -265,6 +303,10 @@ final class Connection {
     /** The answer to a login or a route may have ended its being alone before the waiting request was sent. */
     synchronized void stayAlone() {
         isAlone = !pending.isEmpty();
+    }
+
+    synchronized boolean isOpen() {
+        return isOpen;
     }
 
     synchronized boolean isClosed() {

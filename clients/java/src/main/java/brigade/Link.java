@@ -28,18 +28,13 @@ final class Link {
             SSLParameters parameters = sealed.getSSLParameters();
             parameters.setEndpointIdentificationAlgorithm("HTTPS");
             sealed.setSSLParameters(parameters);
-            sealed.startHandshake(); // if the node stalls, the requests' timeouts close the socket
+            sealed.startHandshake(); // if the node stalls, the connection's timer closes the socket
             opened = sealed;
         }
         synchronized (this) {
             socket = opened;
         }
-        flush(false);
         return new BufferedInputStream(opened.getInputStream());
-    }
-
-    synchronized boolean wasOpened() {
-        return socket != null;
     }
 
     synchronized void queue(byte[] bytes) {

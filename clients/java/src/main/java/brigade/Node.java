@@ -31,6 +31,7 @@ final class Node {
     private CompletableFuture<InetSocketAddress> lookup;
     private volatile long failedUntil; // 0: it answered last time
     private volatile String trouble; // why it last gave no decision, or null
+    private volatile long openingTook; // for its latest connection
     private volatile long oldUntil;
     private volatile long unnamedUntil;
 
@@ -68,6 +69,10 @@ final class Node {
 
     void setFailed(boolean failed) {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
+    }
+
+    void setOpeningTook(long value) {
+        openingTook = value;
     }
 
     String trouble() {
@@ -115,7 +120,7 @@ final class Node {
                     spare.add(one);
                 } else if (load >= 0) {
                     usable++;
-                    if (best == null || load < least) {
+                    if (best == null || (one.isOpen() == best.isOpen() ? load < least : one.isOpen())) {
                         best = one;
                         least = load;
                     }
@@ -123,8 +128,10 @@ final class Node {
             }
             connections.removeAll(spare);
             if (best == null || least > 0 && (alone || usable < CONNECTIONS_MAX)) {
-                best = Connection.open(this, options, patience);
-                connections.add(best);
+                connections.add(Connection.open(this, options, patience));
+                if (best == null || !best.isOpen() || alone || openingTook < patience / 2) { // otherwise it is for later calls
+                    best = connections.get(connections.size() - 1);
+                }
             }
             if (alone) {
                 best.setAlone();
