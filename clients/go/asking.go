@@ -56,6 +56,7 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 					nodes = append(nodes[:i+1:i+1], nodes[i:]...) // asks it again
 				}
 			case tried != nil && node.learnRelease(tried, answer):
+				ends = ends.Add(time.Since(tried.sent))
 				i--
 				continue
 			case code != "UNCERTAIN" && code != "TRYAGAIN":

@@ -280,6 +280,7 @@ class Client {
       const now = performance.now();
       // Any limit may have got slots since the last call.
       const attempt = parts && new Attempt(parts, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
+      const {left} = budget;
       const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
       const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';
       if (attempt && mayBeCharged) attempts.push(attempt);
@@ -293,6 +294,7 @@ class Client {
         node.trouble = '';
         return {node, answer};
       } else if (attempt && node.learnRelease(attempt, answer)) {
+        budget.left = left;
         nodes.splice(i + 1, 0, node);
         continue;
       } else if (!['UNCERTAIN', 'TRYAGAIN'].includes(answer.code)) {

@@ -172,6 +172,7 @@ final class Asking<T> {
 
     private void judgeFailure(Turn turn, Failure failure) {
         if (turn.attempt() != null && turn.node().learnRelease(turn.attempt(), failure)) {
+            ends += now() - turn.attempt().sent();
             next();
         } else if (command.older() != null && failure.text().startsWith("ERR unknown command")) {
             cluster.setLacksAcquireAll();
