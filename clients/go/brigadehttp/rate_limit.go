@@ -2,6 +2,7 @@
 package brigadehttp
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -113,8 +114,8 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 		g.refuse(w, r, brigade.Decisions{Decided: true, RetryAfterMs: -2})
 		return
 	}
-	decisions, err := g.client.AcquireAll(r.Context(), parts, 0)
-	if err != nil && r.Context().Err() != nil { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
+	decisions, err := g.acquire(r.Context(), parts)
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) { // the visitor is gone, or a deadline has passed: an empty answer would be a 200
 		http.Error(w, "no decision", http.StatusServiceUnavailable)
 		return
 	}
@@ -147,6 +148,20 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 	default:
 		next.ServeHTTP(w, r)
 	}
+}
+
+// acquire goes on if the visitor leaves, because only a strict quota could take back what it has counted.
+func (g *gate) acquire(visit context.Context, parts []brigade.Part) (brigade.Decisions, error) {
+	if err := visit.Err(); err != nil {
+		return brigade.Decisions{}, err
+	}
+	ctx := context.Background()
+	if deadline, has := visit.Deadline(); has {
+		var cancel func()
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	return g.client.AcquireAll(ctx, parts, 0)
 }
 
 func fit(parts []brigade.Part) bool {
