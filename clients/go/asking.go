@@ -69,6 +69,9 @@ func (c *Client) ask(ctx context.Context, nodes []*node, asked *command) (*node,
 			if !node.isFallback || i == 0 { // the nodes before it may have left too little time for a far one
 				node.setFailed(time.Now().Add(leftAlone))
 			}
+			if silent.wasIdle && isOnlyAddress(node, nodes) {
+				nodes = append(nodes[:i+1:i+1], nodes[i:]...)
+			}
 			_, isSilence := told.(silence)
 			mayBeCharged = mayBeCharged || !isSilence
 		}
@@ -128,18 +131,26 @@ func (c *Client) try(ctx context.Context, n *node, asked *command, tried *attemp
 	var answer any = unsent{}
 	for tries := 0; tries < 2 && answer == (unsent{}); tries++ { // its connection was closed meanwhile
 		connection := n.connection(c.options, patience, asked.wait > 0)
-		if (asked.once || tried != nil) && connection.isDoubtful(hasNext || !n.failed().IsZero()) {
-			begun := time.Now()
-			switch pong := connection.ping(ctx, patience).(type) {
+		isNew, isIdle := connection.age()
+		if isIdle || isNew && (asked.once || tried != nil) && (hasNext || !n.failed().IsZero()) {
+			begun, pinging := time.Now(), patience
+			if isIdle {
+				pinging = (left - waiting) / 2
+			}
+			switch pong := connection.ping(ctx, pinging).(type) {
 			case unsent:
 				continue
 			case silence:
-				pong.sent = false
+				if pong.sent, pong.wasIdle = false, isIdle && ctx.Err() == nil; pong.wasIdle {
+					for _, one := range c.nodes { // a gateway that has forgotten one idle connection has forgotten the others
+						one.closeIdle()
+					}
+				}
 				return pong
 			case failure:
 				return pong
 			}
-			if busy := time.Since(begun) - patience; busy > 0 { // see await
+			if busy := time.Since(begun) - pinging; busy > 0 { // see await
 				*ends = ends.Add(busy)
 			}
 			if _, isFree := connection.load(); !isFree || asked.wait > 0 {

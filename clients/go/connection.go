@@ -15,7 +15,7 @@ const (
 	writing = time.Second           // only a node that reads nothing takes so long
 	// A connection waits so long for the answer to a cancelled request, so that it can be used again.
 	underWay  = 20 * time.Millisecond
-	trusted   = time.Second      // after its last answer, a connection gets a charge without a PING first
+	trusted   = time.Second      // after its last answer, a connection gets a request without a PING first
 	opening   = 5 * time.Second  // a connection goes on opening for so long, for later calls
 	listening = 10 * time.Minute // a connection is kept for a late answer as long as a reservation can be settled
 )
@@ -25,9 +25,10 @@ type unsent struct{}
 
 // silence stands in place of an answer.
 type silence struct {
-	sent   bool  // the request may have reached the node
-	closed bool  // the other side refused or closed the connection; false: the time was over
-	cause  error // if it is closed
+	sent    bool  // the request may have reached the node
+	closed  bool  // the other side refused or closed the connection; false: the time was over
+	cause   error // if it is closed
+	wasIdle bool  // an idle connection has failed its PING, so a new one may work
 }
 
 // lateAnswer says what becomes of the answer to an acquire if nobody waits for it any more.
@@ -148,14 +149,11 @@ func (c *connection) receive(answer any, login *request) bool {
 	return !c.closed
 }
 
-// isDoubtful is whether its node may have stopped. checksNew: a connection without any answer is doubtful, too.
-func (c *connection) isDoubtful(checksNew bool) bool {
+// age tells whether it has had no answer yet, or none for so long that its node may have stopped, or a gateway forgotten it.
+func (c *connection) age() (isNew, isIdle bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if c.heardAt.IsZero() {
-		return checksNew
-	}
-	return time.Since(c.heardAt) > trusted
+	return c.heardAt.IsZero(), !c.heardAt.IsZero() && time.Since(c.heardAt) > trusted
 }
 
 func (c *connection) ping(ctx context.Context, patience time.Duration) any {

@@ -144,6 +144,18 @@ func (n *node) connection(options Options, patience time.Duration, alone bool) *
 	return best
 }
 
+func (n *node) closeIdle() {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	for _, c := range n.connections {
+		if load, _ := c.load(); load == 0 {
+			if _, isIdle := c.age(); isIdle {
+				c.close(nil)
+			}
+		}
+	}
+}
+
 func (n *node) close() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()

@@ -18,6 +18,7 @@ from nodes import BRIGADE, HOST, PATIENCE, cluster, free_ports, until
 LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}]"
 CALL = {"limit": "open", "key": "alice"}
 TIMEOUT_MS = 400
+IDLE = 1.1  # seconds after which a client doubts a connection
 
 
 class Gateway:
@@ -125,3 +126,19 @@ def test_a_connection_goes_on_opening_for_later_calls(client, node, keys, token)
     gateway = Gateway(node.redis, delay=3 * TIMEOUT_MS / 1000)
     client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), token=token)
     until(lambda: client.do("acquire", **CALL)["decided"], "a call is decided")
+
+
+@pytest.mark.parametrize("addresses", [1, 3])
+def test_forgotten_connections_cost_no_decision(client, node, addresses):
+    gateways = [Gateway(node.redis) for _ in range(addresses)]
+
+    def all_are_decided():
+        """Repeats if a busy machine held the node up."""
+        client.do("open", nodes=[gateway.address for gateway in gateways], timeout_ms=TIMEOUT_MS)
+        client.do("each", limit="open", keys=[str(key) for key in range(200)], workers=8)
+        time.sleep(IDLE)
+        for gateway in gateways:
+            gateway.forget()
+        return all(client.do("acquire", **CALL)["decided"] for _ in range(10))
+
+    until(all_are_decided, "all calls are decided")

@@ -322,13 +322,19 @@ class Client {
     const choose = () => node.connection(this.connecting, patience, waitMs > 0, batch);
     let connection = choose();
     let begun = performance.now();
-    if ((once || attempt) && connection.isDoubtful(hasNext || node.failedUntil > 0, begun)) {
-      const pinged = connection.ping(patience, holds ? '' : bytes);
+    const {isIdle} = connection;
+    if (isIdle || (connection.isNew && (once || attempt) && (hasNext || node.failedUntil > 0))) {
+      const pinging = isIdle ? (budget.left - waiting) / 2 : patience;
+      const pinged = connection.ping(pinging, holds ? '' : bytes);
       const {clock} = connection;
       const pong = await pinged;
-      budget.left -= Math.min(connection.clock - clock, patience);
+      budget.left -= Math.min(connection.clock - clock, pinging);
       if (pong instanceof Failure || pong === LEFT) return pong;
-      if (pong instanceof Silence) return new Silence(false, pong.closed, pong.cause);
+      if (pong instanceof Silence) {
+        // A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes.
+        if (isIdle) for (const one of this.nodes) one.closeIdle();
+        return Object.assign(new Silence(false, pong.closed, pong.cause), {moves: isIdle}); // a new connection may work
+      }
       if (!connection.isFree || waitMs > 0) connection = choose();
       begun = performance.now();
     }

@@ -7,7 +7,8 @@ const {Failure, Silence, decode, encode} = require('./resp');
 // To one node. Requests share them when there are more: a thousand at once must not open a thousand.
 const CONNECTIONS_MAX = 16;
 const STEP_MS = 10; // that a connection's clock counts at a time, see #tick()
-const TRUSTED_MS = 1000; // after its last answer, in which a connection gets a charge without a PING first
+const TRUSTED_MS = 1000; // after its last answer, in which a connection gets a request without a PING first
+const KEEPALIVE_MS = 30_000; // after which TCP probes an idle connection, so that gateways remember it
 const OPENING_MS = 5000; // for which a connection goes on opening, for later calls
 const LISTENING_MS = 600_000; // for which a connection is kept for a late answer: as long as a reservation can be settled
 const SETTLING_MS = 2000; // for which such an answer may delay the end of the program
@@ -50,6 +51,7 @@ class Connection {
   #open(token) {
     clearTimeout(this.#opening);
     this.isOpen = true;
+    this.socket.setKeepAlive(true, KEEPALIVE_MS);
     const waiting = this.pending.splice(0);
     if (token) this.ask(encode(['AUTH', token]), TRUSTED_MS);
     this.login = this.pending[0];
@@ -58,9 +60,13 @@ class Connection {
     this.#flush();
   }
 
-  // Whether its node may have stopped. `checksNew`: a connection without any answer is doubtful, too.
-  isDoubtful(checksNew, now) {
-    return this.#heardAt === undefined ? checksNew : now - this.#heardAt > TRUSTED_MS;
+  get isNew() {
+    return this.#heardAt === undefined;
+  }
+
+  // Whether its node may have stopped, or a gateway may have forgotten it, since the last answer.
+  get isIdle() {
+    return performance.now() - this.#heardAt > TRUSTED_MS;
   }
 
   // `held`: a request that waits for this answer. leave() sends it, and then answers LEFT.
@@ -255,6 +261,10 @@ class Node {
     best.alone = alone;
     best.batch = batch;
     return best;
+  }
+
+  closeIdle() {
+    for (const connection of this.connections) if (connection.isIdle && connection.pending.length === 0) connection.close();
   }
 
   close() {

@@ -424,11 +424,12 @@ class BaseClient:
                 continue
             silent = isinstance(answer, Silence)
             # More is the time of a program that was busy.
-            left -= min(time.monotonic() - begun, ask.connecting if silent and not answer.sent else ask.answering)
+            allowed = ask.answering if not silent or answer.sent else ask.pinging if answer.was_idle else ask.connecting
+            left -= min(time.monotonic() - begun, allowed)
             if silent or answer.code == "UNAVAILABLE":
                 if not (silent and node.is_fallback and i):  # the nodes before it may have left too little time for a far one
                     node.failed_until = time.monotonic() + LEFT_ALONE
-                if not silent and answer.moves and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
+                if (answer.was_idle if silent else answer.moves) and sum(one.is_fallback == node.is_fallback for one in nodes) == 1:
                     nodes.insert(i + 1, node)
             elif answer.code not in ("UNCERTAIN", "TRYAGAIN"):
                 raise RequestError(answer)
@@ -455,7 +456,8 @@ class BaseClient:
                             self._serves(request))
         elif request.once:
             charge = Charge(has_next or node.failed_until > 0, None, False, False)
-        return Ask(node, words, patience, left if request.once else waiting + patience, request.wait > 0, route, batch, charge)
+        return Ask(node, words, patience, left if request.once else waiting + patience, request.wait > 0, route, batch, charge,
+                   pinging=(left - waiting) / 2)
 
     def _share_has_crashed(self, limit, node, other, seconds):
         """Whether the node refuses connections, and the limit is still spread: then the node has forwarded nothing."""

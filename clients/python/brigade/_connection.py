@@ -10,11 +10,17 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from ._requests import OPENING, TRUSTED
+from ._requests import KEEPALIVE, OPENING, TRUSTED
 from ._resp import decode
 
 STEP = 0.005  # seconds; the shortest that a Clock waits at a time
 Result = TypeVar("Result")
+
+
+def keep_alive(opened: Any) -> None:
+    with contextlib.suppress(OSError, AttributeError):  # not every system has TCP_KEEPIDLE
+        opened.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, KEEPALIVE)
 
 
 class Clock:
@@ -122,6 +128,7 @@ class Connection:
         self._begun, self._timeout = time.monotonic(), 0.0
         self._socket.setblocking(False)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        keep_alive(self._socket)
         self._error = self._socket.connect_ex(address)
 
     def _await_connection(self, seconds: float) -> None:

@@ -5,7 +5,8 @@ from collections.abc import Callable, Generator
 
 LISTENING = 600.0  # seconds for which a connection is kept for a late answer: as long as a reservation can be settled
 OPENING = 5.0  # seconds for which a connection goes on opening, for later calls
-TRUSTED = 1.0  # seconds after its last answer in which a connection gets a charge without a PING first
+TRUSTED = 1.0  # seconds after its last answer in which a connection gets a request without a PING first
+KEEPALIVE = 30  # seconds after which TCP probes an idle connection, so that gateways remember it
 
 Steps = Generator["Ask", object, typing.Any]
 
@@ -15,6 +16,7 @@ class Silence(typing.NamedTuple):
     sent: bool  # the request may have reached the node
     closed: bool  # the other side refused or closed the connection; False: the time was over
     cause: str = "no answer in time"
+    was_idle: bool = False  # an idle connection has failed its PING, so a new one may work
 
 
 class Part(typing.NamedTuple):
@@ -47,6 +49,7 @@ class Ask(typing.NamedTuple):
     batch: object = None  # requests with equal values take about equally long, and may share a write; None: with no other
     charge: Charge | None = None  # None: it may be repeated
     fresh: bool = False  # it needs a new connection
+    pinging: float = 0.0  # seconds for the PING of an idle connection; 0: it gets none
 
     def stays_open(self, *, cancelled: bool) -> bool:
         """Whether the connection stays open both ways when nobody waits for the answer. Otherwise the client ends its sending

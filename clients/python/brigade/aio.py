@@ -7,6 +7,7 @@ import socket
 
 from ._base import SETTLING, BaseClient
 from ._calls import AsyncScope
+from ._connection import keep_alive
 from ._reports import COLLECTING
 from ._requests import LISTENING, OPENING, TRUSTED, Silence
 from ._resp import Failure, decode, encode
@@ -88,11 +89,15 @@ class AsyncClient(BaseClient):
                 return end.value
             request = encode(ask.words)  # may raise: then no connection waits for an answer
             connection, seconds = pool.connection(ask), ask.answering
-            if ask.charge and connection.is_doubtful(ask.charge):
+            is_idle = ask.pinging > 0 and connection.is_idle()
+            if is_idle or ask.charge and ask.charge.checks_new and connection.heard_at is None:
                 begun = connection.clock
-                answer = await connection.ask(encode(["PING"]), ask.connecting)
+                answer = await connection.ask(encode(["PING"]), ask.pinging if is_idle else ask.connecting)
+                if isinstance(answer, Silence):
+                    answer = answer._replace(sent=False, was_idle=is_idle)
+                    if is_idle:
+                        pool.close_idle()
                 if isinstance(answer, (Silence, Failure)):
-                    answer = answer._replace(sent=False) if isinstance(answer, Silence) else answer
                     continue
                 seconds -= connection.clock - begun
                 connection = connection if connection.is_free() else pool.connection(ask)
@@ -147,6 +152,12 @@ class _Pool:
         best.alone = ask.alone
         return best
 
+    def close_idle(self):
+        """A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes."""
+        for connection in self.all():
+            if connection.is_idle() and not connection.pending:
+                connection.close()
+
     def all(self):
         return [connection for connections in self.connections.values() for connection in connections]
 
@@ -189,9 +200,9 @@ class _Connection(asyncio.Protocol):
         except OSError as error:
             self.close(error)
 
-    def is_doubtful(self, charge):
-        """Whether its node may have stopped."""
-        return charge.checks_new if self.heard_at is None else self.loop.time() - self.heard_at > TRUSTED
+    def is_idle(self):
+        """Whether its node may have stopped, or a gateway may have forgotten it, since the last answer."""
+        return self.heard_at is not None and self.loop.time() - self.heard_at > TRUSTED
 
     def ask(self, request, seconds, acquire=None):
         """A future of the answer, or of a Silence."""
@@ -298,6 +309,7 @@ class _Connection(asyncio.Protocol):
         if self.closed:
             transport.abort()
             return
+        keep_alive(self.socket)
         self.expiry.cancel()
         self.node.opening_took = self.loop.time() - self.begun
         self._forget_ended()

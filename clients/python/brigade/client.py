@@ -85,10 +85,10 @@ class Client(BaseClient):
 
     def _on(self, connection, ask, request, clock):
         """A connection is used again only after all answers: what comes late must not answer the next request."""
-        sent = False
+        sent, is_idle = False, ask.pinging > 0 and connection.is_idle()
         try:
             connection.open(clock, ask.connecting)
-            answer = self._greet(connection, ask, clock)
+            answer = self._greet(connection, ask, clock, is_idle)
             if answer is None:
                 sent = True
                 connection.send(request, 1 if ask.route is None else 2, clock, ask.answering)
@@ -105,7 +105,9 @@ class Client(BaseClient):
             if not isinstance(error, OSError):
                 raise
             if isinstance(error, TimeoutError):
-                return Silence(sent, closed=False)
+                if is_idle and not sent:
+                    self._close_idle()
+                return Silence(sent, closed=False, was_idle=is_idle and not sent)
             ask.node.close()  # the others are closed, too
             return Silence(sent, closed=True, cause=str(error))
         if not sent or isinstance(answer, Failure) and answer.moves:
@@ -117,13 +119,21 @@ class Client(BaseClient):
             connection.close()
         return answer
 
-    def _greet(self, connection, ask, clock):
+    def _close_idle(self):
+        """A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes."""
+        for node in self._nodes:
+            for connection in [one for one in node.connections.copy() if one.is_idle()]:
+                with contextlib.suppress(ValueError):  # another thread has taken it
+                    node.connections.remove(connection)
+                    connection.close()
+
+    def _greet(self, connection, ask, clock, is_idle):
         """Logs in, or makes sure that the node answers before it gets a charge. Returns its objection, if it has one."""
         logs_in = connection.is_new and self._token
-        if not logs_in and not (ask.charge and (ask.charge.checks_new if connection.is_new else connection.is_idle() or connection.is_closed())):
+        if not (logs_in or is_idle or ask.charge and (ask.charge.checks_new if connection.is_new else connection.is_closed())):
             return None
         connection.send(encode(["AUTH", self._token] if logs_in else ["PING"]), 1, clock, ask.connecting)
-        answer = connection.receive(clock, ask.connecting)
+        answer = connection.receive(clock, ask.pinging if is_idle else ask.connecting)
         return answer if isinstance(answer, Failure) and not (logs_in and answer.code == "ERR") else None  # ERR: it has no users
 
     def _listen_later(self, connection, ask, cancelled):

@@ -83,11 +83,18 @@ final class Asking<T> {
         Node node = turn.node();
         boolean waits = command.effect().waiting() > 0;
         Connection connection = node.connection(turn.patience(), waits);
-        if (!command.effect().once() && turn.attempt() == null || !connection.isDoubtful(hasNext() || node.failedUntil() != 0)) {
+        boolean isIdle = connection.isIdle();
+        boolean takes = command.effect().once() || turn.attempt() != null;
+        if (!isIdle && !(takes && connection.isNew() && (hasNext() || node.failedUntil() != 0))) {
             return sendOn(connection, turn);
         }
-        long due = now() + turn.patience();
-        return await(connection.send(List.of("PING"), null), turn.patience()).thenCompose(pong -> {
+        long pinging = isIdle && !hasNext() ? turn.patience() / 2 : turn.patience();
+        long due = now() + pinging;
+        return await(connection.send(List.of("PING"), null), pinging).thenCompose(pong -> {
+            if (isIdle && pong instanceof Silence && !result.isDone()) {
+                cluster.closeIdle();
+                askAgainIfAlone(node);
+            }
             if (!(pong instanceof String)) {
                 return completedFuture(pong instanceof Silence silence ? new Silence(false, silence.closed(), silence.cause()) : pong);
             }
@@ -180,14 +187,21 @@ final class Asking<T> {
             next();
         } else if (failure.code().equals("UNAVAILABLE")) {
             turn.node().setFailed(true);
-            if (failure.moves() && nodes.stream().filter(node -> node.isFallback() == turn.node().isFallback()).count() == 1) {
-                nodes.add(at + 1, turn.node());
+            if (failure.moves()) {
+                askAgainIfAlone(turn.node());
             }
             failOver(false);
         } else if (failure.code().equals("UNCERTAIN") || failure.code().equals("TRYAGAIN")) {
             failOver(failure.code().equals("UNCERTAIN"));
         } else {
             fail(failure.exception());
+        }
+    }
+
+    /** A new connection to the only address may work. */
+    private void askAgainIfAlone(Node node) {
+        if (nodes.stream().filter(other -> other.isFallback() == node.isFallback()).count() == 1) {
+            nodes.add(at + 1, node);
         }
     }
 

@@ -214,6 +214,11 @@ final class Cluster {
         courier.drain();
     }
 
+    /** A gateway that has forgotten one idle connection has forgotten the others, also those to other nodes. */
+    void closeIdle() {
+        connections().stream().filter(connection -> connection.isIdle() && connection.load() == 0).forEach(idle -> idle.close(false));
+    }
+
     private List<Connection> connections() {
         return nodes.stream().flatMap(node -> node.connections().stream()).toList();
     }

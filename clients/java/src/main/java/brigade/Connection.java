@@ -27,7 +27,7 @@ final class Connection {
 
     // How long the answer to a cancelled request may take before the connection is given up.
     private static final long UNDER_WAY = 20 * MILLISECOND;
-    // For so long after an answer, a charge is sent without a PING first.
+    // For so long after an answer, a request is sent without a PING first.
     private static final long TRUSTED = SECOND;
     // A connection goes on opening for so long, for later calls.
     private static final long OPENING = 5 * SECOND;
@@ -280,9 +280,13 @@ final class Connection {
         }
     }
 
-    /** Whether its node may have stopped. {@code ifNew} is the answer for a connection that has had no answer yet. */
-    synchronized boolean isDoubtful(boolean ifNew) {
-        return heardAt == 0 ? ifNew : now() - heardAt > TRUSTED;
+    synchronized boolean isNew() {
+        return heardAt == 0;
+    }
+
+    /** Whether its node may have stopped, or a gateway may have forgotten it, since the last answer. */
+    synchronized boolean isIdle() {
+        return heardAt != 0 && now() - heardAt > TRUSTED;
     }
 
     /** Whether an answer that nobody waits for may still call for a settlement. */

@@ -9,9 +9,13 @@ import java.net.Socket;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
+import jdk.net.ExtendedSocketOptions;
 
 /** A connection's socket. Only {@link #open} and reading block. */
 final class Link {
+    // Seconds after which TCP probes an idle connection, so that gateways remember it.
+    private static final int KEEPALIVE = 30;
+
     private final Socket plain = new Socket();
     private final ByteArrayOutputStream queued = new ByteArrayOutputStream();
     private Socket socket; // null until it is open
@@ -22,6 +26,10 @@ final class Link {
         int millis = (int) Math.min(Integer.MAX_VALUE, patience / Background.MILLISECOND + 1);
         plain.connect(address, millis);
         plain.setTcpNoDelay(true);
+        plain.setKeepAlive(true);
+        if (plain.supportedOptions().contains(ExtendedSocketOptions.TCP_KEEPIDLE)) {
+            plain.setOption(ExtendedSocketOptions.TCP_KEEPIDLE, KEEPALIVE);
+        }
         Socket opened = plain;
         if (tls != null) {
             SSLSocket sealed = (SSLSocket) tls.getSocketFactory().createSocket(plain, address.getHostString(), address.getPort(), true);
