@@ -44,6 +44,8 @@ class Relays:
         self.faults: list[Fault] = []
         self.decisions: list[bytes] = []  # of the nodes, about the acquires and throttles since arm()
         self.commands: list[bytes] = []  # all that clients have sent
+        self.settles = threading.Event()  # while it is clear, settlements are held
+        self.settles.set()
         self.is_down = False  # connections are closed at their next command
         self.rejects_call = self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
@@ -74,6 +76,8 @@ class Relays:
                 if self.is_down:
                     break
                 self.commands.append(command)
+                if b"BRIGADE.SETTLE" in command:
+                    self.settles.wait(PATIENCE)
                 if self.rejects_call and b"\r\nCALL\r\n" in command:
                     client.sendall(b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
                     continue

@@ -8,6 +8,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import time
 
 import java_programs
 import pytest
@@ -94,3 +95,18 @@ def test_a_visit_is_billed_what_it_used(shop, node, case):
     key = until(struck, "the visit meets its fault")
     until(lambda: [billed(node, limit, key) for limit in ("shop-fixed", "shop-used")] == [1, case["billed"]], "the bill is right")
     until(lambda: would_admit(node, "shop-busy", key), "the slot is free")
+
+
+def test_a_response_waits_for_its_settlements_for_one_timeout_at_most(shop, node):
+    port, relays = shop
+
+    def in_time():
+        """Repeats while the machine is busy."""
+        key, begun = next(KEYS), time.monotonic()
+        relays.settles.clear()
+        visit(port, key, "/answer?status=200&used=30")
+        relays.settles.set()
+        return time.monotonic() - begun < 2 * TIMEOUT_MS / 1000 and key
+
+    key = until(in_time, "the response comes")
+    until(lambda: billed(node, "shop-used", key) == 30 and would_admit(node, "shop-busy", key), "it is settled")

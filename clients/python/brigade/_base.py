@@ -124,6 +124,7 @@ class Request(typing.NamedTuple):
     once: bool = False  # each copy that arrives has its effect
     parts: tuple = ()  # of an acquire
     holds: bool = False  # its answer is likely to call for a settlement
+    hurried: bool = False  # it may have too little time to judge a node by
 
 
 class BaseClient:
@@ -223,10 +224,10 @@ class BaseClient:
         with self._backlog() as backlog:
             backlog.hold(decision.call, time.monotonic())
 
-    def _end_call(self, limit, decision, outcome, seconds, cost):
+    def _end_call(self, limit, decision, outcome, seconds, cost, ends=None):
         """Returns the task of an AsyncClient that settles the slot, if there is one."""
         if decision.reservation is not None or decision.call:
-            return self._start(self._release(decision, cost, outcome))
+            return self._start(self._release(decision, cost, outcome, ends))
         if cost is not None and decision.decided and not self._told_of_cost:
             self._told_of_cost = True
             logging.getLogger("brigade").warning("limit %s: call.cost has no effect: pass reserve=True to call()", limit)
@@ -348,10 +349,10 @@ class BaseClient:
         with self._backlog() as backlog:
             backlog.hear(attempt, answer, time.monotonic())
 
-    def _release(self, decision, cost, outcome):
+    def _release(self, decision, cost, outcome, ends=None):
         """Raises nothing: the request is over, and its own result or exception must not be lost."""
         try:
-            yield from self._settle(decision, cost, outcome)
+            yield from self._settle(decision, cost, outcome, ends)
         except RequestError as error:
             logging.getLogger("brigade").error("a slot was not settled: %s", error)
             self._count("unsettled")
@@ -365,7 +366,8 @@ class BaseClient:
                 if node is None:
                     return
 
-    def _settle(self, decision, cost, outcome):
+    def _settle(self, decision, cost, outcome, ends=None):
+        """`ends`: until then one node is asked, and the backlog does the rest."""
         if decision.call:
             with self._backlog() as backlog:
                 backlog.end(decision.call, cost, outcome or "ok", time.monotonic())
@@ -378,7 +380,8 @@ class BaseClient:
             words += ["OUTCOME", outcome or "ok"]
         answer, repeats = None, True
         try:
-            _, answer = yield from self._ask(nodes, Request(words, SETTLING))
+            request = Request(words, SETTLING) if ends is None else Request(words, ends - time.monotonic(), hurried=True)
+            _, answer = yield from self._ask(nodes[:1] if request.hurried else nodes, request)
             repeats = answer is None
         except RequestError as error:
             repeats = False
@@ -423,6 +426,8 @@ class BaseClient:
                 nodes.insert(i + 1, node)
                 continue
             silent = isinstance(answer, Silence)
+            if silent and request.hurried:
+                break
             # More is the time of a program that was busy.
             allowed = ask.answering if not silent or answer.sent else ask.pinging if answer.was_idle else ask.connecting
             left -= min(time.monotonic() - begun, allowed)

@@ -2,10 +2,10 @@
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
-from ._base import Decision
+from ._base import SETTLING, Decision
 from ._outcomes import OUTCOMES, outcome_of_error, outcome_of_status
 from ._renewals import Renewal, RenewingTask
 
@@ -39,13 +39,14 @@ class Call:
         if getattr(decision, "call", None):
             client._begin_call(decision)
 
-    def end(self, error: BaseException | None = None) -> None:
-        """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended()."""
+    def end(self, error: BaseException | None = None, *, ends: float | None = None) -> None:
+        """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended(). `ends`: a reading of
+        time.monotonic() after which it goes on in the background."""
         if not self._ended:
             self._ended = True
             seconds = time.monotonic() - self._begun
             cost = self.cost if self._used is None else self._used(self.status)
-            self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost)
+            self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost, ends)
 
     async def ended(self, error: BaseException | None = None) -> None:
         """Ends the call and waits until its slot is settled. Cancelling the wait does not stop the settlement."""
@@ -61,6 +62,13 @@ class Call:
         if error is None or by_status == "overload":
             return by_status
         return outcome_of_error(error, outgoing=outgoing, overloaded=overloaded)
+
+
+def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:
+    """Ends the calls of one request. They block its response for the client's timeout at most."""
+    begun = time.monotonic()
+    for call in calls:
+        call.end(error, ends=begun + min(call._client._timeout, SETTLING))
 
 
 class _Scope:

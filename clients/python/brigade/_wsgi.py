@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from ._calls import Call
+from ._calls import Call, end_calls
 
 CALLS = "brigade.calls"  # in a request's environ: a list with a Call for each limit that wants to know the end
 
@@ -28,7 +28,7 @@ class EndsCalls:
         try:
             body = self._application(environ, note_status)
         except BaseException as error:
-            _end(calls, error)
+            end_calls(calls, error)
             raise
         if not calls:
             return body
@@ -48,9 +48,9 @@ class _Body:
             self.close()
             raise
         except BaseException as error:
-            _end(self._calls, error)
+            end_calls(self._calls, error)
             raise
-        _end(self._calls, None)
+        end_calls(self._calls, None)
 
     def close(self) -> None:
         if self._is_closed:
@@ -59,7 +59,7 @@ class _Body:
         try:
             getattr(self._body, "close", lambda: None)()
         finally:
-            _end(self._calls, GeneratorExit())  # a call that is still open has lost its visitor
+            end_calls(self._calls, GeneratorExit())  # a call that is still open has lost its visitor
 
 
 def _is_file(body: object, environ: dict[str, Any]) -> bool:
@@ -76,15 +76,10 @@ def _ends_at_close(body: Any, calls: list[Call]) -> bool:
         try:
             close()
         finally:
-            _end(calls, None)
+            end_calls(calls, None)
 
     try:
         body.close = close_and_end
     except AttributeError:
         return False
     return True
-
-
-def _end(calls: list[Call], error: BaseException | None) -> None:
-    for call in calls:
-        call.end(error)

@@ -12,7 +12,7 @@ import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
-from ._calls import Call
+from ._calls import Call, end_calls
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 
@@ -31,7 +31,7 @@ class RateLimit(HttpLimit):
         try:
             response = self._get_response(request)
         except BaseException as error:
-            _end(verdict.calls, error)
+            end_calls(verdict.calls, error)
             raise
         for name, value in verdict.headers.items():
             response.headers[name] = value
@@ -45,7 +45,7 @@ class RateLimit(HttpLimit):
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
                 weakref.finalize(response, _end_dropped, verdict.calls).atexit = False
         else:  # a middleware before this one may replace the response, and never close it
-            _end(verdict.calls)
+            end_calls(verdict.calls)
         return response
 
     def process_exception(self, request: Any, error: BaseException) -> None:
@@ -54,22 +54,17 @@ class RateLimit(HttpLimit):
             call.outcome = outcome_of_error(error, outgoing=False)
 
 
-def _end(calls: Sequence[Call], error: BaseException | None = None) -> None:
-    for call in calls:
-        call.end(error)
-
-
 def _end_dropped(calls: Sequence[Call]) -> None:
     """Django drops the response unread if its visitor has left while an async middleware had it."""
     if not all(call._ended for call in calls):
-        threading.Thread(target=_end, args=(calls, GeneratorExit()), daemon=True).start()
+        threading.Thread(target=end_calls, args=(calls, GeneratorExit()), daemon=True).start()
 
 
 def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:
     try:
         yield from content
     except Exception as error:
-        _end(calls, error)
+        end_calls(calls, error)
         raise
 
 
@@ -78,7 +73,7 @@ async def _watch_async(content: AsyncIterator[bytes], calls: Sequence[Call]) -> 
         async for part in content:
             yield part
     except BaseException as error:
-        await asyncio.shield(asyncio.to_thread(_end, calls, error))  # the client blocks
+        await asyncio.shield(asyncio.to_thread(end_calls, calls, error))  # the client blocks
         raise
 
 
@@ -89,6 +84,6 @@ def _end_at_close(closed: Any, calls: Sequence[Call]) -> None:
         try:
             close()
         finally:
-            _end(calls)
+            end_calls(calls)
 
     closed.close = close_and_end
