@@ -48,6 +48,7 @@ class Clock:
 class Connection:
     def __init__(self, host: str, port: int, tls: ssl.SSLContext | None) -> None:
         self._host, self._tls = host, tls
+        self._socket: socket.socket
         self._addresses: list[Any] = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         self._unread = b""
         self._heard_at = 0.0
