@@ -174,7 +174,7 @@ func (c *Client) acquire(ctx context.Context, limit string, request Request, cos
 	if request.Charge {
 		words = append(words, "CHARGE")
 	}
-	timeout := c.timeout()
+	timeout := c.Timeout()
 	if request.Charge && timeout < charging {
 		timeout = charging
 	}
@@ -194,7 +194,7 @@ func (c *Client) Peek(ctx context.Context, limit string, request Request) (Decis
 
 func (c *Client) peek(ctx context.Context, limit, key string, options []string) (Decision, error) {
 	words := append([]string{"BRIGADE.PEEK", limit}, options...)
-	return c.decide(ctx, &command{words: c.withReason(words), timeout: c.timeout(), limit: limit, key: key}, acquired, false)
+	return c.decide(ctx, &command{words: c.withReason(words), timeout: c.Timeout(), limit: limit, key: key}, acquired, false)
 }
 
 func (c *Client) withReason(words []string) []string {
@@ -211,7 +211,7 @@ func (c *Client) Throttle(ctx context.Context, key string, maxBurst, count, peri
 		words = append(words, strconv.Itoa(number))
 	}
 	limit := "cl.throttle/" + words[2] + "/" + words[3] + "/" + words[4]
-	return c.decide(ctx, &command{words: words, timeout: c.timeout(), limit: limit, key: key, once: quantity != 0}, throttled, false)
+	return c.decide(ctx, &command{words: words, timeout: c.Timeout(), limit: limit, key: key, once: quantity != 0}, throttled, false)
 }
 
 // Settle gives back what cost left of a reservation. Does nothing when the decision reserved nothing. The cost of an undecided
@@ -289,7 +289,8 @@ func (c *Client) Close() {
 	c.courier.drain()
 }
 
-func (c *Client) timeout() time.Duration {
+// Timeout is the time for one decision.
+func (c *Client) Timeout() time.Duration {
 	return time.Duration(c.options.TimeoutMs) * time.Millisecond
 }
 

@@ -88,7 +88,7 @@ func (c *Client) undecidedAll(calls []string) Decisions {
 }
 
 func (c *Client) commandFor(parts []Part, waitMs int) *command {
-	asked := &command{words: []string{"BRIGADE.ACQUIREALL"}, timeout: c.timeout(), wait: time.Duration(waitMs) * time.Millisecond,
+	asked := &command{words: []string{"BRIGADE.ACQUIREALL"}, timeout: c.Timeout(), wait: time.Duration(waitMs) * time.Millisecond,
 		limit: parts[0].Limit, parts: takings(parts)}
 	mayHaveSlots := false
 	for _, part := range parts {

@@ -1,5 +1,6 @@
 """Every middleware bills a visit what it used: the `visits` of client_cases.yaml, at the shops of billing_shops/."""
 
+import concurrent.futures
 import contextlib
 import http.client
 import itertools
@@ -110,3 +111,22 @@ def test_a_response_waits_for_its_settlements_for_one_timeout_at_most(shop, node
 
     key = until(in_time, "the response comes")
     until(lambda: billed(node, "shop-used", key) == 30 and would_admit(node, "shop-busy", key), "it is settled")
+
+
+def test_a_visit_that_overtakes_the_settlement_of_the_last_is_not_refused(shop, node):
+    """The settlement is held until the node has refused the second visit."""
+    port, relays = shop
+
+    def served():
+        """Repeats while the machine is busy."""
+        key, relays.decisions, relays.commands = next(KEYS), [], []
+        relays.settles.clear()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            first = pool.submit(visit, port, key, "/answer?status=200")
+            until(lambda: first.done() or any(b"SETTLE" in command for command in relays.commands), "the first visit has ended")
+            second = pool.submit(visit, port, key, "/answer?status=200")
+            until(lambda: second.done() or len(relays.decisions) > 1, "the second visit is decided")
+            relays.settles.set()
+            return second.result() == 200 and any(b"no_slot" in decision for decision in relays.decisions)
+
+    until(served, "the second visit is served")

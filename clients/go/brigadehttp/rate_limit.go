@@ -21,6 +21,7 @@ const (
 	keyMax         = 64 << 10  // a longer key is sent as its hash
 	keysMax        = 200 << 10 // bytes of all keys, so that they fit into one command
 	priorityMax    = 128
+	asksMax        = 4 // for a request whose key keeps getting slots back
 )
 
 // Limit is one limit of a middleware. Its functions are given the request.
@@ -67,8 +68,9 @@ func New(client *brigade.Client, options Options) func(http.Handler) http.Handle
 
 type gate struct {
 	Options
-	client *brigade.Client
-	said   atomic.Int64
+	client  *brigade.Client
+	said    atomic.Int64
+	freeing freeing
 }
 
 func (g *gate) skips(r *http.Request) bool {
@@ -144,13 +146,14 @@ func (g *gate) guard(next http.Handler, w http.ResponseWriter, r *http.Request) 
 	case !decisions.Admitted:
 		g.refuse(w, r, decisions)
 	case mustEnd:
-		serve(g.client, running, &usedCosts{limits: g.Limits}, next, w, r)
+		g.serve(parts, running, next, w, r)
 	default:
 		next.ServeHTTP(w, r)
 	}
 }
 
-// acquire goes on if the visitor leaves, because only a strict quota could take back what it has counted.
+// acquire goes on if the visitor leaves, because only a strict quota could take back what it has counted. It asks again after
+// `no_slot` if a settlement for that key was under way.
 func (g *gate) acquire(visit context.Context, parts []brigade.Part) (brigade.Decisions, error) {
 	if err := visit.Err(); err != nil {
 		return brigade.Decisions{}, err
@@ -161,7 +164,18 @@ func (g *gate) acquire(visit context.Context, parts []brigade.Part) (brigade.Dec
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	return g.client.AcquireAll(ctx, parts, 0)
+	ends := time.Now().Add(g.client.Timeout())
+	for asks := 1; ; asks++ {
+		asked, isFreed := time.Now(), false
+		decisions, err := g.client.AcquireAll(ctx, parts, 0)
+		for _, part := range parts {
+			isFull := decisions.Reason == "no_slot" && decisions.RefusedBy == part.Limit
+			isFreed = isFreed || isFull && asks < asksMax && g.freeing.hasFreed(part, asked, ends)
+		}
+		if !isFreed {
+			return decisions, err
+		}
+	}
 }
 
 func fit(parts []brigade.Part) bool {

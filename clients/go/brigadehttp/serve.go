@@ -11,20 +11,22 @@ import (
 )
 
 // serve runs the handler, and ends its request when the handler returns or panics.
-func serve(client *brigade.Client, running []*brigade.Running, costs *usedCosts, next http.Handler, w http.ResponseWriter,
-	r *http.Request) {
+func (g *gate) serve(parts []brigade.Part, running []*brigade.Running, next http.Handler, w http.ResponseWriter, r *http.Request) {
+	costs := &usedCosts{limits: g.Limits}
 	response, returned := &watchedResponse{ResponseWriter: w}, false
 	inner := costs.with(r)
 	defer func() {
 		r.MultipartForm = inner.MultipartForm // the server deletes the files of its own request
-		outcome := outcomeOf(r.Context(), client, response.status, returned)
+		outcome := outcomeOf(r.Context(), g.client, response.status, returned)
 		for i, one := range running {
 			if cost, told := costs.of(i); told {
 				one.Used(cost)
-			} else if costs.limits[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
+			} else if parts[i].Reserve && response.status >= 300 && response.status < 500 { // a router may have answered
 				one.Used(0)
 			}
-			one.End(outcome)
+			if settled := one.End(outcome); one != nil && parts[i].Key != "" {
+				g.freeing.note(parts[i], settled)
+			}
 		}
 	}()
 	next.ServeHTTP(response.withMethodsOfInner(), inner)

@@ -83,6 +83,7 @@ export class RequestError extends Error {
 
 export class Client {
   constructor(nodes: string | string[], options?: Options);
+  readonly timeoutMs: number;
   readonly overloadStatuses: number[];
   readonly counts: {undecided: number; failovers: number; unsettled: number};
   acquire(limit: string, options?: Asked & {waitMs?: number; reserve?: boolean; id?: string; charge?: boolean}): Promise<Decision>;

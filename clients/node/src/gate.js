@@ -1,6 +1,7 @@
 'use strict';
 // What the middlewares of all frameworks do with a request and its decision.
 const {RequestError} = require('./client');
+const {Freeing} = require('./freeing');
 const {forbidsKey, keyWord} = require('./keys');
 const {acquireOne} = require('./own_acquire');
 const {watchResponse} = require('./responses');
@@ -16,6 +17,7 @@ const {RareWarning, Warnings} = require('./warnings');
 const COST_MAX = 1e12;
 const KEYS_MAX = 200 * 1024; // bytes of all keys, so that they fit into one command
 const PRIORITY_MAX = 128;
+const ASKS_MAX = 4; // for a request whose key keeps getting slots back
 /** @type {Decisions} */
 const NEVER = {decided: true, admitted: false, retryAfterMs: -2, refusedBy: null, reason: null, results: [], headers: {}};
 
@@ -29,6 +31,7 @@ class Gate {
   #refusal;
   #graceMs;
   #names;
+  #freeing = new Freeing();
   #warning = new RareWarning();
 
   /** @param {import('./middleware').Options} options */
@@ -62,19 +65,35 @@ class Gate {
     for (const limit of this.#limits) wanted.push(await requestOf(limit, request));
     const fits = wanted.reduce((bytes, {key}) => bytes + Buffer.byteLength(key ?? ''), 0) <= KEYS_MAX
       && wanted.every(({priority}) => String(priority).length <= PRIORITY_MAX);
-    const decisions = !fits ? NEVER : await this.#acquire(wanted).catch((error) => this.#undecided(error, wanted));
+    const decisions = !fits ? NEVER : await this.#decide(wanted).catch((error) => this.#undecided(error, wanted));
     const headers = this.#headers ? {...decisions.headers} : {};
     if (!decisions.admitted) return this.#refuse(request, decisions, headers);
     const ends = decisions.results.map((one, i) => this.#client.begin?.(this.#limits[i].name, one));
     if (ends.some(Boolean)) {
       const watchers = ends.map((end, i) => ({
         needsCost: this.#limits[i].used !== undefined,
-        end: async (/** @type {import('./calls').Outcome} */ outcome) =>
-          end?.(outcome, await this.#used(this.#limits[i], request, response, raw.statusCode)),
+        end: async (/** @type {import('./calls').Outcome} */ outcome) => {
+          const settlement = this.#used(this.#limits[i], request, response, raw.statusCode).then((used) => end?.(outcome, used));
+          if (wanted[i].key && decisions.results[i].reservation) this.#freeing.note(wanted[i], settlement);
+        },
       }));
       watchResponse(raw, {graceMs: this.#graceMs, overloaded: this.#client.overloadStatuses}, watchers);
     }
     return {headers};
+  }
+
+  /**
+   * Asks again after `no_slot` if a settlement for that key was under way.
+   * @param {Wanted} wanted
+   */
+  async #decide(wanted) {
+    const ends = performance.now() + this.#client.timeoutMs;
+    for (let asks = 1; ; asks++) {
+      const asked = performance.now();
+      const decisions = await this.#acquire(wanted);
+      const full = decisions.reason === 'no_slot' && asks < ASKS_MAX && wanted.find(({limit}) => limit === decisions.refusedBy);
+      if (!full || !(await this.#freeing.hasFreed(full, asked, ends))) return decisions;
+    }
   }
 
   /**

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from ._base import SETTLING, Decision
+from ._freeing import Bucket
 from ._outcomes import OUTCOMES, outcome_of_error, outcome_of_status
 from ._renewals import Renewal, RenewingTask
 
@@ -26,7 +27,9 @@ class Call:
     holds a slot or a reservation used fewer tokens than it asked for."""
 
     def __init__(self, client: Any, limit: str, decision: Decision, *, outgoing: bool,
-                 used: Callable[[int | None], object] | None = None) -> None:
+                 used: Callable[[int | None], object] | None = None, bucket: Callable[[], Bucket] | None = None) -> None:
+        self._find_bucket = bucket  # for a middleware that must know when the slot is settled
+        self._bucket: Bucket | None = None
         self._used = used  # is given the status, and tells the cost when the call ends
         self.decision = decision
         self.status: int | None = None
@@ -43,10 +46,20 @@ class Call:
         """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended(). `ends`: a reading of
         time.monotonic() after which it goes on in the background."""
         if not self._ended:
+            self._announce_end()
             self._ended = True
             seconds = time.monotonic() - self._begun
             cost = self.cost if self._used is None else self._used(self.status)
             self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost, ends)
+            if (bucket := self._bucket) and self._telling is not None:
+                self._telling.add_done_callback(lambda _: bucket.note_freed(self))
+            elif bucket:
+                bucket.note_freed(self)
+
+    def _announce_end(self) -> None:
+        if self._find_bucket and not self._bucket:
+            self._bucket = self._find_bucket()
+            self._bucket.under_way.add(self)
 
     async def ended(self, error: BaseException | None = None) -> None:
         """Ends the call and waits until its slot is settled. Cancelling the wait does not stop the settlement."""
@@ -67,6 +80,8 @@ class Call:
 def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None:
     """Ends the calls of one request. They block its response for the client's timeout at most."""
     begun = time.monotonic()
+    for call in calls:
+        call._announce_end()
     for call in calls:
         call.end(error, ends=begun + min(call._client._timeout, SETTLING))
 

@@ -1,5 +1,6 @@
 """What the middlewares of all frameworks do with a request and its decision. No socket."""
 
+import asyncio
 import dataclasses
 import functools
 import json
@@ -10,12 +11,15 @@ import typing
 
 from ._base import BaseClient, Decision, Decisions, RequestError, forbids_key
 from ._calls import Call
+from ._freeing import Freeing
 from ._keys import is_pending, key_bytes, wait_for
 
 SAID_AGAIN_AFTER = 60.0  # seconds
 COST_MAX = 1e12
 KEYS_MAX = 200 * 1024  # bytes of all keys, so that they fit into one command
 PRIORITY_MAX = 128
+ASKS_MAX = 4  # for a request whose key keeps getting slots back
+PAUSE = 0.001  # seconds
 SHIPPED = (BaseClient.acquire, BaseClient.acquire_all)  # before an application can patch them
 
 
@@ -53,6 +57,7 @@ class HttpLimit:
         self._skip = [skip] if isinstance(skip, str) or callable(skip) else list(skip)
         self._headers, self._refusal = headers, refusal
         self._said = float("-inf")
+        self._freeing = Freeing()
 
     def key_of(self, request):
         """Visitors without a key share one: without any the limit could not count them."""
@@ -83,6 +88,8 @@ class HttpLimit:
                     value = value()
                 except RequestError as error:
                     value = self._rejected(error)
+            elif value is _Pause:
+                time.sleep(PAUSE)
             elif is_pending(value):
                 value = wait_for(value)
 
@@ -99,6 +106,8 @@ class HttpLimit:
                     value = await value if is_pending(value) else value
                 except RequestError as error:
                     value = self._rejected(error)
+            elif value is _Pause:
+                await asyncio.sleep(PAUSE)
             elif is_pending(value):
                 value = await value
 
@@ -116,12 +125,13 @@ class HttpLimit:
             wanted.append({"limit": limit.name, "key": key, "cost": _checked(cost), "priority": priority,
                            "reserve": limit.used is not None})
         fits = sum(len(one["key"] or "") for one in wanted) <= KEYS_MAX and all(len(str(one["priority"])) <= PRIORITY_MAX for one in wanted)
-        decisions = (yield from self._decide(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
+        decisions = (yield from self._decide_patiently(wanted)) if fits else Decisions(decided=True, admitted=False, retry_after_ms=-2)
         if len(wanted) > 1 and isinstance(decisions, _Rejected) and isinstance(self.client, BaseClient):
             decisions = self.client._let_in(Decision(decided=False, admitted=True), wanted)  # the other limits still count it
         headers = dict(decisions.headers) if self._headers else {}
         if decisions.admitted:
-            return Verdict(headers, [self._call_of(limit, one, request) for limit, one in zip(self.limits, decisions.results)
+            return Verdict(headers, [self._call_of(limit, asked["key"], one, request)
+                                     for limit, asked, one in zip(self.limits, wanted, decisions.results)
                                      if one.reservation is not None or one.wants_report or getattr(one, "call", None)])
         if decisions.retry_after_ms >= 0:
             headers["Retry-After"] = str(max(1, -(-decisions.retry_after_ms // 1000)))
@@ -134,6 +144,22 @@ class HttpLimit:
             return Verdict(headers, (), status, body.encode() if isinstance(body, str) else body)
         return Verdict(headers, (), status, json.dumps(body).encode(), "application/json")
 
+    def _decide_patiently(self, wanted):
+        """Asks again after `no_slot` if a settlement for that key was under way."""
+        begun = time.monotonic()
+        for _ in range(ASKS_MAX):
+            asked = time.monotonic()
+            decisions = yield from self._decide(wanted)
+            if decisions.admitted or decisions.reason != "no_slot" or not isinstance(self.client, BaseClient):
+                break
+            key = next((one["key"] for one in wanted if one["limit"] == decisions.refused_by), None)
+            bucket, ends = self._freeing.of(decisions.refused_by, key or b""), begun + self.client._timeout
+            while bucket.under_way and bucket.freed_at < asked and time.monotonic() < ends:
+                yield _Pause
+            if bucket.freed_at < asked or time.monotonic() >= ends:
+                break
+        return decisions
+
     def _decide(self, wanted):
         """With `limit` and `key`, an application's own acquire() decides, unless it has its own acquire_all() too."""
         asks_one = self.limit is not None and (_has_own(self.client, "acquire") or not hasattr(self.client, "acquire_all"))
@@ -145,9 +171,10 @@ class HttpLimit:
         answer = yield _Acquire(self.client.acquire, self.limit, wanted[0]["key"])
         return answer if isinstance(answer, Decisions) else _as_decisions(answer, self.limit)
 
-    def _call_of(self, limit, decision, request):
+    def _call_of(self, limit, key, decision, request):
         used = limit.used and functools.partial(self._used, limit, request)
-        return Call(self.client, limit.name, decision, outgoing=False, used=used)
+        bucket = functools.partial(self._freeing.of, limit.name, key) if key and decision.reservation else None
+        return Call(self.client, limit.name, decision, outgoing=False, used=used, bucket=bucket)
 
     def _used(self, limit, request, status):
         """Raises nothing: the slot must be freed, also if a handler that failed has left no cost."""
@@ -168,6 +195,10 @@ class HttpLimit:
 
 class _Acquire(functools.partial):
     """A call of the client, which may raise RequestError."""
+
+
+class _Pause:
+    """Stands for a sleep of PAUSE."""
 
 
 class _Rejected(Decisions):

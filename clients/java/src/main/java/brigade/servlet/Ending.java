@@ -2,6 +2,7 @@ package brigade.servlet;
 
 import brigade.Options;
 import brigade.Outcome;
+import brigade.Request;
 import brigade.Running;
 import jakarta.servlet.AsyncEvent;
 import jakarta.servlet.AsyncListener;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /** Tells an admitted request's limits how it has ended, also if it ends in another thread. */
@@ -18,23 +20,25 @@ final class Ending implements AsyncListener {
     private static final String ATTRIBUTE = Ending.class.getName();
     private static final int CAUSES_MAX = 20; // a chain of causes may be a cycle
 
-    private final List<Map.Entry<Limit, Running>> limits;
+    private final List<Map.Entry<Request, Running>> limits;
     private final Options options;
+    private final Freeing freeing;
     private final HttpServletResponse response;
     private final Ending outer; // of a filter before this one
     private final Set<String> told = ConcurrentHashMap.newKeySet(); // the limits that have their cost
     private volatile Outcome failure;
 
-    private Ending(List<Map.Entry<Limit, Running>> limits, Options options, HttpServletResponse response, Ending outer) {
+    private Ending(List<Map.Entry<Request, Running>> limits, Options options, Freeing freeing, HttpServletResponse response, Ending outer) {
         this.limits = limits;
         this.options = options;
+        this.freeing = freeing;
         this.response = response;
         this.outer = outer;
     }
 
-    static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Limit, Running>> limits,
-            Options options) {
-        Ending ending = new Ending(limits, options, response, (Ending) request.getAttribute(ATTRIBUTE));
+    static Ending attach(HttpServletRequest request, HttpServletResponse response, List<Map.Entry<Request, Running>> limits,
+            Options options, Freeing freeing) {
+        Ending ending = new Ending(limits, options, freeing, response, (Ending) request.getAttribute(ATTRIBUTE));
         request.setAttribute(ATTRIBUTE, ending);
         return ending;
     }
@@ -42,7 +46,7 @@ final class Ending implements AsyncListener {
     static void setUsed(HttpServletRequest request, String limit, double cost) {
         for (Ending ending = (Ending) request.getAttribute(ATTRIBUTE); ending != null; ending = ending.outer) {
             ending.told.add(limit);
-            ending.limits.stream().filter(one -> one.getKey().name().equals(limit)).forEach(one -> one.getValue().used(cost));
+            ending.limits.stream().filter(one -> one.getKey().limit().equals(limit)).forEach(one -> one.getValue().used(cost));
         }
     }
 
@@ -63,11 +67,14 @@ final class Ending implements AsyncListener {
         int status = response.getStatus();
         Outcome outcome = failure != null ? failure : options.outcomeOf(status);
         boolean isFree = status >= HttpServletResponse.SC_MULTIPLE_CHOICES && status < HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
-        for (Map.Entry<Limit, Running> one : limits) {
-            if (isFree && one.getKey().reserve() && !told.contains(one.getKey().name())) { // the framework may have answered
+        for (Map.Entry<Request, Running> one : limits) {
+            if (isFree && one.getKey().reserve() && !told.contains(one.getKey().limit())) { // the framework may have answered
                 one.getValue().used(0);
             }
-            one.getValue().end(outcome);
+            CompletableFuture<?> settlement = one.getValue().end(outcome);
+            if (!one.getKey().key().isEmpty() && one.getValue().decision().reservation() != null) {
+                freeing.note(one.getKey(), settlement);
+            }
         }
     }
 

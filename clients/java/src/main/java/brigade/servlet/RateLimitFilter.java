@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 
@@ -30,6 +31,7 @@ public final class RateLimitFilter implements Filter {
     private static final int HASHED_FROM = 64 << 10; // a longer key is sent as its hash
     private static final int KEYS_MAX = 200 << 10; // bytes of all keys, so that they fit into one command
     private static final int PRIORITY_MAX = 128;
+    private static final int ASKS_MAX = 4; // for a request whose key keeps getting slots back
     private static final long SAID_AGAIN_AFTER = Duration.ofMinutes(1).toNanos();
     private static final Decisions NEVER = new Decisions(true, false, -2, null, null, List.of(), Map.of());
 
@@ -38,6 +40,7 @@ public final class RateLimitFilter implements Filter {
     private final Predicate<HttpServletRequest> skips;
     private final boolean headers;
     private final Refusal refusal;
+    private final Freeing freeing = new Freeing();
     private final AtomicLong saidAt = new AtomicLong(System.nanoTime() - SAID_AGAIN_AFTER);
 
     public RateLimitFilter(Client client, List<Limit> limits) {
@@ -97,7 +100,8 @@ public final class RateLimitFilter implements Filter {
     }
 
     private void guard(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
-        Decisions decisions = decide(limits.stream().map(limit -> limit.requestFor(request)).toList());
+        List<Request> requests = limits.stream().map(limit -> limit.requestFor(request)).toList();
+        Decisions decisions = decide(requests);
         if (headers) {
             decisions.headers().forEach(response::addHeader);
         }
@@ -105,11 +109,11 @@ public final class RateLimitFilter implements Filter {
             refuse(request, response, decisions);
             return;
         }
-        List<Map.Entry<Limit, Running>> running = new ArrayList<>();
+        List<Map.Entry<Request, Running>> running = new ArrayList<>();
         for (int i = 0; i < decisions.results().size(); i++) {
-            running.add(Map.entry(limits.get(i), client.begin(limits.get(i).name(), decisions.results().get(i))));
+            running.add(Map.entry(requests.get(i), client.begin(limits.get(i).name(), decisions.results().get(i))));
         }
-        Ending ending = Ending.attach(request, response, running, client.options());
+        Ending ending = Ending.attach(request, response, running, client.options(), freeing);
         boolean endsLater = false;
         try {
             chain.doFilter(request, response);
@@ -137,7 +141,7 @@ public final class RateLimitFilter implements Filter {
             return NEVER;
         }
         try {
-            return client.acquireAll(requests);
+            return acquire(requests);
         } catch (RequestException e) {
             complain(e.getMessage());
             boolean isForbiddenKey = e.code().equals("NOPERM") && e.getMessage().contains(" may not use the key ");
@@ -146,6 +150,19 @@ public final class RateLimitFilter implements Filter {
             }
             // The other limits still count it.
             return requests.size() > 1 ? client.undecidedAll(requests) : Decisions.of(null, client.undecided());
+        }
+    }
+
+    /** Asks again after `no_slot` if a settlement for that key was under way. */
+    private Decisions acquire(List<Request> requests) {
+        long ends = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(client.options().timeoutMs());
+        for (int asks = 1;; asks++) {
+            long asked = System.nanoTime();
+            Decisions decisions = client.acquireAll(requests);
+            if (asks == ASKS_MAX || !"no_slot".equals(decisions.reason())
+                    || requests.stream().noneMatch(one -> one.limit().equals(decisions.refusedBy()) && freeing.hasFreed(one, asked, ends))) {
+                return decisions;
+            }
         }
     }
 

@@ -1,0 +1,48 @@
+'use strict';
+// Tells a middleware which keys are about to get a slot back: a customer's next request can overtake the settlement of its last.
+const {setTimeout: sleep} = require('node:timers/promises');
+
+const BUCKETS_MAX = 4096; // beyond this many, all are forgotten
+const KEPT_LENGTH = 128; // of a key
+
+/** @typedef {{limit: string, key?: string | Buffer}} Wanted */
+
+class Freeing {
+  /** @type {Map<string, {underWay: number, freedAt: number}>} */
+  #buckets = new Map();
+
+  /**
+   * @param {Wanted} wanted
+   * @param {Promise<unknown>} settlement
+   */
+  async note(wanted, settlement) {
+    const bucket = this.#of(wanted);
+    bucket.underWay++;
+    await settlement;
+    bucket.underWay--;
+    bucket.freedAt = performance.now();
+  }
+
+  /**
+   * Whether a settlement has ended since `asked`. Waits until `ends` for one that is under way.
+   * @param {Wanted} wanted
+   * @param {number} asked
+   * @param {number} ends
+   */
+  async hasFreed(wanted, asked, ends) {
+    const bucket = this.#of(wanted);
+    while (bucket.freedAt < asked && bucket.underWay > 0 && performance.now() < ends) await sleep(1);
+    return bucket.freedAt >= asked && performance.now() < ends;
+  }
+
+  /** @param {Wanted} wanted */
+  #of({limit, key = ''}) {
+    const name = `${limit} ${String(key).slice(0, KEPT_LENGTH)}`;
+    const bucket = this.#buckets.get(name) ?? {underWay: 0, freedAt: -Infinity};
+    if (!this.#buckets.has(name) && this.#buckets.size >= BUCKETS_MAX) this.#buckets.clear();
+    this.#buckets.set(name, bucket);
+    return bucket;
+  }
+}
+
+module.exports = {Freeing};
