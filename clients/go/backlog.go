@@ -70,7 +70,8 @@ func (j *job) isDue(now time.Time) bool {
 }
 
 func (j *job) dueAfter(now time.Time) time.Time {
-	if j.isHeld {
+	words := j.words(now)
+	if j.isHeld && (j.attempt.parts[j.index].reserve || words != nil && words[0] != reporting) { // a fixed cost need not wait
 		return j.since.Add(held)
 	} else if j.attempt.answer == nil {
 		return j.awaitedUntil

@@ -16,7 +16,7 @@ import pytest
 from client_cases import CASES
 from faulty_relay import Relays
 from frameworks import INSTALLED, REASON
-from held_service import answers, would_admit
+from held_service import answers, begin_visit, would_admit
 from nodes import HOST, LIBRARIES, PATIENCE, free_ports, until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -130,3 +130,11 @@ def test_a_visit_that_overtakes_the_settlement_of_the_last_is_not_refused(shop, 
             return second.result() == 200 and any(b"no_slot" in decision for decision in relays.decisions)
 
     until(served, "the second visit is served")
+
+
+def test_a_fixed_cost_is_reported_while_its_request_runs(shop, node):
+    (port, relays), key = shop, next(KEYS)
+    relays.arm("dropped")
+    with contextlib.closing(begin_visit(port, "/stream", {"X-Api-Key": key})):
+        until(lambda: billed(node, "shop-fixed", key) == 1, "the fixed cost is billed")
+    until(lambda: billed(node, "shop-used", key) == 30, "the stream is billed")

@@ -91,7 +91,8 @@ class Call extends Job {
 
   /** @param {number} now */
   dueAfter(now) {
-    if (this.isHeld) return this.since + HELD_MS;
+    const needsEnd = this.attempt.parts[this.index].reserve || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
+    if (this.isHeld && needsEnd) return this.since + HELD_MS;
     return this.attempt.answer === undefined ? this.awaitedUntil : now;
   }
 

@@ -62,7 +62,7 @@ class _Call(Job):
         self.outcome = "ignore"
 
     def due_after(self, now: float) -> float:
-        if self.is_held:
+        if self.is_held and (self._part.reserve or self.words(now)[:1] == ["BRIGADE.SETTLE"]):  # a fixed cost need not wait
             return self.since + HELD
         return self._awaited_until if self._attempt.answer is None else now
 

@@ -90,7 +90,9 @@ final class Job {
     /** Makes it due at this time, unless it is a call that waits for its end or its answer. */
     void schedule(long earliest) {
         boolean awaits = attempt != null && attempt.answer() == null && copies == 0;
-        due = Math.max(earliest, isHeld ? since + HELD : awaits ? awaitedUntil : 0);
+        // A fixed cost need not wait.
+        boolean needsEnd = isHeld && (attempt.parts().get(index).reserve() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
+        due = Math.max(earliest, needsEnd ? since + HELD : awaits ? awaitedUntil : 0);
     }
 
     void hold(long now) {
