@@ -59,7 +59,7 @@ func (c *courier) change(change func(b *backlog, now time.Time)) bool {
 func (c *courier) count(closing bool) {
 	if dropped := c.backlog.dropped; len(dropped) > 0 {
 		c.backlog.dropped = nil
-		c.warning.say(closing, "a settlement or the report of an undecided call was dropped, so a bill may be wrong: %s (%d so far)",
+		c.warning.say(closing, "a settlement or the report of an undecided call was dropped, which a quota may miss: %s (%d so far)",
 			dropped[len(dropped)-1], c.client.unsettled.Add(int64(len(dropped))))
 	}
 }

@@ -41,7 +41,7 @@ class Courier {
     const dropped = this.#backlog.dropped.splice(0);
     if (dropped.length > 0) {
       this.#client.counts.unsettled += dropped.length;
-      this.#warning.say(`a settlement or the report of an undecided call was dropped, so a bill may be wrong: ${dropped.at(-1)} `
+      this.#warning.say(`a settlement or the report of an undecided call was dropped, which a quota may miss: ${dropped.at(-1)} `
         + `(${this.#client.counts.unsettled} so far)`, closing);
     }
     if (!this.#backlog.isEmpty && !working.has(this)) this.#run();

@@ -43,7 +43,7 @@ class Courier:
             if starts:
                 _working.add(self)
         if dropped:
-            self._warning.say(f"a settlement or the report of an undecided call was dropped, so a bill may be wrong: {dropped[-1]} "
+            self._warning.say(f"a settlement or the report of an undecided call was dropped, which a quota may miss: {dropped[-1]} "
                               f"({self._count(len(dropped))} so far)", always=closing)
         if starts:
             try:

@@ -56,7 +56,7 @@ final class Courier {
             }
         }
         if (!dropped.isEmpty()) {
-            warning.say("a settlement or the report of an undecided call was dropped, so a bill may be wrong: "
+            warning.say("a settlement or the report of an undecided call was dropped, which a quota may miss: "
                     + dropped.get(dropped.size() - 1) + " (" + unsettled.addAndGet(dropped.size()) + " so far)", closing);
         }
         return result;
