@@ -8,7 +8,6 @@
 import asyncio
 import importlib
 import threading
-import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
@@ -16,12 +15,15 @@ from ._calls import Call, end_calls
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 
+_streaming = threading.local()  # under ASGI, each request has a thread
+
 
 class RateLimit(HttpLimit):
     def __init__(self, get_response: Callable[[Any], Any]) -> None:
         super().__init__(**importlib.import_module("django.conf").settings.BRIGADE)
         self._get_response = get_response
         self._response = importlib.import_module("django.http").HttpResponse
+        importlib.import_module("django.core.signals").request_finished.connect(_end_dropped)
 
     def __call__(self, request: Any) -> Any:
         verdict = self._judge(request, request.path_info)
@@ -43,7 +45,7 @@ class RateLimit(HttpLimit):
             if hasattr(request, "scope"):  # under ASGI, it closes neither after a stream has failed
                 watch = _watch_async if getattr(response, "is_async", False) else _watch
                 response.streaming_content = watch(response.streaming_content, verdict.calls)
-                weakref.finalize(response, _end_dropped, verdict.calls).atexit = False
+                _streaming.calls = verdict.calls
         else:  # a middleware before this one may replace the response, and never close it
             end_calls(verdict.calls)
         return response
@@ -54,10 +56,9 @@ class RateLimit(HttpLimit):
             call.outcome = outcome_of_error(error, outgoing=False)
 
 
-def _end_dropped(calls: Sequence[Call]) -> None:
-    """Django drops the response unread if its visitor has left while an async middleware had it."""
-    if not all(call._ended for call in calls):
-        threading.Thread(target=end_calls, args=(calls, GeneratorExit()), daemon=True).start()
+def _end_dropped(**_: object) -> None:
+    """Django drops a response unread and unclosed if its visitor has left."""
+    end_calls(vars(_streaming).pop("calls", ()))
 
 
 def _watch(content: Iterator[bytes], calls: Sequence[Call]) -> Iterator[bytes]:

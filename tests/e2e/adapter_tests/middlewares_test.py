@@ -9,6 +9,10 @@ import wsgiref.util
 
 import brigade.fastapi
 import brigade.flask
+import django.conf
+import django.core.asgi
+import django.http
+import django.urls
 import fastapi
 import flask
 from brigade import AsyncClient, Client
@@ -60,6 +64,38 @@ class FastApiTest(unittest.TestCase):
     def test_a_visitor_may_leave_while_the_key_function_reads(self):
         app = shop(AsyncClient(NODE, **PATIENT), lambda request: request.body())
         self.assertEqual(asyncio.run(post(app, b"half", ends=False)), [])
+
+
+def holding_back(get_response):
+    """A Django middleware that has the response when the visitor leaves."""
+    async def hold(request):
+        await get_response(request)
+        request.scope["answered"].set()
+        await asyncio.Event().wait()
+    return hold
+
+
+holding_back.sync_capable, holding_back.async_capable = False, True
+urlpatterns = [django.urls.path("", lambda _: django.http.StreamingHttpResponse(["word"]))]
+
+
+class DjangoTest(unittest.TestCase):
+    def test_a_stream_that_is_dropped_unread_frees_its_slot(self):
+        async def visit(app):
+            incoming, answered = [{"type": "http.request"}], asyncio.Event()
+
+            async def receive():
+                return incoming.pop() if incoming else await answered.wait() and {"type": "http.disconnect"}
+
+            await app({"type": "http", "method": "GET", "path": "/", "headers": [], "answered": answered}, receive, None)
+
+        gc.disable()
+        self.addCleanup(gc.enable)
+        with Client(NODE, **PATIENT) as client:
+            django.conf.settings.configure(ROOT_URLCONF=__name__, MIDDLEWARE=[f"{__name__}.holding_back", "brigade.django.RateLimit"],
+                                           BRIGADE={"client": client, "limit": "slots", "key": lambda _: "dropped"})
+            asyncio.run(visit(django.core.asgi.get_asgi_application()))
+            self.assertTrue(client.peek("slots", "dropped").admitted)
 
 
 class AsyncClientTest(unittest.TestCase):
