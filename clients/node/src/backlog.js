@@ -21,7 +21,6 @@ const JOB_BYTES = 512; // besides a key and an id
 // An acquire as it is sent to one node. Its random name is its CALL if `isNamed`, and its SLOT if `namesSlot`.
 class Attempt {
   name = randomUUID();
-  sent = performance.now();
   /** @type {any} undefined: it may still come */
   answer;
   /** @type {Call[]} one for each part, once nobody waits for the answer */
@@ -29,10 +28,12 @@ class Attempt {
 
   /**
    * @param {Part[]} parts
+   * @param {number} sent
    * @param {boolean} isNamed
    * @param {boolean} namesSlot
    */
-  constructor(parts, isNamed, namesSlot) {
+  constructor(parts, sent, isNamed, namesSlot) {
+    this.sent = sent;
     this.parts = parts;
     this.isNamed = isNamed;
     this.namesSlot = namesSlot;

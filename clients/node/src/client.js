@@ -71,7 +71,7 @@ class Client {
     if (reserve) words.push('RESERVE');
     if (charge) words.push('CHARGE');
     const timeoutMs = charge ? Math.max(CHARGING_MS, this.timeoutMs) : this.timeoutMs;
-    const part = {...partOf({limit, key: bucket, cost, reserve, id}), charge};
+    const part = {limit, key: bucket, cost: cost ?? 1, reserve, id: keyWord(id ?? ''), charge};
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
     const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part]};
@@ -244,11 +244,11 @@ class Client {
         this.#warning.say(`no node decided, so calls are ${this.admitUndecided ? 'admitted' : 'refused'}: ${causes}`);
       }
       if (!found && request.parts && this.#serves(request)) {
-        if (attempts.length === 0) attempts.push(Object.assign(this.#unsent(request.parts), {sent: now}));
+        if (attempts.length === 0) attempts.push(this.#unsent(request.parts, now));
         return {calls: this.#giveUp(attempts.splice(-1), true)};
       }
     } finally {
-      this.#giveUp(attempts, false);
+      if (attempts.length > 0) this.#giveUp(attempts, false);
     }
     if (found) this.#routes?.decided(request.limit);
     return found ?? {calls: []};
@@ -258,8 +258,8 @@ class Client {
     return this.admitUndecided || Boolean(parts[0].charge);
   }
 
-  #unsent(parts) {
-    const attempt = new Attempt(parts, this.nodes.some((node) => node.unnamedUntil <= performance.now()), false);
+  #unsent(parts, now = performance.now()) {
+    const attempt = new Attempt(parts, now, this.nodes.some((node) => node.unnamedUntil <= now), false);
     return Object.assign(attempt, {answer: new Failure('UNAVAILABLE')});
   }
 
@@ -279,7 +279,7 @@ class Client {
       const batch = i > 0 || limit === undefined ? undefined : node === owner ? `to owner ${limit}` : limit;
       const now = performance.now();
       // Any limit may have got slots since the last call.
-      const attempt = parts && new Attempt(parts, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
+      const attempt = parts && new Attempt(parts, now, node.unnamedUntil <= now, request.once && !parts[0].charge && node.oldUntil <= now);
       const {left} = budget;
       const answer = await this.#try(node, request, {budget, hasNext: i + 1 < nodes.length, batch, attempt});
       const mayBeCharged = answer.sent || answer.code === 'UNCERTAIN';

@@ -238,7 +238,7 @@ class BaseClient:
     # Generators: they yield an Ask and are sent the node's answer, or a Silence. _run() does what they ask.
 
     def _acquire(self, limit, key, cost, wait_ms=0, priority=None, reserve=False, id=None, charge=False):
-        part = _part(limit, key, cost, priority, reserve, id)._replace(charge=charge)
+        part = Part(limit, _optional_key(key), 1 if cost is None else cost, priority, reserve, _optional_key(id), charge)
         words = ["BRIGADE.ACQUIRE", limit, *_options(part.key, cost, priority, id)]
         words += ["RESERVE"] * reserve + ["CHARGE"] * charge + self._reason
         timeout = max(CHARGING, self._timeout) if charge else self._timeout
