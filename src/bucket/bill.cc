@@ -23,6 +23,27 @@ void edit(base::Boxed<T>& boxed, const Change& change) {
   }
 }
 
+// What the ended window gives back replaces the dearest tokens of this one, up to `most` of them.
+// Returns the part that nothing has taken.
+Tokens take_again(Counter& counter, const LimitSpec& policy, const CounterAge& age, Tokens most) {
+  Purse purse = *counter.purse;
+  const Tokens unpaid = std::min(most, purse.calls.unpaid);
+  const Tokens debt = std::min(most - unpaid, counter.debt);
+  const Tokens amount =
+      unpaid + debt + purse.give_back(Drawn(purse.drawn), most - unpaid - debt, 0);
+  if (amount == Tokens{}) {
+    return {};
+  }
+  purse.calls.unpaid -= unpaid;
+  counter.purse.set(purse);
+  counter.spent -= debt;
+  counter.debt -= debt;
+  const Tokens used = counter.used;
+  const Tokens untaken = counter.take(policy, age, amount);
+  counter.used = used;
+  return untaken;
+}
+
 }  // namespace
 
 // A reservation that has expired or is lost stays open, and its estimate is final.
@@ -163,7 +184,12 @@ void Bill::in_ended_window(const Step& step) {
   const CounterAge age{.period = last.period, .epoch = last.epoch};
   Bill bill(last, terms, age, unsettled_, rules_);
   step(bill);
+  const Tokens before = counter_.purse->credit - counter_.spent;
   counter_.set_ended(last);
+  if (const Tokens freed = counter_.purse->credit - counter_.spent - before;
+      freed > Tokens{} && !policy_.blocked() && !policy_.exempt) {
+    note_unpaid(take_again(counter_, policy_, age_, freed));
+  }
 }
 
 Tokens Bill::add_excess(Tokens excess, bool only_use) {
