@@ -301,6 +301,10 @@ void DecisionClient::ask(PendingDecision& pending, Instant now) {
   pending.look_again = now.slow + kLookAgain;
   // The copies of a request in a queue for slots keep its place there.
   const std::uint32_t silent = pending.wait_until > now.slow ? 0 : std::min(pending.unanswered, 2U);
+  if (auto report = *pending.request.report; report && pending.unanswered > 0) {
+    report->uncharged = false;  // a leader may have counted an earlier copy, and crashed
+    pending.request.report.set(report);
+  }
   pending.note_copy({.sender = node_.config.boot.low, .number = ++copies_},
                     node_.outbox.term_of(pending.request.shard), now.slow);
   pending.request.slot.waited = now.slow - pending.begun;
