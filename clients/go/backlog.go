@@ -13,12 +13,12 @@ import (
 // What the nodes must still be told: the final cost of undecided calls, and settlements that failed. It does no I/O.
 
 const (
-	kept      = 10 * time.Minute       // after which a bill is final
-	held      = 9 * time.Minute        // after which a call that nobody has ended counts at its estimate
-	awaited   = 2 * time.Second        // a report waits so long for the late answer, which may make it needless
-	claimed   = 100 * time.Millisecond // in which a scope or middleware may hold a call that was just let in
-	repeated  = time.Second            // after which a command that failed is sent again
-	noQuota   = time.Second            // for so long, the answer `no_quota` stands for later calls, too
+	kept      = 10 * time.Minute // after which a bill is final
+	held      = 9 * time.Minute  // after which a call that nobody has ended counts at its estimate
+	awaited   = 2 * time.Second  // a report waits so long for the late answer, which may make it needless
+	claimed   = time.Second      // in which the caller may hold a call that was just let in, or take it back
+	repeated  = time.Second      // after which a command that failed is sent again
+	noQuota   = time.Second      // for so long, the answer `no_quota` stands for later calls, too
 	bytesMax  = 32 << 20
 	jobBytes  = 512 // besides a key and an id
 	reporting = "BRIGADE.USED"
@@ -63,6 +63,7 @@ type job struct {
 	outcome        Outcome
 	served, isHeld bool
 	awaitedUntil   time.Time
+	claimedUntil   time.Time // zero: it has ended
 }
 
 func (j *job) isDue(now time.Time) bool {
@@ -75,6 +76,8 @@ func (j *job) dueAfter(now time.Time) time.Time {
 		return j.since.Add(held)
 	} else if j.attempt.answer == nil {
 		return j.awaitedUntil
+	} else if j.claimedUntil.After(now) {
+		return j.claimedUntil
 	}
 	return now
 }
@@ -85,7 +88,8 @@ func (j *job) words(now time.Time) []string {
 		return j.command
 	}
 	part, used := j.attempt.parts[j.index], j.cost
-	if j.served && !part.reserve {
+	stands := j.served && (part.reserve || j.cost != "0") // a fixed cost can only be taken back in full
+	if stands && !part.reserve {
 		used = part.cost
 	}
 	answer, _ := j.attempt.answer.([]any)
@@ -101,7 +105,7 @@ func (j *job) words(now time.Time) []string {
 	}
 	wrong, failed := j.attempt.answer.(failure)
 	isUncharged := answer != nil && !isTaken || failed && wrong.code() != "UNCERTAIN"
-	if !j.attempt.isNamed || isTaken && j.served || used == "0" && (isUncharged || part.cost == "0") {
+	if !j.attempt.isNamed || isTaken && stands || used == "0" && (isUncharged || part.cost == "0") {
 		return nil
 	}
 	age := strconv.FormatInt(now.Sub(j.since).Milliseconds(), 10)
@@ -137,13 +141,13 @@ func (b *backlog) settle(words []string, now time.Time) {
 // giveUp returns the names of the calls, for hold and end.
 func (b *backlog) giveUp(a *attempt, now time.Time, served bool) (names []string) {
 	for i, part := range a.parts {
-		call, from := &job{name: a.name + "/" + strconv.Itoa(i), since: a.sent, size: jobBytes + len(part.key) + len(part.id),
-			attempt: a, index: i, limit: part.limit, cost: "0", outcome: Ignore, awaitedUntil: now.Add(awaited)}, now
+		call := &job{name: a.name + "/" + strconv.Itoa(i), since: a.sent, size: jobBytes + len(part.key) + len(part.id),
+			attempt: a, index: i, limit: part.limit, cost: "0", outcome: Ignore, awaitedUntil: now.Add(awaited)}
 		if served {
-			call.served, call.isHeld, call.cost, from = true, part.reserve, part.cost, now.Add(claimed)
+			call.served, call.isHeld, call.cost, call.claimedUntil = true, part.reserve, part.cost, now.Add(claimed)
 		}
 		a.calls, names = append(a.calls, call), append(names, call.name)
-		b.add(call, call.dueAfter(from))
+		b.add(call, call.dueAfter(now))
 	}
 	return names
 }
@@ -174,7 +178,8 @@ func (b *backlog) hold(name string, now time.Time) {
 
 // end keeps the estimate if cost is empty.
 func (b *backlog) end(name, cost string, outcome Outcome, now time.Time) {
-	if call := b.find(name); call != nil && call.isHeld {
+	if call := b.find(name); call != nil && (call.isHeld || !call.claimedUntil.IsZero() && call.copies == 0) {
+		call.claimedUntil = time.Time{}
 		if call.isHeld, call.outcome = false, outcome; cost != "" {
 			call.cost = cost
 		}

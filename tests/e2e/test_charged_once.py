@@ -178,6 +178,20 @@ def test_what_a_closed_client_could_not_tell_is_counted(client, relays):
     assert client.do("counts")["unsettled"] == 1
 
 
+@pytest.mark.parametrize("kind", ["lost", "dropped", "unavailable", "late"])
+def test_a_settlement_with_0_takes_an_undecided_call_back(client, relays, nodes, kind):
+    def is_free():
+        """Repeats if a busy machine made the settlement late."""
+        key, fault = opened(client, relays, IMPATIENT_MS if kind == "late" else PATIENT_MS), relays.arm(kind)
+        assert call(client, "once-bill", key)["admitted"]
+        is_struck = fault.release()
+        client.do("settle", cost=0)
+        client.do("close")
+        return is_struck and left(nodes[0], "once-bill", key) == BURST
+
+    until(is_free, "the call is not billed")
+
+
 def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, relays, nodes):
     key, relays.is_down = opened(client, relays), True
     call(client, "once-bill", key)

@@ -12,7 +12,7 @@ const {Failure, Silence} = require('./resp');
 const KEPT_MS = 600_000; // after which a bill is final
 const HELD_MS = 540_000; // after which a call that nobody has ended counts at its estimate
 const AWAITED_MS = 2000; // for which a report waits for the late answer, which may make it needless
-const CLAIMED_MS = 100; // in which a scope or middleware may hold a call that was just let in
+const CLAIMED_MS = 1000; // in which the caller may hold a call that was just let in, or take it back
 const REPEATED_MS = 1000; // after which a command that failed is sent again
 const NO_QUOTA_MS = 1000; // for which the answer `no_quota` stands for later calls, too
 const BYTES_MAX = 32 << 20;
@@ -83,6 +83,7 @@ class Call extends Job {
     this.index = index;
     this.served = served;
     this.awaitedUntil = now + AWAITED_MS;
+    this.claimedUntil = served ? now + CLAIMED_MS : 0; // 0: it has ended
     this.name = `${attempt.name}/${index}`;
     this.limit = part.limit;
     this.size += part.key.length + part.id.length;
@@ -94,14 +95,15 @@ class Call extends Job {
   dueAfter(now) {
     const needsEnd = this.attempt.parts[this.index].reserve || this.words(now)[0] === 'BRIGADE.SETTLE'; // a fixed cost does not
     if (this.isHeld && needsEnd) return this.since + HELD_MS;
-    return this.attempt.answer === undefined ? this.awaitedUntil : now;
+    return this.attempt.answer === undefined ? this.awaitedUntil : Math.max(now, this.claimedUntil);
   }
 
   /** @param {number} now */
   words(now) {
     const {answer, isNamed, name, parts} = this.attempt;
     const {limit, key, cost, id, reserve, charge} = parts[this.index];
-    const used = this.served && !reserve ? cost : this.cost;
+    const stands = this.served && (reserve || this.cost !== 0); // a fixed cost can only be taken back in full
+    const used = stands && !reserve ? cost : this.cost;
     const isDecided = Array.isArray(answer);
     const isTaken = isDecided && (answer[0] === 1 || charge);
     const reservation = isTaken && (Array.isArray(answer[4]) ? answer[4][this.index] : answer)[4];
@@ -109,7 +111,7 @@ class Call extends Job {
       return ['BRIGADE.SETTLE', reservation, costWord(this.cost), 'OUTCOME', this.outcome];
     }
     const isUncharged = isDecided ? !isTaken : answer instanceof Failure && answer.code !== 'UNCERTAIN';
-    if (!isNamed || (isTaken && this.served) || (used === 0 && (isUncharged || cost === 0))) return [];
+    if (!isNamed || (isTaken && stands) || (used === 0 && (isUncharged || cost === 0))) return [];
     return ['BRIGADE.USED', limit, costWord(used), 'CALL', name, 'AGE', Math.floor(now - this.since), 'COST', costWord(cost),
       ...(key.length > 0 ? ['KEY', key] : []), ...(id.length > 0 ? ['ID', id] : []),
       ...(isUncharged && this.copies === 0 ? ['UNCHARGED'] : [])];
@@ -145,7 +147,7 @@ class Backlog {
    */
   giveUp(attempt, now, served) {
     attempt.calls = attempt.parts.map((_, index) => new Call(attempt, index, now, served));
-    for (const call of attempt.calls) this.#add(call, call.dueAfter(served ? now + CLAIMED_MS : now));
+    for (const call of attempt.calls) this.#add(call, call.dueAfter(now));
     return attempt.calls.map(({name}) => name);
   }
 
@@ -186,8 +188,8 @@ class Backlog {
    */
   end(name, cost, outcome, now) {
     const call = this.#jobs.get(name);
-    if (!(call instanceof Call) || !call.isHeld) return;
-    Object.assign(call, {isHeld: false, outcome, cost: cost ?? call.cost});
+    if (!(call instanceof Call) || !(call.isHeld || (call.claimedUntil > 0 && call.copies === 0))) return;
+    Object.assign(call, {isHeld: false, claimedUntil: 0, outcome, cost: cost ?? call.cost});
     call.due = call.dueAfter(now);
   }
 

@@ -14,7 +14,7 @@ from ._resp import Failure
 KEPT = 600.0  # seconds after which a bill is final
 HELD = 540.0  # seconds after which a call that nobody has ended counts at its estimate
 AWAITED = 2.0  # seconds for which a report waits for the late answer, which may make it needless
-CLAIMED = 0.1  # seconds in which a scope or middleware may hold a call that was just let in
+CLAIMED = 1.0  # seconds in which the caller may hold a call that was just let in, or take it back
 REPEATED = 1.0  # seconds after which a command that failed is sent again
 NO_QUOTA = 1.0  # seconds for which the answer `no_quota` stands for later calls, too
 BYTES_MAX = 32 << 20
@@ -57,6 +57,7 @@ class _Call(Job):
         self._part = part = attempt.parts[index]
         super().__init__(attempt.sent, [], JOB_BYTES + len(part.key) + len(part.id), False, part.limit, f"{attempt.name}/{index}")
         self._awaited_until = now + AWAITED
+        self.claimed_until = now + CLAIMED if served else 0.0  # 0: it has ended
         self.is_held = served and part.reserve
         self.cost = part.cost if served else 0
         self.outcome = "ignore"
@@ -64,11 +65,12 @@ class _Call(Job):
     def due_after(self, now: float) -> float:
         if self.is_held and (self._part.reserve or self.words(now)[:1] == ["BRIGADE.SETTLE"]):  # a fixed cost need not wait
             return self.since + HELD
-        return self._awaited_until if self._attempt.answer is None else now
+        return self._awaited_until if self._attempt.answer is None else max(now, self.claimed_until)
 
     def words(self, now: float) -> list[object]:
         part, answer = self._part, self._attempt.answer
-        used = part.cost if self._served and not part.reserve else self.cost
+        stands = self._served and (part.reserve or self.cost != 0)  # a fixed cost can only be taken back in full
+        used = part.cost if stands and not part.reserve else self.cost
         is_decided = isinstance(answer, list) and len(answer) > 4
         is_taken = is_decided and (answer[0] == 1 or part.charge)
         if is_taken:
@@ -76,7 +78,7 @@ class _Call(Job):
             if reservation and (self._served or not part.id):  # an id's reservation may be that of a repeat, too
                 return ["BRIGADE.SETTLE", reservation, cost_word(self.cost), "OUTCOME", self.outcome]
         is_uncharged = not is_taken if is_decided else isinstance(answer, Failure) and answer.code != "UNCERTAIN"
-        if not self._attempt.is_named or (is_taken and self._served) or (used == 0 and (is_uncharged or part.cost == 0)):
+        if not self._attempt.is_named or (is_taken and stands) or (used == 0 and (is_uncharged or part.cost == 0)):
             return []
         words = ["BRIGADE.USED", part.limit, cost_word(used), "CALL", self._attempt.name, "AGE", int(1000 * (now - self.since)),
                  "COST", cost_word(part.cost)]
@@ -104,7 +106,7 @@ class Backlog:
         """Returns the names of the calls, for hold() and end()."""
         attempt.calls = [_Call(attempt, index, now, served=served) for index in range(len(attempt.parts))]
         for call in attempt.calls:
-            self._add(call, call.due_after(now + CLAIMED * served))
+            self._add(call, call.due_after(now))
         return [call.name for call in attempt.calls]
 
     def hear(self, attempt: Attempt, answer: object, now: float) -> None:
@@ -124,8 +126,8 @@ class Backlog:
             call.due = call.due_after(now)
 
     def end(self, name: str, cost: object, outcome: str, now: float) -> None:
-        if isinstance(call := self._jobs.get(name), _Call) and call.is_held:
-            call.is_held, call.outcome = False, outcome
+        if isinstance(call := self._jobs.get(name), _Call) and (call.is_held or (call.claimed_until and not call.copies)):
+            call.is_held, call.claimed_until, call.outcome = False, 0.0, outcome
             call.cost = call.cost if cost is None else cost
             call.due = call.due_after(now)
 

@@ -16,8 +16,6 @@ import java.util.stream.IntStream;
 final class Backlog {
     // After so long, a bill is final.
     private static final long KEPT = 600 * SECOND;
-    // For so long, a scope or middleware may hold a call that was just let in.
-    private static final long CLAIMED = SECOND / 10;
     // After so long, a command that failed is sent again.
     private static final long REPEATED = SECOND;
     // For so long, the answer `no_quota` stands for later calls, too.
@@ -47,7 +45,7 @@ final class Backlog {
     /** A second call for an attempt replaces the first. */
     void giveUp(Attempt attempt, long now, boolean served) {
         attempt.setCalls(IntStream.range(0, attempt.parts().size()).mapToObj(index -> new Job(attempt, index, now, served)).toList());
-        attempt.calls().forEach(call -> add(call, served ? now + CLAIMED : now));
+        attempt.calls().forEach(call -> add(call, now));
     }
 
     /** Takes an answer that nobody waits for, or a silence if it is lost. */

@@ -16,6 +16,8 @@ final class Job {
     private static final long HELD = 540 * SECOND;
     // A report waits so long for the late answer, which may make it needless.
     private static final long AWAITED = 2 * SECOND;
+    // For so long, the caller may hold a call that was just let in, or take it back.
+    private static final long CLAIMED = SECOND;
     private static final long UNDER_WAY = Long.MAX_VALUE;
     private static final int BYTES = 512; // besides a key and an id
 
@@ -27,6 +29,7 @@ final class Job {
     private int index;
     private boolean served;
     private long awaitedUntil;
+    private long claimedUntil; // 0: it has ended
     private boolean isHeld;
     private double cost;
     private Outcome outcome = Outcome.IGNORE;
@@ -49,6 +52,7 @@ final class Job {
         this.index = index;
         this.served = served;
         this.awaitedUntil = now + AWAITED;
+        this.claimedUntil = served ? now + CLAIMED : 0;
         this.isHeld = served && part.reserve();
         this.cost = served ? part.cost() : 0;
     }
@@ -92,7 +96,7 @@ final class Job {
         boolean awaits = attempt != null && attempt.answer() == null && copies == 0;
         // A fixed cost need not wait.
         boolean needsEnd = isHeld && (attempt.parts().get(index).reserve() || words(earliest).indexOf("BRIGADE.SETTLE") == 0);
-        due = Math.max(earliest, needsEnd ? since + HELD : awaits ? awaitedUntil : 0);
+        due = Math.max(earliest, needsEnd ? since + HELD : awaits ? awaitedUntil : claimedUntil);
     }
 
     void hold(long now) {
@@ -104,8 +108,9 @@ final class Job {
 
     /** A null cost keeps the estimate. */
     void end(Double told, Outcome how, long now) {
-        if (isHeld) {
+        if (isHeld || claimedUntil != 0 && copies == 0) {
             isHeld = false;
+            claimedUntil = 0;
             cost = told == null ? cost : told;
             outcome = how;
             schedule(now);
@@ -136,15 +141,20 @@ final class Job {
             // An id's reservation may be that of a repeat, too.
             if (!isUncharged && reservation != null && (served || part.id().isEmpty())) {
                 return List.of("BRIGADE.SETTLE", (String) reservation, Words.cost(cost), "OUTCOME", outcome.word());
-            } else if (!isUncharged && served) {
+            } else if (!isUncharged && stands(part)) {
                 return List.of();
             }
         }
         return report(part, isUncharged, now);
     }
 
+    /** A fixed cost can only be taken back in full. */
+    private boolean stands(Request part) {
+        return served && (part.reserve() || cost != 0);
+    }
+
     private List<String> report(Request part, boolean isUncharged, long now) {
-        double used = served && !part.reserve() ? part.cost() : cost;
+        double used = stands(part) && !part.reserve() ? part.cost() : cost;
         if (!attempt.isNamed() || used == 0 && (isUncharged || part.cost() == 0)) {
             return List.of();
         }
