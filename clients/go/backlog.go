@@ -162,7 +162,8 @@ func (b *backlog) hear(a *attempt, answer any, now time.Time) {
 		}
 	}
 	for _, call := range a.calls {
-		if _, isDecided := answer.([]any); isDecided || call.copies == 0 {
+		// A second report would add to a plain quota's error.
+		if words := call.words(now); call.copies == 0 || words != nil && words[0] != reporting {
 			b.add(call, call.dueAfter(now))
 		}
 	}

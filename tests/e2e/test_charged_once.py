@@ -192,6 +192,20 @@ def test_a_settlement_with_0_takes_an_undecided_call_back(client, relays, nodes,
     until(is_free, "the call is not billed")
 
 
+def test_a_late_answer_does_not_repeat_a_report(client, relays):
+    def reports(key):
+        return sum(b"BRIGADE.USED" in command and f"\n{key}\r".encode() in command for command in relays.commands)
+
+    def struck():
+        key, fault = opened(client, relays, IMPATIENT_MS, undecided="refuse"), relays.arm("late")
+        call(client, "once-quota", key)
+        return fault.struck.wait(1) and until(lambda: reports(key), "the client stops waiting") and fault.release() and key
+
+    key = until(struck, "the request is decided")
+    client.do("close")
+    assert reports(key) == 1
+
+
 def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, relays, nodes):
     key, relays.is_down = opened(client, relays), True
     call(client, "once-bill", key)

@@ -164,7 +164,8 @@ class Backlog {
       this.#add(Object.assign(job, {isGuess: true, size: JOB_BYTES + key.length}), now);
     }
     for (const call of attempt.calls) {
-      if (Array.isArray(answer) || call.copies === 0) this.#add(call, call.dueAfter(now));
+      // A second report would add to a plain quota's error.
+      if (call.copies === 0 || call.words(now)[0] === 'BRIGADE.SETTLE') this.#add(call, call.dueAfter(now));
     }
   }
 

@@ -116,7 +116,7 @@ class Backlog:
             words = ["BRIGADE.SETTLE", "SLOT", attempt.name, part.limit, part.key]
             self._add(Job(now, words, JOB_BYTES + len(part.key), is_guess=True), now)
         for call in attempt.calls:
-            if isinstance(answer, list) or not call.copies:
+            if not call.copies or call.words(now)[:1] == ["BRIGADE.SETTLE"]:  # a second report would add to a plain quota's error
                 self._add(call, call.due_after(now))
 
     def hold(self, name: str, now: float) -> None:

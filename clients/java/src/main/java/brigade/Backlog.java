@@ -55,7 +55,9 @@ final class Backlog {
             attempt.parts().forEach(part ->
                     settle(List.of("BRIGADE.SETTLE", "SLOT", attempt.name(), Words.of(part.limit()), Words.key(part.key())), now));
         }
-        attempt.calls().stream().filter(call -> answer instanceof List || !call.mayHaveArrived()).forEach(call -> add(call, now));
+        // A second report would add to a plain quota's error.
+        attempt.calls().stream().filter(call -> !call.mayHaveArrived() || call.words(now).indexOf("BRIGADE.SETTLE") == 0)
+                .forEach(call -> add(call, now));
     }
 
     /** The call runs until {@link #end}. */
