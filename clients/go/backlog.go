@@ -298,6 +298,7 @@ func (b *backlog) makeRoom(now time.Time) {
 
 func (b *backlog) drop(j *job, why string, now time.Time) {
 	b.remove(j)
+	j.isHeld = false // end will not find it, and its late answer may bring it back
 	_, hasNoQuota := b.noQuota[j.limit]
 	if words := j.words(now); words != nil && !j.isGuess && !(words[0] == reporting && hasNoQuota) {
 		b.dropped = append(b.dropped, why)

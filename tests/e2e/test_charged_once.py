@@ -206,6 +206,20 @@ def test_a_late_answer_does_not_repeat_a_report(client, relays):
     assert reports(key) == 1
 
 
+def test_a_slot_is_freed_whose_answer_comes_long_after_its_call(client, relays, nodes):
+    relays.rejects_call = True  # so the call has nothing to report
+
+    def struck():
+        client.do("open", nodes=relays.addresses[:1], timeout_ms=IMPATIENT_MS)
+        until(lambda: call(client, "once-slow", next(KEYS))["decided"], "the client knows the node's release")
+        fault, key = relays.arm("late"), next(KEYS)
+        client.do("call", limit="once-slots", key=key, cost=COST, seconds=2.5)  # longer than a report waits for the answer
+        return fault.release() and key
+
+    key = until(struck, "the request is decided")
+    until(lambda: left(nodes[0], "once-slots", key) == BURST - COST, "the slot is free")
+
+
 def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, relays, nodes):
     key, relays.is_down = opened(client, relays), True
     call(client, "once-bill", key)

@@ -293,6 +293,7 @@ class Backlog {
    */
   #drop(job, why, now) {
     this.#remove(job);
+    job.isHeld = false; // end() will not find it, and its late answer may bring it back
     const [command] = job.words(now);
     if (command && !job.isGuess && !(command === 'BRIGADE.USED' && this.#noQuota.has(job.limit))) this.dropped.push(why);
   }

@@ -205,6 +205,8 @@ class Backlog:
 
     def _drop(self, job: Job, why: str, now: float) -> None:
         self._remove(job)
+        if isinstance(job, _Call):
+            job.is_held = False  # end() will not find it, and its late answer may bring it back
         words = job.words(now)
         if words and not job.is_guess and not (words[0] == "BRIGADE.USED" and job.limit in self._no_quota):
             self.dropped.append(why)

@@ -164,6 +164,7 @@ final class Backlog {
 
     private void drop(Job job, String why, long now) {
         remove(job);
+        job.end(null, Outcome.IGNORE, now); // end() will not find it, and its late answer may bring it back
         List<String> words = job.words(now);
         if (!words.isEmpty() && !job.isGuess() && !isOfNoQuota(job, words)) {
             dropped.add(why);
