@@ -339,7 +339,7 @@ func (c *Client) askOwner(ctx context.Context, asked *command) (*node, []any, []
 		c.warning.say(false, "no node decided, so calls are %s: %s", fate, troubles(c.nodes))
 	}
 	served := answer == nil && c.serves(asked) && (err == nil || err == ctx.Err() && asked.parts[0].charge)
-	if served && err == nil && asked.attempts == nil {
+	if served && asked.attempts == nil {
 		asked.attempts = []*attempt{c.unsentAttempt(asked.parts, now)}
 	}
 	return node, answer, c.giveUp(asked.attempts, served), err

@@ -46,6 +46,8 @@ class Relays:
         self.commands: list[bytes] = []  # all that clients have sent
         self.settles = threading.Event()  # while it is clear, settlements are held
         self.settles.set()
+        self.greets = threading.Event()  # while it is clear, PINGs are held
+        self.greets.set()
         self.is_down = False  # connections are closed at their next command
         self.rejects_call = self.rejects_slot = self.rejects_several = False  # as a node of an earlier release does
         self.leader = b""  # the id of a node that all routes name as the leader of every shard; empty: they are true
@@ -78,6 +80,8 @@ class Relays:
                 self.commands.append(command)
                 if b"BRIGADE.SETTLE" in command:
                     self.settles.wait(PATIENCE)
+                if b"PING" in command:
+                    self.greets.wait(PATIENCE)
                 if self.rejects_call and b"\r\nCALL\r\n" in command:
                     client.sendall(b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
                     continue

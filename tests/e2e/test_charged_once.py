@@ -293,6 +293,15 @@ def test_a_cancelled_call_leaves_the_queue(client, nodes):
     until(lambda: left(nodes[0], "once-waits", key) == 1, "the slot is free")
 
 
+@pytest.mark.parametrize("client", CANCELLING, indirect=True)
+def test_a_charge_that_is_cancelled_before_it_is_sent_is_reported(client, relays, nodes):
+    key = opened(client, relays)
+    relays.greets.clear()
+    assert client.do("cancel", after_ms=IMPATIENT_MS, limit="once-bill", key=key, cost=COST, charge=True)["cancelled"]
+    relays.greets.set()
+    until(lambda: left(nodes[0], "once-bill", key) == BURST - COST, "the charge is billed")
+
+
 def knows_the_spread_limit(client, relays, limit, timeout_ms):
     """Opens a client whose last decision came from a node's share."""
     def has_share():

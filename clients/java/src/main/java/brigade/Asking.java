@@ -214,16 +214,17 @@ final class Asking<T> {
     private void finish(Node node, Object answer) {
         List<Request> parts = command.effect().parts();
         boolean isCharge = !parts.isEmpty() && parts.get(0).charge();
-        if (answer == null && result.isDone()) {
-            giveUp(isCharge);
+        boolean isCancelled = answer == null && result.isDone();
+        boolean served = isCancelled ? isCharge : answer == null && cluster.serves(parts);
+        if (served && undecided == null) {
+            undecided = cluster.unsent(parts, begun);
+        }
+        if (isCancelled) {
+            giveUp(served);
             return;
         }
         if (answer == null && !command.target().limit().isEmpty()) {
             cluster.warnOfUndecided();
-        }
-        boolean served = answer == null && cluster.serves(parts);
-        if (served && undecided == null) {
-            undecided = cluster.unsent(parts, begun);
         }
         Attempt last = answer != null || served ? undecided : null;
         T value = command.read().apply(node, answer != null ? answer : giveUp(served));
