@@ -79,10 +79,11 @@ final class Connection {
             return answer;
         }
 
+        /** Does nothing once the request has ended: an undecided call may be served. */
         void cancel() {
-            isCancelled = true;
             Silence silence = stopWaiting(this);
             if (silence != null) {
+                isCancelled = true;
                 tell(silence);
                 Background.after(UNDER_WAY, () -> giveUp(this));
             }
