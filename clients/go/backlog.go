@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"sort"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -241,7 +240,7 @@ func (b *backlog) answered(j *job, answer any, now time.Time) bool {
 	case !j.isUnderWay || b.find(j.name) == nil: // its late answer has come meanwhile, or it was dropped
 	case !isFinal:
 		b.add(j, now.Add(repeated))
-	case code == "" || code == "CONFLICT" || strings.HasPrefix(string(wrong), "ERR unknown command"): // an earlier release takes no reports
+	case code == "" || code == "CONFLICT":
 		b.remove(j)
 	default:
 		b.drop(j, string(wrong), now)

@@ -78,7 +78,7 @@ func (c *courier) drain() {
 func (c *courier) work(ends time.Time, longestPause time.Duration) {
 	nodes, at, pause := c.client.nodes, 0, pauseMin
 	for i, n := range nodes {
-		if best := nodes[at]; n.failed().Before(best.failed()) || n.failed().Equal(best.failed()) && best.isOld() {
+		if best := nodes[at]; n.failed().Before(best.failed()) || n.failed().Equal(best.failed()) && !best.takesNames() {
 			at = i
 		}
 	}

@@ -83,7 +83,8 @@ class Relays:
                 if b"PING" in command:
                     self.greets.wait(PATIENCE)
                 if self.rejects_call and b"\r\nCALL\r\n" in command:
-                    client.sendall(b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
+                    client.sendall(b"-ERR unknown command 'BRIGADE.USED'\r\n" if b"BRIGADE.USED" in command
+                                   else b"-ERR unknown option 'CALL'; expected BRIGADE.ACQUIRE limit\r\n")
                     continue
                 fault, decisions = None, []
                 if any(word in command for word in CHARGING):

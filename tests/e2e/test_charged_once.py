@@ -220,6 +220,13 @@ def test_a_slot_is_freed_whose_answer_comes_long_after_its_call(client, relays, 
     until(lambda: left(nodes[0], "once-slots", key) == BURST - COST, "the slot is free")
 
 
+def test_a_report_that_an_earlier_release_rejects_is_counted(client, relays):
+    key, relays.is_down = opened(client, relays), True
+    call(client, "once-bill", key)
+    relays.rejects_call, relays.is_down = True, False
+    until(lambda: client.do("counts")["unsettled"] == 1, "the report is dropped")
+
+
 def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, relays, nodes):
     key, relays.is_down = opened(client, relays), True
     call(client, "once-bill", key)

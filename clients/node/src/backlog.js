@@ -240,7 +240,6 @@ class Backlog {
     if (job.due === Infinity && this.#jobs.has(job.name)) { // otherwise its late answer has come meanwhile, or it was dropped
       if (!isFinal) this.#add(job, now + REPEATED_MS);
       else if (['', 'CONFLICT'].includes(code)) this.#remove(job);
-      else if (text.startsWith('ERR unknown command')) this.#remove(job); // an earlier release takes no reports
       else this.#drop(job, text, now);
     }
     return isFinal;

@@ -67,7 +67,7 @@ class Courier {
   /** @param {number} ends only a drain keeps the program alive between batches */
   async #work(ends) {
     const {nodes} = this.#client;
-    let [node] = [...nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.oldUntil - b.oldUntil);
+    let [node] = [...nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.unnamedUntil - b.unnamedUntil);
     let pause = PAUSE_MS;
     while (!this.#backlog.isEmpty && performance.now() < ends) {
       const jobs = this.change((backlog, now) => backlog.due(now, BATCH));

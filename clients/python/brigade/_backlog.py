@@ -171,7 +171,7 @@ class Backlog:
         if job.due == math.inf and job.name in self._jobs:  # otherwise its late answer has come meanwhile, or it was dropped
             if not is_final:
                 self._add(job, now + REPEATED)
-            elif code in (None, "CONFLICT") or str(answer).startswith("ERR unknown command"):  # an earlier release takes no reports
+            elif code in (None, "CONFLICT"):
                 self._remove(job)
             else:
                 self._drop(job, str(answer), now)

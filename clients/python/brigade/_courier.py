@@ -70,7 +70,7 @@ class Courier:
                 _working.discard(self)
 
     def _work(self, ends: float, pause_max: float) -> None:
-        node = min(self._nodes, key=lambda node: (node.failed_until, node.old_until))
+        node = min(self._nodes, key=lambda node: (node.failed_until, node.unnamed_until))
         pause = PAUSE
         while self._backlog and time.monotonic() < ends:
             with self.backlog() as backlog:

@@ -119,7 +119,7 @@ final class Backlog {
         }
         if (!isFinal) {
             add(job, now + REPEATED);
-        } else if (code.isEmpty() || code.equals("CONFLICT") || text.startsWith("ERR unknown command")) { // an earlier release takes no reports
+        } else if (code.isEmpty() || code.equals("CONFLICT")) {
             remove(job);
         } else {
             drop(job, text, now);

@@ -95,7 +95,7 @@ final class Courier {
     }
 
     private void work(long ends, long pauseMax) {
-        Node node = Collections.min(nodes, Comparator.comparingLong(Node::failedUntil).thenComparing(Node::isOld));
+        Node node = Collections.min(nodes, Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.takesNames()));
         long pause = PAUSE;
         while (!with(false, Backlog::isEmpty) && now() < ends) {
             List<Job> jobs = with(false, lent -> lent.due(now(), BATCH));
