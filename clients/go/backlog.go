@@ -122,6 +122,7 @@ func (j *job) words(now time.Time) []string {
 }
 
 type backlog struct {
+	limits  *limits
 	order   list.List // of *job
 	byName  map[string]*list.Element
 	bytes   int
@@ -129,8 +130,8 @@ type backlog struct {
 	dropped []string             // why jobs were given up, for the caller to count and log
 }
 
-func newBacklog() *backlog {
-	return &backlog{byName: map[string]*list.Element{}, noQuota: map[string]time.Time{}}
+func newBacklog(known *limits) *backlog {
+	return &backlog{limits: known, byName: map[string]*list.Element{}, noQuota: map[string]time.Time{}}
 }
 
 func (b *backlog) settle(words []string, now time.Time) {
@@ -277,7 +278,7 @@ func (b *backlog) add(j *job, due time.Time) {
 	}
 }
 
-// makeRoom drops a tenth: first of limits without a quota, then the oldest of the limit that has most.
+// makeRoom drops a tenth: first of limits without a quota, last of strict ones and settlements, else of the limit that has most.
 func (b *backlog) makeRoom(now time.Time) {
 	var jobs []*job
 	ranks := map[string]int{}
@@ -285,6 +286,11 @@ func (b *backlog) makeRoom(now time.Time) {
 		j := at.Value.(*job)
 		jobs = append(jobs, j)
 		ranks[j.limit] += j.size
+	}
+	for limit := range ranks {
+		if limit == "" || b.limits.of(limit).source == "strict" {
+			ranks[limit] -= 2 * bytesMax
+		}
 	}
 	for limit := range b.noQuota {
 		ranks[limit] = 2 * bytesMax

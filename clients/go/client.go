@@ -116,7 +116,7 @@ func NewClient(nodes string, options Options) (*Client, error) {
 		options.TimeoutMs = 80
 	}
 	c := &Client{options: options}
-	c.courier.client, c.courier.backlog = c, newBacklog()
+	c.courier.client, c.courier.backlog = c, newBacklog(&c.limits)
 	for _, address := range strings.Split(nodes, ",") {
 		node, err := newNode(address)
 		if err != nil {

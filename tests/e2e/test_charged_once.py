@@ -236,6 +236,18 @@ def test_a_flood_of_one_limit_does_not_crowd_out_the_reports_of_another(client, 
     until(lambda: left(nodes[0], "once-bill", key) == BURST - COST, "the call is billed")
 
 
+def test_a_full_backlog_keeps_the_reports_of_a_strict_limit(client, relays, nodes):
+    key = opened(client, relays)
+    assert call(client, "once-bill", key)["decided"]
+    relays.is_down = True
+    call(client, "once-bill", key)
+    for limit, calls in (("once-bill", 300), ("once-slow", 270)):  # together more than the backlog holds
+        client.do("each", limit=limit, keys=["k" * 60_000] * calls)
+    assert client.do("counts")["unsettled"] > 0
+    relays.is_down = False
+    until(lambda: left(nodes[0], "once-bill", key) == BURST - 2 * COST, "the oldest call is billed")
+
+
 @pytest.mark.parametrize("name", DRIVERS)
 def test_a_program_that_ends_reports_its_calls(drivers, relays, nodes, name):
     if name not in drivers:

@@ -126,6 +126,12 @@ class Backlog {
   #noQuota = new Map();
   /** @type {string[]} why jobs were given up, for the caller to count and log */
   dropped = [];
+  #limits;
+
+  /** @param {import('./limits').Limits} limits */
+  constructor(limits) {
+    this.#limits = limits;
+  }
 
   get isEmpty() {
     return this.#jobs.size === 0;
@@ -272,12 +278,13 @@ class Backlog {
   }
 
   /**
-   * Drops a tenth: first of limits without a quota, then the oldest of the limit that has most.
+   * Drops a tenth: first of limits without a quota, last of strict ones and settlements, else of the limit that has most.
    * @param {number} now
    */
   #makeRoom(now) {
     const sizes = new Map();
     for (const {limit, size} of this.#jobs.values()) sizes.set(limit, (sizes.get(limit) ?? 0) + size);
+    for (const [limit, size] of sizes) if (limit === '' || this.#limits.isStrict(limit)) sizes.set(limit, size - 2 * BYTES_MAX);
     const rank = (/** @type {Job} */ {limit}) => (this.#noQuota.has(limit) ? 2 * BYTES_MAX : sizes.get(limit));
     for (const job of [...this.#jobs.values()].sort((a, b) => rank(b) - rank(a))) {
       if (this.#bytes <= 0.9 * BYTES_MAX) return;

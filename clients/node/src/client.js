@@ -32,7 +32,7 @@ class Client {
   #routes; // undefined: every request goes to the first node that works
   #reason; // the words that ask for the reason of a refusal, if any
   #limits = new Limits();
-  #courier = new Courier(this);
+  #courier = new Courier(this, this.#limits);
   #warning = new RareWarning();
   #toldOfCost = false;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL

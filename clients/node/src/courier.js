@@ -21,13 +21,17 @@ const drainAll = () => working.forEach((courier) => courier.drain());
 
 class Courier {
   #client;
-  #backlog = new Backlog();
+  #backlog;
   #warning = new RareWarning();
   /** @type {Set<Connection>} */
   #connections = new Set();
 
-  /** @param {{nodes: Node[], connecting: any, counts: {unsettled: number}}} client */
-  constructor(client) {
+  /**
+   * @param {{nodes: Node[], connecting: any, counts: {unsettled: number}}} client
+   * @param {import('./limits').Limits} limits
+   */
+  constructor(client, limits) {
+    this.#backlog = new Backlog(limits);
     this.#client = client;
   }
 

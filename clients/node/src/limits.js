@@ -28,6 +28,11 @@ class Limits {
   }
 
   /** @param {string} name */
+  isStrict(name) {
+    return this.#known.get(name)?.source === 'strict';
+  }
+
+  /** @param {string} name */
   mayHaveSlots(name) {
     return !this.#known.get(name)?.withoutSlots && !this.isSpread(name);
   }

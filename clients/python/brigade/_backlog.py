@@ -8,6 +8,7 @@ import typing
 from collections.abc import Sequence
 
 from ._costs import cost_word
+from ._limits import Limits
 from ._requests import Part, Silence
 from ._resp import Failure
 
@@ -90,7 +91,8 @@ class _Call(Job):
 class Backlog:
     """`dropped` collects why jobs were given up, for the caller to count and log."""
 
-    def __init__(self) -> None:
+    def __init__(self, limits: Limits) -> None:
+        self._limits = limits
         self._jobs: dict[str, Job] = {}
         self._bytes = 0
         self._no_quota: dict[object, float] = {}  # when each limit last said so
@@ -194,11 +196,13 @@ class Backlog:
             self._make_room(due)
 
     def _make_room(self, now: float) -> None:
-        """Drops a tenth: first of limits without a quota, then the oldest of the limit that has most."""
+        """Drops a tenth: first of limits without a quota, last of strict ones and settlements, else of the limit that has most."""
         sizes: collections.Counter[object] = collections.Counter()
         for job in self._jobs.values():
             sizes[job.limit] += job.size
-        for job in sorted(self._jobs.values(), key=lambda job: (job.limit not in self._no_quota, -sizes[job.limit])):
+        ranks = {limit: (limit not in self._no_quota, limit is None or self._limits.is_strict(limit), -size)
+                 for limit, size in sizes.items()}
+        for job in sorted(self._jobs.values(), key=lambda job: ranks[job.limit]):
             if self._bytes <= 0.9 * BYTES_MAX:
                 return
             self._drop(job, "the backlog is full", now)

@@ -10,7 +10,7 @@ import threading
 import time
 import typing
 
-from ._backlog import UNSENT, Attempt
+from ._backlog import UNSENT, Attempt, Backlog
 from ._costs import cost_word, whole_word
 from ._courier import Courier
 from ._keys import key_bytes
@@ -210,7 +210,7 @@ class BaseClient:
         return Counts(**self._counts)
 
     def _new_courier(self):
-        return Courier(self._nodes, self._token, self._tls, functools.partial(self._count, "unsettled"))
+        return Courier(self._nodes, self._token, self._tls, Backlog(self._limits), functools.partial(self._count, "unsettled"))
 
     def _own_courier(self):
         if self._courier.process != os.getpid():  # the parent goes on with its backlog

@@ -26,11 +26,12 @@ _working: set["Courier"] = set()
 
 
 class Courier:
-    def __init__(self, nodes: Sequence[Any], token: str | None, tls: ssl.SSLContext | None, count: Callable[[int], int]) -> None:
+    def __init__(self, nodes: Sequence[Any], token: str | None, tls: ssl.SSLContext | None, backlog: Backlog,
+                 count: Callable[[int], int]) -> None:
         """`count` is given a number of dropped jobs, and returns their total."""
         self._nodes, self._token, self._tls, self._count = nodes, token, tls, count
         self.process = os.getpid()
-        self._backlog, self._lock = Backlog(), threading.RLock()  # the collector may end a call in any thread
+        self._backlog, self._lock = backlog, threading.RLock()  # the collector may end a call in any thread
         self._warning = RareWarning()
 
     @contextlib.contextmanager

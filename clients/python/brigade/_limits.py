@@ -22,5 +22,8 @@ class Limits:
     def is_spread(self, limit: object) -> bool:
         return self._sources.get(limit) == "local"
 
+    def is_strict(self, limit: object) -> bool:
+        return self._sources.get(limit) == "strict"
+
     def may_have_slots(self, limit: object) -> bool:
         return not self._without_slots.get(limit) and not self.is_spread(limit)

@@ -25,7 +25,12 @@ final class Backlog {
     private final Map<String, Job> jobs = new LinkedHashMap<>();
     private final Map<String, Long> noQuota = new HashMap<>(); // when each limit last said so
     private final List<String> dropped = new ArrayList<>();
+    private final Limits limits;
     private int bytes;
+
+    Backlog(Limits limits) {
+        this.limits = limits;
+    }
 
     boolean isEmpty() {
         return jobs.isEmpty();
@@ -150,10 +155,11 @@ final class Backlog {
         }
     }
 
-    /** Drops a tenth: first of limits without a quota, then the oldest of the limit that has most. */
+    /** Drops a tenth: first of limits without a quota, last of strict ones and settlements, else of the limit that has most. */
     private void makeRoom(long now) {
         Map<String, Integer> ranks = new HashMap<>();
         jobs.values().forEach(job -> ranks.merge(job.limit(), job.size(), Integer::sum));
+        ranks.replaceAll((limit, size) -> limit.isEmpty() || limits.isStrict(limit) ? size - 2 * BYTES_MAX : size);
         noQuota.keySet().forEach(limit -> ranks.put(limit, Integer.MAX_VALUE));
         for (Job job : jobs.values().stream().sorted(Comparator.comparingInt(one -> -ranks.get(one.limit()))).toList()) {
             if (bytes > BYTES_MAX / 10 * 9) {

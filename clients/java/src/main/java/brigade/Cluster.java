@@ -42,7 +42,7 @@ final class Cluster {
                 nodes.add(new Node(address.strip(), true, options));
             }
         }
-        courier = new Courier(nodes, options, unsettled);
+        courier = new Courier(nodes, options, new Backlog(limits), unsettled);
     }
 
     Options options() {

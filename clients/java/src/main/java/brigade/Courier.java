@@ -26,11 +26,12 @@ final class Courier {
     private final List<Node> nodes;
     private final Options options;
     private final AtomicLong unsettled;
-    private final Backlog backlog = new Backlog();
+    private final Backlog backlog;
     private final RareWarning warning = new RareWarning();
     private boolean works;
 
-    Courier(List<Node> nodes, Options options, AtomicLong unsettled) {
+    Courier(List<Node> nodes, Options options, Backlog backlog, AtomicLong unsettled) {
+        this.backlog = backlog;
         this.nodes = nodes;
         this.options = options;
         this.unsettled = unsettled;

@@ -8,34 +8,38 @@ final class Limits {
     /** CL.THROTTLE makes a limit of every set of numbers. Beyond this many, all are forgotten. */
     static final int KNOWN_MAX = 4096;
 
-    private record Facts(boolean isSpread, boolean lacksSlots) {
+    private record Facts(String source, boolean lacksSlots) {
     }
 
-    private static final Facts UNKNOWN = new Facts(false, false);
+    private static final Facts UNKNOWN = new Facts("", false);
     private final Map<String, Facts> known = new ConcurrentHashMap<>();
 
     boolean isSpread(String limit) {
-        return known.getOrDefault(limit, UNKNOWN).isSpread();
+        return known.getOrDefault(limit, UNKNOWN).source().equals("local");
+    }
+
+    boolean isStrict(String limit) {
+        return known.getOrDefault(limit, UNKNOWN).source().equals("strict");
     }
 
     boolean mayHaveSlots(String limit) {
         Facts facts = known.getOrDefault(limit, UNKNOWN);
-        return !facts.isSpread() && !facts.lacksSlots();
+        return !facts.source().equals("local") && !facts.lacksSlots();
     }
 
     /** {@code showsSlot}: an admission of this request has a reservation only if it took a slot. */
     void note(String limit, Decision decision, boolean showsSlot) {
         Facts before = known.getOrDefault(limit, UNKNOWN);
-        boolean isSpread = switch (decision.source()) {
-            case "borrowed", "shadow" -> before.isSpread(); // these do not tell the limit's kind
-            default -> decision.source().equals("local");
+        String source = switch (decision.source()) {
+            case "borrowed", "shadow" -> before.source(); // these do not tell the limit's kind
+            default -> decision.source();
         };
         boolean lacksSlots = showsSlot && decision.admitted() ? decision.reservation() == null : before.lacksSlots();
-        if (isSpread != before.isSpread() || lacksSlots != before.lacksSlots()) {
+        if (!source.equals(before.source()) || lacksSlots != before.lacksSlots()) {
             if (known.size() >= KNOWN_MAX) {
                 known.clear();
             }
-            known.put(limit, new Facts(isSpread, lacksSlots));
+            known.put(limit, new Facts(source, lacksSlots));
         }
     }
 }
