@@ -76,7 +76,7 @@ func (c *courier) drain() {
 }
 
 func (c *courier) work(ends time.Time, longestPause time.Duration) {
-	nodes, at, pause := c.client.nodes, 0, pauseMin
+	nodes, at, failures, pause := c.client.nodes, 0, 0, pauseMin
 	for i, n := range nodes {
 		if best := nodes[at]; n.failed().Before(best.failed()) || n.failed().Equal(best.failed()) && !best.takesNames() {
 			at = i
@@ -89,14 +89,18 @@ func (c *courier) work(ends time.Time, longestPause time.Duration) {
 		}
 		done := 0
 		if len(jobs) > 0 {
-			if done = c.deliver(nodes[at], jobs, ends); done > 0 {
+			opens := opening
+			if failures+1 < len(nodes) { // a silent node must not hold up the others
+				opens = time.Duration(nodes[at].openingTook.Load())
+			}
+			if done = c.deliver(nodes[at], jobs, opens+greeting, ends); done > 0 {
 				pause = pauseMin
 			} else if pause *= 2; pause > longestPause {
 				pause = longestPause
 			}
 		}
 		if done < len(jobs) {
-			at = (at + 1) % len(nodes)
+			at, failures = (at+1)%len(nodes), failures+1
 		}
 		if done < batchMax && c.change(func(*backlog, time.Time) {}) {
 			time.Sleep(pause)
@@ -105,7 +109,7 @@ func (c *courier) work(ends time.Time, longestPause time.Duration) {
 }
 
 // deliver returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED.
-func (c *courier) deliver(n *node, jobs []*job, ends time.Time) (done int) {
+func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time.Time) (done int) {
 	begun := time.Now()
 	within := func(span time.Duration) time.Duration {
 		if span -= time.Since(begun); span > time.Until(ends) {
@@ -116,9 +120,9 @@ func (c *courier) deliver(n *node, jobs []*job, ends time.Time) (done int) {
 		}
 		return span
 	}
-	connection := open(n, c.client.options, greeting)
+	connection := open(n, c.client.options, greeted)
 	defer connection.close(nil)
-	if connection.ping(context.Background(), within(greeting)) != "PONG" {
+	if connection.ping(context.Background(), within(greeted)) != "PONG" {
 		return 0
 	}
 	sent := make([]*request, len(jobs))
@@ -130,7 +134,7 @@ func (c *courier) deliver(n *node, jobs []*job, ends time.Time) (done int) {
 	}
 	for i, j := range jobs {
 		if sent[i] != nil {
-			answer := connection.await(context.Background(), sent[i], within(answering))
+			answer := connection.await(context.Background(), sent[i], within(greeted+answering))
 			c.change(func(b *backlog, now time.Time) {
 				if b.answered(j, answer, now) {
 					done++

@@ -15,7 +15,7 @@ from held_service import would_admit
 from language_drivers import DRIVERS
 from nodes import BRIGADE, HOST, PATIENCE, cluster, free_ports, until
 
-LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}]"
+LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}, {name: bill, per: key, mode: strict, window: year, burst: 1}]"
 CALL = {"limit": "open", "key": "alice"}
 TIMEOUT_MS = 400
 IDLE = 1.1  # seconds after which a client doubts a connection
@@ -126,6 +126,13 @@ def test_a_connection_goes_on_opening_for_later_calls(client, node, keys, token)
     gateway = Gateway(node.redis, delay=3 * TIMEOUT_MS / 1000)
     client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), token=token)
     until(lambda: client.do("acquire", **CALL)["decided"], "a call is decided")
+
+
+def test_a_report_gets_through_a_connection_that_is_slow_to_open(client, node, keys):
+    client.do("open", nodes=Gateway(node.redis, delay=1.5).address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"))
+    until(lambda: would_admit(node, limit="bill", key=client.name), "the quota is served")
+    assert not client.do("acquire", limit="bill", key=client.name)["decided"]
+    until(lambda: not would_admit(node, limit="bill", key=client.name), "the call is billed")
 
 
 @pytest.mark.parametrize("addresses", [1, 3])

@@ -272,4 +272,4 @@ class Node {
   }
 }
 
-module.exports = {Connection, LEFT, Node, OLD_NODE_MS, SETTLING_MS};
+module.exports = {Connection, LEFT, Node, OLD_NODE_MS, OPENING_MS, SETTLING_MS};

@@ -2,7 +2,7 @@
 // Takes a client's backlog to the nodes, on connections of its own, so that no decision waits behind it.
 const {setTimeout: sleep} = require('node:timers/promises');
 const {Backlog} = require('./backlog');
-const {Connection} = require('./connection');
+const {Connection, OPENING_MS} = require('./connection');
 const {encode} = require('./resp');
 const {RareWarning} = require('./warnings');
 
@@ -73,10 +73,15 @@ class Courier {
     const {nodes} = this.#client;
     let [node] = [...nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.unnamedUntil - b.unnamedUntil);
     let pause = PAUSE_MS;
+    let failures = 0;
     while (!this.#backlog.isEmpty && performance.now() < ends) {
       const jobs = this.change((backlog, now) => backlog.due(now, BATCH));
-      const done = jobs.length > 0 ? await this.#deliver(node, jobs, ends) : 0;
-      if (done < jobs.length) node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
+      const opening = failures + 1 >= nodes.length ? OPENING_MS : node.openingMs; // a silent node must not hold up the others
+      const done = jobs.length > 0 ? await this.#deliver(node, jobs, opening + GREETING_MS, ends) : 0;
+      if (done < jobs.length) {
+        failures++;
+        node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
+      }
       if (jobs.length > 0) pause = done > 0 || ends < Infinity ? PAUSE_MS : Math.min(2 * pause, PAUSE_MAX_MS);
       if (!this.#backlog.isEmpty && done < BATCH) await sleep(pause, undefined, {ref: ends < Infinity});
     }
@@ -86,13 +91,14 @@ class Courier {
    * Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED.
    * @param {Node} node
    * @param {import('./backlog').Job[]} jobs
+   * @param {number} greetedMs
    * @param {number} ends
    */
-  async #deliver(node, jobs, ends) {
+  async #deliver(node, jobs, greetedMs, ends) {
     const within = (/** @type {number} */ ms) => Math.min(ms, ends - performance.now());
-    const connection = new Connection(node, this.#client.connecting, within(GREETING_MS));
+    const connection = new Connection(node, this.#client.connecting, within(greetedMs));
     this.#connections.add(connection);
-    const taken = await connection.ping(within(GREETING_MS)) === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
+    const taken = await connection.ping(within(greetedMs)) === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
     const done = await Promise.all(taken.map(async ({job, words}) => {
       const answer = await connection.ask(encode(words), within(ANSWERING_MS));
       return this.change((backlog, now) => backlog.answered(job, answer, now));

@@ -12,7 +12,7 @@ from typing import Any
 
 from ._backlog import Backlog, Job
 from ._connection import Clock, Connection
-from ._requests import Silence
+from ._requests import OPENING, Silence
 from ._resp import Failure, encode
 from ._warnings import RareWarning
 
@@ -72,24 +72,26 @@ class Courier:
 
     def _work(self, ends: float, pause_max: float) -> None:
         node = min(self._nodes, key=lambda node: (node.failed_until, node.unnamed_until))
-        pause = PAUSE
+        pause, failures = PAUSE, 0
         while self._backlog and time.monotonic() < ends:
             with self.backlog() as backlog:
                 jobs = backlog.due(time.monotonic(), BATCH)
-            done = self._deliver(node, jobs, ends) if jobs else 0
+            opening = OPENING if failures + 1 >= len(self._nodes) else node.opening_took  # a silent node must not hold up the others
+            done = self._deliver(node, jobs, opening + GREETING, ends) if jobs else 0
             if done < len(jobs):
+                failures += 1
                 node = self._nodes[(self._nodes.index(node) + 1) % len(self._nodes)]
             if jobs:
                 pause = PAUSE if done else min(2 * pause, pause_max)
             if self._backlog and done < BATCH:
                 time.sleep(pause)
 
-    def _deliver(self, node: Any, jobs: list[Job], ends: float) -> int:
+    def _deliver(self, node: Any, jobs: list[Job], greeted: float, ends: float) -> int:
         """Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED."""
         taken: list[tuple[Job, list[object]]] = []
         answers: list[object] = []
         clock, left = Clock(), ends - time.monotonic()
-        greeted, answered = min(left, GREETING), min(left, ANSWERING)
+        greeted, answered = min(left, greeted), min(left, ANSWERING)
         with contextlib.suppress(OSError), contextlib.closing(Connection(node.host, node.port, self._tls)) as connection:
             greeting = [["AUTH", self._token], ["PING"]] if self._token else [["PING"]]
             connection.open(clock, greeted)

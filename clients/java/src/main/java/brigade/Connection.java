@@ -24,13 +24,13 @@ final class Connection {
     static final int BUFFERED = 8192;
     /** A timer that fires later than this shows that the program itself was held up. */
     static final long LATE = 10 * MILLISECOND;
+    /** A connection goes on opening for so long, for later calls. */
+    static final long OPENING = 5 * SECOND;
 
     // How long the answer to a cancelled request may take before the connection is given up.
     private static final long UNDER_WAY = 20 * MILLISECOND;
     // For so long after an answer, a request is sent without a PING first.
     private static final long TRUSTED = SECOND;
-    // A connection goes on opening for so long, for later calls.
-    private static final long OPENING = 5 * SECOND;
     // A late answer is awaited for as long as a reservation can be settled.
     private static final long LISTENING = 600 * SECOND;
 

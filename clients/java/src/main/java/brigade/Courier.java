@@ -98,10 +98,14 @@ final class Courier {
     private void work(long ends, long pauseMax) {
         Node node = Collections.min(nodes, Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.takesNames()));
         long pause = PAUSE;
+        long failures = 0;
         while (!with(false, Backlog::isEmpty) && now() < ends) {
             List<Job> jobs = with(false, lent -> lent.due(now(), BATCH));
-            int done = jobs.isEmpty() ? 0 : deliver(node, jobs, ends);
+            // A silent node must not hold up the others.
+            long opening = failures + 1 >= nodes.size() ? Connection.OPENING : node.openingTook();
+            int done = jobs.isEmpty() ? 0 : deliver(node, jobs, opening + GREETING, ends);
             if (done < jobs.size()) {
+                failures++;
                 node = nodes.get((nodes.indexOf(node) + 1) % nodes.size());
             }
             if (!jobs.isEmpty()) {
@@ -114,8 +118,8 @@ final class Courier {
     }
 
     /** Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED. */
-    private int deliver(Node node, List<Job> jobs, long ends) {
-        long greeting = Math.max(0, Math.min(GREETING, ends - now()));
+    private int deliver(Node node, List<Job> jobs, long greeted, long ends) {
+        long greeting = Math.max(0, Math.min(greeted, ends - now()));
         Connection connection = Connection.open(node, options, greeting);
         Map<Job, CompletableFuture<Object>> answers = new LinkedHashMap<>();
         if ("PONG".equals(connection.send(List.of("PING"), null).within(greeting).join())) {

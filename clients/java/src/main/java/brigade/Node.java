@@ -71,6 +71,10 @@ final class Node {
         failedUntil = failed ? now() + LEFT_ALONE : 0;
     }
 
+    long openingTook() {
+        return openingTook;
+    }
+
     void setOpeningTook(long value) {
         openingTook = value;
     }
