@@ -16,6 +16,7 @@ const (
 	pauseMax       = 2 * time.Second
 	draining       = 3 * time.Second // that closing may take
 	saidAgainAfter = time.Minute
+	refusedToOpen  = -1
 )
 
 // rareWarning logs a trouble that may come with every request.
@@ -49,7 +50,7 @@ func (c *courier) change(change func(b *backlog, now time.Time)) bool {
 	if hasJobs && !c.works {
 		c.works = true
 		go func() {
-			c.work(time.Now().Add(kept), pauseMax)
+			c.work(time.Now().Add(kept), false)
 			c.change(func(*backlog, time.Time) { c.works = false }) // it starts another for what is left
 		}()
 	}
@@ -67,7 +68,7 @@ func (c *courier) count(closing bool) {
 // drain counts calls that still run at their estimate.
 func (c *courier) drain() {
 	if c.change((*backlog).endAll) {
-		c.work(time.Now().Add(draining), pauseMin)
+		c.work(time.Now().Add(draining), true)
 		c.change(func(b *backlog, now time.Time) {
 			b.dropAll(now)
 			c.count(true)
@@ -75,8 +76,8 @@ func (c *courier) drain() {
 	}
 }
 
-func (c *courier) work(ends time.Time, longestPause time.Duration) {
-	nodes, at, failures, pause := c.client.nodes, 0, 0, pauseMin
+func (c *courier) work(ends time.Time, drains bool) {
+	nodes, at, failures, refusals, pause := c.client.nodes, 0, 0, 0, pauseMin
 	for i, n := range nodes {
 		if best := nodes[at]; n.failed().Before(best.failed()) || n.failed().Equal(best.failed()) && !best.takesNames() {
 			at = i
@@ -93,11 +94,16 @@ func (c *courier) work(ends time.Time, longestPause time.Duration) {
 			if failures+1 < len(nodes) { // a silent node must not hold up the others
 				opens = time.Duration(nodes[at].openingTook.Load())
 			}
-			if done = c.deliver(nodes[at], jobs, opens+greeting, ends); done > 0 {
+			if done = c.deliver(nodes[at], jobs, opens+greeting, ends); done > 0 || drains {
 				pause = pauseMin
-			} else if pause *= 2; pause > longestPause {
-				pause = longestPause
+			} else if pause *= 2; pause > pauseMax {
+				pause = pauseMax
 			}
+		}
+		if refusals++; done != refusedToOpen {
+			refusals = 0
+		} else if refusals == len(nodes) && drains {
+			return
 		}
 		if done < len(jobs) {
 			at, failures = (at+1)%len(nodes), failures+1
@@ -108,7 +114,7 @@ func (c *courier) work(ends time.Time, longestPause time.Duration) {
 	}
 }
 
-// deliver returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED.
+// deliver returns how many are done, or refusedToOpen. A PING comes first, because only a report's first copy can say UNCHARGED.
 func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time.Time) (done int) {
 	begun := time.Now()
 	within := func(span time.Duration) time.Duration {
@@ -123,6 +129,9 @@ func (c *courier) deliver(n *node, jobs []*job, greeted time.Duration, ends time
 	connection := open(n, c.client.options, greeted)
 	defer connection.close(nil)
 	if connection.ping(context.Background(), within(greeted)) != "PONG" {
+		if !connection.isOpen() && connection.wasClosedByNode() {
+			return refusedToOpen
+		}
 		return 0
 	}
 	sent := make([]*request, len(jobs))

@@ -18,6 +18,7 @@ from nodes import BRIGADE, HOST, PATIENCE, cluster, free_ports, until
 LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}, {name: bill, per: key, mode: strict, window: year, burst: 1}]"
 CALL = {"limit": "open", "key": "alice"}
 TIMEOUT_MS = 400
+DRAINING_MS = 3000
 IDLE = 1.1  # seconds after which a client doubts a connection
 
 
@@ -133,6 +134,18 @@ def test_a_report_gets_through_a_connection_that_is_slow_to_open(client, node, k
     until(lambda: would_admit(node, limit="bill", key=client.name), "the quota is served")
     assert not client.do("acquire", limit="bill", key=client.name)["decided"]
     until(lambda: not would_admit(node, limit="bill", key=client.name), "the call is billed")
+
+
+def test_closing_does_not_wait_for_nodes_that_refuse_connections(client):
+    def is_quick():
+        """Repeats if a busy machine held the client up."""
+        client.do("open", nodes=[f"{HOST}:{port}" for port in free_ports(2)], timeout_ms=60_000)
+        client.do("acquire", **CALL)
+        took = client.do("close")["ms"]
+        assert client.do("counts")["unsettled"] == 1
+        return took < DRAINING_MS
+
+    until(is_quick, "the drain ends early")
 
 
 @pytest.mark.parametrize("addresses", [1, 3])

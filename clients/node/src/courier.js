@@ -14,6 +14,7 @@ const ANSWERING_MS = 5000; // for a batch
 const PAUSE_MS = 100; // between batches; it doubles while none gets through
 const PAUSE_MAX_MS = 2000;
 const DRAINING_MS = 3000; // that closing may take
+const REFUSED = -1;
 
 /** @type {Set<Courier>} */
 const working = new Set();
@@ -74,10 +75,13 @@ class Courier {
     let [node] = [...nodes].sort((a, b) => a.failedUntil - b.failedUntil || a.unnamedUntil - b.unnamedUntil);
     let pause = PAUSE_MS;
     let failures = 0;
+    let refusals = 0;
     while (!this.#backlog.isEmpty && performance.now() < ends) {
       const jobs = this.change((backlog, now) => backlog.due(now, BATCH));
       const opening = failures + 1 >= nodes.length ? OPENING_MS : node.openingMs; // a silent node must not hold up the others
       const done = jobs.length > 0 ? await this.#deliver(node, jobs, opening + GREETING_MS, ends) : 0;
+      refusals = done === REFUSED ? refusals + 1 : 0;
+      if (refusals === nodes.length && ends < Infinity) return;
       if (done < jobs.length) {
         failures++;
         node = nodes[(nodes.indexOf(node) + 1) % nodes.length];
@@ -88,7 +92,7 @@ class Courier {
   }
 
   /**
-   * Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED.
+   * Returns how many are done, or REFUSED. A PING comes first, because only a report's first copy can say UNCHARGED.
    * @param {Node} node
    * @param {import('./backlog').Job[]} jobs
    * @param {number} greetedMs
@@ -98,14 +102,15 @@ class Courier {
     const within = (/** @type {number} */ ms) => Math.min(ms, ends - performance.now());
     const connection = new Connection(node, this.#client.connecting, within(greetedMs));
     this.#connections.add(connection);
-    const taken = await connection.ping(within(greetedMs)) === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
+    const pong = await connection.ping(within(greetedMs));
+    const taken = pong === 'PONG' ? this.change((backlog, now) => backlog.take(jobs, now)) : [];
     const done = await Promise.all(taken.map(async ({job, words}) => {
       const answer = await connection.ask(encode(words), within(ANSWERING_MS));
       return this.change((backlog, now) => backlog.answered(job, answer, now));
     }));
     connection.close();
     this.#connections.delete(connection);
-    return done.filter(Boolean).length;
+    return pong.closed && !pong.sent ? REFUSED : done.filter(Boolean).length;
   }
 }
 

@@ -21,6 +21,7 @@ GREETING = 1.0  # seconds for a node to answer a PING
 ANSWERING = 5.0  # seconds for a batch
 PAUSE, PAUSE_MAX = 0.1, 2.0  # seconds between batches; it doubles while none gets through
 DRAINING = 3.0  # seconds that closing may take
+REFUSED = -1
 
 _working: set["Courier"] = set()
 
@@ -55,11 +56,14 @@ class Courier:
     def is_idle(self) -> bool:
         return not self._backlog
 
-    def drain(self) -> None:
-        """Calls that still run count at their estimate."""
+    def end_calls(self) -> None:
+        """Those that still run count at their estimate."""
         with self.backlog() as backlog:
             backlog.end_all(time.monotonic())
-        self._work(time.monotonic() + DRAINING, PAUSE)
+
+    def drain(self, begun: float | None = None) -> None:
+        self.end_calls()
+        self._work((begun or time.monotonic()) + DRAINING, PAUSE)
         with self.backlog(closing=True) as backlog:
             backlog.drop_all(time.monotonic())
 
@@ -72,29 +76,36 @@ class Courier:
 
     def _work(self, ends: float, pause_max: float) -> None:
         node = min(self._nodes, key=lambda node: (node.failed_until, node.unnamed_until))
-        pause, failures = PAUSE, 0
+        pause, failures, refusals = PAUSE, 0, 0
         while self._backlog and time.monotonic() < ends:
             with self.backlog() as backlog:
                 jobs = backlog.due(time.monotonic(), BATCH)
             opening = OPENING if failures + 1 >= len(self._nodes) else node.opening_took  # a silent node must not hold up the others
             done = self._deliver(node, jobs, opening + GREETING, ends) if jobs else 0
+            refusals = refusals + 1 if done == REFUSED else 0
+            if refusals == len(self._nodes) and ends < math.inf:
+                return
             if done < len(jobs):
                 failures += 1
                 node = self._nodes[(self._nodes.index(node) + 1) % len(self._nodes)]
             if jobs:
-                pause = PAUSE if done else min(2 * pause, pause_max)
+                pause = PAUSE if done > 0 else min(2 * pause, pause_max)
             if self._backlog and done < BATCH:
                 time.sleep(pause)
 
     def _deliver(self, node: Any, jobs: list[Job], greeted: float, ends: float) -> int:
-        """Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED."""
+        """Returns how many are done, or REFUSED. A PING comes first, because only a report's first copy can say UNCHARGED."""
         taken: list[tuple[Job, list[object]]] = []
         answers: list[object] = []
         clock, left = Clock(), ends - time.monotonic()
         greeted, answered = min(left, greeted), min(left, ANSWERING)
-        with contextlib.suppress(OSError), contextlib.closing(Connection(node.host, node.port, self._tls)) as connection:
+        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
+            try:
+                connection = stack.enter_context(contextlib.closing(Connection(node.host, node.port, self._tls)))
+                connection.open(clock, greeted)
+            except OSError as error:
+                return 0 if isinstance(error, TimeoutError) else REFUSED
             greeting = [["AUTH", self._token], ["PING"]] if self._token else [["PING"]]
-            connection.open(clock, greeted)
             connection.send(b"".join(map(encode, greeting)), len(greeting), clock, greeted)
             if isinstance([connection.receive(clock, greeted) for _ in greeting][-1], Failure):
                 return 0
@@ -110,6 +121,8 @@ class Courier:
 
 @atexit.register
 def _drain_all() -> None:
-    for courier in _working.copy():
-        if courier.process == os.getpid():
-            courier.drain()
+    begun, couriers = time.monotonic(), [courier for courier in _working.copy() if courier.process == os.getpid()]
+    for courier in couriers:
+        courier.end_calls()  # its own thread delivers them while another is drained
+    for courier in couriers:
+        courier.drain(begun)

@@ -22,6 +22,7 @@ final class Courier {
     private static final long PAUSE = SECOND / 10; // between batches; it doubles while none gets through
     private static final long PAUSE_MAX = 2 * SECOND;
     private static final long DRAINING = 3 * SECOND; // that closing may take
+    private static final int REFUSED = -1;
 
     private final List<Node> nodes;
     private final Options options;
@@ -99,11 +100,16 @@ final class Courier {
         Node node = Collections.min(nodes, Comparator.comparingLong(Node::failedUntil).thenComparing(one -> !one.takesNames()));
         long pause = PAUSE;
         long failures = 0;
+        long refusals = 0;
         while (!with(false, Backlog::isEmpty) && now() < ends) {
             List<Job> jobs = with(false, lent -> lent.due(now(), BATCH));
             // A silent node must not hold up the others.
             long opening = failures + 1 >= nodes.size() ? Connection.OPENING : node.openingTook();
             int done = jobs.isEmpty() ? 0 : deliver(node, jobs, opening + GREETING, ends);
+            refusals = done == REFUSED ? refusals + 1 : 0;
+            if (refusals == nodes.size() && ends != Long.MAX_VALUE) {
+                return;
+            }
             if (done < jobs.size()) {
                 failures++;
                 node = nodes.get((nodes.indexOf(node) + 1) % nodes.size());
@@ -117,7 +123,7 @@ final class Courier {
         }
     }
 
-    /** Returns how many are done. A PING comes first, because only a report's first copy can say UNCHARGED. */
+    /** Returns how many are done, or REFUSED. A PING comes first, because only a report's first copy can say UNCHARGED. */
     private int deliver(Node node, List<Job> jobs, long greeted, long ends) {
         long greeting = Math.max(0, Math.min(greeted, ends - now()));
         Connection connection = Connection.open(node, options, greeting);
@@ -136,6 +142,6 @@ final class Courier {
             done += with(false, lent -> lent.answered(sent.getKey(), answer, now())) ? 1 : 0;
         }
         connection.close(false);
-        return done;
+        return connection.isClosedByNode() && !connection.isOpen() ? REFUSED : done;
     }
 }
