@@ -259,7 +259,9 @@ def test_a_program_that_ends_reports_its_calls(drivers, relays, nodes, name):
         opened(program, relays)
         relays.arm("dropped")
         call(program, "once-bill", key, reserve=True)
-        if name == "go":  # it runs nothing at a program's end
+        if name == "java":  # its program may go on after the end has begun
+            program.do("settle")
+        elif name == "go":  # it runs nothing at a program's end
             program.do("close")
         program.end()
         return left(nodes[0], "once-bill", key) == BURST - COST

@@ -75,16 +75,21 @@ final class Courier {
     }
 
     private void run() {
-        Thread hook = new Thread(() -> {
-            work(now() + DRAINING, PAUSE); // other hooks may still let requests end
-            drain();
-        });
+        Thread hook = new Thread(this::beforeExit);
         unlessEnding(() -> Runtime.getRuntime().addShutdownHook(hook));
         try {
             work(Long.MAX_VALUE, PAUSE_MAX);
         } finally {
             change(lent -> works = false); // it starts another thread for what has just come
             unlessEnding(() -> Runtime.getRuntime().removeShutdownHook(hook));
+        }
+    }
+
+    /** Ends no call and drops nothing: another hook may let requests run on, and then close the client. */
+    private void beforeExit() {
+        work(now() + DRAINING, PAUSE);
+        if (!with(false, Backlog::isEmpty)) {
+            warning.say("the program is ending before all settlements and undecided calls are reported, which a quota may miss", true);
         }
     }
 
