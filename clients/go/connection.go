@@ -62,6 +62,7 @@ type connection struct {
 	refused any   // the answer to a wrong token
 	leaves  bool  // its node is drained or full, or nobody waits for its answers
 	byNode  error // how the other side has closed it
+	opened  time.Time
 	heardAt time.Time
 	expiry  *time.Timer // not nil: only late answers are awaited
 }
@@ -96,7 +97,7 @@ func (c *connection) run(n *node, options Options, patience time.Duration) {
 	}
 	n.openingTook.Store(int64(time.Since(begun)))
 	c.mutex.Lock()
-	c.conn = conn
+	c.conn, c.opened = conn, time.Now()
 	if c.closed {
 		conn.Close()
 	}
@@ -153,7 +154,7 @@ func (c *connection) receive(answer any, login *request) bool {
 func (c *connection) age() (isNew, isIdle bool) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	return c.heardAt.IsZero(), !c.heardAt.IsZero() && time.Since(c.heardAt) > trusted
+	return c.heardAt.IsZero(), c.conn != nil && time.Since(c.opened) > trusted && time.Since(c.heardAt) > trusted
 }
 
 func (c *connection) ping(ctx context.Context, patience time.Duration) any {

@@ -19,6 +19,7 @@ LIMITS = "limits: [{name: open, per: key, rate: 1000/s, burst: 1000}, {name: bil
 CALL = {"limit": "open", "key": "alice"}
 TIMEOUT_MS = 400
 DRAINING_MS = 3000
+OPENING = 5  # seconds for which a connection goes on opening
 IDLE = 1.1  # seconds after which a client doubts a connection
 
 
@@ -26,7 +27,7 @@ class Gateway:
     """Passes a port's bytes on. A new connection carries nothing for `delay` seconds, and after forget() the old ones never do."""
 
     def __init__(self, target, delay=0.0):
-        self._server, self._target, self._delay = socket.create_server((HOST, 0)), target, delay
+        self._server, self._target, self.delay = socket.create_server((HOST, 0)), target, delay
         self.address = f"{HOST}:{self._server.getsockname()[1]}"
         self._connections, self._forgotten = [], set()
         self.heard, self.flowing = threading.Event(), threading.Event()
@@ -40,7 +41,7 @@ class Gateway:
         while True:
             client, node = self._server.accept()[0], socket.create_connection(self._target)
             self._connections += [client, node]
-            for source, sink, delay in ((client, node, self._delay), (node, client, 0)):
+            for source, sink, delay in ((client, node, self.delay), (node, client, 0)):
                 source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 threading.Thread(target=self._carry, args=(source, sink, delay), daemon=True).start()
 
@@ -146,6 +147,20 @@ def test_closing_does_not_wait_for_nodes_that_refuse_connections(client):
         return took < DRAINING_MS
 
     until(is_quick, "the drain ends early")
+
+
+def test_a_forgotten_connection_that_was_never_used_costs_no_decision(client, node, keys):
+    def decided():
+        """Repeats if a busy machine held the node up."""
+        gateway = Gateway(node.redis, delay=3 * TIMEOUT_MS / 1000)
+        client.do("open", nodes=gateway.address, timeout_ms=TIMEOUT_MS, tls_ca=str(keys / "own.pem"), undecided="refuse")
+        assert not client.do("acquire", **CALL)["decided"]
+        time.sleep(OPENING if client.name == "python" else gateway.delay + IDLE)  # a blocking client cannot see it open
+        gateway.forget()
+        gateway.delay = 0
+        return client.do("acquire", **CALL)["decided"]
+
+    until(decided, "the call is decided")
 
 
 @pytest.mark.parametrize("addresses", [1, 3])

@@ -23,6 +23,7 @@ class Connection {
   #clock = 0; // milliseconds in which answers could be read
   #tickedAt = 0;
   #opening; // the timer that ends it unless it opens
+  #openedAt;
   #heardAt; // the time of the latest answer
 
   constructor(node, {token, tls: trust}, connectingMs) {
@@ -51,6 +52,7 @@ class Connection {
   #open(token) {
     clearTimeout(this.#opening);
     this.isOpen = true;
+    this.#openedAt = performance.now();
     this.socket.setKeepAlive(true, KEEPALIVE_MS);
     const waiting = this.pending.splice(0);
     if (token) this.ask(encode(['AUTH', token]), TRUSTED_MS);
@@ -64,9 +66,9 @@ class Connection {
     return this.#heardAt === undefined;
   }
 
-  // Whether its node may have stopped, or a gateway may have forgotten it, since the last answer.
+  // Whether its node may have stopped, or a gateway may have forgotten it, since it opened or last answered.
   get isIdle() {
-    return performance.now() - this.#heardAt > TRUSTED_MS;
+    return performance.now() - (this.#heardAt ?? this.#openedAt) > TRUSTED_MS;
   }
 
   // `held`: a request that waits for this answer. leave() sends it, and then answers LEFT.

@@ -84,8 +84,8 @@ class Connection:
         return not self._is_open and time.monotonic() - self._begun < OPENING
 
     def is_idle(self) -> bool:
-        """Whether its node may have stopped, or a gateway may have forgotten it, since the last answer."""
-        return not self.is_new and time.monotonic() - self._heard_at > TRUSTED
+        """Whether its node may have stopped, or a gateway may have forgotten it, since it opened or last answered."""
+        return time.monotonic() > (self._begun + OPENING if self.is_new else self._heard_at + TRUSTED)
 
     def is_closed(self) -> bool:
         """A connection without requests is readable only then."""

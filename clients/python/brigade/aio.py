@@ -189,7 +189,7 @@ class _Connection(asyncio.Protocol):
         # It ends a connection that does not open, or on which only late answers are awaited.
         self.expiry = self.loop.call_later(max(OPENING, ask.connecting), self.close)
         self.asked_at = 0.0  # on that clock, the latest request
-        self.heard_at = None  # on the loop's clock, the latest answer
+        self.opened_at = self.heard_at = None  # on the loop's clock; the latter is of the latest answer
         self.node, self.token, self.begun = ask.node, pool.token, self.loop.time()
         self.opening = self.loop.create_task(self._open(ask.node, pool.tls))
         self.login = None
@@ -201,8 +201,8 @@ class _Connection(asyncio.Protocol):
             self.close(error)
 
     def is_idle(self):
-        """Whether its node may have stopped, or a gateway may have forgotten it, since the last answer."""
-        return self.heard_at is not None and self.loop.time() - self.heard_at > TRUSTED
+        """Whether its node may have stopped, or a gateway may have forgotten it, since it opened or last answered."""
+        return self.transport is not None and self.loop.time() - (self.heard_at or self.opened_at) > TRUSTED
 
     def ask(self, request, seconds, acquire=None):
         """A future of the answer, or of a Silence."""
@@ -311,7 +311,8 @@ class _Connection(asyncio.Protocol):
             return
         keep_alive(self.socket)
         self.expiry.cancel()
-        self.node.opening_took = self.loop.time() - self.begun
+        self.opened_at = self.loop.time()
+        self.node.opening_took = self.opened_at - self.begun
         self._forget_ended()
         held, self.pending = self.pending, collections.deque()
         self.login = self.ask(encode(["AUTH", self.token]), TRUSTED) if self.token else None

@@ -87,7 +87,7 @@ class Client(BaseClient):
         """A connection is used again only after all answers: what comes late must not answer the next request."""
         sent, is_idle = False, ask.pinging > 0 and connection.is_idle()
         try:
-            connection.open(clock, ask.connecting)
+            connection.open(clock, ask.pinging if is_idle else ask.connecting)
             answer = self._greet(connection, ask, clock, is_idle)
             if answer is None:
                 sent = True

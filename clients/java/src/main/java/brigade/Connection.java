@@ -111,6 +111,7 @@ final class Connection {
     private final CompletableFuture<Boolean> opened = new CompletableFuture<>(); // false: it has ended before
     private Sent login;
     private long pendingBytes;
+    private long openedAt;
     private long heardAt;
     private boolean isAlone; // its request may wait for long, and would hold up others
     private boolean isOpen;
@@ -156,6 +157,7 @@ final class Connection {
         opened.complete(true);
         synchronized (this) {
             isOpen = true;
+            openedAt = now();
             if (token != null) {
                 login = new Sent(null, Resp.encode(List.of("AUTH", Words.of(token))));
                 login.within(TRUSTED);
@@ -285,9 +287,9 @@ final class Connection {
         return heardAt == 0;
     }
 
-    /** Whether its node may have stopped, or a gateway may have forgotten it, since the last answer. */
+    /** Whether its node may have stopped, or a gateway may have forgotten it, since it opened or last answered. */
     synchronized boolean isIdle() {
-        return heardAt != 0 && now() - heardAt > TRUSTED;
+        return isOpen && now() - Math.max(openedAt, heardAt) > TRUSTED;
     }
 
     /** Whether an answer that nobody waits for may still call for a settlement. */
