@@ -304,6 +304,19 @@ def test_a_lost_slot_is_given_back_if_a_node_program_closes_its_client_at_once(r
     until(freed, "the slot and the tokens are back")
 
 
+@pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
+def test_a_node_program_need_not_await_a_charge_at_an_earlier_release(relays, nodes):
+    program = f"""const [, path, address, key] = process.argv;
+        const client = new (require(path).Client)(address, {{timeoutMs: {PATIENT_MS}}});
+        client.peek('once-charged', {{key}}).then(() => {{
+          client.acquire('once-charged', {{key, cost: {COST}, charge: true}});
+          client.close();
+        }});"""
+    relays.rejects_call, key = True, next(KEYS)
+    subprocess.run(["node", "-e", program, ROOT / "clients/node", relays.addresses[0], key], check=True, timeout=PATIENCE)
+    assert left(nodes[0], "once-charged", key) == BURST - COST
+
+
 @pytest.mark.parametrize("client", CANCELLING, indirect=True)
 def test_a_cancelled_call_leaves_the_queue(client, nodes):
     key = next(KEYS)

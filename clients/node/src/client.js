@@ -34,6 +34,7 @@ class Client {
   #limits = new Limits();
   #courier = new Courier(this, this.#limits);
   #warning = new RareWarning();
+  #charges = new Set(); // under way: a caller who does not await one may close at once
   #toldOfCost = false;
   #lacksAllUntil = 0; // a node does not know BRIGADE.ACQUIREALL
   #reports = new Reports((words) => this.#report(words));
@@ -75,7 +76,10 @@ class Client {
     const once = part.id.length === 0; // a strict limit charges an id once, however often it comes
     const holds = reserve || (once && !charge && this.#limits.mayHaveSlots(limit));
     const request = {words, timeoutMs, limit, key: bucket, waitMs, once, holds, parts: [part]};
-    return this.#decide(request, acquired, !reserve && !charge);
+    const decision = this.#decide(request, acquired, !reserve && !charge);
+    if (!charge) return decision;
+    this.#charges.add(decision);
+    return decision.finally(() => this.#charges.delete(decision));
   }
 
   // Either all limits admit their request, or none is charged. Each request has `limit`, and perhaps `key`, `cost`,
@@ -191,6 +195,7 @@ class Client {
 
   // Resolves when the backlog is empty, or after a few seconds.
   async close() {
+    if (this.#charges.size > 0) await Promise.allSettled(this.#charges);
     this.#reports.flush();
     for (const node of this.nodes) node.close();
     await new Promise(setImmediate); // the calls that this has ended join the backlog

@@ -118,7 +118,7 @@ class Connection {
   leave() {
     if (!this.isOpen) return this.close();
     for (const request of this.pending.filter(({held, answered}) => held !== undefined && !answered)) {
-      this.#unsent.push(request.held); // a caller who does not await a charge may close at once
+      this.#unsent.push(request.held); // a caller who does not await it may close at once
       this.#end(request, LEFT);
     }
     if (!this.pending.some(({late}) => late?.holds)) return this.close();
