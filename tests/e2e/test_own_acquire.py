@@ -15,6 +15,7 @@ from nodes import PATIENCE, cluster
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "clients/python"))
 
 from brigade import AsyncClient, Client, Decision, Decisions, Limit
+from brigade._calls import end_calls
 from brigade._http import HttpLimit
 
 
@@ -77,6 +78,16 @@ def test_limits_and_an_own_acquire_all_do_without_acquire(node):
         visit(both, "both")
         HttpLimit(priced, limits=[Limit("web", lambda _: "listed")])._judge(None, "/")
     assert [peek(node, "web", key)[1] for key in ("both", "listed")] == [12, 14]
+
+
+def test_a_mock_can_end_its_calls_and_lack_slots():
+    for stub in (mock.Mock(), mock.create_autospec(Client, instance=True)):
+        stub.overload_statuses = ()
+        stub.acquire.return_value = Decision(True, True, reservation="slot")
+        (call,) = visit(stub).calls
+        end_calls([call])
+        stub.acquire.return_value = Decision(True, False, reason="no_slot")
+        assert visit(stub).status == 429
 
 
 @pytest.mark.parametrize(("decided", "admitted", "status"), [(True, True, None), (True, False, 429), (False, False, 503)])

@@ -224,9 +224,10 @@ class BaseClient:
         with self._backlog() as backlog:
             backlog.hold(decision.call, time.monotonic())
 
-    def _end_call(self, limit, decision, outcome, seconds, cost, ends=None):
+    def _end_call(self, limit, decision, outcome, seconds, cost, since=None):
         """Returns the task of an AsyncClient that settles the slot, if there is one."""
         if decision.reservation is not None or decision.call:
+            ends = None if since is None else since + min(self._timeout, SETTLING)
             return self._start(self._release(decision, cost, outcome, ends))
         if cost is not None and decision.decided and not self._told_of_cost:
             self._told_of_cost = True

@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from ._base import SETTLING, Decision
+from ._base import Decision
 from ._freeing import Bucket
 from ._outcomes import OUTCOMES, outcome_of_error, outcome_of_status
 from ._renewals import Renewal, RenewingTask
@@ -42,15 +42,15 @@ class Call:
         if getattr(decision, "call", None):
             client._begin_call(decision)
 
-    def end(self, error: BaseException | None = None, *, ends: float | None = None) -> None:
-        """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended(). `ends`: a reading of
-        time.monotonic() after which it goes on in the background."""
+    def end(self, error: BaseException | None = None, *, since: float | None = None) -> None:
+        """Settles the slot or reports the outcome, once. An AsyncClient does so in a task: see ended(). `since`: a reading of
+        time.monotonic(). The client's timeout after it, the settlement goes on in the background."""
         if not self._ended:
             self._announce_end()
             self._ended = True
             seconds = time.monotonic() - self._begun
             cost = self.cost if self._used is None else self._used(self.status)
-            self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost, ends)
+            self._telling = self._client._end_call(self._limit, self.decision, self._outcome(error), seconds, cost, since)
             if (bucket := self._bucket) and self._telling is not None:
                 self._telling.add_done_callback(lambda _: bucket.note_freed(self))
             elif bucket:
@@ -83,7 +83,7 @@ def end_calls(calls: Sequence[Call], error: BaseException | None = None) -> None
     for call in calls:
         call._announce_end()
     for call in calls:
-        call.end(error, ends=begun + min(call._client._timeout, SETTLING))
+        call.end(error, since=begun)
 
 
 class _Scope:

@@ -150,7 +150,7 @@ class HttpLimit:
         for _ in range(ASKS_MAX):
             asked = time.monotonic()
             decisions = yield from self._decide(wanted)
-            if decisions.admitted or decisions.reason != "no_slot" or not isinstance(self.client, BaseClient):
+            if decisions.admitted or decisions.reason != "no_slot" or not issubclass(type(self.client), BaseClient):  # nor a mock
                 break
             key = next((one["key"] for one in wanted if one["limit"] == decisions.refused_by), None)
             bucket, ends = self._freeing.of(decisions.refused_by, key or b""), begun + self.client._timeout
