@@ -269,6 +269,17 @@ def test_a_program_that_ends_reports_its_calls(drivers, relays, nodes, name):
     until(billed, "the call is billed at its estimate")
 
 
+@pytest.mark.parametrize("client", ["java"], indirect=True)
+def test_a_call_may_run_on_during_a_graceful_shutdown(client, relays, nodes):
+    program = language_drivers.start(client.name)
+    key = opened(program, relays)
+    relays.arm("dropped")
+    call(program, "once-bill", key, reserve=True)
+    program.do("settle_at_exit", after_ms=4000, cost=30)  # later than a drain ends
+    program.end()
+    until(lambda: left(nodes[0], "once-bill", key) == BURST - 30, "the call is billed as it was settled")
+
+
 @pytest.mark.parametrize("kind", ["lost", "late"])
 def test_the_first_slot_of_a_limit_that_had_none_is_given_back(client, relays, nodes, kind):
     def struck():

@@ -123,6 +123,14 @@ final class Driver {
             }
             case "settle" -> reserved.stream().map(one -> client.settle(one, told.number("cost", one.cost()),
                     told.has("outcome") ? Outcome.valueOf(told.text("outcome").toUpperCase(Locale.ROOT)) : null)).toList().get(0);
+            case "settle_at_exit" -> { // as a graceful shutdown does
+                Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+                    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(told.whole("after_ms", 0)));
+                    client.settle(reserved.get(0), told.number("cost", 0));
+                    client.close();
+                }));
+                yield Map.of();
+            }
             case "counts" -> client.counts();
             case "burst" -> Map.of("decided", IntStream.range(0, told.whole("requests", 0))
                     .mapToObj(i -> client.async().acquire(told.request())).toList().stream().filter(one -> one.join().decided()).count());
