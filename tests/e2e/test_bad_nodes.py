@@ -9,21 +9,11 @@ from pathlib import Path
 
 from decisions import decided
 from nodes import BRIGADE, HOST, PATIENCE, Node, cluster, free_ports, running, until
-from shifted_clock import ShiftedClock, library
+from shifted_clock import ShiftedClock
+from slow_disk import slow_disk_environment
 
 LIMITS = "limits: [{name: calls, per: key, window: month, burst: 100, mode: strict}]"
 KEYS = [f"customer-{i}" for i in range(20)]
-# A sync takes 0.2 s while a file exists, and 0.4 s if that has a text. The machine's own disk does not count.
-SLOW_SYNC = """
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
-int fsync(int file) {
-  struct stat flag;
-  return stat(getenv("SLOW_WHILE"), &flag) == 0 ? usleep(flag.st_size > 0 ? 400000 : 200000) : 0;
-}
-int fdatasync(int file) { return fsync(file); }
-"""
 
 
 class BadNode(Node):
@@ -35,8 +25,7 @@ class BadNode(Node):
         self.slow = own / "slow"
 
     def environment(self):
-        preloaded = {"LD_PRELOAD": f"{library()} {library(SLOW_SYNC)}", "SLOW_WHILE": str(self.slow)}
-        return {**os.environ, **self.clock.environment, **preloaded}
+        return {**os.environ, **self.clock.environment, **slow_disk_environment(self.slow)}
 
 
 def three(folder, founders=3):
