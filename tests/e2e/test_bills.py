@@ -14,6 +14,7 @@ import urllib.request
 
 import pytest
 from nodes import BRIGADE, PATIENCE, cluster, until
+from shifted_clock import ShiftedClock, can_shift
 
 QUOTA = {"per": "key", "window": "month", "burst": 1000, "overage": 500, "notify_at": ["80%", "100%"],
          "plans": {"free": {"burst": 100, "overage": 0}, "business": {"burst": 10_000, "overage": 0}}}
@@ -218,6 +219,28 @@ def test_credit_and_overage_follow_from_the_total_in_any_order(nodes, limit, key
         total += used
     credit = min(max(total - 1000, 0), 250)
     assert money(nodes[1], limit, key) == (total, credit, min(max(total - 1250, 0), 500), 250 - credit)
+
+
+def test_totals_decide_for_a_month_that_has_ended(tmp_path, monkeypatch):
+    if not can_shift(BRIGADE):
+        pytest.skip("the clock of a static program cannot be shifted")
+    clock = ShiftedClock(tmp_path, "2027-01-31T23:55:00")
+    for name, value in clock.environment.items():
+        monkeypatch.setenv(name, value)
+    with cluster(1, "--shards", "1", limits=LIMITS) as nodes:
+        door, (node,) = Resp(nodes), nodes
+        for limit, key in itertools.product(MODES, ("credit", "reported")):
+            top_up(node, limit, key, "--add", "300", "--this-window")
+        calls = [(door.acquire(limit, key, cost, reserve=True), used) for limit in MODES for key, cost, used in (
+            ("credit", 1100, 900), ("credit", 100, 350), ("debt", 700, 1000), ("debt", 700, 300))]
+        clock.set("2027-02-01T00:00:01")
+        until(lambda: figures(node, "strict", "debt", "previous") == (1400,), "February has begun")
+        for call, used in calls:
+            door.settle(call, used)
+        for limit in MODES:
+            assert door.used(limit, 1200, call="name", age_ms=2 * MINUTE, key="reported", uncharged=True) == "counted"
+            assert [figures(node, limit, key, "previous", "previous_credit_used", "previous_overage", "used", "remaining")
+                    for key in ("credit", "debt", "reported")] == [(1250, 250, 0, 0, 1500), (1300, 0, 300, 0, 1500), (1200, 200, 0, 0, 1500)]
 
 
 @both_quotas

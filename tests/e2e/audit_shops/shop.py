@@ -33,8 +33,9 @@ class Work:
         os.write(1, f"{self.query['call']}\n".encode())
 
     def tell(self, step):
-        if "used" in self.query:
-            used = told[self.query["call"]] = step * int(self.query["used"])
+        # Under ASGI, Django drops the response to a visitor who has left. No middleware then sees its status.
+        if "used" in self.query or (framework == "django-asgi" and self.query["end"] == "reject"):
+            used = told[self.query["call"]] = step * int(self.query.get("used", 0))
             os.write(1, f"{self.query['call']} {used}\n".encode())
 
     def end(self):
