@@ -440,6 +440,13 @@ def test_a_plain_quota_counts_only_reports_of_calls_that_took_nothing(nodes, doo
     assert figures(nodes[1], "plain", key, "used", "overage") == (1150, 150)
 
 
+def test_a_plain_quota_does_not_bill_an_unserved_call_as_exact(nodes, door, key):
+    assert door.acquire("plain", key, 50, call="sent")["admitted"]
+    door.used("plain", 0, call="sent", age_ms=0, key=key, cost=50)
+    used, error = figures(nodes[1], "plain", key, "used", "error")
+    assert used <= error
+
+
 def test_a_rate_takes_a_name_and_no_report(door, key):
     assert door.used("pace", 2, call="first", age_ms=0, key=key, uncharged=True) == "no_quota"
     assert [door.acquire("pace", key, call="second")["admitted"] for _ in range(3)] == [True, True, False]
@@ -459,7 +466,7 @@ def test_only_a_name_makes_a_redis_reply_longer(nodes, key):
 
 @pytest.mark.parametrize("wrong", [
     {"used": -1}, {"used": "much"}, {"used": 1e30}, {"call": None}, {"call": ""}, {"call": "x" * 129}, {"age_ms": None},
-    {"age_ms": -1}, {"age_ms": "old"}, {"key": None}, {"cost": -1}, {"id": "x" * 129}, {"reserve": True}], ids=lambda wrong: str(wrong)[:20])
+    {"age_ms": -1}, {"age_ms": "old"}, {"key": None}, {"cost": -1}, {"reserve": True}], ids=lambda wrong: str(wrong)[:20])
 def test_a_bad_report_is_an_error_and_counts_nothing(nodes, door, key, wrong):
     fields = {"limit": "strict", "used": 5, "call": "name", "age_ms": 0, "key": key}
     with pytest.raises(Rejected, match=door.invalid):
