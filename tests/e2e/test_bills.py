@@ -143,6 +143,17 @@ def key():
     return next(NAMES)
 
 
+@pytest.fixture
+def clock(tmp_path, monkeypatch):
+    """Of the nodes that the test starts. January is about to end."""
+    if not can_shift(BRIGADE):
+        pytest.skip("the clock of a static program cannot be shifted")
+    shifted = ShiftedClock(tmp_path, "2027-01-31T23:55:00")
+    for name, value in shifted.environment.items():
+        monkeypatch.setenv(name, value)
+    return shifted
+
+
 def declare(node, mode, **more):
     """A quota of its own for one test, which charges no use above an estimate."""
     name = next(NAMES)
@@ -221,12 +232,7 @@ def test_credit_and_overage_follow_from_the_total_in_any_order(nodes, limit, key
     assert money(nodes[1], limit, key) == (total, credit, min(max(total - 1250, 0), 500), 250 - credit)
 
 
-def test_totals_decide_for_a_month_that_has_ended(tmp_path, monkeypatch):
-    if not can_shift(BRIGADE):
-        pytest.skip("the clock of a static program cannot be shifted")
-    clock = ShiftedClock(tmp_path, "2027-01-31T23:55:00")
-    for name, value in clock.environment.items():
-        monkeypatch.setenv(name, value)
+def test_totals_decide_for_a_month_that_has_ended(clock):
     with cluster(1, "--shards", "1", limits=LIMITS) as nodes:
         door, (node,) = Resp(nodes), nodes
         for limit, key in itertools.product(MODES, ("credit", "reported")):
@@ -241,6 +247,24 @@ def test_totals_decide_for_a_month_that_has_ended(tmp_path, monkeypatch):
             assert door.used(limit, 1200, call="name", age_ms=2 * MINUTE, key="reported", uncharged=True) == "counted"
             assert [figures(node, limit, key, "previous", "previous_credit_used", "previous_overage", "used", "remaining")
                     for key in ("credit", "debt", "reported")] == [(1250, 250, 0, 0, 1500), (1300, 0, 300, 0, 1500), (1200, 200, 0, 0, 1500)]
+
+
+@both_quotas
+def test_credit_that_one_month_gives_back_replaces_the_overage_of_the_other(clock, limit):
+    with cluster(1, "--shards", "1", limits=LIMITS) as nodes:
+        door, (node,) = Resp(nodes), nodes
+        for key in ("ann", "bob"):
+            top_up(node, limit, key, "--add", "300")
+        anns, bobs = door.acquire(limit, "ann", 1300, reserve=True), door.acquire(limit, "bob", 1000, reserve=True)
+        clock.set("2027-02-01T00:00:01")
+        until(lambda: figures(node, limit, "ann", "previous") == (1300,), "February has begun")
+        door.acquire(limit, "ann", 1200)
+        door.settle(anns, 1000)
+        assert money(node, limit, "ann") == (1200, 200, 0, 100)
+        later = door.acquire(limit, "bob", 1300, reserve=True)
+        door.settle(bobs, 1200)
+        door.settle(later, 1000)
+        assert figures(node, limit, "bob", "previous", "previous_credit_used", "previous_overage", "credit") == (1200, 200, 0, 100)
 
 
 @both_quotas
