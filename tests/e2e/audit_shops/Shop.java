@@ -58,9 +58,10 @@ public final class Shop extends HttpServlet {
             later.start(() -> {
                 try {
                     stream(request, response);
-                    later.complete();
                 } catch (IOException e) {
-                    System.err.println("the visitor has left, so Tomcat ends the request");
+                    System.err.println("the visitor has left");
+                } finally {
+                    later.complete();
                 }
             });
         }
