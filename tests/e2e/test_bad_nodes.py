@@ -147,3 +147,18 @@ def test_a_slow_commit_does_not_hide_that_a_command_changed_nothing(tmp_path):
         assert "nothing changes; its balance is 500" in node.cli(*order, "old")
         assert "500 more credit; its balance is 1000" in node.cli(*order, "new")
         assert "has no ban" in node.run("unban", "calls", "--key", "acme")[2]
+
+
+def test_nodes_that_are_all_killed_at_once_redo_the_state_that_they_had_not_written(tmp_path):
+    with three(tmp_path) as nodes:
+        nodes[0].cli("limit", "apply", "-", stdin=LIMITS)
+        assert spend(nodes[0], 60, "first") == len(KEYS)
+        for node in nodes:
+            node.end(signal.SIGKILL)
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            node.await_ready()
+        assert spend(nodes[1], 41, "too-much") == 0
+        assert spend(nodes[1], 60, "first") == len(KEYS)
+        assert spend(nodes[2], 40, "the-rest") == len(KEYS)

@@ -25,12 +25,6 @@ bucket::LimitKind kind_of(const ConfigRecord* config, bool only_counts = false) 
                                                                     : bucket::LimitKind::kInMemory;
 }
 
-// Followers read nothing of what these change, until one of them leads (protocol 6.7).
-bool only_leader_waits(const Command& command) {
-  return std::holds_alternative<StrictBatch>(command) ||
-         std::holds_alternative<LogCounters>(command) || std::holds_alternative<MarkSlots>(command);
-}
-
 bool changes_pin(const Command& command) {
   const auto* set = std::get_if<SetOverride>(&command);
   const auto* clear = std::get_if<ClearOverride>(&command);
@@ -453,7 +447,7 @@ void ShardLeader::propose(Command command, Proposal proposal, Instant now) {
   proposals_.add(ticket, std::move(proposal));
   context_.core.step(raft::Propose{.data = base::Bytes(context_.codec.encode(command)),
                                    .ticket = ticket,
-                                   .lazy = only_leader_waits(command)},
+                                   .lazy = is_routine(command)},
                      now.slow);
 }
 

@@ -8,6 +8,12 @@
 #include "node/shard/converted_entry.h"
 
 namespace brigade::node {
+namespace {
+
+// The records of many small entries are written together (protocol 6.7).
+constexpr base::Duration kStateWaits = base::milliseconds(250);
+
+}  // namespace
 
 Replica::Replica(ReplicaConfig config, const Codec& codec, base::Prng rng,
                  const ReplicaState& state, Instant now)
@@ -173,6 +179,7 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
       config_.rules.bug != Bug::kStaleHandover) {
     handover_.reset();
   }
+  const base::TimePoint due = std::exchange(state_due_, now.slow);
   const Proposal ours = leader_ ? leader_->take_proposal(entry.id) : Proposal{};
   if (entry.kind != raft::EntryKind::kCommand) {
     switch_conf(entry, now);
@@ -199,6 +206,9 @@ void Replica::apply_one(const raft::Entry& entry, Instant now) {
     return;
   }
   changed_ = true;
+  if (is_routine(command)) {
+    state_due_ = std::min(due, now.slow + kStateWaits);
+  }
   if (config_.rules.bug == Bug::kChangeMissed && std::holds_alternative<Configure>(command) &&
       node_of(core_.self()) == NodeId(2)) {
     command = CancelHandover();
@@ -234,15 +244,23 @@ void Replica::apply(const std::vector<raft::Entry>& entries, Instant now, Action
     return;
   }
   core_.step(raft::Applied{.index = last}, now.slow);
-  GroupWrite& group = write(out);
-  auto records = store_.take_writes(codec_);
-  group.records.insert(group.records.end(), std::make_move_iterator(records.begin()),
-                       std::make_move_iterator(records.end()));
-  group.applied = last.value();
+  if (state_due_ <= now.slow || state_due_ == base::kNever) {  // never: after converted entries
+    write_state(out);
+  }
   if (std::exchange(conf_changed_, false)) {
     mark_snapshot(now);  // an older one would not name those who are new
   }
   start_leading(now);
+}
+
+void Replica::write_state(Actions& out) {
+  GroupWrite& group = write(out);
+  if (const auto hard = std::exchange(unwritten_commit_, std::nullopt)) {
+    group.persists.push_back({.hard = hard});
+  }
+  std::ranges::move(store_.take_writes(codec_), std::back_inserter(group.records));
+  group.applied = core_.log().applied().value();
+  state_due_ = base::kNever;
 }
 
 GroupWrite& Replica::write(Actions& out) {
@@ -274,6 +292,13 @@ void Replica::hear_core(Instant now, Actions& out) {
 }
 
 void Replica::keep(raft::Persist persist, Actions& out) {
+  if (persist.hard) {
+    unwritten_commit_.reset();
+  }
+  if (!persist.sync && persist.then.empty() && !persist.acknowledge) {
+    unwritten_commit_ = persist.hard;  // nothing else has changed
+    return;
+  }
   GroupWrite& group = write(out);
   if (persist.snapshot) {
     COVERED("a replica starts over from a snapshot");
@@ -281,6 +306,7 @@ void Replica::keep(raft::Persist persist, Actions& out) {
     store_ = std::move(state.store);
     group.state = std::move(state.packed);
     group.records.clear();
+    state_due_ = base::kNever;
     group.applied = persist.snapshot->last.index.value();
     group.compacted = {.last = persist.snapshot->last, .conf = persist.snapshot->conf};
   }
@@ -324,6 +350,9 @@ void Replica::settle(Instant now, Actions& out) {
   if (!halted_) {
     compact(now, out);
     flush_core(now, out);
+    if (state_due_ <= now.slow) {
+      write_state(out);
+    }
   }
   if (std::exchange(tells_problem_, false)) {
     out.problems.push_back({.shard = config_.shard, .what = problem_});

@@ -145,6 +145,8 @@ class Replica {
 
   void apply(const std::vector<raft::Entry>& entries, Instant now, Actions& out);
   void apply_one(const raft::Entry& entry, Instant now);
+  // Hands the applied state to storage, with the commit index that it needs.
+  void write_state(Actions& out);
   void halt(std::string why);
   // replica_checks.cc
   // Whether it must wait for the cluster's version; then who asked for it has been told, or asks
@@ -191,6 +193,9 @@ class Replica {
   HeldRequests awaiting_election_;
   std::optional<LastHandover> handover_;  // until an entry after its successor's first is applied
   std::uint64_t uncompacted_bytes_ = 0;
+  // What the log can redo, and storage has not got yet: state until then, and the commit index.
+  base::TimePoint state_due_ = base::kNever;
+  std::optional<raft::HardState> unwritten_commit_;
 
   SnapshotSender snapshot_sender_;
   SnapshotReceiver snapshot_receiver_;

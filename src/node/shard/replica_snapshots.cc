@@ -88,6 +88,7 @@ void Replica::compact(Instant now, Actions& out) {
   mark_snapshot(now);
   if (previous.last.index >= log.first()) {
     core_.step(raft::CompactTo{.index = previous.last.index}, now.slow);
+    write_state(out);
     write(out).compacted = previous;
   }
 }

@@ -369,6 +369,13 @@ using Command =
                  SetOverride, ClearOverride, Handover, CancelHandover, RemoveNode, SpendAhead,
                  RaiseVersion, CheckState, StateChecked, MarkSlots, ChangeBans, LogCounters>;
 
+// Whether requests make many such entries, of which only the leader reads the effect
+// (protocol 6.7).
+[[nodiscard]] inline bool is_routine(const Command& command) {
+  return std::holds_alternative<StrictBatch>(command) ||
+         std::holds_alternative<LogCounters>(command) || std::holds_alternative<MarkSlots>(command);
+}
+
 // Whether the command has to do with `in_flight` or `adapt`.
 [[nodiscard]] bool needs_slots_version(const Command& command);
 // Whether the command uses anything that kCustomersVersion introduced.
