@@ -23,6 +23,42 @@ void edit(base::Boxed<T>& boxed, const Change& change) {
   }
 }
 
+// Takes tokens for use that is billed already. Returns the part that nothing has taken.
+Tokens take_billed(Counter& counter, const LimitSpec& policy, const CounterAge& age,
+                   Tokens amount) {
+  const Tokens used = counter.used;
+  const Tokens untaken = amount > Tokens{} ? counter.take(policy, age, amount) : Tokens{};
+  counter.used = used;
+  return untaken;
+}
+
+// Lets `late` take tokens in the ended window, which comes first for lasting credit and may leave a
+// debt. This window takes again what it loses by that. Returns the part that nothing has taken.
+template <class Late>
+Tokens yield_to_ended(Counter& counter, const LimitSpec& policy, const CounterAge& age, Tokens open,
+                      const Late& late) {
+  if (policy.blocked() || policy.exempt) {
+    late();
+    return {};
+  }
+  const auto draw_credit = [&](Tokens amount) {
+    edit(counter.purse, [&](Purse& purse) {
+      purse.credit -= amount;
+      purse.drawn.credit += amount;
+    });
+  };
+  const Tokens room = std::max(Tokens{}, policy.overage - counter.purse->drawn.overage);
+  const Tokens lent = std::min(counter.purse->drawn.credit, open + room);
+  const Tokens within = std::max(counter.spent, policy.burst);
+  draw_credit(-lent);
+  late();
+  const Tokens back = std::min(lent, counter.purse->credit);
+  draw_credit(back);
+  const Tokens pushed = std::max(Tokens{}, counter.spent - within);
+  counter.spent -= pushed;
+  return take_billed(counter, policy, age, lent - back + pushed);
+}
+
 // What the ended window gives back replaces the dearest tokens of this one, up to `most` of them.
 // Returns the part that nothing has taken.
 Tokens take_again(Counter& counter, const LimitSpec& policy, const CounterAge& age, Tokens most) {
@@ -38,10 +74,7 @@ Tokens take_again(Counter& counter, const LimitSpec& policy, const CounterAge& a
   counter.purse.set(purse);
   counter.spent -= debt;
   counter.debt -= debt;
-  const Tokens used = counter.used;
-  const Tokens untaken = counter.take(policy, age, amount);
-  counter.used = used;
-  return untaken;
+  return take_billed(counter, policy, age, amount);
 }
 
 }  // namespace
@@ -215,7 +248,11 @@ void Bill::count_served(Tokens estimate, Tokens actual, bool ended, Counting cou
   const auto add = [&](Bill& bill) {
     bill.add_served(estimate, actual, counting == Counting::kOnlyUse);
   };
-  ended ? in_ended_window(add) : add(*this);
+  if (ended) {
+    note_unpaid(yield_to_ended(counter_, policy_, age_, open(), [&] { in_ended_window(add); }));
+  } else {
+    add(*this);
+  }
   notice();
 }
 
@@ -311,7 +348,10 @@ Bill::Correction Bill::settle(const CounterMark& made, Tokens cost, Tokens actua
     CounterMark before_resets = made;
     before_resets.resets = 0;  // nothing is admitted in that window any more
     const Tokens drawn = counter_.purse->previous.total();
-    in_ended_window([&](Bill& bill) { done = bill.correct(before_resets, cost, actual); });
+    const auto late = [&] {
+      in_ended_window([&](Bill& bill) { done = bill.correct(before_resets, cost, actual); });
+    };
+    actual > cost ? note_unpaid(yield_to_ended(counter_, policy_, age_, open(), late)) : late();
     // The quota of that window is of no use to the key.
     done.refunded = std::clamp(drawn - counter_.purse->previous.total(), Tokens{}, done.refunded);
     notice();
