@@ -63,14 +63,15 @@ brigade_room(sim_cluster
 # What users may see, by the manual alone.
 brigade_room(sim_model
   SOURCES
-    model/balance.cc
+    model/balance.cc model/balance_bills.cc
     model/bans.cc
     model/branches.cc
     model/key.cc
-    model/key_advances.cc model/key_bans.cc model/key_bills.cc model/key_slots.cc
+    model/key_advances.cc model/key_bans.cc model/key_bills.cc model/key_calls.cc
+    model/key_slots.cc model/notices.cc
     model/purse.cc model/range.cc
     model/request.cc
-    model/terms.cc)
+    model/terms.cc model/usage.cc)
 # The cluster with all features, judged by that model.
 brigade_room(sim_mix
   SOURCES
@@ -84,7 +85,7 @@ brigade_room(sim_mix
     mix/draw_limits.cc
     mix/inquiries.cc
     mix/mishaps.cc
-    mix/play.cc
+    mix/play.cc mix/reports.cc
     mix/shrink.cc
     mix/stage.cc
     mix/story.cc

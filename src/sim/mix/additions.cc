@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -41,7 +42,78 @@ void add_rush(Story& story, const Step& apply, Dice& dice) {
   ask(node + 1, std::max(cost, burst / 20), 20);
 }
 
+// The call may be left undecided and reported, or its id may be used again.
+void vary_call(Fields& ask, const Fields& limit, Dice& dice) {
+  if (dice.chance(50)) {
+    ask.set("served", dice.pick({"yes", "yes", "twice", "no"}));
+  }
+  if (ask.has("served") && dice.chance(15)) {
+    ask.set("unsent", "");
+  } else if (dice.chance(ask.has("served") ? 60 : 5)) {
+    ask.set("timeout", dice.pick({0, 0, 1, 3}));
+  }
+  if (ask.has("timeout") && dice.chance(40)) {
+    ask.set("stays", "");
+  }
+  if (limit.has("strict") && dice.chance(40)) {
+    ask.set("id", ask.text("used") == "0" ? "anew" : dice.pick({"twice", "twice", "larger"}));
+  }
+  if (dice.chance(40)) {
+    ask.set("settle_at", dice.between(0, 4));
+  }
+}
+
+// Calls that overlap, and together reserve about all that the key has.
+void add_overlap(Story& more, const Step& ask, const Fields& limit, Dice& dice) {
+  const std::int64_t cost = std::max<std::int64_t>(30, model::Amounts(limit.text("terms")).burst) /
+                            dice.pick({3, 3, 5, 10});
+  Step call{.at_ms = ask.at_ms, .verb = "ask"};
+  for (std::int64_t calls = dice.between(1, 4); calls > 0; --calls) {
+    call.at_ms += dice.pick({0, 30, 200});
+    call.fields.all = {{"limit", limit.text("limit")}, {"key", ask.fields.text("key")}};
+    call.fields.set("node", dice.between(0, 4));
+    call.fields.set("cost", cost);
+    call.fields.set("used", dice.pick({std::int64_t{0}, cost / 10, cost / 2, cost + cost / 2}));
+    call.fields.set("after", dice.pick({40, 600, 600, 3000}));
+    if (dice.chance(30)) {
+      vary_call(call.fields, limit, dice);
+    }
+    more.push_back(call);
+  }
+  more.push_back({.at_ms = call.at_ms + dice.pick({100, 800, 3200}), .verb = "usage"});
+  more.back().fields.set("limit", limit.text("limit"));
+}
+
 }  // namespace
+
+void add_calls(Story& story, Dice dice, Features& used) {
+  if (!dice.allowed.contains("calls") && !dice.chance(60)) {
+    return;
+  }
+  std::map<std::string, Fields> limits;
+  Story more;
+  bool is_old = story.front().fields.has("version");
+  for (Step& step : story) {
+    is_old = is_old && step.verb != "upgrade";
+    Fields& limit = limits[step.fields.text("limit")];
+    if (step.verb == "apply") {
+      if (step.fields.has("notify") && !is_old) {
+        step.fields.set("notify", "credit");
+      }
+      limit = step.fields;
+    } else if (step.verb == "ask" && limit.has("window") && step.fields.has("key")) {
+      used.emplace("calls");
+      if (dice.chance(10)) {
+        add_overlap(more, step, limit, dice);
+      } else if (step.fields.number("times") < 30 && dice.chance(35)) {
+        vary_call(step.fields, limit, dice);
+      }
+    }
+  }
+  for (const Step& step : more) {
+    story.insert(std::ranges::upper_bound(story, step.at_ms, {}, &Step::at_ms), step);
+  }
+}
 
 void spread_over_regions(Story& story, Dice dice, Features& used) {
   constexpr std::uint64_t kPercent = 12;

@@ -12,5 +12,7 @@ void spread_over_regions(Story& story, Dice dice, Features& used);
 void add_bad_parts(Story& story, Dice dice, Features& used);
 // Any spread limit of a new cluster can predict. The first one gets a job at two nodes in turn.
 void add_forecasts(Story& story, Dice dice, Features& used);
+// The calls of quotas overlap, time out, are reported and repeat their ids. Credit gets notices.
+void add_calls(Story& story, Dice dice, Features& used);
 
 }  // namespace brigade::sim::mix

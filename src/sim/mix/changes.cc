@@ -65,6 +65,8 @@ std::function<void(Settings&)> edit_without_keys(const Fields& before, Fields li
 bool Changes::perform(const Step& step, const std::function<void()>& done) {
   const std::string limit = step.fields.text("limit");
   std::optional<Change> change;
+  stage_.conditions.redeclared |=
+      (step.verb == "apply" || step.verb == "delete") && stage_.limits.contains(limit);
   if (step.verb == "apply") {
     change = apply(step.fields);
   } else if (step.verb == "delete") {
@@ -279,7 +281,7 @@ Changes::Change Changes::credit(const Fields& step, const std::string& key) {
                                      .id = id,
                                      .this_window = top_up.this_window,
                                      .wall_ms = console_.wall_ms()},
-          .command = {.edit = edit},
+          .command = {.edit = edit, .tops_up = top_up.amount > 0},
           .key = key};
 }
 
@@ -349,6 +351,7 @@ void Changes::send(const Step& step, const Change& change, const std::function<v
           // Only an override may keep a limit from losing the plan that it names.
           if (step.verb == "apply" && stage_.conditions.calm_from < 0 &&
               !stage_.conditions.old_version &&
+              !(stage_.conditions.below_version_11 && step.fields.text("notify") == "credit") &&
               refusal->message.find("override") == std::string::npos) {
             stage_.fail("a valid limit was applied", refusal->message);
           }

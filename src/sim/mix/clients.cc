@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 #include <utility>
 
 #include "sim/cluster/machine.h"
@@ -13,6 +14,9 @@ using node::Verdict;
 
 constexpr std::int64_t kPatienceMs = 15'000;
 constexpr int kIdTries = 3;
+constexpr int kSettleTries = 8;
+constexpr double kSettlePause = 0.5;
+constexpr double kOtherPartsTake = 0.19;
 constexpr double kObeyedMax = 4;  // seconds
 constexpr std::int64_t kCrowdAtOnce = 100;
 // A client that waits as told gets this much of a spread limit's burst (protocol 6.6).
@@ -79,12 +83,14 @@ model::Told told_of(const node::Decision& decision) {
                    .burst = decision.burst.as_double(),
                    .ban_left = in_seconds(decision.ban_left),
                    .window_left = in_seconds(decision.window_left),
-                   .borrowed = decision.source == node::Source::kBorrowed};
+                   .borrowed = decision.source == node::Source::kBorrowed,
+                   .repeated = decision.repeated};
   if (decision.exempt) {
     told.outcome = "exempt";
   } else if (told.outcome.empty()) {
     told.outcome = decision.admitted()                          ? "admitted"
                    : decision.verdict == Verdict::kUnknownLimit ? "unknown_limit"
+                   : decision.verdict == Verdict::kIdCostlier   ? "costlier"
                                                                 : "rejected";
   }
   if (decision.overdraft) {
@@ -135,24 +141,50 @@ void Clients::begin(Call call) {
   call.ask.returnable = !alone || step.has("used") || limit.has("in_flight") || limit.has("strict");
   stage_.has_refunded = stage_.has_refunded || call.ask.returnable;
   call.ask.low_priority = step.has("low") && limit.has("priorities.low") && alone;
-  if (step.has("id") && limit.has("strict") && alone && !call.ask.peek && call.id.empty()) {
+  const bool is_kept = limit.has("window") && !stage_.conditions.below_version_11;
+  const bool takes_id = limit.has("strict") && (alone || is_kept) && !call.ask.peek;
+  if (!takes_id && !call.id.empty()) {
+    return;
+  }
+  if (step.has("id") && takes_id && call.id.empty()) {
     call.id = "id" + std::to_string(call.parts.front().request);
   }
+  plan_parts(call);
   for (const Part& part : call.parts) {
     model::Key& key = stage_.keys.at(part.bucket);
     key.update();
     call.owed = call.owed && key.disturbances() == call.disturbances;
     call.alone = key.is_quiet();
-    key.ask(part.request, call.ask);
+    key.ask(part.request, part.ask);
     call.disturbances = key.disturbances();
   }
   send(std::move(call));
 }
 
+void Clients::plan_parts(Call& call) {
+  call.begun = stage_.conditions.now;
+  for (Part& part : call.parts) {
+    const Fields& limit = stage_.limits.at(part.bucket.limit);
+    part.is_quota = limit.has("window");
+    part.has_id = !call.id.empty() && &part == &call.parts.front();
+    part.ask = call.ask;
+    part.ask.with_others = call.parts.size() > 1;
+    part.ask.repeats = call.ask.repeats && part.has_id;
+    part.ask.costlier = call.ask.costlier && part.has_id;
+    const bool is_closed = call.parts.size() > 1 && !limit.has("strict") && !call.step.has("stays");
+    part.ask.stays_open =
+        (call.ask.reserves || is_closed) && !call.ask.charge && !limit.has("in_flight");
+    if (limit.has("in_flight") || call.step.has("wait")) {
+      call.step.all.erase("stays");  // a real client would settle the slot of a late answer
+    }
+  }
+}
+
 void Clients::send(Call call) {
   const auto machine = stage_.running(call.step.number("node") + call.tries++);
-  if (!machine) {
-    undecided(call);
+  call.name = std::to_string(call.parts.front().request) + "/" + std::to_string(call.tries);
+  if (!machine || call.step.has("unsent")) {
+    undecided(call, true);
     return;
   }
   call.machine = *machine;
@@ -163,10 +195,14 @@ void Clients::send(Call call) {
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const std::optional<node::Decision> decision = send_to(node, call, ticket, now);
     if (decision) {
-      decided(call, *decision);
-    } else {
-      calls_.emplace(ticket, std::move(call));
+      return decided(call, ticket, *decision);
     }
+    if (call.step.has("timeout") && call.tries == 1) {
+      stage_.after(call.step.seconds("timeout"), [this, ticket, stays = call.step.has("stays")] {
+        stop_waiting(ticket, !stays);
+      });
+    }
+    calls_.emplace(ticket, std::move(call));
   });
 }
 
@@ -191,8 +227,9 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                         .priority = ask.low_priority ? "low" : "",
                         .reserve = plain && call.step.has("used"),
                         .peek = ask.peek,
-                        .id = call.id,
-                        .charge = ask.charge});
+                        .id = part.has_id ? call.id : std::string_view(),
+                        .charge = ask.charge,
+                        .call = call.name});
   }
   return requests.size() == 1 ? node.acquire(requests.front(), ticket, now)
                               : node.acquire_all(requests, ticket, now);
@@ -224,7 +261,7 @@ void Clients::crowd(const Fields& step) {
 void Clients::hear(const node::Actions& actions) {
   for (const node::Answer& answer : actions.answers) {
     if (const auto call = calls_.extract(answer.ticket)) {
-      decided(call.mapped(), answer.decision);
+      decided(call.mapped(), answer.ticket, answer.decision);
     }
   }
   for (const node::SettleAnswer& answer : actions.settled) {
@@ -232,6 +269,7 @@ void Clients::hear(const node::Actions& actions) {
       settled(settlement.mapped(), answer.reply);
     }
   }
+  reports_.hear(actions);
 }
 
 void Clients::look_after_calls() {
@@ -245,14 +283,7 @@ void Clients::look_after_calls() {
     }
   }
   for (const node::Ticket ticket : over) {
-    if (const auto found = calls_.extract(ticket)) {
-      const Call& call = found.mapped();
-      if (stage_.life_of(call.machine) == call.life) {
-        stage_.world.at_node(call.machine,
-                             [&](node::Node& node, Instant at) { node.abandon(ticket, at); });
-      }
-      undecided(call);
-    }
+    stop_waiting(ticket, true);
   }
   std::erase_if(settlements_, [&](const auto& one) {
     const bool lost = now > one.second.sent + kPatienceMs / 1000.0;
@@ -263,24 +294,74 @@ void Clients::look_after_calls() {
   });
 }
 
-// Only a call with an id is sent again.
-void Clients::undecided(const Call& call) {
-  const bool refundable = call.step.has("used");  // giving it up has called it off
-  if (!call.id.empty() && call.tries < kIdTries && !refundable) {
+void Clients::stop_waiting(node::Ticket ticket, bool hangs_up) {
+  const auto found = calls_.extract(ticket);
+  if (!found) {
+    return;
+  }
+  const Call& call = found.mapped();
+  if (hangs_up && stage_.life_of(call.machine) == call.life) {
+    stage_.world.at_node(call.machine,
+                         [&](node::Node& node, Instant at) { node.abandon(ticket, at); });
+  }
+  undecided(call);
+}
+
+// As app::Gateway does with an admission that has expired before it was given out.
+void Clients::withdraw(const Call& call, node::Ticket ticket, const node::Decision& decision) {
+  const auto give_back = [this, ticket, decision](node::Node& node, Instant now) {
+    node.abandon(ticket, now);
+    for (const node::Decision& one :
+         decision.each.empty() ? std::span(&decision, 1) : std::span(decision.each)) {
+      const node::ReservationId& id = one.reservation;
+      if (id.is_slot() || (id.is_kept() && !node::is_clients({id.node, id.boot}))) {
+        node.settle_reservation({.id = id, .actual = Tokens(), .outcome = bucket::Outcome::kIgnore},
+                                stage_.world.new_ticket(), now);
+      }
+    }
+  };
+  later(0, [this, machine = call.machine, give_back] { stage_.world.at_node(machine, give_back); });
+}
+
+// Only a call with an id is sent again. With `served`, quotas are told what became of it.
+void Clients::undecided(const Call& call, bool uncharged) {
+  const Fields& step = call.step;
+  const bool reports = step.has("served") && !stage_.conditions.below_version_11 &&
+                       !call.ask.peek && !call.ask.charge && !call.ask.repeats;
+  const bool refundable = step.has("used") || call.parts.size() > 1;  // it has been called off
+  if (!call.id.empty() && call.tries < kIdTries && !refundable && !reports && !step.has("unsent")) {
+    stage_.keys.at(call.parts.front().bucket).retry(call.parts.front().request);
     later(0.1, [this, call] { send(call); });
     return;
   }
   for (const Part& part : call.parts) {
     stage_.tell("the client of " + name_of(part.bucket) + " gives up");
-    stage_.keys.at(part.bucket).give_up(part.request);
+    if (!reports || !part.is_quota || call.tries > 1) {
+      stage_.keys.at(part.bucket).give_up(part.request);
+      continue;
+    }
+    const std::int64_t cost = step.number("cost", 1);
+    reports_.begin({.bucket = part.bucket,
+                    .request = part.request,
+                    .call = call.name,
+                    .id = part.has_id ? call.id : "",
+                    .cost = cost,
+                    .used = step.text("served") == "no" ? 0 : step.number("used", cost),
+                    .sent = call.begun,
+                    .uncharged = uncharged,
+                    .twice = step.text("served") == "twice",
+                    .machine = step.number("settle_at", step.number("node"))});
   }
 }
 
-void Clients::decided(const Call& call, const node::Decision& decision) {
+void Clients::decided(const Call& call, node::Ticket ticket, const node::Decision& decision) {
   const model::Told whole = told_of(decision);
   const bool expired =
       decision.admitted() &&
       stage_.world.machine(call.machine).clock(stage_.world.now()).fast >= decision.valid_until;
+  if (expired) {
+    withdraw(call, ticket, decision);
+  }
   // An id that was counted in shadow is told that it is admitted when it is repeated.
   const Part& first = call.parts.front();
   const bool may_act_yet =
@@ -288,38 +369,64 @@ void Clients::decided(const Call& call, const node::Decision& decision) {
       (whole.outcome != "admitted" ||
        stage_.keys.at(first.bucket).outlook(first.request).may_be(model::Outlook::kShadow));
   if (call.overlaps_restore || stage_.conditions.restoring || expired || may_act_yet ||
-      (whole.outcome == "unavailable" && !call.id.empty())) {
-    undecided(call);
+      (whole.outcome == "unavailable" && (!call.id.empty() || call.step.has("served")))) {
+    undecided(call, decision.verdict == Verdict::kNoRights && call.parts.size() == 1);
     return;
   }
+  Call admitted = call;
   for (std::size_t i = 0; i < call.parts.size(); ++i) {
     const node::Decision& own = i < decision.each.size() ? decision.each[i] : decision;
+    const Part& part = call.parts[i];
     model::Told told = told_of(own);
     told.nearly_waited = call.step.has("wait") && own.why() == node::Reason::kEmpty &&
                          in_seconds(own.retry_after) <= call.step.seconds("wait");
     if (call.parts.size() > 1 && !decision.admitted() &&
         (i >= decision.each.size() || own.had_enough())) {
-      told = {.outcome = "returned"};
+      // A refusal does not wait long for the other limits.
+      const bool has_asked = whole.outcome == "empty" && part.has_id &&
+                             stage_.conditions.now < call.sent + kOtherPartsTake;
+      told = {.outcome = "returned",
+              .repeated = has_asked ? std::optional(decision.repeated) : std::nullopt};
     }
-    judge(call, call.parts[i], told);
-    if (own.admitted() && decision.admitted() && own.reservation.sequence != 0 &&
-        call.step.has("after") && !call.ask.repeats) {
-      const Settlement settlement{
-          .part = call.parts[i],
-          .request = {.id = own.reservation,
-                      .actual =
-                          Tokens::whole(call.step.number("used", call.step.number("cost", 1))),
-                      .outcome = call.step.has("overload") ? bucket::Outcome::kOverload
-                                                           : bucket::Outcome::kOk},
-          .machine = call.step.number("settle_at", static_cast<std::int64_t>(call.machine))};
-      const std::int64_t every = own.reservation.is_slot() ? call.step.number("renew") : 0;
-      for (std::int64_t at = every; every > 0 && at < call.step.number("after"); at += every) {
-        later(static_cast<double>(at) / 1000, [this, settlement] { renew(settlement); });
-      }
-      later(call.step.seconds("after"), [this, settlement] { settle(settlement); });
+    judge(call, part, told);
+    if (!own.admitted() || !decision.admitted() || own.reservation.sequence == 0) {
+      continue;
+    }
+    if (part.ask.repeats && call.reservation && own.reservation.is_kept()) {
+      *call.reservation = own.reservation;
+    } else if (!part.ask.repeats && call.step.has("after")) {
+      const auto id = std::make_shared<node::ReservationId>(own.reservation);
+      admitted.reservation = i == 0 ? id : admitted.reservation;
+      plan_settlement(call, part, id);
     }
   }
   follow_up(call, decision);
+  repeat(admitted, decision);
+}
+
+void Clients::plan_settlement(const Call& call, const Part& part,
+                              const std::shared_ptr<node::ReservationId>& id) {
+  const Fields& step = call.step;
+  Settlement settlement{
+      .part = part,
+      .request = {.id = *id,
+                  .actual = Tokens::whole(step.number("used", step.number("cost", 1))),
+                  .outcome =
+                      step.has("overload") ? bucket::Outcome::kOverload : bucket::Outcome::kOk},
+      .machine = step.number("settle_at", static_cast<std::int64_t>(call.machine))};
+  if (part.has_id && step.text("id") == "anew" && step.number("used") == 0 && id->is_kept()) {
+    Call& anew = settlement.anew.emplace(Call{.step = step, .id = call.id});
+    anew.step.set("used", step.number("cost", 1));
+    anew.step.set("id", "once");
+  }
+  const std::int64_t every = id->is_slot() ? step.number("renew") : 0;
+  for (std::int64_t at = every; every > 0 && at < step.number("after"); at += every) {
+    later(static_cast<double>(at) / 1000, [this, settlement] { renew(settlement); });
+  }
+  later(step.seconds("after"), [this, settlement, id]() mutable {
+    settlement.request.id = *id;
+    settle(std::move(settlement));
+  });
 }
 
 void Clients::judge(const Call& call, const Part& part, const model::Told& told) {
@@ -344,7 +451,7 @@ void Clients::judge(const Call& call, const Part& part, const model::Told& told)
   stage_.fail(subject, key.answer(part.request, told));
 }
 
-// A client may come back when it was told to, or repeat the id of a call that was admitted.
+// A client may come back when it was told to.
 void Clients::follow_up(const Call& call, const node::Decision& decision) {
   Call next{.step = call.step};
   next.step.all.erase("obey");
@@ -361,14 +468,29 @@ void Clients::follow_up(const Call& call, const node::Decision& decision) {
                                  call.ask.cost > kCollectable * decision.burst.as_double()));
     next.disturbances = key.disturbances();
     later(wait, [this, next] { begin(next); });
-  } else if (call.step.text("id") == "twice" && !call.id.empty() && decision.admitted() &&
-             decision.source == node::Source::kStrict && !decision.exempt && !call.ask.repeats &&
-             !call.step.has("used") && !call.ask.charge && key.is_quiet()) {
-    next.id = call.id;
-    next.ask.repeats = true;
-    next.step.set("node", static_cast<std::int64_t>(call.machine) + 1);
-    later(0, [this, next] { begin(next); });
   }
+}
+
+// A client may repeat the id of a call that was admitted, also with a larger cost.
+void Clients::repeat(const Call& call, const node::Decision& decision) {
+  const Part& first = call.parts.front();
+  const node::Decision& own = decision.each.empty() ? decision : decision.each.front();
+  const bool is_kept = first.is_quota && !stage_.conditions.below_version_11;
+  const bool costlier = call.step.text("id") == "larger" && is_kept && call.parts.size() == 1;
+  const bool stays_billed = !call.step.has("used") || (is_kept && call.step.number("used") > 0);
+  if ((call.step.text("id") != "twice" && !costlier) || !first.has_id || !decision.admitted() ||
+      own.source != node::Source::kStrict || own.exempt || call.ask.repeats || !stays_billed ||
+      call.ask.charge || !stage_.keys.at(first.bucket).is_quiet()) {
+    return;
+  }
+  Call next{.step = call.step,
+            .ask = {.repeats = true, .costlier = costlier},
+            .id = call.id,
+            .reservation = call.reservation};
+  next.step.all.erase("obey");
+  next.step.set("node", static_cast<std::int64_t>(call.machine) + 1);
+  next.step.set("cost", call.step.number("cost", 1) + (costlier ? 1 : 0));
+  later(0, [this, next] { begin(next); });
 }
 
 void Clients::renew(Settlement renewal) {
@@ -416,17 +538,32 @@ void Clients::settled(const Settlement& settlement, const std::optional<node::Se
     return stage_.fail(
         subject, stage_.keys.at(part.bucket).renewed(part.request, settlement.sent, confirmed));
   }
+  using Ending = model::Settlement::Verdict;
+  const node::SettleVerdict verdict = reply ? reply->verdict : node::SettleVerdict::kNoWay;
+  const bool is_lost = verdict == node::SettleVerdict::kNoWay;
+  if (is_lost && settlement.request.id.is_kept() && settlement.tries < kSettleTries) {
+    Settlement again = settlement;
+    again.machine += ++again.tries % 2 == 0 ? 1 : 0;
+    return later(kSettlePause, [this, again] { send(again); });
+  }
+  const bool may_repeat = verdict == node::SettleVerdict::kConflict && settlement.tries > 0;
+  model::Settlement told{.verdict = may_repeat ? Ending::kDoneBefore : Ending::kRefused};
+  if (stage_.conditions.restoring || (is_lost && stage_.conditions.calm_from > settlement.sent)) {
+    told.verdict = Ending::kUnanswered;
+  } else if (verdict == node::SettleVerdict::kSettled) {
+    told = {Ending::kDone, reply->refunded.as_double(), reply->overdraft.as_double()};
+  }
+  const bool is_done = told.verdict == Ending::kDone;
   const std::string subject = "a request of " + name_of(part.bucket) + " was settled with " +
                               model::to_text(settlement.request.actual->as_double());
-  std::optional<model::Settlement> confirmed;
-  if (reply && reply->verdict == node::SettleVerdict::kSettled && !stage_.conditions.restoring) {
-    confirmed = {.refunded = reply->refunded.as_double(),
-                 .overdraft = reply->overdraft.as_double()};
+  stage_.tell(subject + (is_done ? ", refunded " + model::to_text(told.refunded) + ", overdraft " +
+                                       model::to_text(told.overdraft)
+                         : may_repeat ? " before"
+                                      : ", unconfirmed"));
+  stage_.fail(subject, stage_.keys.at(part.bucket).settled(part.request, told));
+  if (is_done && settlement.anew && told.refunded > 0) {
+    later(0, [this, anew = *settlement.anew] { begin(anew); });
   }
-  stage_.tell(subject + (confirmed ? ", refunded " + model::to_text(confirmed->refunded) +
-                                         ", overdraft " + model::to_text(confirmed->overdraft)
-                                   : ", unconfirmed"));
-  stage_.fail(subject, stage_.keys.at(part.bucket).settled(part.request, confirmed));
 }
 
 }  // namespace brigade::sim::mix

@@ -5,10 +5,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "sim/mix/reports.h"
 #include "sim/mix/stage.h"
 
 namespace brigade::sim::mix {
@@ -27,18 +29,27 @@ class Clients {
   void hear(const node::Actions& actions);
   // Gives up the calls whose node has ended, or that have run out of patience.
   void look_after_calls();
-  [[nodiscard]] bool idle() const { return calls_.empty() && settlements_.empty() && due_ == 0; }
+  [[nodiscard]] bool idle() const {
+    return calls_.empty() && settlements_.empty() && due_ == 0 && reports_.idle();
+  }
 
  private:
   struct Part {
     Bucket bucket;
     model::RequestId request = 0;
+    model::Ask ask = {};
+    bool is_quota = false;
+    bool has_id = false;
   };
   struct Call {
     Fields step;
     std::vector<Part> parts = {};
     model::Ask ask = {};
-    std::string id = {};
+    std::string id = {};    // of its first limit, which is strict
+    std::string name = {};  // of this attempt
+    // By which its first part is settled. A repeat is given one too, which must do as well.
+    std::shared_ptr<node::ReservationId> reservation = {};
+    double begun = 0;
     std::size_t machine = 0;
     std::uint64_t life = 0;
     double sent = 0;
@@ -54,14 +65,24 @@ class Clients {
     node::SettleRequest request;
     std::int64_t machine = 0;
     double sent = 0;
+    int tries = 0;
+    std::optional<Call> anew = {};  // with the same id, after a full refund
   };
 
   void begin(Call call);
+  void plan_parts(Call& call);
   void send(Call call);
   [[nodiscard]] std::optional<node::Decision> send_to(node::Node& node, const Call& call,
                                                       node::Ticket ticket, Instant now);
-  void decided(const Call& call, const node::Decision& decision);
-  void undecided(const Call& call);
+  void decided(const Call& call, node::Ticket ticket, const node::Decision& decision);
+  // Nobody waits for the answer any more.
+  void stop_waiting(node::Ticket ticket, bool hangs_up);
+  void withdraw(const Call& call, node::Ticket ticket, const node::Decision& decision);
+  // `uncharged`: it certainly took nothing.
+  void undecided(const Call& call, bool uncharged = false);
+  void plan_settlement(const Call& call, const Part& part,
+                       const std::shared_ptr<node::ReservationId>& id);
+  void repeat(const Call& call, const node::Decision& decision);
   void judge(const Call& call, const Part& part, const model::Told& told);
   void follow_up(const Call& call, const node::Decision& decision);
   void renew(Settlement renewal);
@@ -71,6 +92,7 @@ class Clients {
   void later(double seconds, std::function<void()> act);
 
   Stage& stage_;
+  Reports reports_{stage_};
   std::map<node::Ticket, Call> calls_;
   std::map<node::Ticket, Settlement> settlements_;
   model::RequestId next_request_ = 1;

@@ -136,6 +136,9 @@ std::optional<LimitSpec> spec_of(const Fields& limit) {
   if (limit.has("notify")) {
     spec.notify_at.assign(model::kThresholds.begin(), model::kThresholds.end());
   }
+  if (limit.text("notify") == "credit") {
+    spec.notify_at.insert(spec.notify_at.begin(), bucket::kCreditThreshold);
+  }
   set_calendar(spec, limit);
   if (limit.has("terms")) {
     const bucket::KeyTerms terms = key_terms_of(limit.text("terms"), spec.window);

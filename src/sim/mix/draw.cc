@@ -19,7 +19,7 @@ struct Feature {
   std::uint64_t percent;  // of the seeds
   bool fault = false;
 };
-constexpr std::array<Feature, 61> kFeatures{{
+constexpr std::array<Feature, 62> kFeatures{{
     // limits
     {"one_bucket", 25},
     {"windows", 45},
@@ -88,6 +88,8 @@ constexpr std::array<Feature, 61> kFeatures{{
     {"wrong_clock", 0, true},
     // see add_forecasts()
     {"predict", 0},
+    // see add_calls()
+    {"calls", 0},
 }};
 
 // Some faults need five or more features at once, which chance alone would seldom bring together.
@@ -148,6 +150,7 @@ class Author {
     }
     add_forecasts(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed},
                   dice_.used);
+    add_calls(story_, {.rng = base::Prng(dice_.rng.next()), .allowed = dice_.allowed}, dice_.used);
     return {.story = std::move(story_), .features = std::move(dice_.used)};
   }
 

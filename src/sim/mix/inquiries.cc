@@ -16,6 +16,10 @@ std::optional<double> as_double(const std::optional<Tokens>& tokens) {
   return tokens ? std::optional(tokens->as_double()) : std::nullopt;
 }
 
+std::string name_of_threshold(int percent) {
+  return percent == model::kCreditRunsOut ? "its credit" : std::to_string(percent) + " %";
+}
+
 // What a peek at one token would have been told.
 model::Told told_by(const node::Explanation& explained) {
   model::Told told{.outcome = std::string(node::to_text(explained.refusing))};
@@ -130,21 +134,28 @@ void Inquiries::judge(const Listing& listing) {
     const std::string subject = std::string(listing.exact ? "exact " : "") + "usage listed " +
                                 bucket.limit + "/" + bucket.key;
     if (found != listing.rows.end()) {
-      stage_.tell(subject + " with " + model::to_text(row.used.as_double()));
+      stage_.tell(subject + " with " + model::to_text(row.used.as_double()) + ", error " +
+                  model::to_text(row.error.as_double()));
     }
+    const auto billed = [&](Tokens used, Tokens stated, Tokens quota, const bucket::Drawn& drawn) {
+      return model::BilledWindow{.used = used.as_double(),
+                                 .error = error(stated),
+                                 .stated_error = stated.as_double(),
+                                 .quota = quota.as_double(),
+                                 .credit = (drawn.window_credit + drawn.credit).as_double(),
+                                 .overage = drawn.overage.as_double()};
+    };
+    const model::BilledWindow previous = billed(row.previous.value_or(Tokens{}), row.previous_error,
+                                                row.previous_terms.quota, row.purse.previous);
     stage_.fail(
         subject,
         key.listed(listing.request,
-                   {.used = row.used.as_double(),
-                    .error = error(row.error),
-                    .previous = as_double(row.previous),
-                    .previous_error = error(row.previous_error),
+                   {.exact = listing.exact,
+                    .present = billed(row.used, row.error, row.terms.quota, row.purse.drawn),
+                    .previous = row.previous ? std::optional(previous) : std::nullopt,
                     .quota = as_double(by_last_table ? std::nullopt : row.quota),
                     .remaining = as_double(by_last_table ? std::nullopt : row.remaining),
                     .credit = row.purse.room({}).as_double(),
-                    .overage = row.purse.drawn.overage.as_double(),
-                    .billed_quota = row.terms.quota.as_double(),
-                    .previous_quota = row.previous_terms.quota.as_double(),
                     .window_ends =
                         row.window ? std::optional(static_cast<double>(row.window->ends_ms) / 1000)
                                    : std::nullopt}));
@@ -172,17 +183,27 @@ void Inquiries::notices(std::int64_t machine, bool is_last) {
 
 void Inquiries::hear(const node::Notice& notice) {
   auto& known = noticed_[{notice.id.key, notice.percent}];
-  const std::int64_t ends_ms = notice.span().ends_ms;
-  const std::string subject = notice.id.limit + "/" + notice.key + " had a notice of " +
-                              std::to_string(notice.percent) + " %";
+  const NoticeId id{notice.span().ends_ms, notice.round};
+  const std::string subject =
+      notice.id.limit + "/" + notice.key + " had a notice of " + name_of_threshold(notice.percent);
   stage_.tell(subject);
-  for (const auto& [number, other_ends_ms] : known) {
-    if (number != notice.number && other_ends_ms == ends_ms && !stage_.repeats_windows &&
-        !stage_.estimates) {
-      stage_.fail(subject, "it has had one in this window");
-    }
+  known[notice.number] = id;
+  const bool may_repeat = stage_.repeats_windows || stage_.estimates;
+  const auto count = [&](const auto& is_alike) {
+    return may_repeat ? 1 : static_cast<std::size_t>(std::ranges::count_if(known, is_alike));
+  };
+  if (count([&](const auto& one) { return one.second == id; }) > 1) {
+    stage_.fail(subject, "it has had one in this window");
   }
-  known[notice.number] = ends_ms;
+  const std::size_t alike = count([&](const auto& one) {
+    return notice.percent == model::kCreditRunsOut || one.second.first == id.first;
+  });
+  stage_.each_key(notice.id.limit, [&](const Bucket& bucket, model::Key& key) {
+    if (node::KeySpace(bucket.limit).hash(bucket.key) == notice.id.key) {
+      key.update();
+      stage_.fail(subject, key.notices().judge_one(notice.percent, alike));
+    }
+  });
   // A refund may come before the counter is logged. Only a refusal gives lower ones early.
   if (notice.percent > 100 && !stage_.has_refunded &&
       notice.used.scaled(100, notice.percent) < notice.quota) {
@@ -192,13 +213,15 @@ void Inquiries::hear(const node::Notice& notice) {
 
 void Inquiries::judge_notices() {
   stage_.each_key("", [&](const Bucket& bucket, model::Key& key) {
-    for (const int percent : model::kThresholds) {
+    const auto judge = [&](int percent) {
       const std::size_t count =
           noticed_[{node::KeySpace(bucket.limit).hash(bucket.key), percent}].size();
       stage_.fail(bucket.limit + "/" + bucket.key + " had " + std::to_string(count) +
-                      " notices of " + std::to_string(percent) + " %",
-                  key.noticed(percent, count));
-    }
+                      " notices of " + name_of_threshold(percent),
+                  key.notices().judge_all(percent, count));
+    };
+    std::ranges::for_each(model::kThresholds, judge);
+    judge(model::kCreditRunsOut);
   });
 }
 

@@ -35,6 +35,8 @@ class Inquiries {
     std::map<base::KeyHash, node::KeyUsage> rows = {};
   };
 
+  using NoticeId = std::pair<std::int64_t, int>;  // the end of its window, and its round
+
   void read_page(const std::shared_ptr<Listing>& listing, const std::string& cursor);
   void judge(const Listing& listing);
   void hear(const node::Notice& notice);
@@ -43,8 +45,8 @@ class Inquiries {
   Stage& stage_;
   Console& console_;
   std::string notices_cursor_;
-  std::map<std::pair<base::KeyHash, int>, std::map<std::uint64_t, std::int64_t>>
-      noticed_;  // by key and threshold: the end of the window of each number
+  // By key and threshold, and then by their numbers.
+  std::map<std::pair<base::KeyHash, int>, std::map<std::uint64_t, NoticeId>> noticed_;
   model::RequestId next_request_ = model::RequestId{1} << 40U;  // beyond those of the clients
 };
 

@@ -43,7 +43,8 @@ bool Upkeep::perform(const Step& step, const Done& done) {
   } else if (step.verb == "recover") {
     console_.when_calm([=, this] { all.size() < kVoters ? done() : recover(step.fields, done); });
   } else if (step.verb == "upgrade") {
-    is_old ? upgrade(0, done) : done();
+    stage_.conditions.upgrading = stage_.conditions.below_version_11;
+    stage_.conditions.upgrading ? upgrade(0, done) : done();
   } else if (step.verb == "join") {
     stage_.trouble(0);
     world.join();
@@ -257,6 +258,7 @@ void Upkeep::upgrade(std::size_t machine, const Done& done) {
             stage_.estimates = true;
           }
           stage_.conditions.old_version = stage_.conditions.below_version_11 = false;
+          stage_.conditions.upgrading = false;
           done();
         });
     return;

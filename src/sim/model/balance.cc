@@ -27,11 +27,11 @@ constexpr double kInMemoryRefills = 20;
 constexpr double kFillsSoon = 11;
 constexpr double kHoursTold = 3 * 3600;
 
+}  // namespace
+
 double crash_cost(const Terms& terms) {
   return std::max(1.0, kCrashPart * terms.burst);
 }
-
-}  // namespace
 
 Balance::Balance(const Conditions& conditions, std::string key)
     : conditions_(&conditions), key_(std::move(key)) {}
@@ -71,8 +71,10 @@ void Balance::widen(const Balance& other) {
   debt_.widen(other.debt_);
   used_.widen(other.used_);
   purse_.widen(other.purse_);
-  quotas_.widen(other.quotas_);
-  previous_quotas_.widen(other.previous_quotas_);
+  billing_.widen(other.billing_);
+  previous_billing_.widen(other.previous_billing_);
+  takes_all_ = takes_all_ && other.takes_all_;
+  owed_ = std::max(owed_, other.owed_);
   previous_.widen(other.previous_);
   losses_ = std::max(losses_, other.losses_);
   lost_at_ = std::max(lost_at_, other.lost_at_);
@@ -123,6 +125,7 @@ bool Balance::may_be_before(double time) const {
 }
 
 void Balance::pass(double seconds, double in_flight) {
+  follow_bill();
   if (bucket_.burst == 0) {
     return;
   }
@@ -163,7 +166,10 @@ void Balance::begin_window() {
   hidden_ = 0;
   may_lose(missed);
   previous_ = std::exchange(used_, {});
-  previous_quotas_ = std::exchange(quotas_, Range::none());
+  previous_billing_ = billing(false);
+  billing_ = {};
+  takes_all_ = true;
+  owed_ = spent_.most;
   note_quota();
   purse_.begin_window();
   ++era_.window;
@@ -226,7 +232,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   follow_calendar(before, wall, in_flight);
   for (const auto& [id, top_up] : next.top_ups) {
     if (!before.top_ups.contains(id)) {
-      purse_.top_up(top_up.amount, top_up.this_window);
+      purse_.top_up(top_up.amount, top_up.this_window, in_flight);
     }
   }
   changed_at_ = conditions_->now;
@@ -275,6 +281,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   // A key without a record takes along what was withheld of any table of its limit.
   may_lose(withheld_ * (terms_.quota ? terms_.depth() : std::max(terms_.depth(), tables_.largest)));
   follow_quota(from);
+  follow_totals(before, from, in_flight);
   note_quota();
   if (losses_ > 0 && conditions_->old_version) {
     may_lose(kEndless);  // what G7 and the kept records prevent from version 10 on
@@ -309,12 +316,6 @@ void Balance::follow_quota(const Terms& from) {
   } else if (quota < before) {
     may_omit(omitted_, omitted_before_);
   }
-}
-
-// The charge of a blocked key is billed under the terms by which it last spent.
-void Balance::note_quota() {
-  quotas_.widen(terms_.state == Terms::State::kBlocked ? Range{0, kEndless}
-                                                       : Range::of(terms_.burst));
 }
 
 void Balance::may_omit(double present, double before) {
@@ -416,6 +417,7 @@ void Balance::reset() {
   spent_ = debt_ = excused("reset", Range());
   lacks_ = hidden_ = 0;
   ++era_.resets;
+  purse_.present().follow_use = false;
   parts_ = bucket_.quota && !conditions_->old_version ? 0 : parts_;
   may_lose(losses_ > 0 && conditions_->old_version ? kEndless : 0);
 }
@@ -443,12 +445,6 @@ void Balance::spend(Range taken, Era asked, double asked_at, double refilled,
   debt_.least = std::min(debt_.least, std::max(0.0, spent_.least - bucket_.burst));
 }
 
-void Balance::count(Range use, Era asked) {
-  const bool same = asked.window == era_.window;
-  used_.add(same && !miscounts_ ? use.least : 0, use.most);
-  previous_.add(0, same && !miscounts_ ? 0 : use.most);
-}
-
 void Balance::overdraw(Range debt, Era asked) {
   if (bucket_.quota) {
     debt_.add(asked == era_ ? debt.least : 0, debt.most);
@@ -456,6 +452,7 @@ void Balance::overdraw(Range debt, Era asked) {
   }
   if (bucket_.quota && asked.window != era_.window) {
     may_lose(debt.most);
+    owed_ += debt.most;
   }
 }
 
@@ -463,35 +460,6 @@ void Balance::may_return(double amount) {
   const bool counts = bucket_.quota && !conditions_->old_version;
   if (!counts && spent_.most + amount > bucket_.burst && hidden_ > 0) {
     lacks_ = std::min(lacks_, std::max(0.0, bucket_.burst - amount));
-  }
-}
-
-void Balance::may_refund(double amount, Era first, Era last) {
-  if (era_ <= last || missed_window_) {
-    may_regain(amount);
-    may_return(amount);
-  } else if (era_.window == last.window + 1 && carried_ > 0) {
-    may_regain(std::min(amount, carried_));
-    used_.add(-amount, 0);
-    miscounts_ = true;
-  }
-  used_.add(era_.window <= last.window ? -amount : 0, 0);
-  previous_.add(first.window < era_.window ? -amount : 0, 0);
-}
-
-void Balance::refunded(double amount, double unused, bool billed, Era first, Era last) {
-  if (first == era_ && !bucket_.priced && bucket_.kind != Kind::kSpread) {
-    // Protocol 4.4: refill that overflows can displace a refund before it pays what the key owes.
-    const double owed = bucket_.kind == Kind::kSlow && !bucket_.quota ? hidden_ : 0;
-    spent_.add(0, std::min({amount, owed, crash_cost(bucket_)}) - amount);
-    // It may have filled the bucket before a later request, and then some refill overflowed.
-    spent_.most = bucket_.quota ? spent_.most : std::max(spent_.most, lacks_);
-    debt_.add(0, conditions_->old_version || !billed ? 0 : -amount);
-  }
-  if (first.window == era_.window) {
-    used_.add(0, billed ? -unused : terms_.has_bucket() ? -amount : 0);
-  } else if (first.window == last.window && last.window + 1 == era_.window && billed) {
-    previous_.add(0, -unused);
   }
 }
 
@@ -503,7 +471,8 @@ void Balance::observe(double level, double age) {
   }
 }
 
-void Balance::lose_owner(double unsure, double withheld, bool in_use) {
+void Balance::lose_owner(double in_flight, double refunds, double withheld, bool in_use) {
+  const double unsure = in_flight + refunds;
   may_lose(withheld * bucket_.depth());
   withheld_ = std::max(withheld_, withheld);
   debt_.most += withheld >= 1 && bucket_.quota ? bucket_.depth() - bucket_.burst : 0;
@@ -516,8 +485,10 @@ void Balance::lose_owner(double unsure, double withheld, bool in_use) {
     parts_ += kAllowancePart;
     omitted_ += part;
     omitted_before_ += part;
-    used_.most += unsure;
-    previous_.most += unsure;
+    // From version 11 on, a settlement that is lost leaves its reservation in the error.
+    const double overbilled = conditions_->below_version_11 ? unsure : in_flight;
+    used_.most += overbilled;
+    previous_.most += overbilled;
     may_lose(unsure + kAllowancePart * bucket_.burst);
     debt_.most += terms_.charges ? unsure : 0;  // a charge in flight may be counted twice
     if (largest_quota_ > bucket_.burst || !terms_.has_bucket()) {

@@ -23,6 +23,9 @@ constexpr Excess excused(const char* /*row*/, Excess excess) {
   return excess;
 }
 
+// The most that a crash costs a slow key.
+double crash_cost(const Terms& terms);
+
 // What all keys share. Times are in seconds.
 struct Conditions {
   double now = 0;
@@ -34,16 +37,20 @@ struct Conditions {
   double handing_over_until = -kEndless;  // some leader has proposed its Handover
   bool crowded = false;                   // more keys have asked than the model follows
   bool memory_cap = false;
-  bool restoring = false;  // no answer is judged meanwhile
+  bool redeclared = false;  // some limit was changed or deleted, so its shard may forget calls
+  bool restoring = false;   // no answer is judged meanwhile
   // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
   // lists what they get wrong.
   bool old_version = false;
   bool below_version_11 = false;
+  bool upgrading = false;  // it may have reached version 11 already
   bool began_below_version_9 = false;
   bool has_regions = false;  // up to 200 ms apart
 
   [[nodiscard]] bool troubled() const { return now < calm_from; }
   [[nodiscard]] bool may_lack_holders() const { return now < holders_lost_until; }
+  // Whether owners may keep the calls of quotas, and bill by totals (protocol 6.27).
+  [[nodiscard]] bool may_keep_calls() const { return !below_version_11 || upgrading; }
 };
 
 // Counts what makes earlier spending void.
@@ -51,6 +58,31 @@ struct Era {
   int window = 0;
   int resets = 0;
   friend auto operator<=>(const Era&, const Era&) = default;
+};
+
+// What a settlement gives back of a reservation from between two eras.
+struct Refund {
+  double amount = 0;
+  Era first;
+  Era last;
+  Pots drawn = {};  // by the reservation
+};
+
+// What is known of the terms in one window's bill.
+struct Billing {
+  Range quotas = Range::none();     // that the key has had
+  Range used = Range::none();       // those that it had had by its last use
+  double covered = kEndless;        // so much use draws neither credit nor overage
+  double window_credit = kEndless;  // is used before any overage
+  double overage = kEndless;        // is billed in full, if the use reaches so far
+
+  void widen(const Billing& other) {
+    quotas.widen(other.quotas);
+    used.widen(other.used);
+    covered = std::min(covered, other.covered);
+    window_credit = std::min(window_credit, other.window_credit);
+    overage = std::min(overage, other.overage);
+  }
 };
 
 class Balance {
@@ -84,9 +116,9 @@ class Balance {
   [[nodiscard]] bool may_have_counted(double asked) const { return asked <= uncounted_at_; }
   // The next expiry may wait until the key's in-memory bucket has refilled after a crash.
   [[nodiscard]] bool may_put_off_expiry() const;
-  // Those that the key has had in this window, and in the one before.
-  [[nodiscard]] const Range& quotas() const { return quotas_; }
-  [[nodiscard]] const Range& previous_quotas() const { return previous_quotas_; }
+  // `in_flight`: a request is under way, which may be counted.
+  [[nodiscard]] Billing billing(bool in_flight) const;
+  [[nodiscard]] const Billing& previous_billing() const { return previous_billing_; }
   [[nodiscard]] const Range& used() const { return used_; }
   // The least that its counter has, whatever crashes have lost.
   [[nodiscard]] double surely_counted() const { return used_.least - omitted_; }
@@ -109,21 +141,23 @@ class Balance {
   // `since_lowering` however much the request took before.
   void spend(Range taken, Era asked, double asked_at, double refilled = 0,
              double since_lowering = 0);
-  void count(Range use, Era asked);
+  // The use is billed in a window between these two.
+  void count(Range use, Era asked, Era last = {.window = INT32_MAX});
   // The part of a charge that was beyond what was left.
   void overdraw(Range debt, Era asked);
   // A request that is not counted yet may have given this back.
   void may_return(double amount);
-  // A refund may have been made, of a reservation from between these eras.
-  void may_refund(double amount, Era first, Era last);
+  void may_refund(const Refund& refund);
   // `billed`: use surely follows the settlement, whatever was refunded.
-  void refunded(double amount, double unused, bool billed, Era first, Era last);
+  void refunded(const Refund& refund, double unused, bool billed);
+  // Beside a change of terms, so much may go back to another place than it came from.
+  void may_trade(double amount);
   // An answer told this level at most `age` ago, and nothing else was under way.
   void observe(double level, double age);
 
   // ---- faults ----
-  // The key's owner was lost. `unsure`: requests and refunds that it may not have logged.
-  void lose_owner(double unsure, double withheld, bool in_use);
+  // The key's owner was lost. It may not have logged these requests and refunds.
+  void lose_owner(double in_flight, double refunds, double withheld, bool in_use);
   // The same for the use that only `count_all` counts.
   void lose_free_use(double unsure);
   // The advances that all nodes hold may never be settled.
@@ -149,6 +183,8 @@ class Balance {
   void drain_as_before_version_10(const Terms& from);
   void follow_quota(const Terms& from);
   void note_quota();
+  void follow_bill();
+  void follow_totals(const Settings& before, const Terms& from, double in_flight);
   // So much use of this window, and of the one before, may not have been logged.
   void may_omit(double present, double before);
   // A fault that began before `time` puts it off.
@@ -176,8 +212,10 @@ class Balance {
   double carried_ = 0;  // the most that counts against this one, before counters
   Range used_;
   Range previous_;
-  Range quotas_ = Range::none();
-  Range previous_quotas_ = Range::none();
+  Billing billing_;
+  Billing previous_billing_;
+  bool takes_all_ = true;  // all use of this window has taken tokens, while any were left
+  double owed_ = 0;        // the most that earlier windows have taken from this one
   Purse purse_;
 
   bool missed_window_ = false;  // so a table of its limit may yet refill for it

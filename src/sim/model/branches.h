@@ -21,6 +21,7 @@ struct Command {
   bool may_end_ban = false;
   bool may_end_slots = false;
   bool deletes = false;
+  bool tops_up = false;
 };
 enum class Effect : std::uint8_t { kDone, kNone, kUnknown };
 

@@ -7,8 +7,6 @@ namespace {
 
 using Kind = Terms::Kind;
 
-// In a calm cluster, a request acts at most so long after its client has heard the last of it.
-constexpr double kLingers = 1;
 // A node leases the tokens of a key that it forwards about 20 times in a second, and caches its
 // refusals. Both end soon after the load.
 constexpr std::size_t kHotRequests = 12;
@@ -26,8 +24,6 @@ constexpr double kInUse = 6;
 // request was refused or its limit's kind changes (protocol 6.1).
 constexpr double kAskedAgain = 0.199;
 constexpr std::int64_t kFollowedKeys = 8;  // of one limit
-// The excess of a settlement is a request of its own.
-constexpr RequestId kExcess = RequestId{1} << 62U;
 
 }  // namespace
 
@@ -125,16 +121,12 @@ void Key::update() {
   bans_.follow_clocks();
   follow_advances(era);
   close_ended();
-  double reserved = 0;
-  for (const auto& [id, reservation] : reservations_) {
-    reserved += reservation.cost;
-  }
   double returnable = 0;
   for (const auto& [id, open] : open_) {
     returnable += open.ask.returnable && !open.ask.peek ? open.ask.cost : 0;
   }
   for (const auto& [id, one] : reservations_) {
-    returnable += one.actual ? std::max(0.0, one.cost - *one.actual) : 0;
+    returnable += one.unused();
   }
   raised_at_ = returnable > 0 ? now : raised_at_;
   std::erase_if(moved_,
@@ -145,10 +137,9 @@ void Key::update() {
     lent_until_ = balance.settings().shares_by_hand ? changed_at_ + kTransferLasts : lent_until_;
     if (returnable > 0 && now < changed_at_ + kLingers) {
       balance.may_return(returnable);
-      balance.purse().may_keep(returnable);
     }
     if (returnable == 0 && open_.empty()) {
-      balance.purse().settle_down();
+      balance.purse().settle_down(conditions_->may_keep_calls() ? open_use().most : 0);
     }
     if (is_hot() && terms.kind == Kind::kInMemory && terms.has_bucket()) {
       balance.may_lose(kEndless);
@@ -161,14 +152,10 @@ void Key::update() {
                    std::max(ban_rule_.longest, rule.longest)};
       hold_.widen(terms.slots > 0 ? Range::of(limit->seconds("hold", 30'000)) : Range::none());
     }
-    for (auto& [id, one] : reservations_) {
-      one.due =
-          one.due && terms.has_bucket() && branches_.is_certain() && balance.era() == one.first;
-      one.billed = bills_alike(one.billed, balance.settings().limit) ? one.billed : nullptr;
-      const double lack = one.due ? terms.burst - balance.left().most : 0;
-      one.room = one.actual ? one.room : std::min(one.room, lack - (reserved - one.cost));
-    }
+    follow_reservations(balance);
+    notices_.follow_quota(balance);
   });
+  follow_open_use();
   const double under_way = in_flight() + (advanced_.empty() ? 0 : unsettled());
   const double slots = open_.empty() ? 0 : slots_.in_flight(now).most;
   for (auto& [id, open] : open_) {
@@ -186,6 +173,7 @@ void Key::look(Open& open, double others, double slots) {
 
   note(Outlook::kTrouble, conditions_->troubled());
   note(Outlook::kChange, has_just_changed());
+  outlook.keeps_calls = outlook.keeps_calls && !conditions_->below_version_11;
   open.slot_may_end |= branches_.command() != nullptr && branches_.command()->may_end_slots;
   branches_.each([&](const Balance& balance) { outlook.add_pots(balance, others); });
   if (open.ended) {
@@ -234,25 +222,37 @@ void Key::ask(RequestId id, const Ask& ask) {
 
 void Key::give_up(RequestId id) {
   update();
-  open_.at(id).ended = conditions_->now;
-  if (open_.at(id).ask.peek) {
+  Open& open = open_.at(id);
+  open.ended = conditions_->now;
+  if (open.ask.returnable && !open.ask.peek) {
+    branches_.each([&](Balance& balance) {
+      balance.may_trade(balance.purse().present().follow_use ? 0 : open.ask.cost);
+    });
+  }
+  if (open.ask.peek) {
     open_.erase(id);
   }
 }
 
 Range Key::draw(Balance& balance, const Outlook& outlook, const Pots& drawn, Range taken) {
   balance.purse().draw(drawn, balance.era().window == outlook.first.window);
+  // The earlier window comes first for lasting credit.
+  balance.purse().present().sums[1].add(outlook.reaches_back ? -drawn[1].most : 0, 0);
   taken.add(-total(drawn).most, -total(drawn).least);
   return taken;
 }
 
 void Key::may_have_taken(RequestId id, const Open& open) {
-  const Range cost{0, open.ask.cost};
+  const bool is_kept = open.outlook.keeps_calls && !open.outlook.may_be(Outlook::kChange);
+  const Range cost{0, is_kept && open.ask.repeats ? 0 : open.ask.cost};
+  // A reservation that nobody was told of is called off, or else it is in the bill's error.
+  const bool is_use = !is_kept || !open.ask.stays_open || may_have_advances();
+  unclosed_ += cost.most;
   branches_.each([&](Balance& balance) {
     balance.spend(draw(balance, open.outlook, open.outlook.drawn(cost), cost), open.outlook.first,
                   open.asked);
     balance.may_lose(open.outlook.priced && cost.most > 0 ? kEndless : 0);
-    balance.count(cost, open.outlook.first);
+    balance.count(is_use ? cost : Range(), open.outlook.first);
     balance.overdraw({0, open.ask.charge ? cost.most : 0}, open.outlook.first);
   });
   if (open.outlook.slots.most > 0 && open.outlook.may_be(Outlook::kTrouble)) {
@@ -283,7 +283,8 @@ std::string Key::answer(RequestId id, const Told& told) {
       conditions_->has_regions && conditions_->now >= open.asked + kAskedAgain;
   const bool has_copy = conditions_->old_version && !open.ask.peek &&
                         (was_repeated || open.outlook.may_be(Outlook::kTrouble));
-  if (has_copy && told.outcome == "admitted" && open.outlook.may_be(Outlook::kChange)) {
+  if ((has_copy || open.ask.repeats) && told.outcome == "admitted" &&
+      open.outlook.may_be(Outlook::kChange)) {
     may_have_taken(id, open);
   }
   if (told.outcome == "unavailable" || told.outcome == "returned" || called_off ||
@@ -318,25 +319,34 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   const double cost = open.ask.cost;
   const bool admitted = told.outcome == "admitted";
   if (open.ask.charge) {
-    charge(open, told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0,
+    charge(open, Range::of(told.overdraft && told.outcome != "exempt" ? cost - *told.overdraft : 0),
            told.overdraft.has_value(), outlook.first);
     return {};
   }
   if (open.ask.repeats) {
-    return admitted || outlook.may_be(Outlook::kChange) ? "" : "its id was admitted before";
+    return admitted || open.ask.costlier || outlook.may_be(Outlook::kChange)
+               ? ""
+               : "its id was admitted before";
   }
   const bool is_free = !admitted && (told.shadow || told.outcome == "exempt");
   const bool is_counted = is_free && count_free_use(open);
   if (is_free && open.ask.reserves) {
-    // It took nothing, but the excess of its settlement may be charged.
-    Reservation& one = reservations_[id] = {
-        .cost = cost, .first = outlook.first, .last = outlook.last, .free = true};
-    branches_.each([&](const Balance& balance) {
-      one.billed = is_counted ? balance.settings().limit : nullptr;
-    });
+    reserve(id, open, {}, true, is_counted);  // the excess of its settlement may be charged
+  } else if (is_free && (outlook.slots.most > 0 || outlook.slots.least > 0)) {
+    unclosed_ += cost;  // a limit with slots keeps every call open
+    unconfirmed_ += cost;
+  }
+  if ((admitted || is_free) && open.ask.with_others && !open.ask.reserves) {
+    closed_at_ = conditions_->now;
   }
   if (!admitted) {
     return {};
+  }
+  const bool is_steady = cost > 0 && !outlook.may_be(Outlook::kChange);
+  if (is_steady && outlook.keeps_calls && branches_.is_certain()) {
+    branches_.each([&](const Balance& balance) {
+      notices_.arm(balance, balance.used().most + in_flight() + unclosed_);
+    });
   }
   const double refilled = outlook.may_be(Outlook::kBeFull) ? outlook.refill : 0;
   const double sure = outlook.burst.least > 0 && outlook.burst.most > 0 ? cost : 0;
@@ -353,26 +363,13 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
     balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
     balance.count({outlook.may_be(Outlook::kAbsent) ? 0 : sure, cost}, outlook.first);
   });
-  if (cost > 0) {
-    expect_notices(outlook);
-  }
   moved_.push_back({.at = conditions_->now, .spent = cost});
-  closed_at_ = open.ask.returnable && !open.ask.reserves ? conditions_->now : closed_at_;
-  has_place_ = cost > 0 && !outlook.may_be(Outlook::kChange);
+  has_place_ = is_steady;
   if (open.ask.reserves || outlook.slots.most > 0) {
-    reservations_[id] = {.cost = cost,
-                         .first = outlook.first,
-                         .last = outlook.last,
-                         .priced = outlook.priced,
-                         .due = open.alone && !outlook.may_be(Outlook::kChange) &&
-                                !outlook.may_be(Outlook::kHideLevel),
-                         .drawn = drawn};
-    if (outlook.burst.least > 0 && (cost > 0 || !outlook.may_be(Outlook::kLackRoom)) &&
-        !conditions_->old_version && !conditions_->memory_cap &&
-        !outlook.may_be(Outlook::kChange) && !outlook.may_be(Outlook::kTrouble)) {
-      branches_.each(
-          [&](const Balance& balance) { reservations_[id].billed = balance.settings().limit; });
-    }
+    reserve(id, open, drawn, false, true);
+  }
+  if (is_steady) {
+    expect_notices(outlook.first);
   }
   if (sure > 0 && !(outlook.may_draw() && outlook.may_be(Outlook::kChange)) &&
       lacks > outlook.burst.most + outlook.charged + kRounding) {
@@ -381,106 +378,14 @@ std::string Key::take(RequestId id, const Open& open, const Told& told) {
   return outlook.slots.most > 0 ? take_slot(id, open) : "";
 }
 
-void Key::charge(const Open& open, double taken, bool billed, Era counted) {
-  const Outlook& outlook = open.outlook;
-  const double cost = open.ask.cost;
-  const double sure = outlook.is_surely_limited() && outlook.burst.least > 0 ? taken : 0;
-  const bool in_full = billed && !conditions_->old_version && outlook.is_surely_limited() &&
-                       !outlook.may_be(Outlook::kChange);
-  const Pots drawn = outlook.drawn({std::clamp(outlook.left.least, 0.0, sure), taken});
-  branches_.each([&](Balance& balance) {
-    balance.spend(
-        draw(balance, outlook, drawn, {balance.may_have_counted(open.asked) ? 0 : sure, taken}),
-        outlook.first, open.asked, outlook.refill, outlook.refill);
-    balance.may_lose(outlook.priced && cost > 0 ? kEndless : 0);
-    balance.count({in_full ? cost : sure, cost}, counted);
-    balance.overdraw({std::max(0.0, sure - std::max(refunds_near(open), outlook.left.most)),
-                      std::max(0.0, taken - std::max(0.0, outlook.left.least))},
-                     outlook.first);
-  });
-  moved_.push_back({.at = conditions_->now, .spent = taken});
-  for (auto& [id, other] : open_) {
-    other.outlook.charged += taken;
-  }
-}
-
-void Key::settle(RequestId id, double cost) {
-  update();
-  const auto found = reservations_.find(id);
-  if (found == reservations_.end()) {
-    return;
-  }
-  Reservation& one = found->second;
-  slots_.may_end(id);
-  if (cost > one.cost) {
-    ask(id | kExcess, {.cost = cost - one.cost, .charge = true});
-  }
-  one.actual = cost;
-  disturb();
-  branches_.each([&](Balance& balance) {
-    if (cost < one.cost) {
-      balance.may_refund(one.cost - cost, one.first, one.last);
-      balance.purse().may_give_back(one.drawn, one.cost - cost);
-      balance.may_regain(one.priced ? kEndless : 0);
-    }
-  });
-  update();
-}
-
-std::string Key::settled(RequestId id, const std::optional<Settlement>& reply) {
-  update();
-  const auto found = reservations_.extract(id);
-  if (!found) {
-    return {};
-  }
-  const Reservation& one = found.mapped();
-  const double unused = std::max(0.0, one.cost - *one.actual);
-  if (!reply) {
-    // It may still arrive, so no answer tells the level for sure.
-    open_[id] = {.ask = {.cost = 0}, .asked = conditions_->now, .ended = conditions_->now};
-    if (open_.contains(id | kExcess)) {
-      give_up(id | kExcess);
-    }
-    return {};
-  }
-  slots_.end(id);
-  if (const auto asked = open_.find(id | kExcess);
-      asked != open_.end() && asked->second.outlook.may_be(Outlook::kTrouble) &&
-      reply->overdraft >= asked->second.ask.cost) {
-    asked->second.outlook.first = std::min(asked->second.outlook.first, one.first);
-    give_up(id | kExcess);  // its owner may not have answered
-  } else if (const auto excess = open_.extract(id | kExcess)) {
-    excess.mapped().outlook.may |= one.free ? Outlook::kExempt : 0;
-    const bool has_bucket =
-        excess.mapped().outlook.burst.most > 0 || excess.mapped().outlook.may_be(Outlook::kBlocked);
-    // An excess that is not charged is billed in its reservation's window.
-    const Outlook& outlook = excess.mapped().outlook;
-    charge(excess.mapped(), has_bucket ? excess.mapped().ask.cost - reply->overdraft : 0,
-           one.billed != nullptr,
-           outlook.may_be(Outlook::kCharge) && reply->overdraft < excess.mapped().ask.cost
-               ? outlook.first
-               : one.first);
-  }
-  branches_.each([&](Balance& balance) {
-    balance.purse().gave_back(one.drawn, has_just_changed() ? 0 : reply->refunded,
-                              balance.era().window == one.first.window);
-    balance.refunded(std::max(0.0, reply->refunded - total(one.drawn).most), unused,
-                     one.billed != nullptr, one.first, one.last);
-  });
-  moved_.push_back({.at = conditions_->now, .refunded = reply->refunded});
-  update();
-  const Range due{one.due && !conditions_->troubled() ? std::clamp(one.room - 1, 0.0, unused) : 0,
-                  one.free && one.billed ? 0 : unused};
-  return due.contains(reply->refunded)
-             ? ""
-             : to_text(reply->refunded) + " were refunded, expected " + to_text(due);
-}
-
 // ---- operators ----
 
 void Key::begin(const Command& command) {
   update();
   branches_.begin(command);
+  if (command.tops_up) {
+    notices_.may_top_up();
+  }
   if (command.may_end_slots) {
     slots_.may_all_end();
   }
@@ -522,12 +427,13 @@ void Key::age(double seconds) {
 void Key::restore(const Key& saved) {
   branches_ = saved.branches_;
   bans_ = saved.bans_;
-  reached_ = saved.reached_;
+  notices_.restore(saved.notices_);
+  unclosed_ = kEndless;
   slots_.may_all_end();
   slots_.block(open_.empty() ? 0 : conditions_->now + hold_.most);
   // The saved key has heard of a crash, but not of the requests that it met.
   if (std::ranges::any_of(open_, [&](const auto& one) { return one.second.asked <= lost_at_; })) {
-    branches_.each([&](Balance& balance) { balance.lose_owner(in_flight(), 0, true); });
+    branches_.each([&](Balance& balance) { balance.lose_owner(in_flight(), 0, 0, true); });
   }
   restore_requests();
   changed_at_ = lost_at_ = conditions_->now;
@@ -568,15 +474,32 @@ void Key::lose_owner(bool with_slots, double withheld) {
   const double now = conditions_->now;
   update();
   lose_advances();
-  const double unsure = in_flight() + moved_since(conditions_->troubled_since - kUnlogged).refunded;
+  const double refunds = moved_since(conditions_->troubled_since - kUnlogged).refunded;
+  double reported = 0;  // is billed twice only within the error
+  for (const auto& [id, open] : open_) {
+    reported += open.is_unsent ? open.ask.cost : 0;
+  }
   branches_.each([&](Balance& balance) {
     if (has_counted_all_) {
-      balance.lose_free_use(unsure);
+      balance.lose_free_use(in_flight() + refunds);
     }
-    balance.lose_owner(unsure, withheld, conditions_->troubled_since < asked_at_ + kInUse);
+    balance.lose_owner(in_flight() - reported, refunds + reported, withheld,
+                       conditions_->troubled_since < asked_at_ + kInUse);
+    const auto& limit = balance.settings().limit;
+    const bool is_strict = limit && limit->has("strict");
+    unclosed_ = is_strict && conditions_->troubled_since > changed_at_ + 1 ? unclosed_ : kEndless;
+    if (is_strict) {
+      return;
+    }
     for (auto& [id, one] : reservations_) {
-      one.due = one.due && balance.terms().kind == Kind::kStrict;
-      one.billed = balance.terms().kind == Kind::kStrict ? one.billed : nullptr;
+      one.due = false;
+      one.lost = true;
+      one.billed = one.kept ? one.billed : nullptr;
+    }
+    // The notice of a settlement that is lost comes with the key's next request.
+    if (conditions_->may_keep_calls() &&
+        conditions_->troubled_since < std::max(closed_at_, settled_at_) + kLingers) {
+      notices_.forget();
     }
   });
   if (with_slots &&
@@ -598,10 +521,12 @@ void Key::may_be_recovered(double lag_from) {
     // The copy may also lack a top-up, or a removal.
     const bool changed = changed_at_ >= lag_from;
     balance.purse().doubt(changed ? kEndless : moved.refunded, changed ? kEndless : moved.spent);
+    balance.purse().present().follow_use = false;
   });
   slots_.may_all_end();
   bans_.may_end();
-  reached_.clear();
+  notices_.forget();
+  unclosed_ = kEndless;
   for (auto& [id, one] : reservations_) {
     one.due = false;
     one.billed = nullptr;

@@ -2,41 +2,39 @@
 // commands and faults, and says which answers are wrong.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "sim/model/bans.h"
 #include "sim/model/branches.h"
+#include "sim/model/notices.h"
 #include "sim/model/request.h"
 #include "sim/model/slots.h"
+#include "sim/model/usage.h"
 
 namespace brigade::sim::model {
 
 struct Settlement {
+  enum class Verdict : std::uint8_t {
+    kDone,
+    kDoneBefore,  // by an attempt whose answer was lost
+    kUnanswered,
+    kRefused
+  };
+  Verdict verdict = Verdict::kUnanswered;
   double refunded = 0;
   double overdraft = 0;
 };
 
-struct UsageRow {
-  double used = 0;
-  double error = 0;
-  std::optional<double> previous = {};
-  double previous_error = 0;
-  std::optional<double> quota = {};
-  std::optional<double> remaining = {};
-  double credit = 0;
-  double overage = 0;
-  double billed_quota = 0;  // 0: not told
-  double previous_quota = 0;
-  std::optional<double> window_ends = {};  // of a key with its own
-};
+// The excess of a settlement is a request of its own.
+constexpr RequestId kExcess = RequestId{1} << 62U;
+// In a calm cluster, a request acts at most so long after its client has heard the last of it.
+constexpr double kLingers = 1;
 
 // Each function that returns a text says what is wrong, or nothing.
 class Key {
@@ -54,16 +52,20 @@ class Key {
   void give_up(RequestId id);
   // The reservation or slot of an admitted request is settled with this cost.
   void settle(RequestId id, double cost);
-  // Nullopt: the settlement was not confirmed.
-  [[nodiscard]] std::string settled(RequestId id, const std::optional<Settlement>& reply);
+  [[nodiscard]] std::string settled(RequestId id, const Settlement& reply);
+  // In place of give_up(): the client reports what its undecided call has used.
+  void report(RequestId id, double used, bool uncharged);
+  // `counted`: nullopt if nobody has answered.
+  [[nodiscard]] std::string reported(RequestId id, std::optional<bool> counted);
+  // The request is sent again with its id.
+  void retry(RequestId id) { open_.at(id).ask.retries = true; }
   // The slot of an admitted request is to be renewed.
   void renew(RequestId id);
   // `confirmed`: nullopt if nobody answered, and false if the slot is said to be gone.
   [[nodiscard]] std::string renewed(RequestId id, double asked, std::optional<bool> confirmed);
   // The answer to a listing of use, which was asked for as a peek.
   [[nodiscard]] std::string listed(RequestId id, const UsageRow& row);
-  // The feed has so many notices of this threshold. Requires: the cluster is calm.
-  [[nodiscard]] std::string noticed(int percent, std::size_t count) const;
+  [[nodiscard]] const Notices& notices() const { return notices_; }
   // Rises with everything that may take tokens from the key, and with every fault.
   [[nodiscard]] std::uint64_t disturbances() const { return disturbances_; }
   // Nothing is under way, and nothing is in doubt.
@@ -114,6 +116,8 @@ class Key {
     std::optional<double> ended = {};  // its client knows no more of it, but it may still act
     bool returned = false;             // its tokens are given back, unless a fault prevents that
     bool slot_may_end = false;         // it has met a change that ends slots
+    Range reported = {};               // of its use: the part within its estimate, and all
+    bool is_unsent = false;            // only its report can count
   };
   struct Reservation {
     double cost = 0;
@@ -127,6 +131,21 @@ class Key {
     std::shared_ptr<const Fields> billed = {};
     std::optional<double> actual = {};
     Pots drawn = {};
+    double asked = 0;
+    bool kept = false;      // by the owner of a quota, as long as it is `billed`
+    bool lost = false;      // that owner may have lost it, and then it stays in the bill's error
+    bool has_slot = false;  // which may be gone when it is settled
+    bool traded = false;    // its settlement has met a change
+
+    [[nodiscard]] bool is_kept() const { return kept && billed && !lost; }
+    [[nodiscard]] double unused() const { return std::max(0.0, cost - actual.value_or(cost)); }
+  };
+  // What reservations leave open in the bill.
+  struct OpenUse {
+    double surely = 0;
+    double surely_before = 0;  // in the previous window
+    double refunding = 0;      // is part of neither, and not of the settled use either
+    double most = 0;
   };
   struct Moved {
     double at = 0;
@@ -159,13 +178,20 @@ class Key {
   }
   // A request is served without tokens. Returns whether its use is surely counted.
   bool count_free_use(const Open& open);
-  // An admission has been answered.
-  void expect_notices(const Outlook& outlook);
+  // key_calls.cc
+  void reserve(RequestId id, const Open& open, const Pots& drawn, bool is_free, bool is_counted);
+  void follow_reservations(Balance& balance);
+  void settle_excess(RequestId id, const Reservation& one, const Settlement& reply);
+  [[nodiscard]] OpenUse open_use() const;
+  void follow_open_use();
+  // A call that was made in this era is counted or settled, under the key's present terms.
+  void expect_notices(Era made);
   [[nodiscard]] std::string judge_window(const Open& open, const Told& told) const;
   [[nodiscard]] std::string judge_ban(const Open& open, const Told& told);
   [[nodiscard]] std::string judge_ban_length(const Open& open, const Told& told);
-  // Its use counts in full if that is `billed`, and in the window of `counted`.
-  void charge(const Open& open, double taken, bool billed, Era counted);
+  // Its use counts in full if that is `billed`, and in a window from `counted` to `last`.
+  void charge(const Open& open, Range taken, bool billed, Era counted,
+              Era last = {.window = INT32_MAX});
 
   const Conditions* conditions_;
   Branches branches_;
@@ -176,10 +202,12 @@ class Key {
   Range hold_ = Range::none();  // every `hold` that it has had
   std::map<RequestId, Open> open_;
   std::map<RequestId, Reservation> reservations_;
-  std::map<int, std::set<int>> reached_;  // by threshold, the windows that must have its notice
-  std::deque<Moved> moved_;               // since shortly before the latest fault
-  std::deque<Moved> advanced_;            // admissions whose advances may not be settled
-  Era advanced_in_;  // the earliest in which an advance that is held may have been given
+  Notices notices_;
+  double unconfirmed_ = 0;      // use that may still be open, although its client has settled it
+  double unclosed_ = 0;         // the most that bills have in their errors beside `reservations_`
+  std::deque<Moved> moved_;     // since shortly before the latest fault
+  std::deque<Moved> advanced_;  // admissions whose advances may not be settled
+  Era advanced_in_;             // the earliest in which an advance that is held may have been given
   double window_began_ = -kEndless;
   double advances_lost_at_ = -kEndless;
   double advances_from_ = -kEndless;
@@ -191,7 +219,8 @@ class Key {
   double lent_until_ = -kEndless;  // by an operator's transfer
   double lost_at_ = -kEndless;
   double asked_at_ = -kEndless;
-  double closed_at_ = -kEndless;  // when a request that may have had other limits was admitted
+  double closed_at_ = -kEndless;  // when a request with other limits was admitted
+  double settled_at_ = -kEndless;
   double marked_at_ = -kEndless;  // when a slot may last have been taken or handed over
   double raised_at_ = -kEndless;  // when it may last have gained tokens other than by refill
   bool expires_ = false;          // of a saved key: it has a rate for a limited time

@@ -50,7 +50,7 @@ void Key::follow_advances(Era before) {
   }
   // A late settlement gives no notice.
   if (conditions_->troubled() || is_new) {
-    reached_.clear();
+    notices_.forget();
   }
 }
 
@@ -67,6 +67,7 @@ void Key::restore_requests() {
   bool may_lack_holder = false;
   for (auto& [id, open] : open_) {
     open.outlook.first.window = -1;
+    open.outlook.keeps_calls = false;
     may_lack_holder =
         may_lack_holder || (!open.ask.peek && open.asked < conditions_->holders_lost_until);
   }

@@ -45,73 +45,16 @@ bool Key::count_free_use(const Open& open) {
   return is_sure;
 }
 
-void Key::expect_notices(const Outlook& outlook) {
-  if (!branches_.is_certain() || outlook.may_be(Outlook::kChange) ||
-      outlook.first != outlook.last) {
-    return;
-  }
-  branches_.each([&](const Balance& balance) {
-    const Terms& terms = balance.terms();
-    for (const int percent : kThresholds) {
-      if (terms.has_bucket() && balance.settings().limit->has("notify") &&
-          balance.surely_counted() * 100 >= terms.burst * percent) {
-        reached_[percent].insert(balance.era().window);
-      }
-    }
-  });
-}
-
-std::string Key::noticed(int percent, std::size_t count) const {
-  const auto windows = reached_.find(percent);
-  return windows == reached_.end() || count >= windows->second.size()
-             ? ""
-             : "it has reached that in " + std::to_string(windows->second.size()) + " windows";
-}
-
 std::string Key::listed(RequestId id, const UsageRow& row) {
   update();
-  const Open open = open_.extract(id).mapped();
-  const Outlook& outlook = open.outlook;
-  if (!outlook.used.contains(row.used, row.error)) {
-    return "its use is " + to_text(row.used) + ", expected " + to_text(outlook.used);
-  }
-  Range previous = outlook.previous;  // the key may have been read before its window ended
-  previous.widen(outlook.first.window != outlook.last.window ? outlook.used : Range::none());
-  if (row.previous && !previous.contains(*row.previous, row.previous_error)) {
-    return "its previous use is " + to_text(*row.previous) + ", expected " + to_text(previous);
-  }
-  if (!outlook.may_be(Outlook::kAbsent) &&
-      (!outlook.credit.contains(row.credit) || !outlook.overage.contains(row.overage))) {
-    return "its credit and overage are " + to_text(row.credit) + " and " + to_text(row.overage) +
-           ", expected " + to_text(outlook.credit) + " and " + to_text(outlook.overage);
-  }
-  const bool same_window = outlook.first.window == outlook.last.window;
-  if (same_window && !outlook.may_be(Outlook::kChange) &&
-      ((row.billed_quota > 0 && !outlook.quotas.contains(row.billed_quota)) ||
-       (row.previous_quota > 0 && !outlook.previous_quotas.contains(row.previous_quota)))) {
-    return "its windows had quotas of " + to_text(row.billed_quota) + " and " +
-           to_text(row.previous_quota) + ", expected " + to_text(outlook.quotas) + " and " +
-           to_text(outlook.previous_quotas);
-  }
-  if (row.window_ends && !outlook.may_be(Outlook::kChange) &&
-      !outlook.window_ends.contains(*row.window_ends)) {
-    return "its window ends at " + to_text(*row.window_ends) + ", expected " +
-           to_text(outlook.window_ends);
-  }
-  // A listing puts together pages that were read at different moments. One of those may lie in a
-  // window that the clock has jumped over. A leader that comes after a window's end deducts its
-  // predecessor's loss in that window, and may answer before it has logged the next.
-  return outlook.may_be(Outlook::kChange) || outlook.last.window > outlook.first.window + 1 ||
-                 (!same_window && outlook.may_be(Outlook::kTrouble))
-             ? ""
-             : judge_level(open.ask, outlook, {.remaining = row.remaining, .burst = row.quota});
+  return judge_usage(open_.extract(id).mapped().outlook, row);
 }
 
 // Settlements that overlap a charge may reach the owner after it, and cancel so much of its debt.
 double Key::refunds_near(const Open& open) const {
   double sum = moved_since(open.asked).refunded;
   for (const auto& [id, one] : reservations_) {
-    sum += std::max(0.0, one.cost - one.actual.value_or(one.cost));
+    sum += one.unused();
   }
   return sum;
 }

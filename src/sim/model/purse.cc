@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <ranges>
+#include <utility>
 
 namespace brigade::sim::model {
 
@@ -22,10 +24,53 @@ Pots split(Range amount, const Pots& pots) {
   return parts;
 }
 
+// The dearest tokens go back first, whichever call drew them.
+double Draws::may_give_back(double amount) {
+  double rest = amount;
+  for (Range& sum : std::views::reverse(sums)) {
+    const double part = std::min(rest, sum.least);
+    sum.least -= part;
+    rest -= follow_use ? part : 0;
+  }
+  return amount - rest;
+}
+
+void Draws::gave_back(double amount) {
+  for (Range& sum : std::views::reverse(sums)) {
+    const double part = follow_use ? std::clamp(amount, 0.0, sum.most) : 0;
+    sum.most -= part;
+    amount -= part;
+  }
+}
+
+void Draws::may_give_back_own(const Pots& own, double amount) {
+  for (std::size_t i = 0; i < sums.size(); ++i) {
+    sums[i].add(-std::min(amount, own[i].most), 0);
+  }
+}
+
+void Draws::gave_back_own(const Pots& own, double amount) {
+  const Pots back = split(Range::of(amount), {own[2], own[1], own[0]});
+  for (std::size_t i = 0; i < sums.size(); ++i) {
+    sums[i].add(0, -back[2 - i].least);
+  }
+}
+
+void Draws::widen(const Draws& other) {
+  for (std::size_t i = 0; i < sums.size(); ++i) {
+    sums[i].widen(other.sums[i]);
+  }
+  follow_use = follow_use && other.follow_use;
+}
+
+Range Purse::drawn_of(std::size_t credit) const {
+  return total({present_.sums[credit], credit == 1 ? previous_.sums[1] : Range()});
+}
+
 Pots Purse::pots(double cap) const {
-  Pots all{credits_[0], credits_[1], Range{cap - overage_.most, cap - overage_.least}};
-  for (Range& pot : all) {
-    pot.add(0, 0);
+  Pots all{credits_[0], credits_[1], Range::of(cap)};
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    all[i].add(-drawn_of(i).most, -drawn_of(i).least);
   }
   return all;
 }
@@ -33,67 +78,53 @@ Pots Purse::pots(double cap) const {
 void Purse::widen(const Purse& other) {
   credits_[0].widen(other.credits_[0]);
   credits_[1].widen(other.credits_[1]);
-  overage_.widen(other.overage_);
+  present_.widen(other.present_);
+  previous_.widen(other.previous_);
   had_credit_ = had_credit_ || other.had_credit_;
 }
 
 void Purse::begin_window() {
-  credits_[0] = overage_ = {};
+  credits_[0] = {};
+  credits_[1].add(-previous_.sums[1].most, -previous_.sums[1].least);
+  previous_ = std::exchange(present_, {});
 }
 
 void Purse::lose_calendar() {
-  credits_[0].least = std::min(0.0, credits_[0].least);
-  overage_.least = 0;
+  credits_[0].least = present_.sums[2].least = 0;
 }
 
-void Purse::top_up(double amount, bool this_window) {
-  Range& credit = credits_[this_window ? 0 : 1];
-  credit = {std::max(credit.least + amount, std::min(0.0, credit.least)),
-            std::max(0.0, credit.most + amount)};
+// What was drawn is not removed.
+void Purse::top_up(double amount, bool this_window, double in_flight) {
+  const std::size_t i = this_window ? 0 : 1;
+  Range& credit = credits_[i];
+  const double kept = std::min(credit.most, drawn_of(i).most + in_flight);
+  credit = {std::max(0.0, credit.least + amount), std::max(kept, credit.most + amount)};
   had_credit_ = true;
 }
 
 void Purse::draw(const Pots& drawn, bool same_window) {
+  for (std::size_t i = 0; i < drawn.size(); ++i) {
+    present_.sums[i].add(same_window ? drawn[i].least : 0, drawn[i].most);
+    previous_.sums[i].add(0, same_window ? 0 : drawn[i].most);
+  }
+}
+
+void Purse::settle_down(double held) {
   for (std::size_t i = 0; i < credits_.size(); ++i) {
-    credits_[i].least -= drawn[i].most;
-    credits_[i].most =
-        std::max(0.0, credits_[i].most - (same_window || i > 0 ? drawn[i].least : 0));
+    credits_[i].least = std::max(credits_[i].least, drawn_of(i).least - held);
+    present_.sums[i].most = std::min(present_.sums[i].most, credits_[i].most);
   }
-  overage_.add(same_window ? drawn[2].least : 0, drawn[2].most);
-}
-
-void Purse::may_give_back(const Pots& drawn, double amount) {
-  credits_[0].most += std::min(amount, drawn[0].most);
-  credits_[1].most += std::min(amount, drawn[1].most);
-  overage_.add(-std::min(amount, drawn[2].most), 0);
-}
-
-// The dearest tokens go back first.
-void Purse::gave_back(const Pots& drawn, double amount, bool same_window) {
-  const Pots back = split(Range::of(amount), {drawn[2], drawn[1], drawn[0]});
-  credits_[1].least += back[1].least;
-  if (same_window) {
-    credits_[0].least += back[2].least;
-    overage_.add(0, -back[0].least);
-  }
-}
-
-void Purse::settle_down() {
-  credits_[0].add(0, 0);
-  credits_[1].add(0, 0);
+  previous_.sums[1].most = std::min(previous_.sums[1].most, credits_[1].most);
 }
 
 void Purse::doubt(double refunds, double draws) {
-  for (Range& credit : credits_) {
-    credit.least -= refunds;
-    credit.most += had_credit_ ? draws : 0;
+  for (Draws* const window : {&present_, &previous_}) {
+    for (Range& sum : window->sums) {
+      sum.add(-draws, refunds);
+    }
   }
-  overage_.add(-draws, refunds);
-}
-
-void Purse::may_keep(double amount) {
   for (Range& credit : credits_) {
-    credit.most = std::max(credit.most, had_credit_ ? amount : 0);
+    credit = draws == kEndless && had_credit_ ? Range{0, kEndless} : credit;
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 
 #include "sim/model/range.h"
 
@@ -14,33 +15,53 @@ using Pots = std::array<Range, 3>;
 // What each pot may give of the amount.
 [[nodiscard]] Pots split(Range amount, const Pots& pots);
 
+// What a key has drawn in one window.
+struct Draws {
+  Pots sums = {};
+  // Its terms have not changed since it went beyond its quota, so the sums follow from its use.
+  bool follow_use = true;
+
+  // A refund may have been made. Returns how much of it the pots must have had.
+  double may_give_back(double amount);
+  // The pots surely had their turn for so much.
+  void gave_back(double amount);
+  // Below cluster version 11, a call gets back what it drew itself.
+  void may_give_back_own(const Pots& own, double amount);
+  void gave_back_own(const Pots& own, double amount);
+  void widen(const Draws& other);
+};
+
 class Purse {
  public:
   // `cap`: the overage that the key's terms allow.
   [[nodiscard]] Pots pots(double cap) const;
-  [[nodiscard]] Range overage() const { return overage_; }
+  [[nodiscard]] const Draws& present() const { return present_; }
+  [[nodiscard]] Draws& present() { return present_; }
+  // With what was drawn of it.
+  [[nodiscard]] Range window_credit() const { return credits_[0]; }
+  [[nodiscard]] Draws& previous() { return previous_; }
 
   void widen(const Purse& other);
   void begin_window();
   // Windows may have begun or not.
   void lose_calendar();
-  void top_up(double amount, bool this_window);
+  // `in_flight`: the cost of requests that may have drawn already.
+  void top_up(double amount, bool this_window, double in_flight);
   // `same_window`: the request was surely decided in this one.
   void draw(const Pots& drawn, bool same_window);
-  // Up to so much of what was drawn may have been given back.
-  void may_give_back(const Pots& drawn, double amount);
-  void gave_back(const Pots& drawn, double amount, bool same_window);
-  // Nothing is under way, so no refund can be counted after the draw that used it.
-  void settle_down();
+  // Lasting credit that was drawn before the previous window.
+  void may_regain(double amount) { credits_[1].most += amount; }
+  // Nothing is under way. `held`: what open reservations may give back of removed credit.
+  void settle_down(double held);
   // Refunds of so much may be lost, and draws of so much forgotten.
   void doubt(double refunds, double draws);
-  // A removal of credit may have come before a refund of so much.
-  void may_keep(double amount);
 
  private:
-  // Below zero while a refund that was drawn again is not confirmed yet.
-  std::array<Range, 2> credits_ = {};
-  Range overage_;
+  [[nodiscard]] Range drawn_of(std::size_t credit) const;
+
+  std::array<Range, 2> credits_ = {};  // with what both windows have drawn of them
+  Draws present_;
+  Draws previous_;
   bool had_credit_ = false;
 };
 

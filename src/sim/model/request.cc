@@ -70,6 +70,20 @@ std::string judge_refusal(const Ask& ask, const Outlook& outlook, const std::str
   return unless(reason != "unavailable" || unsettled, "nothing is wrong with the cluster");
 }
 
+// A repeat is told so, and a larger cost under its id is an error.
+std::string judge_id(const Ask& ask, const Outlook& outlook, const Told& told) {
+  if (!outlook.keeps_calls || outlook.may_be(Outlook::kChange) || told.outcome == "unavailable") {
+    return {};
+  }
+  if (ask.costlier != (told.outcome == "costlier")) {
+    return ask.costlier ? "its id was admitted with a smaller cost" : "its id had no smaller cost";
+  }
+  if (ask.costlier || ask.retries || told.repeated.value_or(ask.repeats) == ask.repeats) {
+    return {};
+  }
+  return ask.repeats ? "it was not told that it is a repeat" : "it repeats nothing that is billed";
+}
+
 }  // namespace
 
 void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
@@ -80,13 +94,23 @@ void Outlook::add(const Balance& balance, const Ask& ask, double in_flight) {
   last = std::max(last, balance.era());
   used.widen({balance.used().least, balance.used().most + in_flight});
   previous.widen({balance.previous().least, balance.previous().most + in_flight});
-  quotas.widen(balance.quotas());
-  previous_quotas.widen(balance.previous_quotas());
+  Billing present = balance.billing(in_flight > 0);
+  present.covered -= in_flight;  // a charge may have left a debt in the window before
+  billing.widen(present);
+  previous_billing.widen(balance.previous_billing());
+  previous_billing.used.widen(in_flight > 0 ? previous_billing.quotas : Range::none());
   window_ends.widen(Range::of(balance.window_ends()));
   const Range listed = total(balance.purse().pots(0));
-  credit.widen({listed.least - in_flight, listed.most});
-  overage.widen({balance.purse().overage().least, balance.purse().overage().most + in_flight});
-  counts_all = counts_all && balance.settings().limit && balance.settings().limit->has("count_all");
+  const Draws& draws = balance.purse().present();
+  const double traded = draws.follow_use ? 0 : std::min(in_flight, total(draws.sums).most);
+  credit.widen({listed.least - in_flight, listed.most + traded});
+  overage.widen({draws.sums[2].least - traded, draws.sums[2].most + in_flight});
+  const auto has = [&](const char* field) {
+    return balance.settings().limit && balance.settings().limit->has(field);
+  };
+  keeps_calls = keeps_calls && has("window");
+  strict = strict && has("strict");
+  counts_all = counts_all && has("count_all");
   if (!balance.settings().limit) {
     return;
   }
@@ -133,6 +157,14 @@ void Outlook::add_pots(const Balance& balance, double in_flight) {
   }
 }
 
+void Outlook::reach_back(Era era) {
+  first = std::min(first, era);
+  reaches_back = true;
+  room = {0, kEndless};
+  pots.fill({0, kEndless});
+  left.least = std::min(0.0, left.least);
+}
+
 Pots Outlook::drawn(Range covered) const {
   if (!may_draw()) {
     return {};
@@ -166,6 +198,10 @@ std::string judge_level(const Ask& ask, const Outlook& outlook, const Told& told
 }
 
 std::string judge(const Ask& ask, const Outlook& outlook, const Told& told) {
+  if (std::string wrong = judge_id(ask, outlook, told);
+      !wrong.empty() || told.outcome == "costlier") {
+    return wrong;
+  }
   const bool admitted = told.outcome == "admitted";
   const bool refused = told.outcome == "empty" || told.outcome == "blocked";
   if (told.shadow && !outlook.may_be(Outlook::kShadow)) {

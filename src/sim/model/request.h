@@ -17,13 +17,18 @@ struct Ask {
   bool peek = false;
   bool charge = false;
   bool reserves = false;
-  bool returnable = false;  // it gives its tokens back if it comes to nothing
-  bool repeats = false;     // it has the id of a request that was admitted
+  bool returnable = false;   // it gives its tokens back if it comes to nothing
+  bool with_others = false;  // its node closes it after the answer, unless it reserves
+  bool repeats = false;      // it has the id of a request that was admitted
+  bool costlier = false;     // than that one
+  bool retries = false;      // an earlier attempt with its id may have been admitted
+  bool stays_open = false;   // a quota keeps it as a reservation until its client has the answer
 };
 
 struct Told {
   // "admitted", "exempt", a reason for a refusal as clients see it, "unknown_limit", "rejected" for
-  // a request that does not fit its limit, or "returned" if another limit of the request refused.
+  // a request that does not fit its limit, "costlier" for one that does not fit its id, or
+  // "returned" if another limit of the request refused.
   std::string outcome = "unavailable";
   bool shadow = false;  // it was let through in spite of its outcome
   std::optional<double> remaining = {};
@@ -33,6 +38,7 @@ struct Told {
   bool borrowed = false;                 // from a lease or an advance
   bool nearly_waited = false;            // its owner may have expected it to wait
   std::optional<double> overdraft = {};  // of a charge that was decided: what was not taken
+  std::optional<bool> repeated = {};     // its id was counted before
 };
 
 // Everything that may have held at some moment between a request and its answer.
@@ -66,22 +72,29 @@ struct Outlook {
   Range overage = Range::none();
   Range used = Range::none();
   Range previous = Range::none();
-  Range quotas = Range::none();  // of this window and the one before
-  Range previous_quotas = Range::none();
+  Billing billing;
+  Billing previous_billing;
+  Range open = Range::none();         // what reservations add to the error of this window
+  double previously_open = kEndless;  // the least of the one before
   Range window_ends = Range::none();
   double fastest_rate = 0;
   double refill = 0;  // the most since the request was made; a slot's answer may wait for the log
   double most_in_flight = 0;  // without the request's own slot
   double charged = 0;         // by other requests, which may have gone below zero
   bool counts_all = true;     // its limit has had `count_all` throughout
-  bool priced = false;        // it may have taken more than its cost
-  bool new_leader = false;    // that may repeat a slot's grant, with the level as it is then
+  bool keeps_calls = true;    // it has been a quota throughout, from cluster version 11 on
+  bool reaches_back = false;
+  bool strict = true;       // throughout
+  bool priced = false;      // it may have taken more than its cost
+  bool new_leader = false;  // that may repeat a slot's grant, with the level as it is then
   Era first{.window = INT32_MAX};
   Era last;
 
   // `in_flight`: the cost of the key's other requests that are under way.
   void add(const Balance& balance, const Ask& ask, double in_flight);
   void add_pots(const Balance& balance, double in_flight);
+  // The request is billed in that window, and draws whatever that has left.
+  void reach_back(Era era);
   // What a request may have drawn of so many tokens that were left.
   [[nodiscard]] Pots drawn(Range covered) const;
   [[nodiscard]] bool may_draw() const { return total(pots).most > 0; }

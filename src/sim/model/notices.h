@@ -1,0 +1,53 @@
+// The notices that one key must get, and those that it may get (docs/limits.md).
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "sim/model/balance.h"
+
+namespace brigade::sim::model {
+
+// Stands for `credit` among the thresholds.
+constexpr int kCreditRunsOut = 0;
+
+class Notices {
+ public:
+  // Its settled use may be so many percent of a quota.
+  void may_reach(double percent) { peak_ = std::max(peak_, percent); }
+  void may_top_up() { ++top_ups_; }
+  // Call it whenever the key may have other terms.
+  void follow_quota(const Balance& balance);
+
+  // A request is about to be counted, and the key has used at most so much.
+  void arm(const Balance& balance, double used);
+  // A call was counted or settled, and the key's settled use is at least this.
+  void expect(const Balance& balance, double settled);
+  // The same while nothing is open.
+  void expect_of_credit(const Balance& balance);
+  // Those that are expected may be lost.
+  void forget() { due_.clear(); }
+  void restore(const Notices& saved) { due_ = saved.due_; }
+
+  // Each of these says what is wrong. `count`: with this one, in its window or of its credit.
+  [[nodiscard]] std::string judge_one(int percent, std::size_t count) const;
+  [[nodiscard]] std::string judge_all(int percent, std::size_t count) const;
+
+ private:
+  struct Due {
+    std::size_t count = 0;
+    int last_in = -1;  // the window, or for credit the number of top-ups; -1: it is armed
+    double quota = 0;  // under which it was last seen to be reached
+  };
+  void reach(int percent, int in, double quota);
+
+  std::map<int, Due> due_;  // by threshold
+  double peak_ = 0;
+  std::size_t top_ups_ = 0;
+  double least_quota_ = kEndless;
+  bool was_raised_ = false;
+};
+
+}  // namespace brigade::sim::model
