@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/coverage.h"
 #include "node/types/injected_bugs.h"
@@ -17,14 +18,14 @@ HeldSlots::HeldSlots(const NodeConfig& config, TimePoint now)
     return;
   }
   // No clock that can be trusted tells how long the node was down, so that time does not count.
+  slots_.reserve(config.held_slots->slots.size());
   for (const SlotsReport::One& one : config.held_slots->slots) {
     const LedgerId& ledger = one.ledger;
-    slots_[one.slot.id] = {
-        .shard = ShardMap::home_of(ShardMap::placement(ledger.limit), ledger.key, config.shards),
-        .listed = one,
-        .since = now - one.slot.age,
-        .ends = now + one.slot.left};
-    ends_.set(one.slot.id, now + one.slot.left);
+    slots_.insert(one.slot.id, {.shard = ShardMap::home_of(ShardMap::placement(ledger.limit),
+                                                           ledger.key, config.shards),
+                                .listed = one,
+                                .since = now - one.slot.age,
+                                .ends = now + one.slot.left});
   }
 }
 
@@ -45,11 +46,11 @@ bool HeldSlots::add(const DecisionRequest& request, const SlotAnswer& grant, Tim
                       .name = request.slot.name,
                       .tenant = request.slot.tenant,
                       .cost = request.cost};
-  slots_[request.id] = {.shard = request.shard,
-                        .listed = {.ledger = request.ledger, .slot = slot},
-                        .since = now,
-                        .ends = ends};
-  ends_.set(request.id, ends);
+  slots_.erase(request.id);
+  slots_.insert(request.id, {.shard = request.shard,
+                             .listed = {.ledger = request.ledger, .slot = slot},
+                             .since = now,
+                             .ends = ends});
   return true;
 }
 
@@ -61,24 +62,42 @@ HeldSlots::Renewal HeldSlots::renew(const SlotRenewed& renewed, TimePoint now) {
   if (renewed.term < reported_to_[renewed.shard]) {
     return Renewal::kOutdated;
   }
-  const auto found = slots_.find(renewed.id);
-  if (found == slots_.end()) {
+  Held* const held = find(renewed.id);
+  if (held == nullptr) {
     return Renewal::kUnknown;
   }
-  found->second.ends = std::max(found->second.ends, now + drift_.outlast(renewed.hold));
-  ends_.set(renewed.id, found->second.ends);
+  held->ends = std::max(held->ends, now + drift_.outlast(renewed.hold));
   return Renewal::kListed;
 }
 
-std::optional<SlotsReport::One> HeldSlots::erase(const KeyHash& id) {
-  ends_.erase(id);
-  auto held = slots_.extract(id);
-  return held ? std::optional(std::move(held.mapped().listed)) : std::nullopt;
+HeldSlots::Held* HeldSlots::find(const KeyHash& id) {
+  Held* const held = slots_.find(id);
+  return held != nullptr && held->ends > ended_ ? held : nullptr;
 }
 
+std::optional<SlotsReport::One> HeldSlots::erase(const KeyHash& id) {
+  Held* const held = find(id);
+  auto listed = held != nullptr ? std::optional(std::move(held->listed)) : std::nullopt;
+  slots_.erase(id);
+  return listed;
+}
+
+// Nearly all slots are settled, so an order by their ends would cost more than a sweep.
 void HeldSlots::expire(TimePoint now) {
-  while (const auto id = ends_.pop(now)) {
-    slots_.erase(*id);
+  constexpr Duration kSweepEvery = base::seconds(5);
+  ended_ = now;
+  if (now < next_sweep_) {
+    return;
+  }
+  next_sweep_ = now + kSweepEvery;
+  std::vector<KeyHash> over;
+  slots_.for_each([&](const KeyHash& id, const Held& held) {
+    if (held.ends <= now) {
+      over.push_back(id);
+    }
+  });
+  for (const KeyHash& id : over) {
+    slots_.erase(id);
   }
 }
 
@@ -86,23 +105,23 @@ SlotsReport HeldSlots::report(const SlotsQuery& query, TimePoint now) {
   expire(now);
   reported_to_[query.shard] = std::max(reported_to_[query.shard], query.term);
   SlotsReport report{.shard = query.shard, .term = query.term, .boot = boot_, .after = query.after};
-  for (auto one = slots_.upper_bound(query.after); one != slots_.end() && !report.more; ++one) {
-    const Held& held = one->second;
-    if (held.shard == query.shard) {
+  slots_.walk(query.after, [&](const KeyHash& id, const Held& held) {
+    if (held.shard == query.shard && held.ends > now && id != query.after) {
       report.slots.push_back(held.as_of(now));
       report.more = report.slots.size() == SlotsReport::kMost;
     }
-  }
+    return !report.more;
+  });
   return report;
 }
 
 SlotsReport HeldSlots::all(TimePoint now) const {
   SlotsReport report{.boot = boot_};
-  for (const auto& [id, held] : slots_) {
+  slots_.for_each([&](const KeyHash& /*id*/, const Held& held) {
     if (held.ends > now) {
       report.slots.push_back(held.as_of(now));
     }
-  }
+  });
   return report;
 }
 

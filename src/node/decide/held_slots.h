@@ -1,6 +1,7 @@
 // The open slots that this process was granted, for a new leader who asks (protocol 9.5).
 //
-// Threads: single-threaded (owner: SlotClient). Limits: a slot is listed for its `hold` at most.
+// Threads: single-threaded (owner: SlotClient). Limits: a slot is listed for its `hold` at most,
+// and takes memory for a few seconds more.
 // All times are on the slow line.
 #pragma once
 
@@ -8,7 +9,7 @@
 #include <map>
 #include <optional>
 
-#include "base/schedule.h"
+#include "base/key_map.h"
 #include "node/cluster/node_config.h"
 #include "node/types/messages.h"
 
@@ -45,11 +46,15 @@ class HeldSlots {
     [[nodiscard]] SlotsReport::One as_of(TimePoint now) const;
   };
 
+  // Null: it is not listed.
+  [[nodiscard]] Held* find(const KeyHash& id);
+
   Drift drift_;
   Bug bug_;
   std::uint64_t boot_;
-  std::map<KeyHash, Held> slots_;
-  base::Schedule<KeyHash, base::KeyHashed> ends_;
+  base::KeyMap<Held> slots_;
+  TimePoint ended_{};  // those that end until then are no longer listed
+  TimePoint next_sweep_{};
   std::map<ShardId, std::uint64_t> reported_to_;  // the latest term that has asked
 };
 

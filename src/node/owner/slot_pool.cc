@@ -34,8 +34,9 @@ void SlotPool::shorten_to_hold(TimePoint now) {
   const TimePoint latest = end_after(hold_, now);
   while (!by_end_.empty() && by_end_.rbegin()->first > latest) {
     auto last = by_end_.extract(std::prev(by_end_.end()));
-    slots_.at(last.value().second).ends = last.value().first = latest;
-    by_end_.insert(std::move(last));
+    Slot& slot = slots_.at(last.value().second);
+    slot.ends = last.value().first = latest;
+    slot.place = by_end_.insert(std::move(last)).position;
   }
   for (auto& [holder, held] : holders_) {
     held.unknown_ends = held.unknown > 0 ? std::min(held.unknown_ends, latest) : base::kNever;
@@ -124,7 +125,7 @@ Slot& SlotPool::add(Slot slot) {
 void SlotPool::start(Slot& slot, TimePoint since, TimePoint ends) {
   slot.since = since;
   slot.ends = ends;
-  by_end_.emplace(ends, slot.id);
+  slot.place = by_end_.emplace_hint(by_end_.end(), ends, slot.id);
   ++holders_[slot.holder].granted;
   if (controller_ != nullptr) {
     controller_->opened(since);
@@ -159,9 +160,9 @@ std::vector<const Slot*> SlotPool::grant(TimePoint now) {
 
 Duration SlotPool::renew(const KeyHash& id, TimePoint now) {
   Slot& slot = slots_.at(id);
-  by_end_.erase({slot.ends, id});
+  by_end_.erase(slot.place);
   slot.ends = std::max(slot.ends, end_after(hold_, now));
-  by_end_.emplace(slot.ends, id);
+  slot.place = by_end_.emplace_hint(by_end_.end(), slot.ends, id);
   return hold_;
 }
 
@@ -170,7 +171,7 @@ Slot SlotPool::remove(KeyHash id) {
   --room_.slots;
   HolderSlots& held = holders_.at(slot.holder);
   if (slot.granted()) {
-    by_end_.erase({slot.ends, id});
+    by_end_.erase(slot.place);
     --held.granted;
     if (controller_ != nullptr) {
       controller_->closed(slot.since);

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -23,15 +24,18 @@
 namespace brigade::node {
 
 struct Slot {
+  using ByEnd = std::set<std::pair<TimePoint, KeyHash>>;
+
   KeyHash id;
   KeyHash name;
   SlotHolder holder;
   std::uint64_t tenant = 0;
   Tokens cost;
-  Ticket ticket = 0;              // of its request; 0: an earlier leader granted it
-  Tokens remaining;               // of the rate, as its request is told
-  TimePoint since;                // when it was granted
-  TimePoint ends = base::kNever;  // kNever: it waits for its mark
+  Ticket ticket = 0;                 // of its request; 0: an earlier leader granted it
+  Tokens remaining;                  // of the rate, as its request is told
+  TimePoint since;                   // when it was granted
+  TimePoint ends = base::kNever;     // kNever: it waits for its mark
+  ByEnd::const_iterator place = {};  // of a granted one, in its pool
 
   [[nodiscard]] bool granted() const { return ends != base::kNever; }
 };
@@ -45,6 +49,7 @@ struct SlotRoom {
 
 class SlotPool {
  public:
+  using Slots = std::unordered_map<KeyHash, Slot, base::KeyHashed>;
   // A tenant may have this many times the free slots.
   static constexpr std::uint64_t kTenantFactor = 8;
 
@@ -90,7 +95,7 @@ class SlotPool {
   Slot settle(const KeyHash& id, bucket::Outcome outcome, TimePoint now);
   Slot call_off(const KeyHash& id) { return remove(id); }
   std::optional<Slot> pop_expired(TimePoint now);
-  [[nodiscard]] const std::map<KeyHash, Slot>& slots() const { return slots_; }
+  [[nodiscard]] const Slots& slots() const { return slots_; }
 
   // ---- waiting ----
 
@@ -163,8 +168,8 @@ class SlotPool {
   bool has_tenants_ = false;
   SlotController* controller_ = nullptr;
 
-  std::map<KeyHash, Slot> slots_;
-  std::set<std::pair<TimePoint, KeyHash>> by_end_;  // the granted ones: the oldest comes first
+  Slots slots_;
+  Slot::ByEnd by_end_;  // the granted ones: the oldest comes first
   std::map<std::uint64_t, std::uint32_t> by_tenant_;
   std::map<SlotHolder, HolderSlots> holders_;
   std::uint32_t unknown_ = 0;  // of all holders
