@@ -392,10 +392,7 @@ void DecisionClient::on(NodeId from, const DecisionReply& reply, Instant now) {
   }
   Decision decision;
   fill_decision(decision, pending.terms, reply, wall_clock_, node_.config.rules.drift, now);
-  const bool repeats = reply.again && pending.clients_id;
-  decision.repeated = repeats && reply.verdict != Verdict::kBadRequest;
-  decision.verdict = repeats && !decision.repeated ? Verdict::kIdCostlier : decision.verdict;
-  pending.kept_as = reply.call;
+  const bool repeats = pending.note_call(reply, decision);
   if (pending.terms.source == Source::kHome && !pending.request.slot.wanted &&
       (reply.verdict == Verdict::kRefused
            ? !(pending.regional && pending.request.peek)

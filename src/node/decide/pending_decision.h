@@ -104,6 +104,14 @@ struct PendingDecision {
     }
     return unanswered == 0;
   }
+  // Notes what the reply says of the call. Returns whether another request with its id was counted.
+  bool note_call(const DecisionReply& reply, Decision& decision) {
+    const bool repeats = reply.again && clients_id;
+    decision.repeated = repeats && reply.verdict != Verdict::kBadRequest;
+    decision.verdict = repeats && !decision.repeated ? Verdict::kIdCostlier : decision.verdict;
+    kept_as = reply.call;
+    return repeats;
+  }
   // What settles it, or calls it off.
   [[nodiscard]] SettlementRequest settlement() const {
     return {.shard = request.shard,

@@ -6,6 +6,7 @@
 
 #include "base/coverage.h"
 #include "base/endian.h"
+#include "bucket/limit_kind.h"
 #include "node/types/injected_bugs.h"
 #include "node/types/quota_calls.h"
 
@@ -70,7 +71,7 @@ ReservationId ReservationClient::give_out(IssuedReservation given, std::uint64_t
   }
   const SettlementRequest& request = *given.request;
   const ServedLimit* const served = limits_.find(request.ledger.limit);
-  if (served != nullptr && served->config.spec.mode != bucket::Mode::kStrict &&
+  if (served != nullptr && bucket::kind_of(served->config.spec) != bucket::LimitKind::kStrict &&
       kept_
           .try_emplace(request.id, now.slow, Kept{request.ledger, request.key_text, given.reserved})
           .second) {

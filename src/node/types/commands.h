@@ -391,11 +391,8 @@ bool predicts(const Command& command);
 // The first version of the cluster in which this may be logged (protocol 8.5). RaiseVersion is
 // known to whoever knows what it raises to.
 inline ClusterVersion needed_version(const Command& command) {
-  if (predicts(command)) {
-    return kPredictVersion;
-  }
-  if (needs_calls_version(command)) {
-    return kCallsVersion;
+  if (predicts(command) || needs_calls_version(command)) {
+    return std::max(kPredictVersion, kCallsVersion);
   }
   const auto* batch = std::get_if<StrictBatch>(&command);
   if (batch != nullptr && batch->saves_memory()) {
