@@ -30,8 +30,10 @@ inline void Gateway::check_still_valid(node::Decision& decision, node::Ticket ti
   if (!decision.admitted() || fast < decision.valid_until) {
     return;
   }
-  const bool own = decision.each.empty() && (decision.source == node::Source::kLocal ||
-                                             decision.source == node::Source::kBorrowed);
+  // The advance of a quota has counted it.
+  const bool own =
+      decision.each.empty() && decision.window_left == base::Duration::zero() &&
+      (decision.source == node::Source::kLocal || decision.source == node::Source::kBorrowed);
   decision.verdict = own ? node::Verdict::kNoRights : node::Verdict::kUncertain;
   give_back(decision, ticket);
 }
