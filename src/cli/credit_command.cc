@@ -1,7 +1,8 @@
-// brigade credit (docs/customers.md).
+// brigade credit (docs/bills.md).
 #include <memory>
 #include <string>
 
+#include "base/printable.h"
 #include "base/text_encoding.h"
 #include "base/value_text.h"
 #include "cli/answer_text.h"
