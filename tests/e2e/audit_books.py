@@ -109,7 +109,9 @@ def judge_use(customer, limit, january, february, transit):
         yield f"billed {used}, but the ledger has {owed} ({used - owed:+}), which the error does not cover"
     elif january["used"] - january["error"] > max(totals) or february["used"] - february["error"] > owed - min(totals):
         yield f"a month is billed too much: January has {min(totals)} to {max(totals)} of the ledger's {owed}"
-    if used + error < (least := sum(min(call.owes(limit), call.query["cost"]) for call in customer.calls if call.decided)):
+    # A key is not listed if a crash has lost all of its use, which its allowance bounds.
+    unlisted = sum(PLANS[customer.plan]["burst"] // 200 for month in (january, february) if not any(month.values()))
+    if used + error + unlisted < (least := sum(min(call.owes(limit), call.query["cost"]) for call in customer.calls if call.decided)):
         yield f"billed {used}, but the decided calls alone took {least}"
 
 

@@ -37,10 +37,10 @@ class Door:
     def __init__(self, nodes, token=None):
         self.nodes, self.token = itertools.cycle(nodes), token
 
-    def ask(self, *request, again):
+    def ask(self, *request, again, node=None):
         def attempt():
             try:
-                return [self.send(next(self.nodes), *request)]
+                return [self.send(node or next(self.nodes), *request)]
             except Rejected as error:
                 if str(error).startswith(again):
                     return None
@@ -75,7 +75,8 @@ class Http(Door):
         return self.decide({"all": parts})
 
     def settle(self, decision, cost):
-        return self.ask("/v1/settle", {"reservation": decision["reservation"], "cost": cost}, again="503")["refunded"]
+        return self.ask("/v1/settle", {"reservation": decision["reservation"], "cost": cost}, again="503",
+                        node=next(self.nodes))["refunded"]  # at another node, a retry may be a conflict
 
     def used(self, limit, used, **more):
         (result,) = self.ask("/v1/used", {"limit": limit, "used": used, **more}, again="503").values()
@@ -121,7 +122,7 @@ class Resp(Door):
         return {"admitted": reply[0] == 1, "retry_after_ms": reply[1], "refused_by": reply[2], "results": [*map(self.decision, reply[4])]}
 
     def settle(self, decision, cost):
-        return self.ask("BRIGADE.SETTLE", decision["reservation"], cost, again=("TRYAGAIN", "UNAVAILABLE"))[0]
+        return self.ask("BRIGADE.SETTLE", decision["reservation"], cost, again=("TRYAGAIN", "UNAVAILABLE"), node=next(self.nodes))[0]
 
     def used(self, limit, used, **more):
         return self.ask("BRIGADE.USED", limit, used, *self.options(more), again=("UNAVAILABLE", "UNCERTAIN"))

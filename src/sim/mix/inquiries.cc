@@ -103,6 +103,10 @@ void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::st
       return;
     }
     listing->exact = listing->exact && page->exact;
+    listing->is_whole =
+        listing->is_whole && std::ranges::all_of(page->notes, [](const std::string& note) {
+          return note.find("calls") != std::string::npos;
+        });
     for (const node::KeyUsage& row : page->keys) {
       listing->rows[row.hash.value_or(node::KeySpace(listing->limit).hash(""))] = row;
     }
@@ -118,7 +122,7 @@ void Inquiries::judge(const Listing& listing) {
   const node::KeySpace space(listing.limit);
   stage_.each_key(listing.limit, [&](const Bucket& bucket, model::Key& key) {
     const auto found = listing.rows.find(space.hash(bucket.key));
-    if (!listing.judged || (found == listing.rows.end() && !listing.exact)) {
+    if (!listing.judged || (found == listing.rows.end() && !listing.is_whole)) {
       key.give_up(listing.request);
       return;
     }
@@ -126,8 +130,8 @@ void Inquiries::judge(const Listing& listing) {
     // A note without an error bound says that the figures are estimates, or lack a part.
     const double unbounded = listing.old_version ? model::kEndless : kMoreThanStoriesSpend;
     const auto error = [&](Tokens stated) {
-      return listing.exact || (stated > Tokens{} && !stage_.estimates) ? stated.as_double()
-                                                                       : unbounded;
+      return listing.is_whole || (stated > Tokens{} && !stage_.estimates) ? stated.as_double()
+                                                                          : unbounded;
     };
     // Without its text, a key is listed with the terms by which it last spent.
     const bool by_last_table = row.key.empty() && !bucket.key.empty();

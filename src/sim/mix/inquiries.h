@@ -32,6 +32,7 @@ class Inquiries {
     bool judged = true;
     bool old_version = false;  // when it began
     bool exact = true;
+    bool is_whole = true;  // its notes are only about calls, which each key's error covers
     std::map<base::KeyHash, node::KeyUsage> rows = {};
   };
 

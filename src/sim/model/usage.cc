@@ -72,7 +72,9 @@ std::string judge_usage(const Outlook& outlook, const UsageRow& row) {
   }
   Range previous = outlook.previous;  // the key may have been read before its window ended
   previous.widen(same_window ? Range::none() : outlook.used);
-  if (row.previous && !previous.contains(row.previous->used, row.previous->error)) {
+  const double was_open = same_window && !changes ? outlook.previously_open : 0;
+  if (row.previous &&
+      !previous.contains(row.previous->used, std::max(0.0, row.previous->error - was_open))) {
     return "its previous use is " + to_text(row.previous->used) + ", expected " + to_text(previous);
   }
   if (!outlook.may_be(Outlook::kAbsent) &&
