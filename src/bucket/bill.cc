@@ -50,11 +50,12 @@ Tokens yield_to_ended(Counter& counter, const LimitSpec& policy, const CounterAg
   const Tokens room = std::max(Tokens{}, policy.overage - counter.purse->drawn.overage);
   const Tokens lent = std::min(counter.purse->drawn.credit, open + room);
   const Tokens within = std::max(counter.spent, policy.burst);
+  const Tokens own = counter.spent - (counter.resets == 0 ? counter.purse->ended.debt : Tokens{});
   draw_credit(-lent);
   late();
   const Tokens back = std::min(lent, counter.purse->credit);
   draw_credit(back);
-  const Tokens pushed = std::max(Tokens{}, counter.spent - within);
+  const Tokens pushed = std::max(Tokens{}, std::min(own, counter.spent - within));
   counter.spent -= pushed;
   return take_billed(counter, policy, age, lent - back + pushed);
 }

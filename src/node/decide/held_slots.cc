@@ -96,6 +96,8 @@ void HeldSlots::expire(TimePoint now) {
       over.push_back(id);
     }
   });
+  // From the front, each erasure would shift the long run that a shrunken table has at its end.
+  std::ranges::reverse(over);
   for (const KeyHash& id : over) {
     slots_.erase(id);
   }

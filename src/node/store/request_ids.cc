@@ -116,7 +116,10 @@ void RequestIds::erase(const KeyHash& id) {
                                              [&](const KeyHash& one) { return applied(one); });
   *std::find(from, line.oldest_first.end(), id) = {
       .high = static_cast<std::uint64_t>(applied(id).count()), .low = kHoleMark};
-  ++line.holes;
+  if (++line.holes > line.oldest_first.size() / 2) {
+    std::erase_if(line.oldest_first, is_hole);
+    line.holes = 0;
+  }
   ids_.erase(id);
   erase_details(id);
 }
@@ -163,7 +166,8 @@ void RequestIds::walk(const KeyHash& from,
 
 bool RequestIds::is_crowded_since(ShardTime since) const {
   return std::ranges::any_of(lines_, [&](const Line& line) {
-    return line.oldest_first.size() > line.most / 2 && applied(line.oldest_first.front()) >= since;
+    return line.oldest_first.size() - line.holes > line.most / 2 &&
+           applied(line.oldest_first.front()) >= since;
   });
 }
 

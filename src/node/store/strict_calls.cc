@@ -13,6 +13,8 @@ using By = CallEnd::By;
 
 // A report may have been under way for so long, which its age leaves out.
 constexpr base::Duration kReportMargin = base::seconds(5);
+// Among the requests that were told, it stands for one that was served. Their own numbers are odd.
+constexpr std::uint64_t kServed = UINT64_MAX - 1;
 
 }  // namespace
 
@@ -25,7 +27,11 @@ void StrictCalls::change_counter(const LedgerId& id, std::string_view text, cons
   bucket::Counter counter = strict_.counter_to_change(*table, id.key, shard_);
   const Tokens used = counter.used;
   const bool was_blank = counter.is_blank();
-  const bucket::LimitSpec& policy = shard_.catalog.policy_of(id.limit, id.key, text)->spec;
+  const CounterTables::Entry* const stored =
+      text.empty() && table->head.keeps_keys ? table->keys.find(id.key) : nullptr;
+  const bucket::LimitSpec& policy =
+      shard_.catalog.policy_of(id.limit, id.key, stored != nullptr ? stored->text.view() : text)
+          ->spec;
   change(QuotaKey{table->head, policy, id.key, counter, kCallsVersion, strict_.bug()});
   if (counter.group == 0 && (counter.used > used || (was_blank && !counter.is_blank()))) {
     counter.group = CounterTables::group_of(policy.name);
@@ -149,7 +155,7 @@ Tokens StrictCalls::correct(StrictIdRecord call, const LedgerId& ledger, std::st
 }
 
 Settled StrictCalls::withdraw(StrictIdRecord call, std::uint64_t number, const LedgerId& ledger,
-                              By by) {
+                              std::string_view text, By by) {
   if (!call.told.withdraw(call.call, number)) {
     COVERED("others were told that this id is admitted: it stays charged");
     note_told(call);
@@ -157,7 +163,7 @@ Settled StrictCalls::withdraw(StrictIdRecord call, std::uint64_t number, const L
   }
   return strict_.reservations().find(call.id) != nullptr
              ? finish(call.id, {.by = by})
-             : Settled{.refunded = correct(call, ledger, {}, {.by = by})};
+             : Settled{.refunded = correct(call, ledger, text, {.by = by})};
 }
 
 Settled StrictCalls::settled_before(const StrictIdRecord& call, const CallName& name, Tokens actual,
@@ -201,7 +207,7 @@ std::optional<Settled> StrictCalls::settle(const StrictSettle& settle) {
   }
   const bool may_refund = call->end.by == By::kNobody ||
                           (call->end.by == By::kReport && strict_.bug() == Bug::kReportCalledOff);
-  return may_refund ? withdraw(*call, settle.call.number, settle.ledger, By::kNode) : Settled();
+  return may_refund ? withdraw(*call, settle.call.number, settle.ledger, {}, By::kNode) : Settled();
 }
 
 // ---- reports ----
@@ -222,13 +228,13 @@ bool StrictCalls::report_known(const StrictTake& take, StrictAnswer& answer) {
   }
   COVERED("a report corrects the cost of its call");
   if (end.used == Tokens{}) {
-    withdraw(*call, take.call.number, take.ledger, By::kReport);
+    withdraw(*call, take.call.number, take.ledger, take.key_text, By::kReport);
   } else if (is_open) {
     finish(take.id, end);
   } else if (own) {
     correct(*call, take.ledger, take.key_text, end);
   } else {
-    call->told.add(call->call, take.call.number);
+    call->told.add(call->call, kServed);
     note_told(*call);
   }
   return true;

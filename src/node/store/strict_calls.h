@@ -39,7 +39,7 @@ class StrictCalls {
   void note_told(const StrictIdRecord& call);
   // The request with this number was not served. Refunds the call unless another one may have been.
   Settled withdraw(StrictIdRecord call, std::uint64_t number, const LedgerId& ledger,
-                   CallEnd::By by);
+                   std::string_view text, CallEnd::By by);
   Settled finish(const KeyHash& id, CallEnd end);
   Tokens correct(StrictIdRecord call, const LedgerId& ledger, std::string_view text, CallEnd end);
   bool report_known(const StrictTake& take, StrictAnswer& answer);

@@ -123,6 +123,12 @@ TEST_CASE("a repeated id is refunded when none of its requests was served") {
     CHECK(as(1, 0) == 10);
     CHECK(as(2, 0) == 0);
     CHECK(as(3, {}) == 10);
+    CHECK(as(5, {}) == 10);
+    CHECK(as(5, 10) == 10);
+    StrictSettle late = Shard::end(1, 0);
+    late.call.number = 5;
+    shard.settle(late);
+    CHECK(as(3, 0) == 10);
   }
 }
 
