@@ -98,7 +98,10 @@ void Mishaps::begin_weather(const Fields& step) {
        .slow_max = base::milliseconds(step.number("delay")),
        .slow_raft = step.has("raft"),
        .disk_max = base::milliseconds(std::max<std::int64_t>(3, step.number("disk")))});
-  stage_.after(step.seconds("for", 1000), [this] {
+  stage_.after(step.seconds("for", 1000), [this, slows_disks = step.has("disk")] {
+    if (slow_disk_ && slows_disks) {  // it did not stand out meanwhile (protocol 8.8)
+      stage_.trouble(kSlowDiskNoticed);
+    }
     if (--weathers_ == 0) {
       stage_.world.set_weather(stage_.config.faults);
     }
