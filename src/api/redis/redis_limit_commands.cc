@@ -368,6 +368,7 @@ void RedisSession::add_decision(const node::Decision& decision, std::uint64_t us
   }
   add_bulk(node::to_text(decision.source));
   if (decision.reservation.sequence != 0) {
+    expects_settlements_ = true;
     add_bulk(node::to_text(node::made_for(user, decision.reservation)));
   } else {
     add_null();

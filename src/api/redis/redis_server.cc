@@ -15,6 +15,7 @@ namespace brigade::api {
 namespace {
 
 using Socket = Listener::Socket;
+using Place = IntakeQueue::Place;
 
 }  // namespace
 
@@ -67,25 +68,38 @@ class RedisServer::Connection final : public ClientConnection,
     intake_ == nullptr || intake_->lets_in() ? feed() : queue();
   }
 
+  // Settlements wait behind the rest of their pipeline. If all pipelines went on by turns, the
+  // slots of all would stay open until the end.
   void resume() override {
+    constexpr std::size_t kTurnMax = std::size_t{128} << 10U;
     server_.answer_soon(shared_from_this());
-    feed();
+    if (place_ == Place::kBack && keeps_turn()) {
+      turn_ends_ = run_bytes() + std::min(kTurnMax, buffered() + socket_.unread());
+    }
+    feed(place_ == Place::kSettlements);
   }
   [[nodiscard]] bool has_left() override { return socket_.has_ended(); }
 
   void queue() {
     constexpr std::size_t kCommandBytes = 200;
-    const std::size_t bytes =
-        read_.value_or(0) + session_.backlog() + (has_more_ ? socket_.unread() : 0);
-    intake_->wait(*this, bytes / kCommandBytes + session_.awaited() / 4);
+    if (run_bytes() < turn_ends_) {
+      place_ = Place::kFront;
+    } else {
+      const std::size_t bytes = buffered() + (has_more_ ? socket_.unread() : 0);
+      backlog_ = bytes / kCommandBytes + session_.awaited() / 4;
+      place_ = keeps_turn() && session_.is_at_settlement({buffer_.data(), read_.value_or(0)})
+                   ? Place::kSettlements
+                   : Place::kBack;
+    }
+    intake_->wait(*this, backlog_, place_);
   }
 
-  void feed() {
+  void feed(bool only_settles = false) {
     reading_ = reading_ && !read_;
     const std::size_t size = std::exchange(read_, std::nullopt).value_or(0);
     fed_ += size;
     const TurningAway turning_away(server_.service_, gone_);
-    session_.feed({buffer_.data(), size});
+    session_.feed({buffer_.data(), size}, only_settles);
     report();
     if (part_.hold(held())) {
       await_decision();
@@ -222,7 +236,12 @@ class RedisServer::Connection final : public ClientConnection,
     }
   }
   // Grows with every command that is run and every write that is finished.
-  [[nodiscard]] std::size_t progress() const { return fed_ - session_.backlog() + written_; }
+  [[nodiscard]] std::size_t progress() const { return run_bytes() + written_; }
+  [[nodiscard]] std::size_t run_bytes() const { return fed_ - session_.backlog(); }
+  [[nodiscard]] std::size_t buffered() const { return read_.value_or(0) + session_.backlog(); }
+  [[nodiscard]] bool keeps_turn() const {
+    return session_.expects_settlements() && IntakeQueue::is_pipeline(backlog_);
+  }
   // The client may have sent commands that did not run yet. Some may be charges or settlements.
   [[nodiscard]] bool has_input() const {
     return reading_ || is_queued() || has_more_ || socket_.unread() > 0;
@@ -265,7 +284,10 @@ class RedisServer::Connection final : public ClientConnection,
   std::size_t fed_ = 0;              // bytes
   std::size_t written_ = 0;          // writes that were finished
   std::size_t progress_ = 0;         // when it was looked at last
-  TimePoint progressed_at_;          // at the latest, as seen then
+  std::size_t turn_ends_ = 0;        // at so many run_bytes()
+  std::size_t backlog_ = 0;          // with which it was last queued
+  Place place_ = Place::kBack;
+  TimePoint progressed_at_;  // at the latest, as seen then
   TimePoint stuck_since_ = std::chrono::steady_clock::now();
   bool reading_ = false;  // until the commands have run
   bool writing_ = false;

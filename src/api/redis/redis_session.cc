@@ -16,6 +16,7 @@ namespace {
 constexpr std::size_t kLineMax = 24;
 // Awaited commands between two looks at the node's room.
 constexpr std::size_t kBegunAtOnce = 8;
+constexpr std::string_view kSettleCommand = "BRIGADE.SETTLE";
 
 // A line of a whole number; returns its end.
 inline char* put_line(char* at, char kind, std::int64_t value) {
@@ -101,7 +102,14 @@ void RedisSession::add_null() {
   *out_ += resp3_ ? "_\r\n" : "$-1\r\n";
 }
 
-void RedisSession::feed(std::string_view bytes) {
+bool RedisSession::is_at_settlement(std::string_view more) const {
+  constexpr std::size_t kNameAt = sizeof "*3\r\n$14\r\n" - 1;
+  constexpr std::size_t kHead = kNameAt + kSettleCommand.size();
+  const std::string head = input_.substr(at_, kHead).append(more.substr(0, kHead));
+  return head.size() >= kHead && same(head.substr(kNameAt, kSettleCommand.size()), kSettleCommand);
+}
+
+void RedisSession::feed(std::string_view bytes, bool only_settles) {
   if (closing_) {
     return;
   }
@@ -116,16 +124,16 @@ void RedisSession::feed(std::string_view bytes) {
     at_ = 0;
   }
   input_ += bytes;
-  run();
+  run(only_settles);
 }
 
-void RedisSession::run() {
+void RedisSession::run(bool only_settles) {
   service_.begin_batch();
-  run_batch();
+  run_batch(only_settles);
   service_.end_batch();
 }
 
-void RedisSession::run_batch() {
+void RedisSession::run_batch(bool only_settles) {
   paused_ = false;
   std::size_t looks_at = awaited_.size() + kBegunAtOnce;
   while (!closing_ && awaited_.size() < kAwaitedMax && at_ < input_.size()) {
@@ -148,6 +156,11 @@ void RedisSession::run_batch() {
     }
     if (parsed == Parsed::kBroken) {
       closing_ = true;
+      return;
+    }
+    if (only_settles && !args_.empty() && !same(args_.front(), kSettleCommand)) {
+      at_ = begin;
+      paused_ = true;
       return;
     }
     if (!args_.empty()) {
@@ -263,7 +276,7 @@ void RedisSession::execute() {
     acquire_all();
   } else if (same(name, "BRIGADE.PEEK")) {
     acquire(true);
-  } else if (same(name, "BRIGADE.SETTLE")) {
+  } else if (same(name, kSettleCommand)) {
     settle();
   } else if (same(name, "BRIGADE.USED")) {
     report_use();

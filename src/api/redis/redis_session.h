@@ -42,7 +42,12 @@ class RedisSession final : public DecisionReceiver {
   RedisSession& operator=(const RedisSession&) = delete;
 
   // Takes bytes from the client and runs what is complete, unless too many decisions are awaited.
-  void feed(std::string_view bytes);
+  // With `only_settles` it pauses at any other command.
+  void feed(std::string_view bytes, bool only_settles = false);
+  // It has given its client a reservation or a slot.
+  [[nodiscard]] bool expects_settlements() const { return expects_settlements_; }
+  // Whether the next command seems to be a settlement, if these bytes are fed.
+  [[nodiscard]] bool is_at_settlement(std::string_view more) const;
   // It has stopped running commands, because the node has no room. feed() goes on.
   [[nodiscard]] bool paused() const { return paused_; }
   // What to send; the caller clears what it took.
@@ -97,8 +102,8 @@ class RedisSession final : public DecisionReceiver {
   };
   enum class Parsed : std::uint8_t { kCommand, kIncomplete, kBroken };
 
-  void run();
-  void run_batch();
+  void run(bool only_settles = false);
+  void run_batch(bool only_settles);
   void await(Awaited command);
   // Writes the answer in its place. Nothing happens if nobody awaits it.
   template <class Reply>
@@ -180,6 +185,7 @@ class RedisSession final : public DecisionReceiver {
   std::string* out_ = &output_;  // where the next answer goes: output_, or behind an awaited one
   bool closing_ = false;
   bool paused_ = false;
+  bool expects_settlements_ = false;
   bool met_http_ = false;
   bool met_unknown_ = false;
   bool resp3_ = false;

@@ -30,8 +30,8 @@ bool Intake::lets_in() {
   return now < slice_ends_;
 }
 
-void Intake::wait(Member& member, std::size_t backlog) {
-  queue_.add(member, backlog, std::chrono::steady_clock::now());
+void Intake::wait(Member& member, std::size_t backlog, IntakeQueue::Place place) {
+  queue_.add(member, backlog, std::chrono::steady_clock::now(), place);
   wake();
 }
 

@@ -26,7 +26,8 @@ class Intake {
   // Whether a connection may run what it has just read. If not, it must wait().
   [[nodiscard]] bool lets_in();
   // Its resume() is called later, unless it is removed. See IntakeQueue::add().
-  void wait(Member& member, std::size_t backlog);
+  void wait(Member& member, std::size_t backlog,
+            IntakeQueue::Place place = IntakeQueue::Place::kBack);
   void remove(Member& member) { queue_.remove(member); }
   // Call when answers may have made room.
   void wake();

@@ -15,9 +15,12 @@ constexpr std::size_t kFewSingles = 8;
 
 }  // namespace
 
-void IntakeQueue::add(Member& member, std::size_t backlog, TimePoint now) {
-  member.list_ = &lists_[std::min<std::size_t>(std::bit_width(backlog / 2), lists_.size() - 1)];
-  member.place_ = member.list_->insert(member.list_->end(), &member);
+void IntakeQueue::add(Member& member, std::size_t backlog, TimePoint now, Place place) {
+  const std::size_t group = std::min<std::size_t>(std::bit_width(backlog / 2), lists_.size() - 2);
+  member.list_ = place == Place::kSettlements ? &lists_.back() : &lists_[group];
+  member.goes_on_ = place == Place::kFront;
+  member.place_ =
+      member.list_->insert(member.goes_on_ ? member.list_->begin() : member.list_->end(), &member);
   member.since_ = now;
   ++size_;
 }
@@ -38,11 +41,23 @@ IntakeQueue::Turn IntakeQueue::take(Member& member, bool turned_away, TimePoint 
 IntakeQueue::Member* IntakeQueue::oldest() const {
   Member* oldest = nullptr;
   for (const std::list<Member*>& list : lists_) {
-    if (!list.empty() && (oldest == nullptr || list.front()->since_ < oldest->since_)) {
-      oldest = list.front();
+    const auto waiting = std::ranges::find(list, false, &Member::goes_on_);
+    const auto first = waiting != list.end() ? waiting : list.begin();
+    if (first != list.end() && (oldest == nullptr || (*first)->since_ < oldest->since_)) {
+      oldest = *first;
     }
   }
   return oldest;
+}
+
+IntakeQueue::Member& IntakeQueue::next_pipeline() {
+  if (!lists_.back().empty() && ++pipeline_turns_ % kPipelineTurn != 0) {
+    return *lists_.back().front();
+  }
+  do {
+    last_list_ = last_list_ % (lists_.size() - 1) + 1;
+  } while (lists_[last_list_].empty());
+  return *lists_[last_list_].front();
 }
 
 std::optional<IntakeQueue::Turn> IntakeQueue::next(double room_taken, TimePoint now) {
@@ -63,10 +78,7 @@ std::optional<IntakeQueue::Turn> IntakeQueue::next(double room_taken, TimePoint 
   const bool has_room = room_taken < (single.empty() ? 1 : 1.5);
   if (has_room && size_ > single.size() && (single.empty() || single_turns_ >= kPipelineTurn)) {
     single_turns_ = 0;
-    do {
-      last_list_ = last_list_ % (lists_.size() - 1) + 1;
-    } while (lists_[last_list_].empty());
-    return take(*lists_[last_list_].front(), false, now);
+    return take(next_pipeline(), false, now);
   }
   if (single.empty() || !(has_room || (single.size() <= kFewSingles && room_taken < 3))) {
     return std::nullopt;

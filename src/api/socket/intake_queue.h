@@ -1,7 +1,8 @@
 // The order in which connections get their turn while a node is overloaded (protocol O2, O3).
 //
 // Single requests go first. Pipelines are grouped by their backlog, and the groups take turns, so a
-// flood delays mostly its like. In a crowd, overdue connections are turned away.
+// flood delays mostly its like. Settlements go before those groups. In a crowd, overdue connections
+// are turned away.
 //
 // Threads: single-threaded. No sockets, no clock: time is handed in.
 #pragma once
@@ -9,6 +10,7 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <optional>
 
@@ -23,6 +25,13 @@ class IntakeQueue {
   static constexpr Duration kStale = std::chrono::milliseconds(30);
   static constexpr Duration kOverdue = std::chrono::milliseconds(250);
   static constexpr std::size_t kCrowd = 256;  // connections
+
+  // Where a pipeline waits.
+  enum class Place : std::uint8_t {
+    kBack,
+    kFront,       // it goes on with its turn
+    kSettlements  // it will only end calls
+  };
 
   class Member {
    public:
@@ -41,6 +50,7 @@ class IntakeQueue {
     std::list<Member*>* list_ = nullptr;
     std::list<Member*>::iterator place_;
     TimePoint since_;
+    bool goes_on_ = false;
   };
   struct Turn {
     Member* member = nullptr;
@@ -49,7 +59,8 @@ class IntakeQueue {
   };
 
   // `backlog`: about so many more requests have come behind the first. Requires: it is not queued.
-  void add(Member& member, std::size_t backlog, TimePoint now);
+  void add(Member& member, std::size_t backlog, TimePoint now, Place place = Place::kBack);
+  [[nodiscard]] static bool is_pipeline(std::size_t backlog) { return backlog >= 2; }
   void remove(Member& member);
   // Removes the member whose turn it is. Nullopt: all must wait.
   std::optional<Turn> next(double room_taken, TimePoint now);
@@ -58,11 +69,14 @@ class IntakeQueue {
  private:
   Turn take(Member& member, bool turned_away, TimePoint now);
   [[nodiscard]] Member* oldest() const;
+  [[nodiscard]] Member& next_pipeline();
 
-  std::array<std::list<Member*>, 12> lists_;  // by the logarithm of the backlog; the oldest first
+  // By the logarithm of the backlog, and last the settlements. The oldest is first, but for kFront.
+  std::array<std::list<Member*>, 13> lists_;
   std::size_t size_ = 0;
   std::size_t single_turns_ = 0;  // since a pipeline's
   std::size_t last_list_ = 0;     // of that pipeline
+  std::size_t pipeline_turns_ = 0;
   TimePoint next_refusal_;
 };
 

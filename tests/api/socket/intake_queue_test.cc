@@ -42,6 +42,24 @@ TEST_CASE("single requests without end do not starve a pipeline") {
   CHECK(!pipeline.is_queued());
 }
 
+TEST_CASE("a pipeline goes on with its turn, and settlements overtake it without starving it") {
+  using Place = IntakeQueue::Place;
+  IntakeQueue queue;
+  Client waiting;
+  Client running;
+  Client settling;
+  queue.add(waiting, 500, kStart);
+  queue.add(running, 500, kStart, Place::kFront);
+  queue.add(settling, 500, kStart, Place::kSettlements);
+  CHECK(next(queue, 0).member == &settling);
+  for (int i = 0; i < 20 && running.is_queued(); ++i) {
+    queue.add(settling, 500, kStart, Place::kSettlements);
+    next(queue, 0);
+  }
+  CHECK(!running.is_queued());
+  CHECK(waiting.is_queued());
+}
+
 TEST_CASE("in a crowd the newest request goes first, and overdue ones are turned away") {
   IntakeQueue queue;
   std::deque<Client> clients(IntakeQueue::kCrowd + 12);
