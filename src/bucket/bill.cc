@@ -82,7 +82,7 @@ Tokens take_again(Counter& counter, const LimitSpec& policy, const CounterAge& a
 
 // A reservation that has expired or is lost stays open, and its estimate is final.
 Tokens Bill::open() const {
-  return std::min(counter_.purse->calls.open, unsettled_);
+  return std::min(counter_.purse->calls.open, unsettled_.present);
 }
 
 // ---- terms and notices ----
@@ -119,7 +119,7 @@ void Bill::notice() {
   const Purse& purse = *counter_.purse;
   if (purse.room({}) == Tokens{} &&
       open() <= purse.drawn.overage + counter_.debt + purse.calls.unpaid &&
-      std::min(purse.calls.previous_open, unsettled_) <= purse.previous.overage) {
+      std::min(purse.calls.previous_open, unsettled_.previous) <= purse.previous.overage) {
     notice_credit();
   }
 }
@@ -186,7 +186,7 @@ CounterMark Bill::reserve(Tokens cost, Counting counting) {
   made.open = true;
   made.new_terms = counter_.past->former.has_value();
   doubt(cost, false);
-  unsettled_ += cost;
+  unsettled_.present += cost;
   notice();
   return made;
 }
@@ -216,8 +216,9 @@ void Bill::in_ended_window(const Step& step) {
     terms.set_quota(last.quota);
   }
   const CounterAge age{.period = last.period, .epoch = last.epoch};
-  Bill bill(last, terms, age, unsettled_, rules_);
+  Bill bill(last, terms, age, {.present = unsettled_.previous}, rules_);
   step(bill);
+  unsettled_.previous = bill.unsettled_.present;
   const Tokens before = counter_.purse->credit - counter_.spent;
   counter_.set_ended(last);
   if (const Tokens freed = counter_.purse->credit - counter_.spent - before;
@@ -301,7 +302,7 @@ void Bill::close(const CounterMark& made, Tokens cost, bool is_billed) {
     calls.revoked.window_credit = std::min(calls.revoked.window_credit, calls.open);
     calls.revoked.credit = std::min(calls.revoked.credit, calls.open + calls.previous_open);
   });
-  unsettled_ = std::max(Tokens{}, unsettled_ - cost);
+  unsettled_.present = std::max(Tokens{}, unsettled_.present - cost);
   const bool confirms = is_billed && made.new_terms;
   if (counter_.past->former && (confirms || open() == Tokens{})) {
     const BilledTerms terms = confirms ? counter_.terms() : *counter_.past->former;

@@ -20,8 +20,14 @@ class Bill {
     base::Tokens overdraft = {};  // used above the estimate, and taken from nothing
   };
 
-  // `policy` has the key's terms. `unsettled`: what its reservations may still give back.
-  Bill(Counter& counter, const LimitSpec& policy, const CounterAge& age, base::Tokens unsettled,
+  // What the key's reservations may still give back.
+  struct Unsettled {
+    base::Tokens present = {};
+    base::Tokens previous = {};  // of earlier windows
+  };
+
+  // `policy` has the key's terms.
+  Bill(Counter& counter, const LimitSpec& policy, const CounterAge& age, Unsettled unsettled,
        Rules rules = Rules::kTotals)
       : counter_(counter), policy_(policy), age_(age), unsettled_(unsettled), rules_(rules) {
     counter.keeps_ended = counter.keeps_ended || rules != Rules::kReleased;
@@ -59,7 +65,7 @@ class Bill {
   Counter& counter_;
   const LimitSpec& policy_;
   const CounterAge& age_;
-  base::Tokens unsettled_;
+  Unsettled unsettled_;
   Rules rules_;
 };
 

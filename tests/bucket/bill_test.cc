@@ -31,12 +31,13 @@ struct Customer {
   void take(std::int64_t cost) { bill().count(Tokens::whole(cost), Counting::kTake); }
   Call reserve(std::int64_t estimate) {
     const Call call{bill().reserve(Tokens::whole(estimate), Counting::kTake), estimate};
-    unsettled += Tokens::whole(estimate);
+    unsettled.present += Tokens::whole(estimate);
     return call;
   }
   void settle(const Call& call, std::int64_t actual) {
     bill().settle(call.mark, Tokens::whole(call.estimate), Tokens::whole(actual));
-    unsettled -= Tokens::whole(call.estimate);
+    (call.mark.period == age.period ? unsettled.present : unsettled.previous) -=
+        Tokens::whole(call.estimate);
   }
   void top_up(std::int64_t amount, bool this_window = false) {
     counter.top_up(Tokens::whole(amount), this_window);
@@ -44,6 +45,7 @@ struct Customer {
   void begin_window() {
     age = age.next();
     counter = counter.at(age);
+    unsettled = {.previous = unsettled.present + unsettled.previous};
   }
   [[nodiscard]] bool fits(std::int64_t cost) const {
     return counter.fits(policy, age, Tokens::whole(cost), {});
@@ -52,7 +54,7 @@ struct Customer {
   LimitSpec policy;
   CounterAge age;
   Counter counter = Counter().at(age);
-  Tokens unsettled;
+  Bill::Unsettled unsettled;
 };
 
 std::int64_t below(base::Prng& rng, std::int64_t bound) {

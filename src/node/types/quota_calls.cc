@@ -30,14 +30,27 @@ std::uint64_t check_sum(const ReservationId& id) {
   return base::hash_key(bytes, id.user).low & kCheckMask;
 }
 
+bucket::Bill::Unsettled unsettled_of(const QuotaKey& key, const Reservations& reservations) {
+  const bucket::OpenUse& calls = key.counter.purse->calls;
+  const Tokens open = calls.open + calls.previous_open;
+  if (open == Tokens{} || key.bug == Bug::kOpenUseNoticed) {
+    return {};
+  }
+  const Tokens all = reservations.refundable(key.table.limit, key.key);
+  // Usually all that the counter has open can still be settled, which saves the search.
+  const Tokens previous =
+      all == open || calls.previous_open == Tokens{}
+          ? calls.previous_open
+          : reservations.refundable_before(key.table.limit, key.key, key.counter.period);
+  return {.present = all - previous, .previous = previous};
+}
+
 }  // namespace
 
 bucket::Bill QuotaKey::bill(const Reservations& reservations) const {
   using Rules = bucket::Bill::Rules;
-  const bool has_open = counter.purse->calls.open > Tokens{} && bug != Bug::kOpenUseNoticed;
-  const Tokens unsettled = has_open ? reservations.refundable(table.limit, key) : Tokens{};
   const Rules rules = bug == Bug::kRefundedByCall ? Rules::kOwnDraws : Rules::kTotals;
-  return {counter, policy, table.age_of(counter), unsettled,
+  return {counter, policy, table.age_of(counter), unsettled_of(*this, reservations),
           version < kCallsVersion ? Rules::kReleased : rules};
 }
 

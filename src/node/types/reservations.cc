@@ -28,6 +28,23 @@ Tokens Reservations::refundable(std::string_view limit, const KeyHash& key) cons
   return found == open_.end() ? Tokens{} : found->second.refundable;
 }
 
+Tokens Reservations::refundable_before(std::string_view limit, const KeyHash& key,
+                                       std::uint32_t period) const {
+  Tokens sum;
+  const auto found = open_.find(View(limit, key));
+  if (found == open_.end()) {
+    return sum;
+  }
+  for (const Age& age : found->second.oldest_first) {
+    const Reservation& one = by_id_.at(age.second);
+    if (one.counted.period >= period) {
+      break;
+    }
+    sum += one.refundable;
+  }
+  return sum;
+}
+
 std::vector<KeyHash> Reservations::keys_of(std::string_view limit) const {
   std::vector<KeyHash> keys;
   for (auto it = open_.lower_bound(View(limit, KeyHash{}));

@@ -104,6 +104,9 @@ class Reservations {
   [[nodiscard]] const Reservation* find(const KeyHash& id) const;
   // What all reservations on this bucket may still give back.
   [[nodiscard]] Tokens refundable(std::string_view limit, const KeyHash& key) const;
+  // The part of that which a counter has counted before this period. It visits each of those.
+  [[nodiscard]] Tokens refundable_before(std::string_view limit, const KeyHash& key,
+                                         std::uint32_t period) const;
   // The keys of this limit with something refundable.
   [[nodiscard]] std::vector<KeyHash> keys_of(std::string_view limit) const;
   [[nodiscard]] const std::map<KeyHash, Reservation>& all() const { return by_id_; }
