@@ -426,6 +426,26 @@ void OwnedCounters::follow(const Configure& change) {
   for (const bucket::LimitSpec& spec : change.limits) {
     log_.windows().look_at(spec.name);
   }
+// A change may have cancelled a converted debt in the log (CounterConversion::cancel_debt).
+void OwnedCounters::follow_old_debts(const std::string& limit) {
+  const Table* const table = store_.counters().counting(limit);
+  if (table == nullptr || !table->head.was_converted_in_window() || log_.find(limit) == nullptr) {
+    return;
+  }
+  UnloggedCounters& unlogged = log_.of(limit);
+  unlogged.keys().for_each([&](const KeyHash& key, const UnloggedCounters::Key& known) {
+    if (known.counter.debt == Tokens{}) {
+      return;
+    }
+    const bucket::Counter logged = store_.counter(*table, key);
+    bucket::Counter& counter = unlogged.find(key)->counter;
+    if (counter.period == logged.period) {
+      counter.debt =
+          std::min(counter.debt, logged.debt + std::max(Tokens{}, counter.spent - logged.spent));
+    }
+  });
+}
+
   for (const std::string& limit : change.counted) {
     log_.windows().look_at(limit);
   }
@@ -445,6 +465,9 @@ void OwnedCounters::follow(const Configure& change) {
 void OwnedCounters::follow(const TopUp& top_up, Outcome& outcome) {
   const auto& [limit, key] = top_up.key;
   UnloggedCounters::Key* const known = log_.of(limit).find(key);
+  for (const std::string& limit : limits_of(change)) {
+    follow_old_debts(limit);
+  }
   if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
     known->counter = store_.counters().find(limit)->head.up_to_date(known->counter);
     outcome.topped_up = top_up_counter(known->counter, top_up.order);

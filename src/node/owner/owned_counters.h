@@ -108,6 +108,7 @@ class OwnedCounters {
                                       UnloggedCounters& unlogged, Instant now);
   void follow_calendar(const Table& table, const KeyHash& key);
   void follow_calendars(const Configure& change);
+  void follow_old_debts(const std::string& limit);
   [[nodiscard]] QuotaKey quota_key(const Table& table, const bucket::LimitSpec& policy,
                                    const KeyHash& key, bucket::Counter& counter) const {
     return {table.head, policy, key, counter, store_.meta().version, bug_};

@@ -318,8 +318,7 @@ void CounterConversion::move(std::string_view limit, const KeyHash& key) {
 const CounterTables::Table* CounterConversion::with_old_debts(const std::string& limit) const {
   const CounterTables::Table* const table = counters_.counting(limit);
   const bool may_have = table != nullptr && buckets_.version() >= kConvertedTermsVersion &&
-                        table->head.source.window != 0 &&
-                        table->head.source.age.period == table->head.own.age.period;
+                        table->head.was_converted_in_window();
   return may_have ? table : nullptr;
 }
 

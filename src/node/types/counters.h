@@ -67,6 +67,10 @@ struct CounterTableRecord {
   Source source = {};
   friend bool operator==(const CounterTableRecord&, const CounterTableRecord&) = default;
 
+  // Whether its counters were a quota's buckets in the present window.
+  [[nodiscard]] bool was_converted_in_window() const {
+    return source.window != 0 && source.age.period == own.age.period;
+  }
   // Calendars have places from 0, which is the limit's own, to calendars() - 1.
   [[nodiscard]] std::uint16_t calendars() const {
     return static_cast<std::uint16_t>(of_keys.size() + 1);
