@@ -65,7 +65,7 @@ std::function<void(Settings&)> edit_without_keys(const Fields& before, Fields li
 bool Changes::perform(const Step& step, const std::function<void()>& done) {
   const std::string limit = step.fields.text("limit");
   std::optional<Change> change;
-  stage_.conditions.redeclared |=
+  stage_.conditions.forgets_calls |=
       (step.verb == "apply" || step.verb == "delete") && stage_.limits.contains(limit);
   if (step.verb == "apply") {
     change = apply(step.fields);

@@ -205,7 +205,8 @@ void Inquiries::hear(const node::Notice& notice) {
   stage_.each_key(notice.id.limit, [&](const Bucket& bucket, model::Key& key) {
     if (node::KeySpace(bucket.limit).hash(bucket.key) == notice.id.key) {
       key.update();
-      stage_.fail(subject, key.notices().judge_one(notice.percent, alike));
+      stage_.fail(subject, key.notices().judge_one(notice.percent, alike,
+                                                   static_cast<double>(id.first) / 1000));
     }
   });
   // A refund may come before the counter is logged. Only a refusal gives lower ones early.

@@ -143,6 +143,7 @@ void Upkeep::read_page(const std::string& cursor, const Done& done) {
 
 void Upkeep::restore(const Done& done) {
   stage_.conditions.restoring = stage_.copying = stage_.repeats_windows = true;
+  stage_.conditions.forgets_calls = true;
   stage_.trouble(0);
   restore_step(0, RestoreStep::kBegin, 0, [=, this] {
     stage_.trouble(0);

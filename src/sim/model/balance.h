@@ -37,8 +37,8 @@ struct Conditions {
   double handing_over_until = -kEndless;  // some leader has proposed its Handover
   bool crowded = false;                   // more keys have asked than the model follows
   bool memory_cap = false;
-  bool redeclared = false;  // some limit was changed or deleted, so its shard may forget calls
-  bool restoring = false;   // no answer is judged meanwhile
+  bool forgets_calls = false;  // a limit was changed or deleted, or a backup restored
+  bool restoring = false;      // no answer is judged meanwhile
   // The cluster still applies entries as a release did, so its quotas are buckets. Protocol 6.19
   // lists what they get wrong.
   bool old_version = false;
@@ -48,6 +48,7 @@ struct Conditions {
   bool has_regions = false;  // up to 200 ms apart
 
   [[nodiscard]] bool troubled() const { return now < calm_from; }
+  [[nodiscard]] double calm_until() const { return troubled() ? troubled_since : now; }
   [[nodiscard]] bool may_lack_holders() const { return now < holders_lost_until; }
   // Whether owners may keep the calls of quotas, and bill by totals (protocol 6.27).
   [[nodiscard]] bool may_keep_calls() const { return !below_version_11 || upgrading; }

@@ -460,8 +460,7 @@ void Key::hand_over() {
   // A new leader keeps the marks of slots for as long as if they had just been raised.
   marked_at_ = conditions_->now < marked_at_ + kUnlogged ? conditions_->now : marked_at_;
   std::ranges::for_each(open_, [](auto& one) { one.second.outlook.new_leader = true; });
-  const double since = conditions_->troubled() ? conditions_->troubled_since : conditions_->now;
-  slots_.may_pause(since, conditions_->now);  // S7
+  slots_.may_pause(conditions_->calm_until(), conditions_->now);  // S7
   // A close is not retried, and what it leaves open takes the room of older refunds (6.10).
   for (auto& [id, one] : reservations_) {
     one.due = one.due && conditions_->now > closed_at_ + kChangeSpreads;
@@ -499,7 +498,7 @@ void Key::lose_owner(bool with_slots, double withheld) {
     // The notice of a settlement that is lost comes with the key's next request.
     if (conditions_->may_keep_calls() &&
         conditions_->troubled_since < std::max(closed_at_, settled_at_) + kLingers) {
-      notices_.forget();
+      notices_.forget(conditions_->troubled_since - kLingers);
     }
   });
   if (with_slots &&
@@ -525,7 +524,7 @@ void Key::may_be_recovered(double lag_from) {
   });
   slots_.may_all_end();
   bans_.may_end();
-  notices_.forget();
+  notices_.forget(lag_from - kLingers);
   unclosed_ = kEndless;
   for (auto& [id, one] : reservations_) {
     one.due = false;

@@ -50,7 +50,7 @@ void Key::follow_advances(Era before) {
   }
   // A late settlement gives no notice.
   if (conditions_->troubled() || is_new) {
-    notices_.forget();
+    notices_.forget(conditions_->calm_until() - kAdvanceLasts);
   }
 }
 

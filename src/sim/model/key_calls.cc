@@ -78,7 +78,7 @@ void Key::follow_open_use() {
   if (closes && conditions_->may_keep_calls() &&
       (conditions_->may_lack_holders() || window_began_ >= closed_at_)) {
     unconfirmed_ = conditions_->may_lack_holders() ? kEndless : unconfirmed_;
-    notices_.forget();
+    notices_.forget(conditions_->calm_until() - 2 * (closed - closed_at_));
   }
   for (auto& [id, one] : reservations_) {
     if (one.actual && !branches_.is_certain() && !std::exchange(one.traded, true)) {
@@ -97,11 +97,11 @@ void Key::follow_open_use() {
     const Terms& terms = balance.terms();
     const double settled = balance.used().most + unheard;
     if (terms.quota && settled > 0) {
-      notices_.may_reach(100 * settled / balance.billing(true).quotas.least);
+      notices_.may_reach(balance, 100 * settled / balance.billing(true).quotas.least);
     }
     if (!open_.empty() && terms.has_bucket() &&
         balance.left().least - unheard <= kNearlyGone * terms.burst + kRounding) {
-      notices_.may_reach(100);
+      notices_.may_reach(balance, 100);
     }
   });
 }
@@ -117,9 +117,9 @@ void Key::expect_notices(Era made) {
                 : 0;
   }
   branches_.each([&](const Balance& balance) {
-    notices_.expect(balance, balance.surely_counted() - open);
+    notices_.expect(balance, balance.surely_counted() - open, conditions_->now);
     if (reservations_.empty() && open_.empty() && unclosed_ == 0) {
-      notices_.expect_of_credit(balance);
+      notices_.expect_of_credit(balance, conditions_->now);
     }
   });
 }
@@ -289,8 +289,7 @@ std::string Key::reported(RequestId id, std::optional<bool> counted) {
                         !outlook.may_be(Outlook::kLackRoom);
   if (counted != true || !is_plain || !(outlook.strict || used.most > 0)) {
     const bool is_due = counted == false && is_plain && outlook.strict &&
-                        !conditions_->memory_cap && conditions_->calm_from < 0 &&
-                        !conditions_->redeclared;
+                        !conditions_->memory_cap && !conditions_->forgets_calls;
     unclosed_ = is_plain && counted == true ? unclosed_ : kEndless;
     if (counted == false && is_plain && outlook.first == outlook.last && !may_have_advances()) {
       // The quota cannot tell whether it has the call, and says so in its error.

@@ -4,10 +4,22 @@
 
 namespace brigade::sim::model {
 
+Notices::Window& Notices::window_of(const Balance& balance) {
+  Window& window = windows_[balance.era().window];
+  window.ends.widen(balance.terms().quota ? Range::of(balance.window_ends()) : Range::none());
+  return window;
+}
+
+void Notices::may_reach(const Balance& balance, double percent) {
+  double& peak = window_of(balance).peak;
+  peak = std::max(peak, percent);
+}
+
 void Notices::follow_quota(const Balance& balance) {
+  Window& window = window_of(balance);
   if (const Terms& terms = balance.terms(); terms.quota && terms.has_bucket()) {
-    least_quota_ = std::min(least_quota_, terms.burst);
-    was_raised_ = was_raised_ || terms.burst > least_quota_;
+    window.least_quota = std::min(window.least_quota, terms.burst);
+    window.was_raised = window.was_raised || terms.burst > window.least_quota;
   }
 }
 
@@ -21,49 +33,70 @@ void Notices::arm(const Balance& balance, double used) {
   }
 }
 
-void Notices::reach(int percent, int in, double quota) {
+void Notices::reach(int percent, Reached reached, double quota) {
   Due& due = due_[percent];
-  due = {.count = due.count + (in > due.last_in ? 1 : 0),
-         .last_in = std::max(in, due.last_in),
-         .quota = quota};
+  if (reached.in > due.last_in) {
+    due.all.push_back(reached);
+    due.last_in = reached.in;
+  }
+  due.quota = quota;
 }
 
-void Notices::expect(const Balance& balance, double settled) {
-  const Terms& terms = balance.terms();
-  for (const int percent : kThresholds) {
-    if (terms.has_bucket() && balance.settings().limit->has("notify") &&
-        settled * 100 >= terms.burst * percent) {
-      reach(percent, balance.era().window, terms.burst);
+void Notices::forget(double since) {
+  for (auto& [percent, due] : due_) {
+    if (std::erase_if(due.all, [&](const Reached& one) { return one.at >= since; }) > 0) {
+      due.last_in = due.all.empty() ? -1 : due.all.back().in;
     }
   }
 }
 
-void Notices::expect_of_credit(const Balance& balance) {
+void Notices::expect(const Balance& balance, double settled, double now) {
+  const Terms& terms = balance.terms();
+  for (const int percent : kThresholds) {
+    if (terms.has_bucket() && balance.settings().limit->has("notify") &&
+        settled * 100 >= terms.burst * percent) {
+      reach(percent, {.at = now, .in = balance.era().window}, terms.burst);
+    }
+  }
+}
+
+void Notices::expect_of_credit(const Balance& balance, double now) {
   const Settings& settings = balance.settings();
   const Pots& drawn = balance.purse().present().sums;
   if (balance.terms().has_bucket() && settings.limit->text("notify") == "credit" &&
       total(balance.purse().pots(0)).most == 0 && drawn[0].least + drawn[1].least > 0) {
     const auto top_ups = std::ranges::count_if(
         settings.top_ups, [](const auto& one) { return one.second.amount > 0; });
-    reach(kCreditRunsOut, static_cast<int>(top_ups), 0);
+    reach(kCreditRunsOut, {.at = now, .in = static_cast<int>(top_ups)}, 0);
   }
 }
 
-std::string Notices::judge_one(int percent, std::size_t count) const {
+std::string Notices::judge_one(int percent, std::size_t count, double window_ends) const {
   if (percent == kCreditRunsOut) {
     return count <= top_ups_ ? "" : "it has had " + std::to_string(top_ups_) + " top-ups";
   }
-  if (count > 1 && !was_raised_) {
+  // The model does not tell apart the windows that a clock has jumped over.
+  const auto is_its = [&](const auto& one) { return one.second.ends.contains(window_ends); };
+  const bool is_known = std::ranges::any_of(windows_, is_its);
+  double peak = 0;
+  bool was_raised = false;
+  for (const auto& one : windows_) {
+    if (!is_known || is_its(one)) {
+      peak = std::max(peak, one.second.peak);
+      was_raised = was_raised || one.second.was_raised;
+    }
+  }
+  if (count > 1 && !was_raised) {
     return "it has had one in this window";
   }
-  return peak_ + kRounding >= percent ? "" : "its settled use was at most " + to_text(peak_) + " %";
+  return peak + kRounding >= percent ? "" : "its settled use was at most " + to_text(peak) + " %";
 }
 
 std::string Notices::judge_all(int percent, std::size_t count) const {
   const auto due = due_.find(percent);
-  return due == due_.end() || count >= due->second.count
+  return due == due_.end() || count >= due->second.all.size()
              ? ""
-             : "it has reached that " + std::to_string(due->second.count) + " times";
+             : "it has reached that " + std::to_string(due->second.all.size()) + " times";
 }
 
 }  // namespace brigade::sim::model
