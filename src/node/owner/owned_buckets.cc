@@ -25,6 +25,13 @@ base::Duration nested(base::Duration d, Drift drift) {
   return base::Duration(static_cast<std::int64_t>(n / (1'000'000 + drift.ppm)));
 }
 
+base::Duration unbroken_before(const OwnerTerm& term) {
+  if (term.handover != nullptr) {
+    return term.handover->unbroken;
+  }
+  return term.is_first() ? base::Duration::max() : base::Duration::zero();
+}
+
 ChargedRequest charge_of(const DecisionReply& reply, const Attempt& attempt) {
   return {.ticket = reply.ticket,
           .remaining = reply.remaining,
@@ -77,6 +84,7 @@ OwnedBuckets::OwnedBuckets(const TokenStore& store, const OwnerTerm& term, Insta
       memory_(term.memory),
       authority_(term.bug),
       reservations_(kReservations, false, term.bug),
+      unbroken_(unbroken_before(term)),
       in_memory_(store, term, reservations_, awaiting_shares_, now),
       ahead_(store, term.drift, term.bug, now, term.memory),
       counters_(store, reservations_, term.bug, term.memory),
@@ -373,6 +381,20 @@ bool OwnedBuckets::is_in_doubt(const DecisionRequest& request, bool strict) cons
   return unknown && !has_charged(request.ticket);
 }
 
+// The copy was sent after this term began. Twice its age allows for any drift. A lost reservation
+// is in the key's error anyway, and a report says itself whether it is a repeat.
+base::Duration OwnedBuckets::in_doubt_for(const DecisionRequest& request) const {
+  constexpr base::Duration kUnderWay = base::seconds(1);
+  const base::Duration age = std::min<base::Duration>(request.attempt_age, Reservations::kWindow);
+  if (2 * age <= unbroken_ || store_.meta().version < kCallsVersion ||
+      bug_ == Bug::kCrashCopyUnstated) {
+    return base::Duration::zero();
+  }
+  const bool takes = !request.peek || request.ban.finding == BanAsk::Finding::kBanned;
+  const bool is_kept = request.reserve && request.call.number != 0;
+  return takes && !is_kept && !request.report ? age + kUnderWay : base::Duration::zero();
+}
+
 std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request, Instant now) {
   if (const ChargedRequest* before = charged_.find(request.ticket)) {
     COVERED("a request that is repeated is charged once");
@@ -394,7 +416,8 @@ std::optional<DecisionReply> OwnedBuckets::decide(const DecisionRequest& request
                                  .text = request.key_text,
                                  .only_counts = request.only_counts,
                                  .call = request.call,
-                                 .report = report ? &*report : nullptr},
+                                 .report = report ? &*report : nullptr,
+                                 .in_doubt_for = in_doubt_for(request)},
                       now, request.ticket);
   if (reply) {
     reply->ticket = request.ticket;

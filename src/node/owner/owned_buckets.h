@@ -37,7 +37,7 @@ namespace brigade::node {
 // processor when the fields have just been written one by one.
 [[nodiscard]] inline KeyRequest copy_by_fields(const KeyRequest& take) {
   const auto& [limit, key, cost, priority, peek, implicit, reserve, id, charge, text, only_counts,
-               advance, call, report] = take;
+               advance, call, report, in_doubt_for] = take;
   return {.limit = {{limit.text.data(), limit.text.size()}, limit.hash},
           .key = {.high = key.high, .low = key.low},
           .cost = cost,
@@ -51,7 +51,8 @@ namespace brigade::node {
           .only_counts = only_counts,
           .advance = advance,
           .call = {.number = call.number, .user = call.user},
-          .report = report};
+          .report = report,
+          .in_doubt_for = in_doubt_for};
 }
 
 class OwnedBuckets {
@@ -213,6 +214,8 @@ class OwnedBuckets {
   bool decide_counted(const CounterTables::Table& table, const KeyRequest& take, Ticket ticket,
                       Instant now, DecisionReply& reply);
   void inherit(const Handover& handover, Instant now);
+  // As in KeyRequest, for a request that this leader has not charged.
+  [[nodiscard]] base::Duration in_doubt_for(const DecisionRequest& request) const;
   // Sets guarded_ and regrouped_, and returns the limits whose own table the entry alters.
   Names plan_limits(const Configure& entry);
   // Before a slow key is touched: keeps level + refundable <= size.
@@ -246,6 +249,7 @@ class OwnedBuckets {
   Authority authority_;
   Reservations reservations_;
   ChargedRequests charged_;
+  base::Duration unbroken_;  // for so long before this term, no leader was lost
   // Limits that were spread before and of which nodes still have shares: nothing of them is spent
   // here until these are back.
   Names awaiting_shares_;

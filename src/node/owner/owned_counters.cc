@@ -65,7 +65,8 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
   reply.verdict = Verdict::kRefused;
   reply.retry_after = policy.blocked() ? base::Duration::max() : base::Duration::zero();
   const bool looks = take.peek || take.cost == Tokens{};
-  if (policy.blocked() && (looks || !take.charge) && !take.only_counts && take.report == nullptr) {
+  if (policy.blocked() && (looks || !take.charge) && !take.only_counts && take.report == nullptr &&
+      take.in_doubt_for == base::Duration::zero()) {
     return true;
   }
   UnloggedCounters& unlogged = unlogged_of(table);
@@ -84,13 +85,15 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
     return report(ask, logged, next, now, reply);
   }
   const QuotaKey key = quota_key(table, policy, take.key, next);
+  const bool doubts =
+      take.in_doubt_for > base::Duration::zero() && doubt_earlier_copy(ask, key, now);
   const Tokens floor = policy.kept_from(take.priority, policy.burst);
   const bool fits = take.only_counts || next.fits(policy, age, take.cost, floor);
   reply.remaining = policy.blocked() ? Tokens{} : next.left(policy, age);
   if (!fits && (!take.charge || take.cost == Tokens{})) {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed(take.cost) + floor, now);
-    return looks || !key.bill(reservations_).notice_refusal(take.cost) ||
-           count(ask, logged, next, now);
+    const bool notices = !looks && key.bill(reservations_).notice_refusal(take.cost);
+    return !(notices || doubts) || count(ask, logged, next, now);
   }
   if (next.group == 0 && next.calendar == 0 && !has_room(ask, next, unlogged)) {
     reply.verdict = Verdict::kTooManyKeys;
@@ -99,6 +102,9 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
   }
   if (looks) {
     made = next.mark_since(*next.purse, counting_of(take));
+    if (doubts && !count(ask, logged, next, now)) {
+      return false;
+    }
   } else {
     reply.overdraft = key.count(reservations_, take.cost, counting_of(take),
                                 take.reserve && take.call.number != 0, made);
@@ -116,6 +122,21 @@ bool OwnedCounters::decide(const Ask& ask, Instant now, DecisionReply& reply,
   } else {
     reply.retry_after = wait_for(table, policy, take.key, policy.needed({}) + floor, now);
   }
+  return true;
+}
+
+bool OwnedCounters::doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const {
+  const Tokens cost = ask.take.cost;
+  const UseReport first{.window = window_before(ask.table, key.key, ask.take.in_doubt_for, now)};
+  const Tokens present = std::min(cost, key.counter.used);
+  const Tokens previous = key.has_ended(first) ? std::min(cost, key.counter.previous) : Tokens{};
+  if (present + previous == Tokens{}) {
+    return false;
+  }
+  COVERED("a lost leader may have counted a request, which adds to the error");
+  bucket::Bill bill = key.bill(reservations_);
+  bill.doubt(present, false);
+  bill.doubt(previous, true);
   return true;
 }
 
@@ -187,10 +208,11 @@ bool OwnedCounters::count(const Ask& ask, const bucket::Counter& logged,
       next.purse && bug_ != Bug::kCreditAnsweredEarly &&
       next.purse->differs_in_tokens(
           *(before != nullptr ? table.head.up_to_date(before->counter) : logged).purse);
-  const bool is_covered = (take.advance && bug_ == Bug::kAdvanceUnlogged) ||
-                          (unlogged.may_spend() && !draws && ahead <= allowance &&
-                           next.debt <= logged.debt && !has_notice(next, logged) &&
-                           take.report == nullptr && unlogged.keys().size() < kUnloggedMax);
+  const bool is_covered =
+      (take.advance && bug_ == Bug::kAdvanceUnlogged) ||
+      (unlogged.may_spend() && !draws && ahead <= allowance && next.debt <= logged.debt &&
+       !has_notice(next, logged) && take.report == nullptr &&
+       take.in_doubt_for == base::Duration::zero() && unlogged.keys().size() < kUnloggedMax);
   if (!is_covered && (ticket == 0 || is_paused(now) || log_.replies().size() >= kWaitingMax)) {
     return false;
   }
@@ -404,28 +426,6 @@ void OwnedCounters::follow_calendars(const Configure& change) {
   }
 }
 
-void OwnedCounters::follow(const Configure& change) {
-  ++changes_;
-  log_.windows().changed();
-  if (store_.meta().restore.unfinished()) {
-    return log_.clear();
-  }
-  follow_calendars(change);
-  for (const KeyChange& one : change.keys) {
-    const Table* const table =
-        one.act == KeyChange::Act::kReset ? store_.counters().find(one.id.limit) : nullptr;
-    UnloggedCounters::Key* const known =
-        table != nullptr ? log_.of(one.id.limit).find(one.id.key) : nullptr;
-    if (known != nullptr && bug_ != Bug::kCounterResetLost &&
-        table->head.up_to_date(known->counter).resets != table->stored(one.id.key).resets) {
-      COVERED("a key is reset while its counter is not logged");
-      known->counter = table->head.up_to_date(known->counter);
-      known->counter.reset(table->head.age_of(known->counter));
-    }
-  }
-  for (const bucket::LimitSpec& spec : change.limits) {
-    log_.windows().look_at(spec.name);
-  }
 // A change may have cancelled a converted debt in the log (CounterConversion::cancel_debt).
 void OwnedCounters::follow_old_debts(const std::string& limit) {
   const Table* const table = store_.counters().counting(limit);
@@ -446,6 +446,31 @@ void OwnedCounters::follow_old_debts(const std::string& limit) {
   });
 }
 
+void OwnedCounters::follow(const Configure& change) {
+  ++changes_;
+  log_.windows().changed();
+  if (store_.meta().restore.unfinished()) {
+    return log_.clear();
+  }
+  follow_calendars(change);
+  for (const KeyChange& one : change.keys) {
+    const Table* const table =
+        one.act == KeyChange::Act::kReset ? store_.counters().find(one.id.limit) : nullptr;
+    UnloggedCounters::Key* const known =
+        table != nullptr ? log_.of(one.id.limit).find(one.id.key) : nullptr;
+    if (known != nullptr && bug_ != Bug::kCounterResetLost &&
+        table->head.up_to_date(known->counter).resets != table->stored(one.id.key).resets) {
+      COVERED("a key is reset while its counter is not logged");
+      known->counter = table->head.up_to_date(known->counter);
+      known->counter.reset(table->head.age_of(known->counter));
+    }
+  }
+  for (const std::string& limit : limits_of(change)) {
+    follow_old_debts(limit);
+  }
+  for (const bucket::LimitSpec& spec : change.limits) {
+    log_.windows().look_at(spec.name);
+  }
   for (const std::string& limit : change.counted) {
     log_.windows().look_at(limit);
   }
@@ -465,9 +490,6 @@ void OwnedCounters::follow_old_debts(const std::string& limit) {
 void OwnedCounters::follow(const TopUp& top_up, Outcome& outcome) {
   const auto& [limit, key] = top_up.key;
   UnloggedCounters::Key* const known = log_.of(limit).find(key);
-  for (const std::string& limit : limits_of(change)) {
-    follow_old_debts(limit);
-  }
   if (known != nullptr && bug_ != Bug::kTopUpOverwritten) {
     known->counter = store_.counters().find(limit)->head.up_to_date(known->counter);
     outcome.topped_up = top_up_counter(known->counter, top_up.order);

@@ -115,6 +115,8 @@ class OwnedCounters {
   }
   bool report(const Ask& ask, const bucket::Counter& logged, bucket::Counter next, Instant now,
               DecisionReply& reply);
+  // Returns whether it has added the cost to the key's error (V7).
+  bool doubt_earlier_copy(const Ask& ask, const QuotaKey& key, Instant now) const;
   [[nodiscard]] bool has_room(const Ask& ask, const bucket::Counter& counter,
                               const UnloggedCounters& unlogged);
   // Stores the counter that the request leaves. False: the request must be decided again later.

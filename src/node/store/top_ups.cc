@@ -63,6 +63,11 @@ void apply_top_up(const TopUp& top_up, ClusterVersion version, CounterTables& ta
   }
   next.counter.keeps_ended = version >= kCallsVersion;
   outcome.topped_up = top_up_counter(next.counter, order);
+  if (tables.bug() == Bug::kRemovedCreditBack) {
+    bucket::Purse purse = *next.counter.purse;
+    purse.calls.revoked = {};
+    next.counter.purse.set(purse);
+  }
   next.top_ups.push_back(order);
   if (version >= kTopUpEffectVersion) {
     next.top_ups.back().unapplied = order.amount - *outcome.topped_up->amount;

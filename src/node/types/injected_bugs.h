@@ -174,12 +174,14 @@ enum class Bug : std::uint8_t {
   kLateCommandApplied,  // a leader accepts every copy of an operator's command
   kRefusedCopyCharged,  // a leader decides every copy of a request that it has not charged
   // Calls and bills:
-  kRefundedByCall,   // V1: a refund returns only what its own call drew
-  kOpenUseHidden,    // V2: a bill's error leaves out open reservations
-  kOpenUseNoticed,   // V3: notices count open reservations
-  kRefundedIdFree,   // V4: an id stays admitted after a full refund
-  kReportRepeated,   // V5: a report is counted although its call is known
-  kReportCalledOff,  // V6: a node refunds a call after its report
+  kRefundedByCall,     // V1: a refund returns only what its own call drew
+  kOpenUseHidden,      // V2: a bill's error leaves out open reservations
+  kOpenUseNoticed,     // V3: notices count open reservations
+  kRefundedIdFree,     // V4: an id stays admitted after a full refund
+  kReportRepeated,     // V5: a report is counted although its call is known
+  kReportCalledOff,    // V6: a node refunds a call after its report
+  kCrashCopyUnstated,  // V7: a request that two leaders count is in no error
+  kRemovedCreditBack,  // Q4: a refund returns credit that was removed
   // Parts that are slow or wrong:
   kRoomUnlimited,    // O1: a node begins every request at once
   kSlowNodeLeads,    // a node keeps its shards, however slow it is

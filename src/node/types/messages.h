@@ -228,6 +228,7 @@ struct KeyRequest {
   bool advance = false;
   CallName call = {};
   const UseReport* report = nullptr;
+  base::Duration in_doubt_for{0};  // not 0: a lost leader may have counted a copy within this time
 };
 struct DecisionReply {
   Ticket ticket = 0;

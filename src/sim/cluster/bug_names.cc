@@ -170,6 +170,8 @@ constexpr std::array kBugs{
     std::pair{"refunded-id-free", node::Bug::kRefundedIdFree},
     std::pair{"report-repeated", node::Bug::kReportRepeated},
     std::pair{"report-called-off", node::Bug::kReportCalledOff},
+    std::pair{"crash-copy-unstated", node::Bug::kCrashCopyUnstated},
+    std::pair{"removed-credit-back", node::Bug::kRemovedCreditBack},
     std::pair{"other-keys-rate", node::Bug::kOtherKeysRate},
 };
 

@@ -13,8 +13,7 @@ constexpr double kReportPause = 0.4;
 
 void Reports::begin(const Report& report) {
   ++open_;
-  stage_.keys.at(report.bucket)
-      .report(report.request, static_cast<double>(report.used), report.uncharged);
+  stage_.keys.at(report.bucket).report(report.request, static_cast<double>(report.used));
   stage_.after(0, [this, report] { send(report); });
 }
 

@@ -233,6 +233,8 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   for (const auto& [id, top_up] : next.top_ups) {
     if (!before.top_ups.contains(id)) {
       purse_.top_up(top_up.amount, top_up.this_window, in_flight);
+      purse_.cap_credit(top_up.amount, top_up.this_window,
+                        conditions_->below_version_11 ? kEndless : in_flight);
     }
   }
   changed_at_ = conditions_->now;
@@ -471,8 +473,7 @@ void Balance::observe(double level, double age) {
   }
 }
 
-void Balance::lose_owner(double in_flight, double refunds, double withheld, bool in_use) {
-  const double unsure = in_flight + refunds;
+void Balance::lose_owner(double unsure, double withheld, bool in_use) {
   may_lose(withheld * bucket_.depth());
   withheld_ = std::max(withheld_, withheld);
   debt_.most += withheld >= 1 && bucket_.quota ? bucket_.depth() - bucket_.burst : 0;
@@ -485,8 +486,8 @@ void Balance::lose_owner(double in_flight, double refunds, double withheld, bool
     parts_ += kAllowancePart;
     omitted_ += part;
     omitted_before_ += part;
-    // From version 11 on, a settlement that is lost leaves its reservation in the error.
-    const double overbilled = conditions_->below_version_11 ? unsure : in_flight;
+    // From version 11 on, a lost settlement and a request that is counted twice are in the error.
+    const double overbilled = conditions_->below_version_11 ? unsure : 0;
     used_.most += overbilled;
     previous_.most += overbilled;
     may_lose(unsure + kAllowancePart * bucket_.burst);
@@ -524,8 +525,9 @@ void Balance::lose_owner(double in_flight, double refunds, double withheld, bool
 
 void Balance::lose_free_use(double unsure) {
   const double part = kAllowancePart * tables_.largest;
-  used_.add(-part, unsure);
-  previous_.add(-part, unsure);
+  const double overbilled = conditions_->below_version_11 ? unsure : 0;
+  used_.add(-part, overbilled);
+  previous_.add(-part, overbilled);
 }
 
 void Balance::hand_over() {

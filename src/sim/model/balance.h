@@ -157,8 +157,8 @@ class Balance {
   void observe(double level, double age);
 
   // ---- faults ----
-  // The key's owner was lost. It may not have logged these requests and refunds.
-  void lose_owner(double in_flight, double refunds, double withheld, bool in_use);
+  // The key's owner was lost. It may not have logged requests and refunds of `unsure` tokens.
+  void lose_owner(double unsure, double withheld, bool in_use);
   // The same for the use that only `count_all` counts.
   void lose_free_use(double unsure);
   // The advances that all nodes hold may never be settled.

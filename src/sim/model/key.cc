@@ -433,7 +433,7 @@ void Key::restore(const Key& saved) {
   slots_.block(open_.empty() ? 0 : conditions_->now + hold_.most);
   // The saved key has heard of a crash, but not of the requests that it met.
   if (std::ranges::any_of(open_, [&](const auto& one) { return one.second.asked <= lost_at_; })) {
-    branches_.each([&](Balance& balance) { balance.lose_owner(in_flight(), 0, 0, true); });
+    branches_.each([&](Balance& balance) { balance.lose_owner(in_flight(), 0, true); });
   }
   restore_requests();
   changed_at_ = lost_at_ = conditions_->now;
@@ -474,15 +474,11 @@ void Key::lose_owner(bool with_slots, double withheld) {
   update();
   lose_advances();
   const double refunds = moved_since(conditions_->troubled_since - kUnlogged).refunded;
-  double reported = 0;  // is billed twice only within the error
-  for (const auto& [id, open] : open_) {
-    reported += open.is_unsent ? open.ask.cost : 0;
-  }
   branches_.each([&](Balance& balance) {
     if (has_counted_all_) {
       balance.lose_free_use(in_flight() + refunds);
     }
-    balance.lose_owner(in_flight() - reported, refunds + reported, withheld,
+    balance.lose_owner(in_flight() + refunds, withheld,
                        conditions_->troubled_since < asked_at_ + kInUse);
     const auto& limit = balance.settings().limit;
     const bool is_strict = limit && limit->has("strict");

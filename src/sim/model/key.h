@@ -54,7 +54,7 @@ class Key {
   void settle(RequestId id, double cost);
   [[nodiscard]] std::string settled(RequestId id, const Settlement& reply);
   // In place of give_up(): the client reports what its undecided call has used.
-  void report(RequestId id, double used, bool uncharged);
+  void report(RequestId id, double used);
   // `counted`: nullopt if nobody has answered.
   [[nodiscard]] std::string reported(RequestId id, std::optional<bool> counted);
   // The request is sent again with its id.
@@ -117,7 +117,6 @@ class Key {
     bool returned = false;             // its tokens are given back, unless a fault prevents that
     bool slot_may_end = false;         // it has met a change that ends slots
     Range reported = {};               // of its use: the part within its estimate, and all
-    bool is_unsent = false;            // only its report can count
   };
   struct Reservation {
     double cost = 0;

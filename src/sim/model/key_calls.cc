@@ -260,11 +260,10 @@ std::string Key::settled(RequestId id, const Settlement& reply) {
 
 // ---- reports ----
 
-void Key::report(RequestId id, double used, bool uncharged) {
+void Key::report(RequestId id, double used) {
   update();
   disturb();
   Open& open = open_.at(id);
-  open.is_unsent = uncharged;
   open.reported = {std::min(open.ask.cost, used), used};
   open.ask.cost = std::max(open.ask.cost, used);
   open.ask.charge = used > 0;

@@ -72,12 +72,16 @@ Pots Purse::pots(double cap) const {
   for (std::size_t i = 0; i < all.size(); ++i) {
     all[i].add(-drawn_of(i).most, -drawn_of(i).least);
   }
+  for (std::size_t i = 0; i < caps_.size(); ++i) {
+    all[i].most = std::min(all[i].most, caps_[i]);
+  }
   return all;
 }
 
 void Purse::widen(const Purse& other) {
   credits_[0].widen(other.credits_[0]);
   credits_[1].widen(other.credits_[1]);
+  caps_ = {std::max(caps_[0], other.caps_[0]), std::max(caps_[1], other.caps_[1])};
   present_.widen(other.present_);
   previous_.widen(other.previous_);
   had_credit_ = had_credit_ || other.had_credit_;
@@ -85,6 +89,7 @@ void Purse::widen(const Purse& other) {
 
 void Purse::begin_window() {
   credits_[0] = {};
+  caps_[0] = 0;
   credits_[1].add(-previous_.sums[1].most, -previous_.sums[1].least);
   previous_ = std::exchange(present_, {});
 }
@@ -100,6 +105,11 @@ void Purse::top_up(double amount, bool this_window, double in_flight) {
   const double kept = std::min(credit.most, drawn_of(i).most + in_flight);
   credit = {std::max(0.0, credit.least + amount), std::max(kept, credit.most + amount)};
   had_credit_ = true;
+}
+
+void Purse::cap_credit(double amount, bool this_window, double in_flight) {
+  double& cap = caps_[this_window ? 0 : 1];
+  cap = std::max(cap + amount, std::min(cap, in_flight));
 }
 
 void Purse::draw(const Pots& drawn, bool same_window) {
@@ -123,8 +133,9 @@ void Purse::doubt(double refunds, double draws) {
       sum.add(-draws, refunds);
     }
   }
-  for (Range& credit : credits_) {
-    credit = draws == kEndless && had_credit_ ? Range{0, kEndless} : credit;
+  if (draws == kEndless && had_credit_) {
+    credits_.fill({0, kEndless});
+    caps_.fill(kEndless);
   }
 }
 

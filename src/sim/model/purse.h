@@ -47,6 +47,8 @@ class Purse {
   void lose_calendar();
   // `in_flight`: the cost of requests that may have drawn already.
   void top_up(double amount, bool this_window, double in_flight);
+  // Removed credit stays removed, except what requests under way have drawn (Q4).
+  void cap_credit(double amount, bool this_window, double in_flight);
   // `same_window`: the request was surely decided in this one.
   void draw(const Pots& drawn, bool same_window);
   // Lasting credit that was drawn before the previous window.
@@ -60,6 +62,7 @@ class Purse {
   [[nodiscard]] Range drawn_of(std::size_t credit) const;
 
   std::array<Range, 2> credits_ = {};  // with what both windows have drawn of them
+  std::array<double, 2> caps_ = {};    // the most that can be left of them, whatever is refunded
   Draws present_;
   Draws previous_;
   bool had_credit_ = false;
