@@ -1,6 +1,7 @@
 """The rules of a quota's bill, at real nodes: totals decide, any node settles, a repeat is billed once, the application's
 report has the last word, `exact` means exact, and notices follow settled use. tests/e2e/audit tries them with the clients."""
 
+import contextlib
 import csv
 import itertools
 import json
@@ -566,6 +567,18 @@ def test_what_a_crash_leaves_open_is_not_billed_as_exact():
         for limit, key, truth in (("plain", "reserves", 2), ("plain", "unserved", 0), ("strict", "unserved", 0)):
             used, error = figures(survivor, limit, key, "used", "error")
             assert abs(used - truth) <= error, (limit, key)
+
+
+def test_a_call_that_is_open_in_a_backup_stays_in_the_error(tmp_path):
+    with cluster(1, limits=LIMITS) as (node,):
+        calls = {limit: Http([node]).acquire(limit, "ann", 500, reserve=True) for limit in MODES}
+        node.cli("backup", str(tmp_path / "backup"))
+    with cluster(1) as (node,):
+        node.cli("restore", str(tmp_path / "backup"))
+        for limit, call in calls.items():
+            with contextlib.suppress(Rejected):
+                assert Http([node]).settle(call, 2) == 0
+            assert figures(node, limit, "ann", "used", "error") == (500, 500)
 
 
 # ---- notices follow settled use ----

@@ -19,7 +19,7 @@ LIMITS = """limits:
   - {name: used, window: month, burst: 5000, mode: strict, overdraft: charge}
 """ + "".join(
     f"  - {{name: {name}, per: key, window: month, burst: 1000, mode: strict}}\n"
-    for name in ("piped", "crowded", "calls")
+    for name in ("piped", "crowded", "left", "calls")
 )
 
 
@@ -64,6 +64,23 @@ def test_a_crowd_is_not_billed_for_what_is_turned_away(nodes):
     admitted, _ = pour([nodes[0].ports["http"]], flood.http("crowded"), 2000, 4)
     uncertain = total(nodes, "brigade_decisions_total", '"crowded"', '"uncertain"')
     assert 0 < admitted <= billed(nodes[0], "crowded") <= admitted + uncertain
+
+
+def test_clients_that_have_left_a_crowd_are_turned_away_uncharged(nodes):
+    replies = []
+
+    def some_are_turned_away():
+        with flood.Flood([nodes[0].ports["http"]], flood.http("left"), 2000, 1) as clients:
+            for one in clients.all.values():
+                one.socket.settimeout(3 * PATIENCE)
+                one.socket.sendall(next(clients.batches)[0])
+                one.socket.shutdown(socket.SHUT_WR)
+            replies.extend(one.socket.makefile("rb").read() for one in clients.all.values())
+        return sum(reply.startswith(b"HTTP/1.1 503") and b'"overloaded"' in reply for reply in replies)
+
+    turned_away = until(some_are_turned_away, "the node turns a request away")
+    assert billed(nodes[0], "left") <= len(replies) - turned_away
+    assert total(nodes, "brigade_decisions_total", '"left"', '"overloaded"') >= turned_away
 
 
 def test_slots_and_envoys_calls_are_decided(nodes):
