@@ -18,8 +18,8 @@ Scenario row(std::string_view name, double phase_length) {
   return scenario;
 }
 
-Score with_slots(const Scenario& scenario) {
-  Score score = run_trial(scenario, Contender::kSlots, 1);
+Score with_slots(const Scenario& scenario, std::uint64_t seed = 1) {
+  Score score = run_trial(scenario, Contender::kSlots, seed);
   CHECK(score.broken == "");
   return score;
 }
@@ -71,9 +71,14 @@ TEST_CASE("without a cluster, the controllers keep most of the oracle's goodput 
 TEST_CASE("slots find a quota from its 429s") {
   Scenario quota = row("429 near 320/s", 15);
   quota.workers = 16;
-  const Score score = with_slots(quota);
-  CHECK(score.goodput > 92);
-  CHECK(score.failed < 8);
+  constexpr std::uint64_t kSeeds = 4;  // the part that fails varies threefold from seed to seed
+  double failed = 0;
+  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    const Score score = with_slots(quota, seed);
+    CHECK(score.goodput > 92);
+    failed += score.failed;
+  }
+  CHECK(failed / kSeeds < 8);
 }
 
 TEST_CASE("a slow server lowers only its own key") {
