@@ -232,9 +232,7 @@ void Balance::change(const Settings& next, double wall, double in_flight) {
   follow_calendar(before, wall, in_flight);
   for (const auto& [id, top_up] : next.top_ups) {
     if (!before.top_ups.contains(id)) {
-      purse_.top_up(top_up.amount, top_up.this_window, in_flight);
-      purse_.cap_credit(top_up.amount, top_up.this_window,
-                        conditions_->below_version_11 ? kEndless : in_flight);
+      purse_.top_up(top_up, in_flight, !conditions_->below_version_11);
     }
   }
   changed_at_ = conditions_->now;

@@ -99,17 +99,14 @@ void Purse::lose_calendar() {
 }
 
 // What was drawn is not removed.
-void Purse::top_up(double amount, bool this_window, double in_flight) {
-  const std::size_t i = this_window ? 0 : 1;
+void Purse::top_up(const TopUp& top_up, double in_flight, bool is_final) {
+  const double amount = top_up.amount;
+  const std::size_t i = top_up.this_window ? 0 : 1;
+  caps_[i] = std::max(caps_[i] + amount, is_final ? std::min(caps_[i], in_flight) : caps_[i]);
   Range& credit = credits_[i];
   const double kept = std::min(credit.most, drawn_of(i).most + in_flight);
   credit = {std::max(0.0, credit.least + amount), std::max(kept, credit.most + amount)};
   had_credit_ = true;
-}
-
-void Purse::cap_credit(double amount, bool this_window, double in_flight) {
-  double& cap = caps_[this_window ? 0 : 1];
-  cap = std::max(cap + amount, std::min(cap, in_flight));
 }
 
 void Purse::draw(const Pots& drawn, bool same_window) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "sim/model/range.h"
+#include "sim/model/terms.h"
 
 namespace brigade::sim::model {
 
@@ -46,9 +47,8 @@ class Purse {
   // Windows may have begun or not.
   void lose_calendar();
   // `in_flight`: the cost of requests that may have drawn already.
-  void top_up(double amount, bool this_window, double in_flight);
-  // Removed credit stays removed, except what requests under way have drawn (Q4).
-  void cap_credit(double amount, bool this_window, double in_flight);
+  // `is_final`: refunds of reservations return none of what is removed (Q4).
+  void top_up(const TopUp& top_up, double in_flight, bool is_final);
   // `same_window`: the request was surely decided in this one.
   void draw(const Pots& drawn, bool same_window);
   // Lasting credit that was drawn before the previous window.
