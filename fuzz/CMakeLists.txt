@@ -29,6 +29,7 @@ brigade_fuzzer(trace brigade_recording)
 brigade_fuzzer(legacy brigade_legacy)
 brigade_fuzzer(envoy brigade_envoy)
 brigade_fuzzer(rules brigade_envoy)
+brigade_fuzzer(webhook brigade_cli)
 
 # Writes the first inputs.
 add_executable(fuzz_seeds seeds.cc long_seeds.cc)

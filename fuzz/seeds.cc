@@ -126,6 +126,11 @@ void settings(const std::string& root) {
   for (const char* value : {"1.5k requests per 1h30m", "1,000,000 rps", "512 MiB", "85%", "010"}) {
     values.add(value);
   }
+  Corpus webhook(root, "webhook");
+  for (const char* text : {"http://a:b%40@proxy.test:3128/hook?a=1", "*.b.test:443, 10.0.0.0/8",
+                           "HTTP/1.1 429 No\r\nRetry-After: 30\r\nContent-Length: 1\r\n\r\na"}) {
+    webhook.add(text);
+  }
   Corpus addresses(root, "addresses");
   for (const char* key :
        {"10.1.2.3", "::ffff:10.1.2.3", "[fe80::1%a]", "2001:db8::/64", "1:a3:::1"}) {

@@ -1,5 +1,6 @@
 #include "base/base64.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -35,6 +36,13 @@ std::string base64url(std::string_view bytes) {
     text += kBase64Digits[(bits << (6 - held)) & 63U];
   }
   return text;
+}
+
+std::string base64(std::string_view bytes) {
+  std::string text = base64url(bytes);
+  std::ranges::replace(text, '-', '+');
+  std::ranges::replace(text, '_', '/');
+  return text.append((4 - text.size() % 4) % 4, '=');
 }
 
 std::optional<std::string> from_base64(std::string_view text) {

@@ -9,6 +9,8 @@ namespace brigade::base {
 
 // With - and _, which need no escape anywhere, and without = at the end.
 std::string base64url(std::string_view bytes);
+// With + and /, and with = at the end.
+std::string base64(std::string_view bytes);
 // Both alphabets, with or without = at the end; nullopt for anything else.
 std::optional<std::string> from_base64(std::string_view text);
 

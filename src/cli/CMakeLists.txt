@@ -28,6 +28,7 @@ brigade_room(cli
     limits_input.cc
     loans_table.cc
     man_page.cc
+    notice_cursor.cc
     notice_delivery.cc
     notices_command.cc
     own_token.cc
@@ -52,6 +53,8 @@ brigade_room(cli
     user_commands.cc
     users_edit.cc
     verdict.cc
+    webhook.cc
+    webhook_url.cc
     forecast/backtest.cc
     forecast/command.cc
     forecast/report.cc
@@ -78,6 +81,7 @@ brigade_room(cli
     simulate/trial_limit.cc
   DEPS brigade_api brigade_envoy brigade_forecast brigade_recording brigade_host brigade_access brigade_secure brigade_net brigade_wire brigade_asio
        brigade_http_parser CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_compile_definitions(brigade_cli PRIVATE BRIGADE_VERSION="${PROJECT_VERSION}")
 # The demo's build compiles this room quickly.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT BRIGADE_STATIC)
   target_compile_options(brigade_cli PRIVATE -Og)

@@ -1,5 +1,6 @@
 #include "cli/http_client.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <csignal>
@@ -15,6 +16,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
 
+#include "base/value_text.h"
 #include "secure/tls_session.h"
 
 namespace brigade::cli {
@@ -33,8 +35,8 @@ std::string in_seconds(base::Duration duration) {
 // One connection and what runs on it, step by step.
 class Exchange {
  public:
-  Exchange(const net::HostPort& address, bool to_node)
-      : address_(address), to_node_(to_node), socket_(io_) {}
+  Exchange(net::HostPort address, bool to_node)
+      : address_(std::move(address)), to_node_(to_node), socket_(io_) {}
 
   base::Status connect(base::Duration patience) {
     deadline_ = SteadyClock::now() + patience;
@@ -66,6 +68,21 @@ class Exchange {
     return base::ok();
   }
 
+  // From now on the proxy that was connected to passes everything on to `server`.
+  base::Status tunnel(const net::HostPort& server, const std::string& request,
+                      base::Duration patience) {
+    const auto reply = ask(request, patience, /*head_only=*/true);
+    if (!reply) {
+      return reply.error();
+    }
+    if (reply->status / 100 != 2) {
+      return Error{address_.text() + " answered " + std::to_string(reply->status) + " to CONNECT " +
+                   server.text()};
+    }
+    address_ = server;
+    return base::ok();
+  }
+
   // From now on all is said under TLS. Requires: connect() succeeded.
   base::Status seal(const secure::ServerTrust& trust) {
     std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes to a connection that may be closed
@@ -78,8 +95,11 @@ class Exchange {
       result = error ? result : tls_->handshake();
     }
     if (!tls_->distrust().empty()) {
+      const char* const of_receiver = tls_->distrust().starts_with("is signed by")
+                                          ? ": name the file with what to trust by --post-ca"
+                                          : "";
       return Error{"the certificate of " + address_.text() + " " + tls_->distrust() +
-                   (to_node_ ? tls_->advice() : "")};
+                   (to_node_ ? tls_->advice() : of_receiver)};
     }
     if (error || result != Result::kDone) {
       return failure(
@@ -91,7 +111,8 @@ class Exchange {
     return base::ok();
   }
 
-  base::Result<HttpReply> ask(const std::string& request, base::Duration patience) {
+  base::Result<HttpReply> ask(const std::string& request, base::Duration patience,
+                              bool head_only = false) {
     deadline_ = SteadyClock::now() + patience;
     // A server may answer and close before it has read everything: its answer counts, not that the
     // rest could not be sent.
@@ -99,7 +120,7 @@ class Exchange {
     if (unsent == asio::error::timed_out) {
       return late(patience);
     }
-    HttpReplyReader reader;
+    HttpReplyReader reader(head_only);
     auto state = HttpReplyReader::State::kMore;
     bool silent = true;
     std::array<char, 16384> bytes{};
@@ -209,7 +230,7 @@ class Exchange {
     return result;
   }
 
-  const net::HostPort& address_;
+  net::HostPort address_;
   bool to_node_;
   asio::io_context io_;
   tcp::socket socket_;
@@ -217,35 +238,66 @@ class Exchange {
   SteadyClock::time_point deadline_;
 };
 
-}  // namespace
+constexpr const char* kUserAgent = "brigade/" BRIGADE_VERSION;
 
-base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
-                                     const HttpPatience& patience) {
-  Exchange exchange(address, ask.to_node);
-  if (auto status = exchange.connect(patience.connecting); !status) {
-    return status.error();
-  }
-  if (ask.trust) {
-    if (auto status = exchange.seal(*ask.trust); !status) {
-      return status.error();
-    }
-  }
+std::string proxy_header(const HttpProxy& proxy) {
+  return proxy.authorization.empty() ? "" : "Proxy-Authorization: " + proxy.authorization + "\r\n";
+}
+
+std::string tunnel_request(const net::HostPort& address, const HttpProxy& proxy) {
+  return "CONNECT " + address.text() + " HTTP/1.1\r\nHost: " + address.text() +
+         "\r\nUser-Agent: " + kUserAgent + "\r\n" + proxy_header(proxy) + "\r\n";
+}
+
+std::string request_text(const net::HostPort& address, const ClientRequest& ask) {
   // Some servers know their name only without the usual port.
   std::string host = address.text();
   if (!ask.to_node && address.port == (ask.trust ? 443 : 80)) {
     host.erase(host.rfind(':'));
   }
-  std::string request = ask.method + " " + ask.target + " HTTP/1.1\r\nHost: " + host +
-                        "\r\nConnection: close\r\nAccept: application/json\r\n";
+  const bool proxy_reads_it = ask.proxy && !ask.trust;
+  std::string request =
+      ask.method + " " + (proxy_reads_it ? "http://" + host : "") + ask.target + " HTTP/1.1\r\n";
+  const auto add_usual = [&](const char* name, const std::string& value) {
+    if (std::ranges::none_of(ask.headers, [&](const auto& own) {
+          return base::ascii_lower(own.first) == base::ascii_lower(name);
+        })) {
+      request.append(name).append(": ").append(value).append("\r\n");
+    }
+  };
+  add_usual("Host", host);
+  add_usual("Connection", "close");
+  add_usual("Accept", "application/json");
+  add_usual("User-Agent", kUserAgent);
   if (!ask.token.empty()) {
-    request += "Authorization: Bearer " + ask.token + "\r\n";
+    add_usual("Authorization", "Bearer " + ask.token);
   }
   if (ask.method != "GET") {
-    request += "Content-Type: " + ask.content_type +
-               "\r\nContent-Length: " + std::to_string(ask.body.size()) + "\r\n";
+    add_usual("Content-Type", ask.content_type);
+    add_usual("Content-Length", std::to_string(ask.body.size()));
   }
-  request += "\r\n" + ask.body;
-  return exchange.ask(request, patience.answering);
+  for (const auto& [name, value] : ask.headers) {
+    request.append(name).append(": ").append(value).append("\r\n");
+  }
+  return request + (proxy_reads_it ? proxy_header(*ask.proxy) : "") + "\r\n" + ask.body;
+}
+
+}  // namespace
+
+base::Result<HttpReply> http_request(const net::HostPort& address, const ClientRequest& ask,
+                                     const HttpPatience& patience) {
+  Exchange exchange(ask.proxy ? ask.proxy->address : address, ask.to_node);
+  base::Status status = exchange.connect(patience.connecting);
+  if (status && ask.proxy && ask.trust) {
+    status = exchange.tunnel(address, tunnel_request(address, *ask.proxy), patience.answering);
+  }
+  if (!status) {
+    return Error{(ask.proxy ? "the proxy " : "") + status.error().message};
+  }
+  if (status = ask.trust ? exchange.seal(*ask.trust) : base::ok(); !status) {
+    return status.error();
+  }
+  return exchange.ask(request_text(address, ask), patience.answering);
 }
 
 std::string percent_encoded(std::string_view text) {

@@ -4,6 +4,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
@@ -12,6 +14,11 @@
 #include "secure/server_trust.h"
 
 namespace brigade::cli {
+
+struct HttpProxy {
+  net::HostPort address;
+  std::string authorization;  // the value of Proxy-Authorization; empty: none
+};
 
 struct ClientRequest {
   std::string method = "GET";
@@ -22,6 +29,9 @@ struct ClientRequest {
   std::optional<secure::ServerTrust> trust = std::nullopt;
   std::string content_type = "application/json";
   bool to_node = true;  // false: errors do not speak of a node and its flags
+  // Each replaces a usual header of the same name.
+  std::vector<std::pair<std::string, std::string>> headers = {};
+  std::optional<HttpProxy> proxy = std::nullopt;  // TLS goes through a tunnel
 };
 
 struct HttpPatience {

@@ -1,25 +1,22 @@
 // brigade notices (docs/bills.md).
-#include <filesystem>
-#include <fstream>
 #include <memory>
 #include <optional>
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
-#include "base/value_text.h"
 #include "cli/answer_text.h"
 #include "cli/commands.h"
 #include "cli/flags.h"
+#include "cli/notice_cursor.h"
 #include "cli/notice_delivery.h"
-#include "cli/private_file.h"
 #include "cli/table.h"
 
 namespace brigade::cli {
 namespace {
 
 constexpr base::Duration kAskForNoticesEvery = base::seconds(1);
-constexpr int kPostTries = 6;  // without --follow
 constexpr const char* kCursorStays = "the cursor stays before the notices that were not printed";
 
 struct NoticeFlags {
@@ -28,51 +25,8 @@ struct NoticeFlags {
   std::string after;
   std::string cursor_file;
   bool follow = false;
-  std::string post;
-  std::string post_token_file;
-  std::string post_ca;
+  WebhookFlags post;
 };
-
-base::Result<std::string> first_line_of(const std::string& path) {
-  std::ifstream file(path);
-  std::string line;
-  if (!std::getline(file, line) && !file.eof()) {
-    return base::Error{"cannot read " + path};
-  }
-  return std::string(base::trim_blanks(line));
-}
-
-base::Status store_cursor(const std::string& path, const std::string& cursor) {
-  PrivateFile file;
-  base::Status status = file.open(path);
-  status = status ? file.write(cursor + '\n') : status;
-  return status ? file.commit() : status;
-}
-
-base::Result<NoticeDelivery> delivery_by(const NoticeFlags& flags) {
-  auto receiver = parse_receiver(flags.post);
-  if (!receiver) {
-    return base::Error{"--post: " + receiver.error().message};
-  }
-  ClientRequest ask;
-  if (!flags.post_token_file.empty()) {
-    const auto token = first_line_of(flags.post_token_file);
-    if (!token || token->empty()) {
-      return base::Error{"--post-token-file: expected a file with a token in its first line"};
-    }
-    ask.token = *token;
-  }
-  if (receiver->tls) {
-    const auto trust = secure::ServerTrust::of(flags.post_ca);
-    if (!trust) {
-      return base::Error{"--post-ca: " + trust.error().message};
-    }
-    ask.trust = *trust;
-  }
-  return NoticeDelivery(*receiver, std::move(ask),
-                        base::milliseconds(milliseconds_of(flags.node->timeout)),
-                        flags.follow ? 0 : kPostTries);
-}
 
 std::string notice_line(const json& notice) {
   const std::string key = text_at(notice, "key");
@@ -94,12 +48,15 @@ std::string notice_line(const json& notice) {
 class NoticeReader {
  public:
   // `flags` must outlive this.
-  NoticeReader(const NoticeFlags& flags, NodeAccess access, std::optional<NoticeDelivery> delivery,
-               std::string cursor)
-      : flags_(flags),
-        access_(std::move(access)),
-        delivery_(std::move(delivery)),
-        cursor_(std::move(cursor)) {}
+  NoticeReader(const NoticeFlags& flags, NodeAccess access, std::optional<Webhook> webhook,
+               NoticeCursor cursor)
+      : flags_(flags), access_(std::move(access)), cursor_(std::move(cursor)) {
+    if (webhook) {
+      delivery_.emplace(
+          *std::move(webhook), flags.cursor_file + ".rejected", flags.follow,
+          [this](const json& notice, bool accepted) { return finish(notice, accepted); });
+    }
+  }
 
   int run() {
     for (bool more = true; more || flags_.follow;) {
@@ -110,9 +67,15 @@ class NoticeReader {
       if (const std::optional<Outcome> end = read_page(more)) {
         return tell(*end);
       }
+      if (const base::Status status = delivery_ ? delivery_->retry() : base::ok(); !status) {
+        return tell(failed(status.error().message));
+      }
+    }
+    if (const base::Status status = delivery_ ? delivery_->drain() : base::ok(); !status) {
+      return tell(failed(status.error().message));
     }
     if (flags_.cursor_file.empty() && !flags_.node->as_json) {
-      tell({.err = "for later notices: --after " + printable(cursor_) + '\n'});
+      tell({.err = "for later notices: --after " + printable(cursor_.next()) + '\n'});
     }
     return is_whole_ ? kOk : kNegative;
   }
@@ -123,7 +86,7 @@ class NoticeReader {
     const auto reply =
         http_request(access_.address,
                      {.target = "/v1/notices?limit=" + percent_encoded(flags_.limit) +
-                                "&after=" + percent_encoded(cursor_),
+                                "&after=" + percent_encoded(cursor_.next()),
                       .body = {},
                       .token = access_.token,
                       .trust = access_.trust},
@@ -150,25 +113,39 @@ class NoticeReader {
     return status ? std::nullopt : std::optional(failed(status.error().message));
   }
 
-  // The cursor moves only when the whole page is shown and delivered.
   base::Status take(const json& page, bool is_last) {
     tell_gaps(page, is_last);
     const std::vector<json>& notices = list_at(page, "notices");
+    std::vector<std::string> posted;
     for (const json& notice : notices) {
-      if (base::Status status = delivery_ ? delivery_->deliver(notice) : base::ok(); !status) {
+      const std::string id = text_at(notice, "id");
+      if (base::Status status = cursor_.is_finished(id) ? base::ok()
+                                : delivery_             ? delivery_->deliver(notice)
+                                                        : show(notice);
+          !status) {
         return status;
       }
-      if (!flags_.node->as_json && tell({.out = notice_line(notice)}) != kOk) {
-        return base::Error{kCursorStays};
+      if (delivery_) {
+        posted.push_back(id);
       }
     }
     if (flags_.node->as_json && (is_last || !notices.empty() || flag_at(page, "missed")) &&
         tell({.out = page.dump() + '\n'}) != kOk) {
       return base::Error{kCursorStays};
     }
-    const bool has_moved = std::exchange(cursor_, text_at(page, "next")) != text_at(page, "next");
-    return has_moved && !flags_.cursor_file.empty() ? store_cursor(flags_.cursor_file, cursor_)
-                                                    : base::ok();
+    return cursor_.add_page(posted, text_at(page, "next"),
+                            !flag_at(page, "more") && at(page, "silent_shards").empty());
+  }
+
+  [[nodiscard]] base::Status show(const json& notice) const {
+    const bool is_shown = flags_.node->as_json || tell({.out = notice_line(notice)}) == kOk;
+    return is_shown ? base::ok() : base::Error{kCursorStays};
+  }
+
+  base::Status finish(const json& notice, bool accepted) {
+    is_whole_ = is_whole_ && accepted;
+    const base::Status shown = accepted ? show(notice) : base::ok();
+    return shown ? cursor_.finish(text_at(notice, "id")) : shown;
   }
 
   void tell_gaps(const json& page, bool is_last) {
@@ -201,7 +178,7 @@ class NoticeReader {
   const NoticeFlags& flags_;
   NodeAccess access_;
   std::optional<NoticeDelivery> delivery_;
-  std::string cursor_;
+  NoticeCursor cursor_;
   std::string complaint_;
   bool is_whole_ = true;
 };
@@ -211,27 +188,19 @@ int read_notices(const NoticeFlags& flags) {
   if (!access) {
     return tell(failed(access.error().message));
   }
-  std::optional<NoticeDelivery> delivery;
-  if (!flags.post.empty()) {
-    auto made = delivery_by(flags);
+  std::optional<Webhook> webhook;
+  if (!flags.post.url.empty()) {
+    auto made = Webhook::of(flags.post, base::milliseconds(milliseconds_of(flags.node->timeout)));
     if (!made) {
       return tell(failed(made.error().message));
     }
-    delivery = *made;
+    webhook = *made;
   }
-  std::error_code unknown;
-  const bool is_stored = flags.after.empty() && std::filesystem::exists(flags.cursor_file, unknown);
-  const auto cursor = is_stored ? first_line_of(flags.cursor_file) : flags.after;
+  const auto cursor = NoticeCursor::open(flags.cursor_file, flags.after);
   if (!cursor) {
     return tell(failed("--cursor-file: " + cursor.error().message));
   }
-  // It must not turn out to be read-only after the first page is delivered.
-  if (PrivateFile probe; !flags.cursor_file.empty()) {
-    if (const base::Status status = probe.open(flags.cursor_file); !status) {
-      return tell(failed("--cursor-file: " + status.error().message));
-    }
-  }
-  return NoticeReader(flags, *access, std::move(delivery), *cursor).run();
+  return NoticeReader(flags, *access, std::move(webhook), *cursor).run();
 }
 
 }  // namespace
@@ -247,13 +216,24 @@ void add_notices_command(CLI::App& app, int& exit_code) {
                           "go on from the cursor in this file, and keep it up to date");
   command->add_flag("--follow", flags->follow, "wait for further notices");
   CLI::Option* const post =
-      command->add_option("--post", flags->post, "deliver each notice to this URL, at least once")
+      command
+          ->add_option("--post", flags->post.url, "deliver each notice to this URL, at least once")
           ->needs(file);
-  command->add_option("--post-token-file", flags->post_token_file, "a bearer token for that URL")
+  command->add_option("--post-token-file", flags->post.token_file, "a bearer token for that URL")
       ->needs(post);
-  command->add_option("--post-ca", flags->post_ca, "certificates to trust for that URL")
+  CLI::Option* const secret =
+      command
+          ->add_option("--post-secret-file", flags->post.secret_file,
+                       "sign each notice with this secret, as Standard Webhooks specifies")
+          ->needs(post);
+  command
+      ->add_option("--post-header", flags->post.headers,
+                   "a further header, as 'Name: value' or in @FILE; may be repeated")
+      ->allow_extra_args(false)
       ->needs(post);
-  for (CLI::Option* const option : {file, post}) {
+  command->add_option("--post-ca", flags->post.ca, "certificates to trust for that URL")
+      ->needs(post);
+  for (CLI::Option* const option : {file, post, secret}) {
     option->check(not_empty());
   }
   flags->node = add_node_flags(*command);

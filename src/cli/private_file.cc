@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <system_error>
+#include <tuple>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -94,6 +95,30 @@ base::Status PrivateFile::commit() {
   ::close(fd_);
   fd_ = ::open(folder_of(target_).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   return fd_ < 0 || ::fsync(fd_) == 0 || errno == EINVAL ? base::ok() : failure();
+}
+
+base::Status append_to_private_file(const std::string& path, std::string_view bytes) {
+  const int file =
+      ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  const off_t size = file < 0 ? 0 : ::lseek(file, 0, SEEK_END);
+  errno = file < 0 ? errno : ENOSPC;  // a short write sets none
+  const bool is_written =
+      file >= 0 &&
+      ::write(file, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()) &&
+      ::fsync(file) == 0;
+  const base::Error error{path + " cannot be written: " + std::generic_category().message(errno)};
+  if (file >= 0) {
+    // A part of the bytes would spoil what is appended next.
+    std::ignore = is_written ? 0 : ::ftruncate(file, size);
+    ::close(file);
+  }
+  std::error_code unknown;
+  const std::string absolute = std::filesystem::absolute(path, unknown);
+  if (const int folder = ::open(folder_of(absolute).c_str(), O_RDONLY | O_CLOEXEC); folder >= 0) {
+    ::fsync(folder);
+    ::close(folder);
+  }
+  return is_written ? base::ok() : error;
 }
 
 }  // namespace brigade::cli

@@ -32,4 +32,7 @@ class PrivateFile {
   int fd_ = -1;
 };
 
+// Creates the file if necessary. The bytes are durable when this returns.
+base::Status append_to_private_file(const std::string& path, std::string_view bytes);
+
 }  // namespace brigade::cli

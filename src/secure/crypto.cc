@@ -38,6 +38,15 @@ std::string sha256(std::string_view bytes) {
   return digest;
 }
 
+std::string hmac_sha256(std::string_view key, std::string_view bytes) {
+  constexpr std::size_t kSize = 32;
+  std::string code(kSize, '\0');
+  BRIGADE_CHECK(EVP_Q_mac(nullptr, "HMAC", nullptr, "SHA256", nullptr, key.data(), key.size(),
+                          bytes_of(bytes), bytes.size(), bytes_of(code), kSize,
+                          nullptr) != nullptr);
+  return code;
+}
+
 std::string hkdf(std::string_view secret, std::string_view salt, std::string_view info,
                  std::size_t size) {
   static EVP_KDF* const kKdf = EVP_KDF_fetch(nullptr, "HKDF", nullptr);

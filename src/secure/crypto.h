@@ -14,6 +14,7 @@ struct evp_cipher_ctx_st;
 namespace brigade::secure {
 
 std::string sha256(std::string_view bytes);
+std::string hmac_sha256(std::string_view key, std::string_view bytes);
 // HKDF-SHA256 (RFC 5869).
 std::string hkdf(std::string_view secret, std::string_view salt, std::string_view info,
                  std::size_t size);

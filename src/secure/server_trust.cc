@@ -1,6 +1,7 @@
 #include "secure/server_trust.h"
 
 #include <array>
+#include <cstdlib>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -56,12 +57,37 @@ std::string issuer_of(X509* certificate) {
   return text.data();
 }
 
+// OpenSSL looks where the system that built this program keeps its roots, which may be another.
+int load_system_roots(SSL_CTX* context) {
+  const auto is_set = [](const char* variable) {
+    const char* const value = std::getenv(variable);
+    return value != nullptr && *value != '\0';
+  };
+  if (is_set(X509_get_default_cert_file_env()) || is_set(X509_get_default_cert_dir_env())) {
+    return SSL_CTX_set_default_verify_paths(context);
+  }
+  for (const char* bundle : {X509_get_default_cert_file(),
+                             "/etc/ssl/certs/ca-certificates.crt",  // Debian, Alpine, Arch
+                             "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora, RHEL
+                             "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/certs/ca-bundle.crt",
+                             "/etc/ssl/ca-bundle.pem",  // SUSE
+                             "/etc/ssl/cert.pem"}) {
+    if (SSL_CTX_load_verify_file(context, bundle) == 1) {
+      break;
+    }
+  }
+  for (const char* folder : {X509_get_default_cert_dir(), "/etc/ssl/certs", "/etc/pki/tls/certs"}) {
+    BRIGADE_CHECK(SSL_CTX_load_verify_dir(context, folder) == 1);  // it is read only when needed
+  }
+  return 1;
+}
+
 }  // namespace
 
 base::Result<ServerTrust> ServerTrust::of(const std::string& path) {
   std::shared_ptr<SSL_CTX> context(new_tls_context(), SSL_CTX_free);
   BRIGADE_CHECK(SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION) == 1);
-  const int read = path.empty() ? SSL_CTX_set_default_verify_paths(context.get())
+  const int read = path.empty() ? load_system_roots(context.get())
                                 : SSL_CTX_load_verify_file(context.get(), path.c_str());
   ERR_clear_error();
   if (read != 1) {

@@ -19,6 +19,7 @@ brigade_test(cli WITH_PROGRAMS
     usage_errors_test.cc
     usage_listing_test.cc
     users_edit_test.cc
+    webhook_url_test.cc
     forecast/backtest_test.cc
     replay/analysis_test.cc
     replay/assignment_test.cc

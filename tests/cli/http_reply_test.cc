@@ -19,6 +19,7 @@ State fed(HttpReplyReader& reader, const std::string& bytes) {
     const State state = other.feed(std::string_view(bytes).substr(cut));
     CHECK(state == whole);
     CHECK(other.reply().status == reader.reply().status);
+    CHECK((whole != State::kDone || other.reply().headers == reader.reply().headers));
     CHECK(other.reply().body == reader.reply().body);
   }
   return whole;
@@ -27,6 +28,16 @@ State fed(HttpReplyReader& reader, const std::string& bytes) {
 State state_of(const std::string& bytes) {
   HttpReplyReader reader;
   return fed(reader, bytes);
+}
+
+TEST_CASE("headers are those of the final reply, in any case") {
+  HttpReplyReader reader;
+  REQUIRE(fed(reader,
+              "HTTP/1.1 103 Hints\r\nLink: a\r\n\r\nHTTP/1.1 429 No\r\nEmpty:\r\n"
+              "RETRY-After:  30 \r\nContent-Length: 0\r\n\r\n") == State::kDone);
+  CHECK(reader.reply().header("retry-after") == "30");
+  CHECK(reader.reply().header("link").empty());
+  CHECK(HttpReplyReader(/*head_only=*/true).feed("HTTP/1.1 200 OK\r\n\r\n") == State::kDone);
 }
 
 TEST_CASE("a body of a stated length is whole when its last byte is there") {
