@@ -1258,7 +1258,7 @@ components:
 
   headers:
     RateLimit:
-      description: For each limit, the tokens left (`r`) and the seconds until the next token (`t`).
+      description: For each limit that is not in shadow mode, the tokens left (`r`) and the seconds until the next token or window (`t`).
       schema: {type: string, example: '"web";r=1;t=60'}
     RateLimit-Policy:
       description: For each limit, the burst (`q`) and the seconds that an empty bucket takes to fill (`w`).

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 
+#include "api/decision_service.h"
 #include "api/retry_times.h"
+#include "bucket/limit_spec.h"
 
 namespace brigade::api {
 namespace {
@@ -12,13 +15,17 @@ using base::Duration;
 using node::Decision;
 using node::Verdict;
 
-// RateLimit's `t`: seconds until `r` grows; 0 when the bucket is full.
-std::int64_t seconds_to_more(const Decision& decision) {
-  if (decision.remaining >= decision.burst) {
-    return 0;
-  }
+// RateLimit's `t`: seconds until `r` grows. It is 0 for a full bucket, and for a quota the end of
+// its window. A quota that was not asked does not know that.
+std::optional<std::int64_t> seconds_to_more(const Decision& decision, bool is_quota) {
   if (decision.window_left > Duration::zero()) {
     return wait_seconds(decision.window_left);
+  }
+  if (is_quota) {
+    return std::nullopt;
+  }
+  if (decision.remaining >= decision.burst) {
+    return 0;
   }
   const std::int64_t left = std::max<std::int64_t>(0, decision.remaining.floor());
   const base::Tokens next = std::min(decision.burst, base::Tokens::whole(left + 1));
@@ -28,9 +35,15 @@ std::int64_t seconds_to_more(const Decision& decision) {
 }
 
 // "api";q=2000;w=2 and "api";r=12;t=2: limit names need no escape in a structured field's string.
-// `t` is at most `latest_s`.
-void append_headers(std::string& policy, std::string& state, const std::string& limit,
-                    const Decision& decision, std::int64_t latest_s) {
+// A limit that refuses with nothing left has more after `retry_s` at the latest.
+void append_headers(LimitHeaders& told, const std::string& limit, const Decision& decision,
+                    const DecisionService* service, std::int64_t retry_s) {
+  const bucket::LimitSpec* const spec =
+      service != nullptr ? service->declared_limit(limit) : nullptr;
+  if (decision.source == node::Source::kShadow || (spec != nullptr && spec->shadow)) {
+    return;
+  }
+  auto& [policy, state] = told;
   const std::string separator = policy.empty() ? "" : ", ";
   if (decision.slots > 0 && decision.rate <= base::Rate{}) {
     policy += separator + '"' + limit + "\";q=" + std::to_string(decision.slots) +
@@ -47,7 +60,10 @@ void append_headers(std::string& policy, std::string& state, const std::string& 
   const std::int64_t remaining = std::max<std::int64_t>(0, decision.remaining.floor());
   state += separator;
   state += '"' + limit + "\";r=" + std::to_string(remaining);
-  state += ";t=" + std::to_string(std::min(latest_s, seconds_to_more(decision)));
+  if (const auto more = seconds_to_more(decision, spec != nullptr && spec->has_windows())) {
+    const bool is_exhausted = remaining == 0 && decision.refused() && !decision.had_enough();
+    state += ";t=" + std::to_string(is_exhausted ? std::min(retry_s, *more) : *more);
+  }
 }
 
 }  // namespace
@@ -75,16 +91,17 @@ node::Reason reason_of(const Decision& decision) {
       .why();
 }
 
-LimitHeaders limit_headers(std::span<const std::string> limits, const Decision& decision) {
+LimitHeaders limit_headers(std::span<const std::string> limits, const Decision& decision,
+                           const DecisionService* service) {
   LimitHeaders told;
   const Retry retry = retry_of(decision);
   const std::int64_t wait_s =
       decision.refused() && !retry.never ? wait_seconds(retry.after) : INT64_MAX;
   if (limits.size() == 1 && decision.each.empty()) {
-    append_headers(told.policy, told.state, limits.front(), decision, wait_s);
+    append_headers(told, limits.front(), decision, service, wait_s);
   }
   for (std::size_t i = 0; i < std::min(limits.size(), decision.each.size()); ++i) {
-    append_headers(told.policy, told.state, limits[i], decision.each[i], wait_s);
+    append_headers(told, limits[i], decision.each[i], service, wait_s);
   }
   return told;
 }

@@ -10,6 +10,8 @@
 
 namespace brigade::api {
 
+class DecisionService;
+
 constexpr std::size_t kLimitsAtOnce = 32;
 
 // Whether it is refused, for now or for good.
@@ -32,11 +34,13 @@ struct Retry {
 [[nodiscard]] node::Reason reason_of(const node::Decision& decision);
 
 // The values of RateLimit-Policy and RateLimit. Both are empty if no limit has anything to tell.
+// `service` says which limits are quotas, and which are in shadow mode and so left out.
 struct LimitHeaders {
   std::string policy;
   std::string state;
 };
 [[nodiscard]] LimitHeaders limit_headers(std::span<const std::string> limits,
-                                         const node::Decision& decision);
+                                         const node::Decision& decision,
+                                         const DecisionService* service);
 
 }  // namespace brigade::api

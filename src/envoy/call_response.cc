@@ -27,7 +27,12 @@ std::int64_t reset_of(const node::Decision& decision, base::Duration period) {
         .count();
   }
   const bool blocked = decision.why() == node::Reason::kBlocked;
-  const base::Duration full = blocked ? period : decision.reset_after();
+  // With credit or overage, a quota may have more than its burst left and still not be full.
+  const bool is_quota =
+      decision.window_left > base::Duration::zero() && decision.why() != node::Reason::kBanned;
+  const base::Duration full = blocked    ? period
+                              : is_quota ? decision.window_left
+                                         : decision.reset_after();
   return api::seconds_up(decision.verdict == node::Verdict::kNever ? std::max(full, period) : full);
 }
 

@@ -181,8 +181,8 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
 }
 
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
-                       const Decision& decision) {
-  if (LimitHeaders told = limit_headers(limits, decision); !told.policy.empty()) {
+                       const Decision& decision, const DecisionService* service) {
+  if (LimitHeaders told = limit_headers(limits, decision, service); !told.policy.empty()) {
     response.headers.emplace_back("RateLimit-Policy", std::move(told.policy));
     response.headers.emplace_back("RateLimit", std::move(told.state));
   }
@@ -207,7 +207,8 @@ std::optional<DecisionError> decision_error(std::span<const std::string> limits,
 }
 
 HttpResponse acquire_response(std::span<const std::string> limits, bool all,
-                              const Decision& decision, std::uint64_t user) {
+                              const Decision& decision, std::uint64_t user,
+                              const DecisionService* service) {
   if (const auto error = decision_error(limits, decision)) {
     HttpResponse response = error_response(error->status, error->code, error->message);
     if (response.status == 503 && decision.retry_after > Duration::zero()) {
@@ -240,7 +241,7 @@ HttpResponse acquire_response(std::span<const std::string> limits, bool all,
     response.body += ']';
   }
   response.body += '}';
-  add_limit_headers(response, limits, decision);
+  add_limit_headers(response, limits, decision, service);
   return response;
 }
 

@@ -49,7 +49,7 @@ std::optional<DecisionError> decision_error(std::span<const std::string> limits,
                                             const node::Decision& decision);
 // RateLimit, RateLimit-Policy and Retry-After.
 void add_limit_headers(HttpResponse& response, std::span<const std::string> limits,
-                       const node::Decision& decision);
+                       const node::Decision& decision, const DecisionService* service);
 // Brigade-Limit and Brigade-Reason: which limit refused, and why. Nothing if none did.
 void add_refusal_headers(HttpResponse& response, std::span<const std::string> limits,
                          const node::Decision& decision);
@@ -58,7 +58,8 @@ void add_refusal_headers(HttpResponse& response, std::span<const std::string> li
 // those of draft-ietf-httpapi-ratelimit-headers-09; seconds are rounded up.
 // Reservations are those of this user (access::Caller::number).
 HttpResponse acquire_response(std::span<const std::string> limits, bool all,
-                              const node::Decision& decision, std::uint64_t user = 0);
+                              const node::Decision& decision, std::uint64_t user = 0,
+                              const DecisionService* service = nullptr);
 
 base::Result<node::SettleRequest> read_settle(std::string_view body);
 HttpResponse settle_response(const node::SettleReply& reply);

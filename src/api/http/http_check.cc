@@ -228,7 +228,7 @@ std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionSer
 }
 
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
-                            int refused) {
+                            int refused, const DecisionService* service) {
   HttpResponse response{.content_type = ""};
   if (!decision.admitted()) {
     response.status = refused;
@@ -242,7 +242,7 @@ HttpResponse check_response(std::span<const std::string> limits, const node::Dec
       (in_shadow(decision) || std::any_of(decision.each.begin(), decision.each.end(), in_shadow))) {
     response.headers.emplace_back("Brigade-Decision", "shadow");
   }
-  add_limit_headers(response, limits, decision);
+  add_limit_headers(response, limits, decision, service);
   add_refusal_headers(response, limits, decision);
   return response;
 }

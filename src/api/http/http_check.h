@@ -46,7 +46,7 @@ std::optional<std::string> lacks_id(const CheckRequest& check, const DecisionSer
 
 // Requires: `decision` is one, admitted or refused.
 HttpResponse check_response(std::span<const std::string> limits, const node::Decision& decision,
-                            int refused);
+                            int refused, const DecisionService* service = nullptr);
 // `why` is told only where the proxy keeps it from its visitor.
 HttpResponse undecided_response(int status, const std::string& why);
 

@@ -175,7 +175,7 @@ void HttpSession::acquire(const HttpRequest& request, Answer answer) {
                             ? service_.acquire_all(Protocol::kHttp, requests, *this, token)
                             : service_.acquire(Protocol::kHttp, requests.front(), *this, token);
   if (decision) {
-    answer(acquire_response(parked.limits, parked.all, *decision, parked.user));
+    answer(acquire_response(parked.limits, parked.all, *decision, parked.user, &service_));
     return;
   }
   parked.answer = std::move(answer);
@@ -192,8 +192,9 @@ void HttpSession::decided(std::uint64_t token, const node::Decision& decision) {
     run_check(*parked.after_peek, parked.client, std::move(parked.answer));
     return;
   }
-  parked.answer(parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
-                             : acquire_response(parked.limits, parked.all, decision, parked.user));
+  parked.answer(
+      parked.check ? checked(parked.limits, decision, *parked.check, parked.client)
+                   : acquire_response(parked.limits, parked.all, decision, parked.user, &service_));
 }
 
 // ---- proxies ----
@@ -239,7 +240,7 @@ void HttpSession::run_check(CheckRequest& check, std::string_view client, Answer
       return;
     }
     if (is_refusal(*decision)) {
-      answer(check_response({&part.limit, 1}, *decision, statuses.refused));
+      answer(check_response({&part.limit, 1}, *decision, statuses.refused, &service_));
       return;
     }
   }
@@ -315,7 +316,7 @@ HttpResponse HttpSession::checked(const std::vector<std::string>& limits,
     service_.undecided(client, error->message);
     return undecided_response(statuses.undecided, error->message);
   }
-  return check_response(limits, decision, statuses.refused);
+  return check_response(limits, decision, statuses.refused, &service_);
 }
 
 // ---- settlements ----

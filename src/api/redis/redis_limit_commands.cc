@@ -343,7 +343,7 @@ void RedisSession::reply_acquire_all(const node::Decision& decision, const Await
     add_decision(each[i], command.user, each[i].had_enough() ? node::Reason::kNone : each[i].why(),
                  (command.named >> i & 1U) != 0);
   }
-  const LimitHeaders headers = limit_headers(command.limits, decision);
+  const LimitHeaders headers = limit_headers(command.limits, decision, &service_);
   add_bulk_or_null(headers.policy);
   add_bulk_or_null(headers.state);
 }

@@ -1,0 +1,72 @@
+"""RateLimit and Envoy's reset time give a quota's real end, and show no limit that is in shadow mode."""
+
+import json
+import pathlib
+import re
+import socket
+import urllib.request
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from nodes import HOST, PATIENCE, Node, ask, cluster, until
+
+LIMITS = """limits:
+  - {name: pace, per: key, rate: 1/h, burst: 1}
+  - {name: slow, per: key, rate: 1/d, burst: 10}
+  - {name: calls, per: key, window: year, burst: 1000}
+  - {name: exact, per: key, window: year, burst: 1000, mode: strict}
+  - {name: business, per: key, window: year, burst: 1000, overage: 500, mode: strict}
+  - {name: busy, per: key, window: year, burst: 1000, in_flight: 1}
+  - {name: trial, per: key, window: year, burst: 1, shadow: true}
+"""
+MONTHS = 60 * 86_400  # the nodes' year has longer to go
+
+
+@pytest.fixture(scope="module")
+def node() -> Iterator[Node]:
+    with cluster(1, limits=LIMITS) as (started,):
+        yield started
+
+
+def times(node: Node, key: str, *limits: str, **more: Any) -> dict[str, int | None]:
+    header = ask(node, {"all": [{"limit": limit, "key": key, **more} for limit in limits]})[1]["RateLimit"] or ""
+    return {name: int(seconds) if seconds else None for name, seconds in re.findall(r'"(\w+)";r=\d+(?:;t=(\d+))?', header)}
+
+
+@pytest.mark.parametrize("quota", ["calls", "exact", "business", "busy"])
+def test_a_quota_tells_its_end_or_no_time(node: Node, quota: str) -> None:
+    assert times(node, quota, "pace", quota)[quota] > MONTHS
+    for told in (times(node, quota, "pace", quota), times(node, quota, quota, "pace"), times(node, quota, quota), times(node, quota, quota, cost=5000)):
+        assert told.get(quota) is None or told[quota] > MONTHS
+
+
+def test_a_rate_keeps_its_time_when_another_limit_refuses(node: Node) -> None:
+    times(node, "rates", "slow", "pace")
+    told = times(node, "rates", "slow", "pace")
+    assert told["pace"] < 3700 < told["slow"]
+
+
+def test_a_limit_in_shadow_mode_is_left_out(node: Node) -> None:
+    for _ in range(2):  # it has a token, and then none
+        assert list(times(node, "json", "trial", "calls")) == ["calls"]
+        assert "RateLimit-Policy" not in ask(node, {"limit": "trial", "key": "alone"})[1]
+        with urllib.request.urlopen(f"http://{node.http}/v1/check/trial", timeout=PATIENCE) as reply:
+            assert "RateLimit" not in reply.headers
+        with socket.create_connection(node.redis, PATIENCE) as redis:
+            redis.sendall(b"BRIGADE.ACQUIREALL trial AND calls EACH KEY redis\r\n")
+            said = b""
+            while b";r=" not in said and not said.startswith(b"-"):
+                said += redis.recv(4096) or b"-"
+            assert b'"calls";r=' in said and b'"trial"' not in said
+
+
+def test_envoy_is_told_the_end_of_a_quota_with_overage(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "d.yaml").write_text(
+        "{domain: d, descriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: 10}, metadata: {brigade: {overage: 50}}}]}")
+    with cluster(1, "--envoy", f"{HOST}:0", "--envoy-config", tmp_path) as (node,):
+        door = until(lambda: re.findall(r"^ready .* envoy=(\S+)", pathlib.Path(node.log).read_text(), re.MULTILINE), "the port is open")[-1]
+        until(lambda: node.run("acquire", "envoy/d/user", "--key", "probe")[0] == 0, "the rule holds")
+        body = json.dumps({"domain": "d", "descriptors": [{"entries": [{"key": "user", "value": "ann"}]}]}).encode()
+        with urllib.request.urlopen(f"http://{door}/json", body, PATIENCE) as reply:
+            assert float(json.load(reply)["statuses"][0]["durationUntilReset"].rstrip("s")) > MONTHS
