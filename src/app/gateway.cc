@@ -362,7 +362,11 @@ std::optional<api::KeyRoute> Gateway::route(std::string_view limit) const {
 
 std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
   const auto at = [](base::NodeId id, const std::string& address, bool ready) {
-    const auto parsed = net::parse_host_port(address);
+    auto parsed = net::parse_host_port(address);
+    // No certificate has a name with a dot at its end, and some clients compare the two literally.
+    if (parsed && parsed->host.ends_with('.')) {
+      parsed->host.pop_back();
+    }
     return parsed ? api::ClusterNode{id, parsed->host, parsed->port, ready}
                   : api::ClusterNode{.id = id, .host = {}};
   };
@@ -370,12 +374,17 @@ std::vector<api::ClusterNode> Gateway::cluster_nodes() const {
     return {at({}, *redis_cluster_at_, false)};
   }
   std::vector<api::ClusterNode> nodes{at(node_->config().id, *redis_cluster_at_, ready())};
+  std::vector<api::ClusterNode> far;
   for (const auto& [id, peer] : node_->peers()) {
     // A suspect loses its slots at once, since moving them costs nothing.
     const node::NodeDigest* const digest = node_->digest_of(id);
     if (peer.state == "alive" && digest != nullptr && digest->takes_hash_slots) {
-      nodes.push_back(at(id, peer.addresses.redis, true));
+      const bool is_near = peer.home.region == node_->config().home.region;
+      (is_near ? nodes : far).push_back(at(id, peer.addresses.redis, true));
     }
+  }
+  if (std::ranges::none_of(nodes, &api::ClusterNode::ready)) {
+    nodes.insert(nodes.end(), far.begin(), far.end());
   }
   return nodes;
 }
