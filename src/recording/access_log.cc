@@ -70,6 +70,46 @@ bool is_address(std::string_view word) {
           (word.find("::") != kNowhere || std::count(word.begin(), word.end(), ':') == 7));
 }
 
+bool is_quoted_word(std::string_view word) {
+  return word.starts_with('"');
+}
+
+// "GET /a HTTP/1.1"
+bool is_request(std::string_view word) {
+  const std::size_t method_ends = word.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ-", 1);
+  return is_quoted_word(word) && method_ends > 3 && method_ends != kNowhere &&
+         word[method_ends] == ' ';
+}
+
+// Logs write "-" for a number that they lack.
+bool is_count(std::string_view word) {
+  return word == "-" || (!word.empty() && std::all_of(word.begin(), word.end(), is_digit));
+}
+
+bool is_status(std::string_view word) {
+  return is_count(word) && (word.size() == 3 || word == "-" || word == "0");
+}
+
+// A host or other words may stand between the time and the request. What a client sent in place of
+// a request is known by the status after it. Past the end if there is none.
+std::size_t request_among(const Words& words) {
+  const auto request = std::find_if(words.begin(), words.end(), is_request);
+  const auto usual = static_cast<std::size_t>(request - words.begin());
+  const auto has_status = [&](std::size_t at) {
+    const std::string_view next = word_at(words, at + 1);
+    return next != "-" && next != "\"-\"" && is_status(unwrapped(next));
+  };
+  if (request != words.end() && has_status(usual)) {
+    return usual;
+  }
+  for (std::size_t i = 0; i < usual; ++i) {
+    if ((is_quoted_word(words[i]) || (i == 0 && words[i] == "-")) && has_status(i)) {
+      return i;
+    }
+  }
+  return usual;
+}
+
 // Syslog names the sending host before a tag such as `nginx[9]:`, and that host is no client.
 Words without_syslog_prefix(Words words) {
   const auto tag = std::find_if(words.begin(), words.end(), [](std::string_view word) {
@@ -140,22 +180,39 @@ class AccessLine {
            (client + 1 == before_.size() || before_[client + 1] == "-");
   }
 
-  void add_details(std::string_view request, std::string_view status, std::string_view bytes) {
+  void add_request(std::string_view request) {
     const Words parts = split_words(unwrapped(request));
     const std::string_view target = word_at(parts, 1);
     add("method", word_at(parts, 0));
     add("path", target.substr(0, target.find('?')));
+  }
+
+  void add_details(std::string_view request, std::string_view status, std::string_view bytes) {
+    add_request(request);
     add("status", status);
     add("bytes", bytes);
   }
 
-  // client ident user [time] "request" status bytes ...
+  // client ident user [time] ... "request" status bytes ...
+  // A field that is not in its place is left out, so that a flag which names it stops the reading.
   bool add_common_fields() {
     add("client", unwrapped(before_[client_among(before_)]));
-    if (details_) {
-      const Words words = split_words(after_);
-      add("user", before_.size() >= 3 ? unwrapped(before_.back()) : "");
-      add_details(word_at(words, 0), word_at(words, 1), word_at(words, 2));
+    if (!details_) {
+      return true;
+    }
+    add("user", before_.size() >= 3 ? unwrapped(before_.back()) : "");
+    const Words words = split_words(after_);
+    const std::size_t request = request_among(words);
+    const std::string_view status = unwrapped(word_at(words, request + 1));
+    const std::string_view bytes = unwrapped(word_at(words, request + 2));
+    if (request < words.size()) {
+      add_request(words[request]);
+    }
+    if (is_status(status)) {
+      add("status", status);
+    }
+    if (is_status(status) && is_count(bytes)) {
+      add("bytes", bytes);
     }
     return true;
   }
@@ -183,12 +240,11 @@ class AccessLine {
   // Behind an address it may as well be a common log, which has a size in place of Envoy's flags.
   bool add_envoy_fields(bool follows_address) {
     const Words words = split_words(after_);
-    const auto is_quoted = [](std::string_view word) { return word.starts_with('"'); };
     constexpr std::size_t kFirstPlace = 7;
     constexpr std::size_t kToRemote = 8;
     std::size_t forwarded = kFirstPlace;
     while (forwarded < words.size() &&
-           !(is_quoted(words[forwarded]) && is_quoted(word_at(words, forwarded + 1)))) {
+           !(is_quoted_word(words[forwarded]) && is_quoted_word(word_at(words, forwarded + 1)))) {
       ++forwarded;
     }
     if (forwarded >= words.size() ||

@@ -127,6 +127,26 @@ TEST_CASE("requests without a client are told") {
             .starts_with("f: 1 of 3 requests name no client"));
 }
 
+TEST_CASE("the request is found behind other words, and a field out of its place is not guessed") {
+  const auto read = [](const std::string& rest, const char* key = "path") {
+    return requests_in(log_of("CLIENT - - [03/Mar/2027:08:15:SS +0100] " + rest),
+                       {.key_field = key, .amount_field = "bytes"});
+  };
+  for (const char* rest : {
+           R"(shop.example "GET /a HTTP/1.1" 200 512 0.001 "-" "curl" - - - "http://shop.example")",
+           R"("shop.example" 443 "GET /a HTTP/1.1" 200 512)",
+           R"(- "GET /a HTTP/1.1" "200" "512")",
+       }) {
+    CHECK_MESSAGE(read(rest) == "0 /a 512|2 /a 512", std::string(rest));
+  }
+  CHECK(read(R"(shop.example "" 400 7 "-" "AGENT 007")", "status") == "0 400 7|2 400 7");
+  for (const char* rest : {R"("GET /a HTTP/1.1" 0.003 200 512)",
+                           R"(200 "GET /a HTTP/1.1" 512 "-x")", "GET /a HTTP/1.1 200 512"}) {
+    CHECK_MESSAGE(read(rest).find("--cost-field 'bytes' is none of") != std::string::npos,
+                  read(rest));
+  }
+}
+
 TEST_CASE("flags choose the fields of a log") {
   for (const char* format : {kCombined, kEnvoy, kHaproxy}) {
     CHECK(requests_in(log_of(format), {.key_field = "path", .amount_field = "bytes"}) ==
