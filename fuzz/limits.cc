@@ -1,6 +1,7 @@
 // Limits files: a text is refused with a place and a reason, or every limit in it makes sense
 // and is read back from what `limit get` writes.
 #include "api/config/limits_file.h"
+#include "api/config/number_warnings.h"
 #include "api/http/json_limits.h"
 #include "fuzz/bytes.h"
 
@@ -8,6 +9,7 @@ using namespace brigade;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   (void)api::read_limits(fuzz::text(data, size), "file", api::Reading::kLenient);
+  (void)api::number_warnings(fuzz::text(data, size), "file");
   const auto limits = api::read_limits(fuzz::text(data, size), "file");
   if (!limits) {
     fuzz::require(limits.error().message.starts_with("file:"));

@@ -27,6 +27,7 @@ brigade_room(api
     config/json_events.cc
     config/limits_file.cc
     config/mistakes.cc
+    config/number_warnings.cc
     config/quota_fields.cc
     config/terms_file.cc
     config/users_file.cc

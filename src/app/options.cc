@@ -66,6 +66,9 @@ CLI::Validator count_reader(const char* flag, std::int64_t least, std::int64_t m
             if (!value) {
               return value.error().message;
             }
+            if (const std::string doubt = base::point_warning(text); !doubt.empty()) {
+              report.warnings.push_back(std::string(flag) + ": " + doubt);
+            }
             if (octal) {
               const std::string decimal = text.substr(text.find_first_not_of("+0"));
               report.warnings.push_back(

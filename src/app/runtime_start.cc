@@ -7,6 +7,7 @@
 
 #include "api/config/input_file.h"
 #include "api/config/limits_file.h"
+#include "api/config/number_warnings.h"
 #include "api/http/key_warnings.h"
 #include "app/directory_conversion.h"
 #include "app/exposure.h"
@@ -66,6 +67,9 @@ base::Status Runtime::read_limits() {
   }
   if (!doubt.empty()) {
     spdlog::warn("--limits {}", doubt);
+  }
+  for (const std::string& warning : api::number_warnings(*text, options_.limits)) {
+    spdlog::warn("--limits {}", warning);
   }
   limits_ = std::move(limits).value();
   for (const std::string& warning : api::key_warnings(limits_, nullptr)) {

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <vector>
 
+#include "base/value_text.h"
+
 namespace brigade::base {
 namespace {
 
@@ -40,9 +42,10 @@ std::string nearest(std::string_view word, std::span<const std::string> known) {
     return found;
   }
   std::size_t best = std::max<std::size_t>(1, word.size() / 3) + 1;
+  const std::string lower = ascii_lower(word);
   for (const std::string& one : known) {
     const bool begins = word.size() >= kBeginning && one.starts_with(word);
-    const std::size_t away = begins ? 1 : distance(word, one);
+    const std::size_t away = begins || ascii_lower(one) == lower ? 1 : distance(word, one);
     if (away < best && away < one.size()) {
       best = away;
       found = one;

@@ -73,6 +73,33 @@ Result<std::string> without_commas(std::string digits, std::string_view text) {
   return expected_error("a decimal point, as in " + digits, text);
 }
 
+// Whether the point at `at` has one to three digits before it, without a leading zero, and three
+// after it.
+bool may_group_thousands(std::string_view text, std::size_t at) {
+  std::size_t begin = at;
+  while (begin > 0 && at - begin <= 3 && digit_at(text, begin - 1)) {
+    --begin;
+  }
+  return begin < at && at - begin <= 3 && text[begin] != '0' &&
+         (begin == 0 || text[begin - 1] != '.') && digits_from(text, at + 1) == 3;
+}
+
+// Several points can only group thousands: "1.000.000".
+std::string without_group_points(std::string digits) {
+  const std::size_t first = digits.find('.');
+  if (first != digits_from(digits, 0) || !may_group_thousands(digits, first)) {
+    return digits;
+  }
+  std::size_t end = first;
+  while (end < digits.size() && digits[end] == '.' && digits_from(digits, end + 1) == 3) {
+    end += 4;
+  }
+  if (end == digits.size() && end > first + 4) {
+    std::erase(digits, '.');
+  }
+  return digits;
+}
+
 // A number in front of its unit. `digits` is in the form that read_number takes, if it is valid.
 struct NumberAndUnit {
   std::string digits;
@@ -95,7 +122,7 @@ Result<NumberAndUnit> split_unit(std::string_view whole) {
       break;
     }
   }
-  auto plain = without_commas(std::move(digits), whole);
+  auto plain = without_commas(without_group_points(std::move(digits)), whole);
   if (!plain) {
     return plain.error();
   }
@@ -279,6 +306,19 @@ Result<double> parse_fraction(std::string_view text) {
   return value && percent ? Result<double>(*value / 100) : value;
 }
 
+std::string_view without_times(std::string_view text) {
+  text = trim_blanks(text);
+  for (const std::string_view sign : {"x", "\u00d7", "times"}) {
+    if (take_suffix(text, sign)) {
+      break;
+    }
+    if (ascii_lower(text.substr(0, sign.size())) == sign) {
+      return text.substr(sign.size());
+    }
+  }
+  return text;
+}
+
 Result<std::uint64_t> parse_size(std::string_view text) {
   constexpr long double kTooLarge = 18'446'744'073'709'551'616.0L;  // 2^64
   const auto split = split_unit(text);
@@ -353,6 +393,39 @@ Result<WrittenRate> parse_rate(std::string_view text) {
     return expected_error("a rate whose time is between 1ms and 31 years", text);
   }
   return WrittenRate{.amount = *amount, .period = *period};
+}
+
+std::string point_warning(std::string_view text) {
+  text = trim_blanks(text);
+  text.remove_prefix(text.starts_with('+') ? 1 : 0);
+  const std::size_t point = digits_from(text, 0);
+  if (!text.substr(point).starts_with('.') || !may_group_thousands(text, point)) {
+    return {};
+  }
+  const std::string_view unit = text.substr(point + 4);
+  // Nobody groups thousands in 1.250k or 1.250e3.
+  const auto rate = parse_rate("1" + std::string(unit));
+  const bool is_rate = rate && rate->amount == Tokens::whole(1) && !unit.starts_with('.');
+  if (!unit.empty() && !is_rate) {
+    return {};
+  }
+  const std::string whole(text.substr(0, point));
+  const std::string part(text.substr(point + 1, 3));
+  const std::string kept = part.substr(0, part.find_last_not_of('0') + 1);
+  const std::string read = whole + (kept.empty() ? "" : "." + kept) + std::string(unit);
+  const bool is_shortest = kept == part;
+  return quoted_value(text) + " is read as " + (is_shortest ? "a fraction" : read) + ": write " +
+         whole + part + std::string(unit) + " if the point separates thousands, or " +
+         (is_shortest ? whole + "." + part + "0" + std::string(unit) : read) + " if it does not";
+}
+
+bool has_doubtful_point(std::string_view text) {
+  for (std::size_t at = text.find('.'); at != text.npos; at = text.find('.', at + 1)) {
+    if (may_group_thousands(text, at) && !text.substr(at + 4).starts_with('.')) {
+      return true;
+    }
+  }
+  return false;
 }
 
 std::optional<std::int64_t> octal_reading(std::string_view text) {

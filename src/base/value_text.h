@@ -25,6 +25,8 @@ Result<std::int64_t> parse_whole(std::string_view text, std::int64_t least, std:
 Result<Tokens> parse_tokens(std::string_view text);
 // "0.85" or "85%".
 Result<double> parse_fraction(std::string_view text);
+// A factor's number: "2" of "2x", "x2" or "2 times".
+std::string_view without_times(std::string_view text);
 // In bytes: "512MiB", "1.5G", "500 MB".
 Result<std::uint64_t> parse_size(std::string_view text);
 // "true", "Yes", "off", "1".
@@ -36,6 +38,12 @@ struct WrittenRate {
 };
 // "100/s", "5 per hour", "10r/m", "1k/1h30m", "20 rps". "0" is no tokens in a second.
 Result<WrittenRate> parse_rate(std::string_view text);
+
+// "10.000" is ten, but its writer may mean ten thousand. Returns a warning that names both readings
+// of such a number or rate, or "".
+std::string point_warning(std::string_view text);
+// Whether some part of a long text may deserve that warning.
+bool has_doubtful_point(std::string_view text);
 
 // What command-line parsers in the tradition of C make of a number with a leading zero, if that
 // differs from the decimal reading: 8 for "010".

@@ -5,7 +5,9 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "base/did_you_mean.h"
 #include "bucket/slot_spec.h"
 
 namespace brigade::bucket {
@@ -78,8 +80,13 @@ std::string missing_plan(const std::string& name, const LimitSpec& limit) {
   for (const Plan& plan : plans.first(std::min(plans.size(), kNamedMax))) {
     known += (known.empty() ? "" : ", ") + plan.name;
   }
+  std::vector<std::string> names;
+  names.reserve(plans.size());
+  for (const Plan& plan : plans) {
+    names.push_back(plan.name);
+  }
   return "no plan is named " + name + ": the limit has " + (known.empty() ? "no `plans`" : known) +
-         (plans.size() > kNamedMax ? " and more" : "");
+         (plans.size() > kNamedMax ? " and more" : "") + base::did_you_mean(name, names);
 }
 
 }  // namespace

@@ -49,6 +49,7 @@ int change_credit(const NodeFlags& flags, const WantedCredit& wanted) {
     return tell(failed(amount ? "--key and --id: expected UTF-8"
                               : (adds ? "--add: " : "--remove: ") + amount.error().message));
   }
+  warn_of_point(adds ? wanted.added : wanted.removed);
   json body{{"limit", wanted.limit}, {"id", wanted.id}, {"this_window", wanted.this_window}};
   body[adds ? "add" : "remove"] = amount->as_double();
   if (!wanted.key.empty()) {

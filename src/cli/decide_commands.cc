@@ -95,8 +95,9 @@ void add_settle(CLI::App& app, int& exit_code) {
   command->add_option("COST", wanted->cost, "tokens that were really used; optional for a slot")
       ->check(amount());
   command->add_option("--outcome", wanted->outcome, "how the request ended; default: ok")
-      ->check(CLI::IsMember(
-          std::vector<std::string>(api::kOutcomeWords.begin(), api::kOutcomeWords.end())));
+      ->transform(CLI::IsMember(
+          std::vector<std::string>(api::kOutcomeWords.begin(), api::kOutcomeWords.end()),
+          CLI::ignore_case));
   const auto flags = add_node_flags(*command);
   command->callback([flags, wanted, &exit_code] {
     json body = {{"reservation", wanted->reservation}};

@@ -27,7 +27,7 @@ void add_document_commands(CLI::App& app, int& exit_code) {
   const auto shell = std::make_shared<std::string>();
   completion->add_option("SHELL", *shell, "bash, zsh or fish")
       ->required()
-      ->check(CLI::IsMember(std::vector{"bash", "zsh", "fish"}));
+      ->transform(CLI::IsMember({"bash", "zsh", "fish"}, CLI::ignore_case));
   completion->callback([&app, shell, &exit_code] {
     exit_code = tell({.exit_code = kOk, .out = completions(command_tree(app), *shell), .err = {}});
   });

@@ -10,6 +10,7 @@
 #include "base/printable.h"
 #include "base/value_text.h"
 #include "bucket/address_key.h"
+#include "cli/answer_text.h"
 #include "cli/own_token.h"
 
 namespace brigade::cli {
@@ -174,6 +175,12 @@ int run(const NodeFlags& flags, const ApiCall& call, base::Duration longer) {
   return tell(outcome_of(call, *reply, flags.as_json));
 }
 
+void warn_of_point(const std::string& text) {
+  if (const std::string warning = base::point_warning(text); !warning.empty()) {
+    tell({.err = warnings_text({warning})});
+  }
+}
+
 CLI::Validator whole_number(std::int64_t least, std::int64_t most) {
   return {[least, most](std::string& text) {
             const auto value = base::parse_whole(text, least, most);
@@ -185,6 +192,7 @@ CLI::Validator whole_number(std::int64_t least, std::int64_t most) {
                                            std::to_string(*octal) + " if it is octal")
                   .message;
             }
+            warn_of_point(text);
             text = std::to_string(*value);
             return std::string();
           },
@@ -206,6 +214,7 @@ CLI::Validator any_number() {
 CLI::Validator amount() {
   return {[](const std::string& text) {
             const auto value = read_amount(text);
+            warn_of_point(text);
             return value ? std::string() : value.error().message;
           },
           "TOKENS"};

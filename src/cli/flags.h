@@ -69,6 +69,8 @@ int tell(const Outcome& outcome);
 // For `transform`: these read a number in the common grammar, and pass it on in plain digits.
 CLI::Validator whole_number(std::int64_t least, std::int64_t most);
 CLI::Validator any_number();
+// Prints base::point_warning, if there is one. The validators of numbers here do so themselves.
+void warn_of_point(const std::string& text);
 // A validator: an amount of tokens >= 0.
 CLI::Validator amount();
 // A number for JSON: whole ones without a fraction. Requires: it passed amount().

@@ -9,7 +9,7 @@
 
 namespace brigade::cli {
 
-// "-" is the standard input. Show an error with failed_file().
+// "-" is the standard input. This prints warnings about numbers. Show an error with failed_file().
 base::Result<std::vector<bucket::LimitSpec>> limits_in(const std::string& file);
 
 }  // namespace brigade::cli

@@ -124,7 +124,7 @@ void add_usage_command(CLI::App& app, int& exit_code) {
       });
   CLI::Option* csv = command->add_flag("--csv", flags->csv, "print CSV for a spreadsheet");
   command->add_option("--period", flags->period, "with --csv: a bill of this window alone")
-      ->check(CLI::IsMember({"current", "previous"}))
+      ->transform(CLI::IsMember({"current", "previous"}, CLI::ignore_case))
       ->needs(csv)
       ->excludes("--top", "--over");
   flags->node = add_node_flags(*command);

@@ -37,6 +37,21 @@ TEST_CASE("numbers have groups, factors and exponents") {
   }
 }
 
+TEST_CASE("a point that may group thousands draws a warning with both readings") {
+  CHECK(
+      point_warning("10.000") ==
+      "'10.000' is read as 10: write 10000 if the point separates thousands, or 10 if it does not");
+  CHECK(point_warning("1.024 per hour").ends_with("or 1.0240 per hour if it does not"));
+  for (const char* text : {"", "10", "0.125", "1.25", "1.2500", "1000.000", "1.250k", "1.250k/s",
+                           "1.250e3", "1.500s", "1.000.000", "1.000.000/d", "10.100.0.1", ".125"}) {
+    CAPTURE(text);
+    CHECK(point_warning(text).empty());
+  }
+  CHECK(*parse_number("1.000.000") == 1e6);
+  CHECK(has_doubtful_point("a: 0.5\nb: 2.500}"));
+  CHECK(!has_doubtful_point("range: 10.100.200.100, rate: 0.125/s"));
+}
+
 TEST_CASE("an ambiguous number gets both readings") {
   CHECK(error_of(parse_number("2,500")) ==
         "'2,500' is ambiguous: write 2500 if the comma separates thousands, or 2.500 if it is a "

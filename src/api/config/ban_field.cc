@@ -13,7 +13,7 @@ YamlFields::Field ban_field(YamlFields& reader, bucket::BanSpec& ban) {
       return base::parse_whole(text, 1, bucket::kBanAfterMax);
     };
     const auto factor = [](std::string_view text) {
-      return base::parse_whole(text, 2, bucket::kBanGrowMax);
+      return base::parse_whole(base::without_times(text), 2, bucket::kBanGrowMax);
     };
     const auto time = [](std::string_view text) { return base::read_period(text); };
     const std::size_t before = reader.mistakes().count();

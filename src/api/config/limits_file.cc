@@ -52,6 +52,10 @@ class Reader : public YamlFields {
     return parsed(out, "a rate", read_rate);
   }
   Field fraction(Permille& out) { return parsed(out, "a number", read_permille); }
+  Field factor(Permille& out) {
+    return parsed(out, "a number",
+                  [](std::string_view text) { return read_permille(base::without_times(text)); });
+  }
   Field duration(base::Duration& out) { return parsed(out, "a duration", base::read_period); }
   template <class T>
   Field count(T& out, std::int64_t least, std::int64_t most) {
@@ -103,13 +107,11 @@ void add_terms_fields(TermsNodes& nodes, Reader::Fields& fields) {
   fields["match_part"] = [&](const YamlNode& node) { nodes.match_part = &node; };
 }
 
-Reader::Field window(Reader& reader, LimitSpec& spec) {
-  return reader.choice(spec.window, {{"hour", bucket::Window::kHour},
-                                     {"day", bucket::Window::kDay},
-                                     {"week", bucket::Window::kWeek},
-                                     {"month", bucket::Window::kMonth},
-                                     {"quarter", bucket::Window::kQuarter},
-                                     {"year", bucket::Window::kYear}});
+Reader::Field window(Reader& reader, LimitSpec& spec, bool& is_given) {
+  return [&](const YamlNode& node) {
+    is_given = true;
+    reader.parsed(spec.window, "a period such as month", read_window)(node);
+  };
 }
 
 // `min` is a number of slots or a rate. Whether it fits the limit is for bucket::validate to say.
@@ -166,9 +168,20 @@ Reader::Fields sizing_fields(Reader& reader, bucket::SizingSpec& sizing) {
           {"max", reader.amount(sizing.max)},
           {"threshold_high", reader.fraction(sizing.threshold_high)},
           {"threshold_low", reader.fraction(sizing.threshold_low)},
-          {"growth", reader.fraction(sizing.growth)},
-          {"shrink", reader.fraction(sizing.shrink)},
+          {"growth", reader.factor(sizing.growth)},
+          {"shrink", reader.factor(sizing.shrink)},
           {"predict", reader.flag(sizing.predict)}};
+}
+
+Reader::Field limit_rate(Reader& reader, LimitSpec& spec, std::set<std::string>& missing) {
+  return [&](const YamlNode& node) {
+    std::optional<bucket::DeclaredRate> value;
+    reader.rate(value)(node);
+    if (value) {
+      spec.set_rate(*value);
+    }
+    missing.erase("rate");
+  };
 }
 
 LimitSpec read_one(Reader& reader, const YamlNode& node) {
@@ -182,14 +195,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   const Reader::Fields queue{{"max_wait", reader.duration(spec.queue.max_wait)},
                              {"max_waiting", reader.count(spec.queue.max_waiting, 1, 1'000'000)}};
   WindowStartFields start;
-  const auto rate = [&](const YamlNode& inner) {
-    std::optional<bucket::DeclaredRate> value;
-    reader.rate(value)(inner);
-    if (value) {
-      spec.set_rate(*value);
-    }
-    missing.erase("rate");
-  };
+  bool has_window = false;
   const auto burst = [&](const YamlNode& inner) {
     reader.amount(spec.burst)(inner);
     missing.erase("burst");
@@ -200,7 +206,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   };
   Reader::Fields fields{
       {"name", name},
-      {"rate", rate},
+      {"rate", limit_rate(reader, spec, missing)},
       {"burst", burst},
       {"per", reader.choice(spec.per_key, {{"key", true}})},
       {"mode", reader.choice(spec.mode, {{"shared", bucket::Mode::kShared},
@@ -210,7 +216,7 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
       {"lend", reader.section("enabled: false", lend)},
       {"fairness", fairness(reader, spec)},
       {"priorities", priorities(reader, spec)},
-      {"window", window(reader, spec)},
+      {"window", window(reader, spec, has_window)},
       {"time_zone", start.time_zone()},
       {"starts_on", start.starts_on()},
       {"queue", reader.section("max_wait: 5s", queue)},
@@ -230,6 +236,9 @@ LimitSpec read_one(Reader& reader, const YamlNode& node) {
   TermsNodes terms;
   add_terms_fields(terms, fields);
   const bool known = reader.map(node, "name: api", fields);
+  if (has_window && !spec.has_windows()) {
+    return spec;  // the other mistakes would follow from the unreadable window
+  }
   read_terms(reader, terms, reader.options(), spec);
   start.read(reader, spec);
   if (spec.has_windows()) {

@@ -1,8 +1,13 @@
 #include "api/config/window_fields.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <initializer_list>
+#include <string>
+#include <utility>
 
+#include "base/duration_text.h"
 #include "base/value_text.h"
 #include "zones/database.h"
 
@@ -12,11 +17,25 @@ namespace {
 constexpr std::array<std::string_view, 7> kWeekdays{"monday", "tuesday",  "wednesday", "thursday",
                                                     "friday", "saturday", "sunday"};
 
+// In lower case, without blanks around it or these words before it.
+std::string bare_word(std::string_view text, std::initializer_list<std::string_view> fillers) {
+  std::string word = base::ascii_lower(base::trim_blanks(text));
+  for (const std::string_view filler : fillers) {
+    if (word.starts_with(filler)) {
+      word = std::string(base::trim_blanks(std::string_view(word).substr(filler.size())));
+    }
+  }
+  return word;
+}
+
 // Only by name: people disagree about which day has the number 1.
 base::Result<unsigned> read_weekday(std::string_view text) {
-  const std::string lower = base::ascii_lower(text);
+  std::string word = bare_word(text, {});
+  if (word.ends_with('.') || word.ends_with("days")) {
+    word.pop_back();
+  }
   for (unsigned day = 1; day <= kWeekdays.size(); ++day) {
-    if (lower == weekday_text(day) || lower == weekday_text(day).substr(0, 3)) {
+    if (word.size() >= 3 && weekday_text(day).starts_with(word)) {
       return day;
     }
   }
@@ -24,7 +43,17 @@ base::Result<unsigned> read_weekday(std::string_view text) {
 }
 
 base::Result<std::int64_t> read_day_of_month(std::string_view text) {
-  const auto day = base::parse_whole(text, 1, 31);
+  std::string word = bare_word(text, {"the "});
+  if (word == "first" || word == "last") {
+    word = word == "first" ? "1" : "31";  // a shorter month takes its last day
+  }
+  for (const std::string_view ordinal : {"st", "nd", "rd", "th"}) {
+    if (word.ends_with(ordinal)) {
+      word.resize(word.size() - ordinal.size());
+      break;
+    }
+  }
+  const auto day = base::parse_whole(word, 1, 31);
   return day ? day : base::expected_error("a day of the month from 1 to 31", text);
 }
 
@@ -39,6 +68,34 @@ void read_starts_on(YamlFields& reader, const YamlNode& node, bucket::LimitSpec&
 }
 
 }  // namespace
+
+base::Result<bucket::Window> read_window(std::string_view text) {
+  using bucket::Window;
+  // Each name stands between two bars.
+  static constexpr std::array<std::pair<std::string_view, Window>, 6> kNames{{
+      {"|hour|hours|hourly|h|hr|", Window::kHour},
+      {"|day|days|daily|d|", Window::kDay},
+      {"|week|weeks|weekly|w|wk|", Window::kWeek},
+      {"|month|months|monthly|mo|", Window::kMonth},
+      {"|quarter|quarters|quarterly|3 months|", Window::kQuarter},
+      {"|year|years|yearly|annual|annually|y|yr|12 months|", Window::kYear},
+  }};
+  std::string word = bare_word(text, {"per ", "every ", "each ", "one "});
+  if (word.starts_with('1') && word.find_first_not_of("0123456789") == 1) {
+    word.erase(0, 1);
+  }
+  word = bare_word(word, {"calendar "});
+  for (const auto& [names, window] : kNames) {
+    if (word.find('|') == std::string::npos && names.find('|' + word + '|') != names.npos) {
+      return window;
+    }
+  }
+  base::Error error = base::expected_error("day or hour or month or quarter or week or year", text);
+  if (base::read_period(text)) {
+    error.message += "; for any other time, write a `rate` in place of the window";
+  }
+  return error;
+}
 
 void WindowStartFields::read(YamlFields& reader, bucket::LimitSpec& spec) const {
   if (time_zone_ != nullptr) {

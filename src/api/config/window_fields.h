@@ -1,4 +1,4 @@
-// A limit's or a key's `time_zone` and `starts_on` as text.
+// A limit's `window`, and its or a key's `time_zone` and `starts_on`, as text.
 #pragma once
 
 #include <string_view>
@@ -25,6 +25,9 @@ class WindowStartFields {
   const YamlNode* time_zone_ = nullptr;
   const YamlNode* starts_on_ = nullptr;
 };
+
+// "month", "Monthly", "1 month", "per calendar month".
+base::Result<bucket::Window> read_window(std::string_view text);
 
 // An empty text is not given. `window` is that of the key's limit.
 base::Result<bucket::KeyStart> read_key_start(std::string_view starts_on,

@@ -77,7 +77,7 @@ class YamlFields {
   template <class T>
   Field choice(T& out, std::map<std::string, T> choices) {
     return [this, &out, choices = std::move(choices)](const YamlNode& node) {
-      const auto found = choices.find(base::ascii_lower(node.text()));
+      const auto found = choices.find(base::ascii_lower(base::trim_blanks(node.text())));
       if (found == choices.end()) {
         std::string known;
         for (const auto& [name, value] : choices) {

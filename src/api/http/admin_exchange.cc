@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "api/config/number_warnings.h"
 #include "api/http/hash_veil.h"
 #include "api/http/http_access.h"
 #include "api/http/http_admin.h"
@@ -120,6 +121,21 @@ void veil_hashes(AdminCall& call, const DecisionService& decisions) {
   };
 }
 
+ParsedCall parse_call(const Routed& routed, const HttpRequest& request, std::int64_t wall_ms,
+                      const FindLimit& find = {}) {
+  ParsedCall call = admin_call(routed, request, wall_ms, find);
+  const Route route = routed.route;
+  const bool declares = route == Route::kPutLimits || route == Route::kPutLimit;
+  const bool has_amounts = declares || route == Route::kPutOverride || route == Route::kCredit ||
+                           route == Route::kTransfer;
+  if (auto* const admin = std::get_if<AdminCall>(&call); admin != nullptr && has_amounts) {
+    // `brigade limit apply` sends rates in quotes, and has warned already.
+    admin->number_warnings =
+        number_warnings(request.body, "body", declares ? Printed::kAll : Printed::kUnquoted);
+  }
+  return call;
+}
+
 void carry_out(const Exchange& exchange, ParsedCall call) {
   if (auto* response = std::get_if<HttpResponse>(&call)) {
     exchange.answer(std::move(*response));
@@ -212,7 +228,7 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
       const bool hidden = exchange.user && access::limit_refusal(*exchange.user, limit);
       return hidden ? nullptr : decisions.declared_limit(limit);
     };
-    carry_out(exchange, admin_call(routed, known, wall_ms, find));
+    carry_out(exchange, parse_call(routed, known, wall_ms, find));
     return;
   }
   make_in_background<ParsedCall>(
@@ -220,7 +236,7 @@ void exchange_admin(AdminService& service, DecisionService& decisions, const Rou
       [route = routed.route, needs = routed.needs, rest = std::string(routed.rest),
        query = std::string(request.query), body = std::make_shared<const std::string>(request.body),
        wall_ms] {
-        ParsedCall call = admin_call({.route = route, .needs = needs, .rest = rest},
+        ParsedCall call = parse_call({.route = route, .needs = needs, .rest = rest},
                                      {.query = query, .body = *body}, wall_ms);
         // Envoy's rules belong to the loop. The warnings do without them.
         if (auto* const admin = std::get_if<AdminCall>(&call)) {

@@ -162,6 +162,13 @@ base::Result<AcquireBody> read_acquire(std::string_view body) {
     return acquire;
   }
   acquire.all = true;
+  for (const char* field :
+       {"id", "key", "cost", "wait_ms", "priority", "reserve", "call", "limit"}) {
+    if (object->contains(field)) {
+      return Error{std::string(field) +
+                   ": expected inside each acquire of `all` that it is for, not beside the list"};
+    }
+  }
   if (object->size() != 1 || !all->is_array() || all->empty() || all->size() > kLimitsAtOnce) {
     return Error{"all: expected a list of 1 to 32 acquires and nothing beside it"};
   }

@@ -57,7 +57,7 @@ AdminCall status_call(node::GetStatus request,
 }
 
 bool wants_yaml(const HttpRequest& request) {
-  return query_value(request.query, "format").value_or("json") == "yaml";
+  return base::ascii_lower(query_value(request.query, "format").value_or("json")) == "yaml";
 }
 
 HttpResponse yaml_response(std::span<const bucket::LimitSpec> specs) {

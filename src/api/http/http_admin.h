@@ -24,6 +24,7 @@ struct AdminCall {
   std::function<HttpResponse(const node::AdminReply&)> render;
   // Of a request that was parsed in the background: it may name a million keys.
   std::optional<std::vector<std::string>> key_warnings = {};
+  std::vector<std::string> number_warnings = {};
 };
 
 HttpResponse refusal_response(const node::Refusal& refusal);

@@ -12,6 +12,7 @@
 #include "api/config/window_fields.h"
 #include "api/http/json_fields.h"
 #include "api/http/json_views.h"
+#include "base/did_you_mean.h"
 #include "base/hex.h"
 
 namespace brigade::api {
@@ -214,6 +215,21 @@ class CustomerSteps : public std::enable_shared_from_this<CustomerSteps> {
   std::optional<HttpResponse> rejection_;
 };
 
+// The answer if none of the limits has the plan.
+std::optional<HttpResponse> unknown_plan(const std::string& plan,
+                                         const std::vector<const bucket::LimitSpec*>& limits) {
+  if (std::ranges::any_of(limits,
+                          [&](const auto* limit) { return limit->plans.find(plan) != nullptr; })) {
+    return std::nullopt;
+  }
+  std::vector<std::string> names;
+  for (const bucket::LimitSpec* limit : limits) {
+    std::ranges::transform(limit->plans.list(), std::back_inserter(names), &bucket::Plan::name);
+  }
+  return error_response(404, "not_found",
+                        "no limit has a plan named " + plan + base::did_you_mean(plan, names));
+}
+
 base::Status read_plan(std::string_view text, CustomerCall& call) {
   const auto object = parse_json_object(text);
   if (!object) {
@@ -253,6 +269,10 @@ void serve_customer(CustomerCall call, const std::vector<const bucket::LimitSpec
                     AskRoute ask, AnswerHttp answer) {
   if (const auto status = check_start(call, limits); !status) {
     return answer(bad_request("plan: " + status.error().message));
+  }
+  if (const auto missing =
+          call.route == Route::kPutPlan ? unknown_plan(call.plan, limits) : std::nullopt) {
+    return answer(*missing);
   }
   std::vector<CustomerStep> steps = steps_of(call, limits);
   std::make_shared<CustomerSteps>(std::move(call), std::move(steps), std::move(ask),

@@ -84,6 +84,7 @@ std::optional<HttpResponse> review_keys(AdminCall& call, const OpenLevels& level
   }
   std::vector<std::string> warnings =
       call.key_warnings ? *call.key_warnings : key_warnings(call.request, levels);
+  warnings.insert(warnings.end(), call.number_warnings.begin(), call.number_warnings.end());
   add_envoy_warning(call.request, decisions, warnings);
   // The answer may be made when the rules are gone, so a list is reviewed without them.
   call.render = [render = std::move(call.render),

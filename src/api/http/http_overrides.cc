@@ -185,7 +185,7 @@ std::size_t echoed_layers(const nlohmann::json& body) {
 void read_layer(JsonFields& fields, std::size_t echoed, node::OverrideRule& rule) {
   std::string name;
   fields.text("layer", name, kNameMax);
-  const auto layer = node::parse_layer(name);
+  const auto layer = node::parse_layer(base::ascii_lower(name));
   if (!layer) {
     fields.fail("layer: " + layer.error().message);
     return;
@@ -260,7 +260,7 @@ std::variant<AdminCall, HttpResponse> delete_override(const HttpRequest& request
   if (name && pair.key.empty()) {
     return bad_request("layer: expected only with a key");
   }
-  const auto layer = name ? node::parse_layer(*name) : node::KeyLayer::kNone;
+  const auto layer = name ? node::parse_layer(base::ascii_lower(*name)) : node::KeyLayer::kNone;
   if (!layer) {
     return bad_request("layer: " + layer.error().message);
   }

@@ -4,6 +4,9 @@
 #include <utility>
 
 #include <asio/post.hpp>
+#include <spdlog/spdlog.h>
+
+#include "api/config/number_warnings.h"
 
 namespace brigade::app {
 
@@ -107,6 +110,11 @@ LoadedRules RulesLoader::parse(const std::vector<envoy::RulesFile>& files) {
   auto rules = were_valid_ ? read(api::Reading::kStrict) : api::read_or_warn(read, warning);
   if (!rules) {
     return {.problem = rules.error().message};
+  }
+  for (const envoy::RulesFile& file : files) {
+    for (const std::string& doubt : api::number_warnings(file.text, file.name)) {
+      on_loop([doubt] { spdlog::warn("Envoy's rules: {}", doubt); });
+    }
   }
   were_valid_ = were_valid_ || (warning.empty() && !files.empty());
   return {.rules = std::make_shared<const envoy::Rules>(std::move(rules).value()),

@@ -80,6 +80,8 @@ Result<cli::json> ask_status(const Flags& flags) {
 }
 
 Result<Terms> terms_from(const Flags& flags) {
+  cli::warn_of_point(flags.rate);
+  cli::warn_of_point(flags.burst);
   const bool has_unit = !base::parse_number(flags.rate);
   const auto rate = api::read_rate(has_unit ? flags.rate : flags.rate + "/s");
   if (!rate || rate->amount == Tokens{}) {

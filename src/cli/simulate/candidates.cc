@@ -7,6 +7,7 @@
 #include "api/config/limits_file.h"
 #include "api/http/json_limits.h"
 #include "base/value_text.h"
+#include "cli/flags.h"
 #include "cli/simulate/trial.h"
 #include "cli/table.h"
 
@@ -49,6 +50,7 @@ Result<std::vector<std::optional<T>>> read_lists(const std::vector<std::string>&
       if (!value) {
         return Error{flag + ": " + value.error().message};
       }
+      cli::warn_of_point(std::string(list.substr(begin, end - begin)));
       values.emplace_back(*value);
       begin = end + 1;
     }

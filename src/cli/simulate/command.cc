@@ -13,6 +13,7 @@
 
 #include <unistd.h>
 
+#include "api/config/window_fields.h"
 #include "api/http/json_limits.h"
 #include "base/duration_text.h"
 #include "base/value_text.h"
@@ -297,13 +298,13 @@ cli::Outcome run_command(const Flags& flags) {
 
 // Returns the options that describe a limit, which a limits file replaces.
 std::vector<CLI::Option*> add_terms_flags(CLI::App& command, Flags& flags) {
-  using bucket::Window;
   LimitFlags& limit = flags.limit;
   const auto set_window = [&limit](const std::string& name) {
-    for (const Window window : {Window::kHour, Window::kDay, Window::kWeek, Window::kMonth,
-                                Window::kQuarter, Window::kYear}) {
-      limit.window = name == api::window_text(window) ? window : limit.window;
-    }
+    limit.window = *api::read_window(name);
+  };
+  const auto window_error = [](const std::string& name) {
+    const auto window = api::read_window(name);
+    return window ? std::string() : window.error().message;
   };
   const auto add_text = [&](const char* flag, const std::function<void(const std::string&)>& take,
                             const char* what) {
@@ -321,8 +322,7 @@ std::vector<CLI::Option*> add_terms_flags(CLI::App& command, Flags& flags) {
           "`key` gives each key its own bucket")
           ->transform(CLI::IsMember({"key"}, CLI::ignore_case)),
       add_text("--window", set_window, "try --burst as a calendar quota in UTC, in place of a rate")
-          ->transform(
-              CLI::IsMember({"hour", "day", "week", "month", "quarter", "year"}, CLI::ignore_case)),
+          ->check(CLI::Validator(window_error, "{hour,day,week,month,quarter,year}")),
       command
           .add_option("--refuse-at-most", flags.refuse_at_most,
                       "find the smallest limit that refuses at most this share, such as 0.1%")

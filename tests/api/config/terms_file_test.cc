@@ -73,7 +73,7 @@ TEST_CASE("what limit get prints of plans and patterns is read back") {
 
 TEST_CASE("mistakes in plans and patterns are told with their line") {
   CHECK(mistake("plans: {gold: {rate: 0}}, keys: {acme: gould}") ==
-        "f:3: a: keys.acme: no plan is named gould: the limit has gold");
+        "f:3: a: keys.acme: no plan is named gould: the limit has gold; did you mean `gold`?");
   CHECK(mistake("match: [{prefix: a, rate: 0}], mode: strict, keep_keys: false, "
                 "ban: {after: 1, within: 1s, for: 1s}")
             .find("writes the key of every request to the log") != std::string::npos);

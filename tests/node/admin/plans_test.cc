@@ -187,7 +187,7 @@ TEST_CASE("a plan that an override names is not removed") {
   Shop shop(4);
   shop.declare({planned({{"gold", terms(1000)}, {"silver", terms(300)}})});
   CHECK(shop.set("acme", {.plan = "gould"}) ==
-        "api: no plan is named gould: the limit has gold, silver");
+        "api: no plan is named gould: the limit has gold, silver; did you mean `gold`?");
   REQUIRE(shop.set("acme", {.plan = "gold"}) == "");
   const bucket::LimitSpec without = planned({{"silver", terms(300)}});
   CHECK(shop.put(without).starts_with(
