@@ -92,6 +92,18 @@ def test_slots_and_envoys_calls_are_decided(nodes):
     assert decisions > undecided
 
 
+def test_a_mistyped_settlement_in_a_flood_is_answered(nodes):
+    mistyped = flood.redis("BRIGADE.SETTLED {key} 1").request("id")
+    with socket.create_connection(nodes[0].redis, PATIENCE) as client, client.makefile("rb") as replies:
+        client.sendall(b"BRIGADE.ACQUIRE jobs KEY typist\r\n")
+        replies.readline()
+        with flood.Flood([nodes[0].ports["redis"]], flood.redis("BRIGADE.ACQUIRE calls KEY {key}"), 20, 500) as clients:
+            clients.offer(1e12, 0.05)
+            client.sendall(mistyped * 50 + b"PING\r\n")
+            clients.finish(3 * PATIENCE)
+        assert sum(line.startswith(b"-ERR") for line in iter(replies.readline, b"+PONG\r\n")) == 50
+
+
 def test_charges_of_a_client_that_leaves_are_carried_out(nodes):
     with flood.Flood([nodes[0].ports["redis"]], flood.redis("BRIGADE.ACQUIRE calls KEY {key}"), 20, 500) as clients:
         clients.offer(1e12, 0.1)

@@ -71,10 +71,9 @@ class RedisServer::Connection final : public ClientConnection,
   // Settlements wait behind the rest of their pipeline. If all pipelines went on by turns, the
   // slots of all would stay open until the end.
   void resume() override {
-    constexpr std::size_t kTurnMax = std::size_t{128} << 10U;
     server_.answer_soon(shared_from_this());
     if (place_ == Place::kBack && keeps_turn()) {
-      turn_ends_ = run_bytes() + std::min(kTurnMax, buffered() + socket_.unread());
+      turn_ends_ = run_bytes() + queued_bytes_;
     }
     feed(place_ == Place::kSettlements);
   }
@@ -82,10 +81,13 @@ class RedisServer::Connection final : public ClientConnection,
 
   void queue() {
     constexpr std::size_t kCommandBytes = 200;
+    constexpr std::size_t kTurnMax = std::size_t{128} << 10U;
     if (run_bytes() < turn_ends_) {
       place_ = Place::kFront;
     } else {
-      const std::size_t bytes = buffered() + (has_more_ ? socket_.unread() : 0);
+      const std::size_t bytes =
+          read_.value_or(0) + session_.backlog() + (has_more_ ? socket_.unread() : 0);
+      queued_bytes_ = std::min(kTurnMax, bytes);
       backlog_ = bytes / kCommandBytes + session_.awaited() / 4;
       place_ = keeps_turn() && session_.is_at_settlement({buffer_.data(), read_.value_or(0)})
                    ? Place::kSettlements
@@ -238,7 +240,6 @@ class RedisServer::Connection final : public ClientConnection,
   // Grows with every command that is run and every write that is finished.
   [[nodiscard]] std::size_t progress() const { return run_bytes() + written_; }
   [[nodiscard]] std::size_t run_bytes() const { return fed_ - session_.backlog(); }
-  [[nodiscard]] std::size_t buffered() const { return read_.value_or(0) + session_.backlog(); }
   [[nodiscard]] bool keeps_turn() const {
     return session_.expects_settlements() && IntakeQueue::is_pipeline(backlog_);
   }
@@ -286,6 +287,7 @@ class RedisServer::Connection final : public ClientConnection,
   std::size_t progress_ = 0;         // when it was looked at last
   std::size_t turn_ends_ = 0;        // at so many run_bytes()
   std::size_t backlog_ = 0;          // with which it was last queued
+  std::size_t queued_bytes_ = 0;     // likewise
   Place place_ = Place::kBack;
   TimePoint progressed_at_;  // at the latest, as seen then
   TimePoint stuck_since_ = std::chrono::steady_clock::now();

@@ -103,10 +103,12 @@ void RedisSession::add_null() {
 }
 
 bool RedisSession::is_at_settlement(std::string_view more) const {
-  constexpr std::size_t kNameAt = sizeof "*3\r\n$14\r\n" - 1;
+  constexpr std::string_view kLength = "\r\n$14\r\n";  // after "*" and one digit
+  constexpr std::size_t kNameAt = 2 + kLength.size();
   constexpr std::size_t kHead = kNameAt + kSettleCommand.size();
   const std::string head = input_.substr(at_, kHead).append(more.substr(0, kHead));
-  return head.size() >= kHead && same(head.substr(kNameAt, kSettleCommand.size()), kSettleCommand);
+  return head.size() >= kHead && head[0] == '*' && head.compare(2, kLength.size(), kLength) == 0 &&
+         same(head.substr(kNameAt, kSettleCommand.size()), kSettleCommand);
 }
 
 void RedisSession::feed(std::string_view bytes, bool only_settles) {

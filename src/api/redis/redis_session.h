@@ -46,7 +46,7 @@ class RedisSession final : public DecisionReceiver {
   void feed(std::string_view bytes, bool only_settles = false);
   // It has given its client a reservation or a slot.
   [[nodiscard]] bool expects_settlements() const { return expects_settlements_; }
-  // Whether the next command seems to be a settlement, if these bytes are fed.
+  // Whether the next command is a settlement, if these bytes are fed.
   [[nodiscard]] bool is_at_settlement(std::string_view more) const;
   // It has stopped running commands, because the node has no room. feed() goes on.
   [[nodiscard]] bool paused() const { return paused_; }
