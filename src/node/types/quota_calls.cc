@@ -32,16 +32,12 @@ std::uint64_t check_sum(const ReservationId& id) {
 
 bucket::Bill::Unsettled unsettled_of(const QuotaKey& key, const Reservations& reservations) {
   const bucket::OpenUse& calls = key.counter.purse->calls;
-  const Tokens open = calls.open + calls.previous_open;
-  if (open == Tokens{} || key.bug == Bug::kOpenUseNoticed) {
+  if (calls.open + calls.previous_open == Tokens{} || key.bug == Bug::kOpenUseNoticed) {
     return {};
   }
   const Tokens all = reservations.refundable(key.table.limit, key.key);
-  // Usually all that the counter has open can still be settled, which saves the search.
   const Tokens previous =
-      all == open || calls.previous_open == Tokens{}
-          ? calls.previous_open
-          : reservations.refundable_before(key.table.limit, key.key, key.counter.period);
+      reservations.refundable_before(key.table.limit, key.key, key.counter.period);
   return {.present = all - previous, .previous = previous};
 }
 

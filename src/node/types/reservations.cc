@@ -30,19 +30,19 @@ Tokens Reservations::refundable(std::string_view limit, const KeyHash& key) cons
 
 Tokens Reservations::refundable_before(std::string_view limit, const KeyHash& key,
                                        std::uint32_t period) const {
-  Tokens sum;
   const auto found = open_.find(View(limit, key));
   if (found == open_.end()) {
-    return sum;
+    return {};
   }
-  for (const Age& age : found->second.oldest_first) {
-    const Reservation& one = by_id_.at(age.second);
-    if (one.counted.period >= period) {
-      break;
+  const Open& open = found->second;
+  if (std::exchange(open.period, period) != period) {
+    open.before_period = {};
+    for (const Age& age : open.oldest_first) {
+      const Reservation& one = by_id_.at(age.second);
+      open.before_period += one.counted.period < period ? one.refundable : Tokens{};
     }
-    sum += one.refundable;
   }
-  return sum;
+  return open.before_period;
 }
 
 std::vector<KeyHash> Reservations::keys_of(std::string_view limit) const {
@@ -96,7 +96,7 @@ bool Reservations::add(Reservation reservation) {
   if (reservation.refundable > Tokens{}) {
     Open& open = open_[reservation.bucket];
     open.oldest_first.insert(age);
-    open.refundable += reservation.refundable;
+    open.add(reservation, reservation.refundable);
   }
   note(reservation);
   by_id_.emplace(reservation.id, std::move(reservation));
@@ -150,7 +150,7 @@ void Reservations::cut(std::string_view limit, const KeyHash& key, Tokens room) 
     Reservation& oldest = by_id_.at(age->second);
     const Tokens part = std::min(oldest.refundable, open.refundable - room);
     oldest.refundable -= part;
-    open.refundable -= part;
+    open.add(oldest, -part);
     note(oldest);
     if (oldest.refundable == Tokens{}) {
       open.oldest_first.erase(age);
@@ -167,7 +167,7 @@ void Reservations::close(Reservation& reservation) {
     return;
   }
   const auto open = open_.find(reservation.bucket);
-  open->second.refundable -= reservation.refundable;
+  open->second.add(reservation, -reservation.refundable);
   open->second.oldest_first.erase({reservation.since, reservation.id});
   if (open->second.oldest_first.empty()) {
     open_.erase(open);
@@ -224,6 +224,9 @@ Settled Reservations::settle(const KeyHash& id, Tokens actual, const bucket::Lim
   if (!again && !made.only_use && actual > one.reserved &&
       (limit.charges || one.reserved == Tokens{})) {
     one.counted = {};
+    if (const auto open = open_.find(one.bucket); open != open_.end()) {
+      open->second.period = 0;
+    }
   }
   auto [told, back] = settle(id, actual, counter.refundable(made, refunds));
   const bool billed = one.counted.period != 0;
@@ -268,6 +271,7 @@ void Reservations::follow_calendar(const CounterTableRecord& table, const KeyHas
   if (open == open_.end()) {
     return;
   }
+  open->second.period = 0;
   for (const Age& age : open->second.oldest_first) {
     Reservation& one = by_id_.at(age.second);
     if (bucket::CounterMark& mark = one.counted; mark.period != 0 && mark.calendar != calendar) {
@@ -357,6 +361,12 @@ void Reservations::check_invariants() const {
   for (const auto& [bucket, open] : open_) {
     BRIGADE_CHECK(!open.oldest_first.empty() && open.refundable > Tokens{});
     sum -= open.refundable;
+    Tokens before;
+    for (const Age& age : open.oldest_first) {
+      const Reservation& one = by_id_.at(age.second);
+      before += one.counted.period < open.period ? one.refundable : Tokens{};
+    }
+    BRIGADE_CHECK(open.period == 0 || before == open.before_period);
   }
   BRIGADE_CHECK(sum == Tokens{});
 }

@@ -104,7 +104,7 @@ class Reservations {
   [[nodiscard]] const Reservation* find(const KeyHash& id) const;
   // What all reservations on this bucket may still give back.
   [[nodiscard]] Tokens refundable(std::string_view limit, const KeyHash& key) const;
-  // The part of that which a counter has counted before this period. It visits each of those.
+  // The part of that which a counter has counted before this period.
   [[nodiscard]] Tokens refundable_before(std::string_view limit, const KeyHash& key,
                                          std::uint32_t period) const;
   // The keys of this limit with something refundable.
@@ -181,6 +181,14 @@ class Reservations {
   struct Open {
     std::set<Age> oldest_first;
     Tokens refundable;
+    // The last result of refundable_before(), kept up to date. Period 0: there is none.
+    mutable std::uint32_t period = 0;
+    mutable Tokens before_period;
+
+    void add(const Reservation& one, Tokens amount) {
+      refundable += amount;
+      before_period += one.counted.period < period ? amount : Tokens{};
+    }
   };
 
   // A settled one answers late copies, so those keep a quarter of the room.
