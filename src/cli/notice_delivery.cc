@@ -14,6 +14,7 @@ namespace {
 using AnswerKind = WebhookAnswer::Kind;
 
 constexpr int kPostTries = 6;
+constexpr int kTriesOfADay = 1440;  // at the longest pause
 constexpr base::Duration kFirstPause = base::milliseconds(250);
 constexpr base::Duration kLongestPause = base::seconds(60);
 constexpr std::size_t kHeldNoticesMax = 16'384;
@@ -47,6 +48,9 @@ base::Result<WebhookAnswer> NoticeDelivery::post(const json& notice) {
     return answer;
   }
   last_failure_ = undelivered(notice, answer);
+  if (answer.kind == AnswerKind::kRejected) {
+    return answer;  // its wait concerns only this notice
+  }
   not_before_ = Clock::now() + answer.retry_after;
   if (!follows_ && answer.retry_after > kLongestPause) {
     return base::Error{last_failure_};
@@ -71,11 +75,11 @@ base::Status NoticeDelivery::deliver(const json& notice) {
     if (answer->kind == AnswerKind::kRejected ||
         (answer->kind == AnswerKind::kFailed && has_waited)) {
       tell(failed(last_failure_ + "; going on with the others"));
-      const Clock::time_point due = Clock::now() + pause_after(tries);
-      held_.push_back({.notice = notice, .tries = tries, .accepted_before = accepted_, .due = due});
+      held_.push_back({.notice = notice, .tries = tries, .accepted_before = accepted_, .due = {}});
+      note_failure(held_.back(), *answer);
       if (shared_tries_ == 0) {
         shared_tries_ = tries;
-        shared_due_ = due;
+        shared_due_ = Clock::now() + pause_after(tries);
       }
       return base::ok();
     }
@@ -87,7 +91,17 @@ base::Status NoticeDelivery::deliver(const json& notice) {
   }
 }
 
+void NoticeDelivery::note_failure(Held& held, const WebhookAnswer& answer) const {
+  held.due = Clock::now() + std::max(pause_after(held.tries), answer.retry_after);
+  held.asks_long = answer.retry_after > kLongestPause;
+  held.rejections = answer.kind == AnswerKind::kRejected ? held.rejections + 1 : 0;
+  held.accepted_before = held.rejections == 1 ? accepted_ : held.accepted_before;
+}
+
 bool NoticeDelivery::has_tries_left(const Held& held) const {
+  if (held.asks_long) {
+    return false;
+  }
   // The try after another notice was accepted is always made: the receiver may have been mended.
   return is_singled_out(held) ? !held.is_confirmed || held.tries < kPostTries
                               : shared_tries_ < kPostTries;
@@ -96,7 +110,8 @@ bool NoticeDelivery::has_tries_left(const Held& held) const {
 base::Status NoticeDelivery::retry() {
   auto held = held_.begin();
   for (std::size_t left = held_.size(); left > 0; --left) {
-    const Clock::time_point due = is_singled_out(*held) ? held->due : shared_due_;
+    const Clock::time_point due =
+        is_singled_out(*held) ? held->due : std::max(held->due, shared_due_);
     if (Clock::now() < due || (!follows_ && !has_tries_left(*held))) {
       ++held;
       continue;
@@ -115,11 +130,13 @@ base::Status NoticeDelivery::retry(Held held) {
   if (!answer || answer->kind == AnswerKind::kAccepted) {
     return answer ? finished_(held.notice, true) : answer.error();
   }
-  held.due = Clock::now() + pause_after(++held.tries);
+  ++held.tries;
+  note_failure(held, *answer);
   held.is_confirmed = is_singled_out(held);
   if (!held.is_confirmed) {
     shared_due_ = Clock::now() + pause_after(++shared_tries_);
-  } else if (answer->kind == AnswerKind::kRejected && held.tries >= kPostTries) {
+  } else if (held.rejections >= kPostTries ||
+             (answer->kind == AnswerKind::kFailed && held.tries >= kTriesOfADay)) {
     if (base::Status kept = append_to_private_file(rejected_file_, held.notice.dump() + '\n');
         !kept) {
       return kept;

@@ -38,9 +38,11 @@ class NoticeDelivery {
   struct Held {
     json notice;
     int tries = 0;
-    std::uint64_t accepted_before = 0;  // accepted_ when it was held back
+    std::uint64_t accepted_before = 0;  // accepted_ when it was held back, or first rejected
     Clock::time_point due;
     bool is_confirmed = false;  // it has failed again since it was singled out
+    int rejections = 0;         // in a row
+    bool asks_long = false;     // its Retry-After is too long for a command that does not follow
   };
 
   base::Result<WebhookAnswer> post(const json& notice);
@@ -50,6 +52,7 @@ class NoticeDelivery {
   }
   [[nodiscard]] bool has_tries_left(const Held& held) const;
   base::Status retry(Held held);
+  void note_failure(Held& held, const WebhookAnswer& answer) const;
 
   Webhook webhook_;
   std::string rejected_file_;

@@ -113,6 +113,22 @@ def test_retry_after_is_heeded(sender: Sender, headers: dict[str, str]) -> None:
         assert [one.key for one in seen] == ["a", "a", "b"] and seen[1].at - seen[0].at >= 2
 
 
+def test_a_rejected_notice_that_asks_for_a_long_wait_stops_no_other(sender: Sender) -> None:
+    sender.notify("unpaid", "b")
+    with receiver(lambda posted: (402, {"Retry-After": "3600"}) if posted.key == "unpaid" else 204) as (port, seen):
+        assert sender.run(port)[0] == 2
+        assert [one.key for one in seen] == ["unpaid", "b"] and sender.set_aside() == []
+
+
+def test_no_secret_of_the_url_is_shown(sender: Sender) -> None:
+    replies = iter([(308, {"Location": "https://billing.test/hook?code=hidden"}), 204])
+    sender.notify("a")
+    assert "hidden" not in sender.run("https://ann:hidden@billing.test:none/hook")[1]
+    with receiver(lambda _: next(replies)) as (port, _):
+        code, said = sender.run(f"http://{HOST}:{port}/hook?code=hidden")
+        assert code == 0 and "https://billing.test/hook" in said and "hidden" not in said
+
+
 def test_a_redirect_is_shown_and_not_followed(sender: Sender) -> None:
     replies = iter([(307, {"Location": "/hook/"}), 204])
     sender.notify("a")
