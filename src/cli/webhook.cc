@@ -70,10 +70,24 @@ WebhookAnswer::Kind kind_of_status(int status) {
                                             : Kind::kUnavailable;
 }
 
-std::string reply_text(const HttpReply& reply) {
+// A receiver may repeat the URL, whose query or long path can be a secret.
+std::string without_secrets(std::string text, std::string_view target) {
+  constexpr std::size_t kLongPath = 24;
+  const std::string_view path = target.substr(0, target.find('?'));
+  for (const std::string_view secret :
+       {target.substr(path.size()), path.size() >= kLongPath ? path : std::string_view()}) {
+    for (std::size_t at = text.find(secret); secret.size() > 1 && at != std::string::npos;
+         at = text.find(secret, at + 1)) {
+      text.replace(at + 1, secret.size() - 1, "...");
+    }
+  }
+  return text;
+}
+
+std::string reply_text(const HttpReply& reply, std::string_view target) {
   constexpr std::size_t kShownMax = 200;
-  const auto shown = [](std::string_view text) {
-    return base::escaped(base::shortened(text, kShownMax));
+  const auto shown = [&](std::string_view text) {
+    return base::escaped(base::shortened(without_secrets(std::string(text), target), kShownMax));
   };
   const std::string status = "answered " + std::to_string(reply.status);
   if (const std::string location = reply.header("location");
@@ -92,7 +106,7 @@ base::Result<Webhook> Webhook::of(const WebhookFlags& flags, base::Duration time
   const auto url = parse_webhook_url(flags.url);
   if (!url || !url->user.empty()) {
     return base::Error{"--post: " + (url ? "expected no user in the URL: give a token with "
-                                           "--post-token-file, or a --post-header"
+                                           "--post-token-file, or with --post-header @FILE"
                                          : url.error().message)};
   }
   const auto proxy = proxy_for(*url, [](const char* name) {
@@ -233,7 +247,7 @@ WebhookAnswer Webhook::post(const std::string& id, const std::string& body) cons
   return {.kind = kind_of_status(reply->status),
           .why = address_.text() +
                  (may_be_proxy ? " or the proxy " + ask.proxy->address.text() + " " : " ") +
-                 reply_text(*reply),
+                 reply_text(*reply, ask.target),
           .retry_after = retry_after_of(*reply)};
 }
 
