@@ -53,8 +53,12 @@ base::Result<std::int64_t> read_threshold(const std::string& word, bool among_fr
   }
   const bool has_sign = word.ends_with('%');
   const auto number = base::parse_number(word.substr(0, word.size() - (has_sign ? 1 : 0)));
-  const bool is_part =
-      number && !has_sign && among_fractions && *number * kWhole <= bucket::kThresholdMax;
+  const bool is_part = number && !has_sign && among_fractions && *number <= 2;
+  if (number && !has_sign && among_fractions && !is_part &&
+      *number * kWhole <= bucket::kThresholdMax) {
+    return base::ambiguous_error(word, word + "%",
+                                 std::to_string(std::llround(*number * kWhole)) + "%");
+  }
   const double percent = number ? *number * (is_part ? kWhole : 1) : 0;
   if (percent < 1 || percent > bucket::kThresholdMax ||
       std::abs(percent - std::round(percent)) > kRounding) {
