@@ -151,6 +151,37 @@ void spread_over_regions(Story& story, Dice dice, Features& used) {
   }
 }
 
+void vary_clients(Story& story, Dice dice) {
+  const auto is_ever = [&](const std::string& name, const auto& holds) {
+    return std::ranges::any_of(story, [&](const Step& step) {
+      return step.verb == "apply" && step.fields.text("limit") == name && holds(step.fields);
+    });
+  };
+  const auto is_more_than_slots = [](const Fields& limit) {
+    return !limit.has("in_flight") || limit.has("window");
+  };
+  const bool has_tenants = dice.chance(50);
+  for (Step& step : story) {
+    const std::string name = step.fields.text("limit");
+    if (step.verb == "usage" && dice.chance(30)) {
+      step.fields.set("top", dice.pick({2, 10}));
+    }
+    if ((step.verb != "ask" && step.verb != "apply") || step.fields.has("with") ||
+        is_ever(name, is_more_than_slots)) {
+      continue;
+    }
+    for (const char* habit : {"named", "settles_twice", "stranger"}) {
+      if (step.fields.has("after") && dice.chance(25)) {
+        step.fields.set(habit, "");
+      }
+    }
+    if (has_tenants && !is_ever(name, [](const Fields& limit) { return limit.has("per"); })) {
+      step.verb == "apply" ? step.fields.set("fairness", "maxmin")
+                           : step.fields.set("tenant", dice.pick({"hog", "hog", "small"}));
+    }
+  }
+}
+
 void add_bad_parts(Story& story, Dice dice, Features& used) {
   constexpr std::uint64_t kPercent = 12;
   const auto add = [&](const char* verb) -> Fields* {

@@ -8,6 +8,8 @@ namespace brigade::sim::mix {
 
 // Any story can play in several regions, and any of its limits be regional that may be.
 void spread_over_regions(Story& story, Dice dice, Features& used);
+// Slots are settled by name, twice and by strangers, and have tenants. Listings rank their keys.
+void vary_clients(Story& story, Dice dice);
 // Any story can have one slow disk and one wrong clock.
 void add_bad_parts(Story& story, Dice dice, Features& used);
 // Any spread limit of a new cluster can predict. The first one gets a job at two nodes in turn.

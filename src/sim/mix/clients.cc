@@ -219,9 +219,10 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
   const bool plain = !ask.peek && !ask.charge;
   std::vector<node::AcquireRequest> requests;
   requests.reserve(call.parts.size());
+  const std::string tenant = call.step.text("tenant");
   for (const Part& part : call.parts) {
     requests.push_back({.limit = part.bucket.limit,
-                        .key = part.bucket.key,
+                        .key = part.bucket.key.empty() ? tenant : part.bucket.key,
                         .cost = Tokens::whole(static_cast<std::int64_t>(ask.cost)),
                         .wait = base::milliseconds(plain ? call.step.number("wait") : 0),
                         .priority = ask.low_priority ? "low" : "",
@@ -229,6 +230,7 @@ std::optional<node::Decision> Clients::send_to(node::Node& node, const Call& cal
                         .peek = ask.peek,
                         .id = part.has_id ? call.id : std::string_view(),
                         .charge = ask.charge,
+                        .slot_name = call.step.has("named") ? call.name : std::string_view(),
                         .call = call.name});
   }
   return requests.size() == 1 ? node.acquire(requests.front(), ticket, now)
@@ -419,6 +421,16 @@ void Clients::plan_settlement(const Call& call, const Part& part,
     anew.step.set("used", step.number("cost", 1));
     anew.step.set("id", "once");
   }
+  if (id->is_slot()) {
+    settlement.slot_name = step.has("named") ? call.name : "";
+    settlement.key = part.bucket.key.empty() ? step.text("tenant") : part.bucket.key;
+    settlement.twice = step.has("settles_twice");
+  }
+  if (id->is_slot() && step.has("stranger")) {
+    node::ReservationId stolen = *id;
+    ++stolen.user;
+    settle_in_vain(stolen, settlement.machine);
+  }
   const std::int64_t every = id->is_slot() ? step.number("renew") : 0;
   for (std::int64_t at = every; every > 0 && at < step.number("after"); at += every) {
     later(static_cast<double>(at) / 1000, [this, settlement] { renew(settlement); });
@@ -493,7 +505,16 @@ void Clients::repeat(const Call& call, const node::Decision& decision) {
   later(0, [this, next] { begin(next); });
 }
 
+void Clients::settle_in_vain(const node::ReservationId& id, std::int64_t machine) {
+  later(0, [this, id, machine] {
+    stage_.world.at_node(stage_.running(machine).value_or(0), [&](node::Node& node, Instant now) {
+      node.settle_reservation({.id = id}, stage_.world.new_ticket(), now);
+    });
+  });
+}
+
 void Clients::renew(Settlement renewal) {
+  renewal.slot_name.clear();
   renewal.request = {.id = renewal.request.id, .renews = true};
   stage_.keys.at(renewal.part.bucket).renew(renewal.part.request);
   send(std::move(renewal));
@@ -512,9 +533,16 @@ void Clients::send(Settlement settlement) {
     settled(settlement, std::nullopt);
     return;
   }
+  node::SettleRequest request = settlement.request;
+  if (!settlement.slot_name.empty()) {
+    request.id = {};
+    request.limit = settlement.part.bucket.limit;
+    request.key = settlement.key;
+    request.slot_name = settlement.slot_name;
+  }
   stage_.world.at_node(*machine, [&](node::Node& node, Instant now) {
     const node::Ticket ticket = stage_.world.new_ticket();
-    if (const auto reply = node.settle_reservation(settlement.request, ticket, now)) {
+    if (const auto reply = node.settle_reservation(request, ticket, now)) {
       settled(settlement, reply);
     } else {
       settlements_.emplace(ticket, settlement);
@@ -561,6 +589,9 @@ void Clients::settled(const Settlement& settlement, const std::optional<node::Se
                          : may_repeat ? " before"
                                       : ", unconfirmed"));
   stage_.fail(subject, stage_.keys.at(part.bucket).settled(part.request, told));
+  if (is_done && settlement.twice) {
+    settle_in_vain(settlement.request.id, settlement.machine + 1);
+  }
   if (is_done && settlement.anew && told.refunded > 0) {
     later(0, [this, anew = *settlement.anew] { begin(anew); });
   }

@@ -67,6 +67,10 @@ class Clients {
     double sent = 0;
     int tries = 0;
     std::optional<Call> anew = {};  // with the same id, after a full refund
+    // With a name, a slot is settled as a proxy does it, by limit, key and name.
+    std::string slot_name = {};
+    std::string key = {};
+    bool twice = false;
   };
 
   void begin(Call call);
@@ -85,6 +89,8 @@ class Clients {
   void repeat(const Call& call, const node::Decision& decision);
   void judge(const Call& call, const Part& part, const model::Told& told);
   void follow_up(const Call& call, const node::Decision& decision);
+  // Sends a settlement that must free no slot and cost nothing. Nobody reads its reply.
+  void settle_in_vain(const node::ReservationId& id, std::int64_t machine);
   void renew(Settlement renewal);
   void settle(Settlement settlement);
   void send(Settlement settlement);

@@ -485,7 +485,9 @@ std::span<const std::string_view> feature_names() {
 }
 
 Drawn draw(std::uint64_t seed, const DrawOptions& options) {
-  return Author(seed, options).write();
+  Drawn drawn = Author(seed, options).write();
+  vary_clients(drawn.story, {.rng = base::Prng(~seed)});
+  return drawn;
 }
 
 }  // namespace brigade::sim::mix

@@ -83,6 +83,7 @@ void Inquiries::usage(const Fields& step) {
       std::make_shared<Listing>(Listing{.limit = limit->first,
                                         .request = next_request_++,
                                         .machine = step.number("node"),
+                                        .top = static_cast<std::size_t>(step.number("top")),
                                         .judged = !stage_.conditions.restoring,
                                         .old_version = stage_.conditions.old_version});
   stage_.each_key(listing->limit, [&](const Bucket&, model::Key& key) {
@@ -92,8 +93,10 @@ void Inquiries::usage(const Fields& step) {
 }
 
 void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::string& cursor) {
-  const node::ListUsage request{
-      .limit = listing->limit, .cursor = cursor, .wall_ms = console_.wall_ms()};
+  const node::ListUsage request{.limit = listing->limit,
+                                .top = listing->top,
+                                .cursor = cursor,
+                                .wall_ms = console_.wall_ms()};
   console_.call(listing->machine, request, [this, listing](const node::AdminReply& reply) {
     const auto* page = std::get_if<node::UsageView>(&reply);
     if (page == nullptr || page->source != node::UsageView::Source::kWindows ||
@@ -118,11 +121,23 @@ void Inquiries::read_page(const std::shared_ptr<Listing>& listing, const std::st
   });
 }
 
+// A key's text is logged with its first spend of a window, unless that is a settlement or an
+// advance.
+std::string Inquiries::judge_text(const Listing& listing, const std::string& key,
+                                  const node::KeyUsage& row) const {
+  const model::Conditions& conditions = stage_.conditions;
+  const bool is_due = listing.exact && row.used > Tokens{} && !stage_.has_refunded &&
+                      !stage_.estimates && !conditions.has_regions && !conditions.forgets_calls &&
+                      !conditions.memory_cap && !stage_.limits.at(listing.limit).has("hide_keys");
+  return row.key == key || (row.key.empty() && !is_due) ? "" : "its text is '" + row.key + "'";
+}
+
 void Inquiries::judge(const Listing& listing) {
   const node::KeySpace space(listing.limit);
+  const bool is_cut = listing.top > 0 && listing.rows.size() >= listing.top;
   stage_.each_key(listing.limit, [&](const Bucket& bucket, model::Key& key) {
     const auto found = listing.rows.find(space.hash(bucket.key));
-    if (!listing.judged || (found == listing.rows.end() && !listing.is_whole)) {
+    if (!listing.judged || (found == listing.rows.end() && (!listing.is_whole || is_cut))) {
       key.give_up(listing.request);
       return;
     }
@@ -140,6 +155,7 @@ void Inquiries::judge(const Listing& listing) {
     if (found != listing.rows.end()) {
       stage_.tell(subject + " with " + model::to_text(row.used.as_double()) + ", error " +
                   model::to_text(row.error.as_double()));
+      stage_.fail(subject, judge_text(listing, bucket.key, row));
     }
     const auto billed = [&](Tokens used, Tokens stated, Tokens quota, const bucket::Drawn& drawn) {
       return model::BilledWindow{.used = used.as_double(),

@@ -29,6 +29,7 @@ class Inquiries {
     std::string limit;
     model::RequestId request = 0;
     std::int64_t machine = 0;
+    std::size_t top = 0;  // 0: all keys
     bool judged = true;
     bool old_version = false;  // when it began
     bool exact = true;
@@ -40,6 +41,8 @@ class Inquiries {
 
   void read_page(const std::shared_ptr<Listing>& listing, const std::string& cursor);
   void judge(const Listing& listing);
+  [[nodiscard]] std::string judge_text(const Listing& listing, const std::string& key,
+                                       const node::KeyUsage& row) const;
   void hear(const node::Notice& notice);
   void judge_notices();
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "sim/cluster/machine.h"
 #include "sim/mix/census.h"
 #include "sim/mix/changes.h"
 #include "sim/mix/clients.h"
@@ -40,6 +41,7 @@ class Play {
     run_until_idle(last);
     audit();
     run_until_idle(stage_.conditions.now);
+    run_until_slots_end();
     // Last, since a wrong answer says more about the cause.
     stage_.fail("W <= b must hold", excess_);
     stage_.outcome.wrong = stage_.world.broken();
@@ -58,6 +60,32 @@ class Play {
       stage_.fail("all faults have ended",
                   stage_.conditions.now > from + kLongest ? "the cluster does not recover" : "");
     }
+  }
+
+  // Every slot ends by itself. After a crash, that may take a second `hold`.
+  void run_until_slots_end() {
+    double hold = 0;
+    for (const Step& step : story_) {
+      hold = std::max(hold, step.fields.has("in_flight") ? step.fields.seconds("hold", 30'000) : 0);
+    }
+    const double deadline = stage_.conditions.now + 2 * hold + model::kSlotsEndLate;
+    while (has_slots_in_use() && stage_.world.run(stage_.world.now() + base::milliseconds(100))) {
+      stage_.fail("every hold is over",
+                  stage_.conditions.now > deadline ? "slots are in use or waited for" : "");
+    }
+  }
+
+  [[nodiscard]] bool has_slots_in_use() const {
+    node::SlotsStatus sum;
+    for (std::size_t i = 0; i < stage_.world.machines(); ++i) {
+      if (const Machine& machine = stage_.world.machine(i); machine.node) {
+        for (const node::SlotsStatus& one :
+             machine.node->slots(machine.clock(stage_.world.now()))) {
+          sum.add(one);
+        }
+      }
+    }
+    return sum.in_use + sum.waiting > 0;
   }
 
   [[nodiscard]] bool holds_advances() const {
