@@ -14,10 +14,8 @@ set_target_properties(raft-transcripts PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMA
 # The whole cluster.
 brigade_room(sim_cluster
   SOURCES
-    cluster/allowance_world.cc
     cluster/backup_site.cc
     cluster/backup_world.cc
-    cluster/ban_clients.cc
     cluster/price_loads.cc
     cluster/bug_names.cc
     cluster/campaign.cc
@@ -32,23 +30,17 @@ brigade_room(sim_cluster
     cluster/checkers/lease_tracker.cc
     cluster/checkers/loss_checker.cc
     cluster/checkers/lowering_checker.cc
-    cluster/checkers/pattern_checker.cc
     cluster/checkers/reservation_tracker.cc
     cluster/checkers/slot_checker.cc
     cluster/checkers/spendable_tokens.cc
-    cluster/checkers/usage_checker.cc
     cluster/checkers/virtual_queue.cc
     cluster/checkers/window_checker.cc
     cluster/few_tokens.cc
     cluster/loads.cc
-    cluster/pattern_world.cc
-    cluster/plan_loads.cc
     cluster/prediction.cc
     cluster/random_loads.cc
     cluster/recovery.cc
     cluster/slot_clients.cc
-    cluster/slot_world.cc
-    cluster/usage_loads.cc
     cluster/world.cc
     cluster/world_changes.cc
     cluster/world_faults.cc

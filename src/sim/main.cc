@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
-#include <numeric>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,19 +29,17 @@ struct ClusterOptions {
   SeedRun seed_run;
   brigade::sim::mix::Options mix = {.seeds = 10};
   bool mixed = false;
-  bool bans = false;  // a preset of the mixed world
+  std::map<std::string, bool> workloads;  // by flag
   std::vector<std::string> features;
   std::string bug;
 };
 
-// A flag of `cluster`. Alone it runs a world of its own, whose checkers look inside the nodes.
-// Together with others it is a preset of the mixed world.
+// A flag of `cluster`, and a preset of the mixed world. Alone, it runs its own world if it has one.
 struct Workload {
   const char* flag;
-  bool SeedRun::* chosen;
+  bool SeedRun::* own_world;          // null: it has none
   std::vector<std::string> features;  // none: the mixed world lacks this workload
   const char* help;
-  bool own_cluster = false;  // its members cannot change
 };
 const std::vector<Workload> kWorkloads{
     {"--reserve",
@@ -74,18 +72,20 @@ const std::vector<Workload> kWorkloads{
      &SeedRun::prices,
      {"adapt", "one_bucket"},
      "rates adapt, with factors set at random"},
+    {"--backup", &SeedRun::backup, {"backups"}, "a backup is restored into a second cluster"},
     {"--allowance",
-     &SeedRun::allowance,
-     {"hot", "crowds", "crashes"},
-     "many slow keys that spend from allowances, while leaders crash",
-     true},
-    {"--slots", &SeedRun::slots, {"slots"}, "overloaded limits with in_flight", true},
-    {"--backup", &SeedRun::backup, {"backups"}, "a backup is restored into a second cluster", true},
+     nullptr,
+     {"slow", "hot", "crowds", "crashes"},
+     "the mixed world, with many slow keys and crashes"},
+    {"--slots",
+     nullptr,
+     {"slots", "waits", "hot", "crashes"},
+     "the mixed world, with overloaded limits with in_flight"},
     {"--patterns",
-     &SeedRun::patterns,
-     {"patterns", "plans", "changes"},
-     "patterns and their plans change",
-     true},
+     nullptr,
+     {"patterns", "plans", "changes", "crashes"},
+     "the mixed world, with patterns and plans that change"},
+    {"--bans", nullptr, {"bans", "crashes", "hot"}, "the mixed world, with bans"},
 };
 
 // What only some worlds have.
@@ -100,22 +100,23 @@ void print_parts(const brigade::sim::Totals& totals) {
                 static_cast<unsigned long long>(totals.allowances),
                 static_cast<unsigned long long>(totals.deductions));
   }
-  if (totals.slot_moves > 0) {
-    std::printf("  adapted slots: %llu moves\n",
-                static_cast<unsigned long long>(totals.slot_moves));
-  }
   if (totals.reserved_from > brigade::base::Tokens{}) {
     std::printf("  classes: admitted %.0f of those with a reserve, W-part <= %.3f\n",
                 totals.reserved_from.as_double(), totals.worst_class.as_double());
   }
 }
 
+std::vector<Workload> chosen_workloads(const ClusterOptions& options) {
+  std::vector<Workload> chosen = kWorkloads;
+  std::erase_if(chosen, [&](const Workload& one) { return !options.workloads.at(one.flag); });
+  return chosen;
+}
+
 std::string flags_of(const ClusterOptions& options) {
   std::string flags = options.mix.draw.calm ? " --calm" : "";
-  for (const Workload& workload : kWorkloads) {
-    flags += options.seed_run.*workload.chosen ? std::string(" ") + workload.flag : "";
+  for (const Workload& workload : chosen_workloads(options)) {
+    flags += std::string(" ") + workload.flag;
   }
-  flags += options.bans ? " --bans" : "";
   flags += options.seed_run.members ? " --members" : "";
   flags += options.seed_run.stops ? " --stops" : "";
   for (const std::string& feature : options.features) {
@@ -124,31 +125,17 @@ std::string flags_of(const ClusterOptions& options) {
   return flags + (options.bug.empty() ? "" : " --bug " + options.bug);
 }
 
-bool runs_mixed(const ClusterOptions& options) {
-  const auto weight = [&](int sum, const Workload& workload) {
-    const bool clashes = workload.own_cluster && options.seed_run.members;
-    return sum + (options.seed_run.*workload.chosen ? (clashes ? 2 : 1) : 0);
-  };
-  return options.mixed || options.bans ||
-         std::accumulate(kWorkloads.begin(), kWorkloads.end(), 0, weight) > 1;
-}
-
 int run_mixed(const ClusterOptions& options) {
   brigade::sim::mix::Options mix = options.mix;
   mix.bug = options.seed_run.bug;
   mix.flags = flags_of(options);
   brigade::sim::mix::Features& wanted = mix.draw.wanted;
   wanted.insert(options.features.begin(), options.features.end());
-  for (const Workload& workload : kWorkloads) {
-    if (options.seed_run.*workload.chosen) {
-      wanted.insert(workload.features.begin(), workload.features.end());
-    }
+  for (const Workload& workload : chosen_workloads(options)) {
+    wanted.insert(workload.features.begin(), workload.features.end());
   }
   if (options.seed_run.members) {
     wanted.insert("members");
-  }
-  if (options.bans) {
-    wanted.insert({"bans", "crashes", "hot"});
   }
   if (options.seed_run.stops) {
     wanted.insert("stops");
@@ -167,7 +154,13 @@ int run_cluster(ClusterOptions options) {
     }
     seed_run.bug = *bug;
   }
-  if (runs_mixed(options)) {
+  const std::vector<Workload> chosen = chosen_workloads(options);
+  if (chosen.size() == 1 && chosen.front().own_world != nullptr) {
+    seed_run.*chosen.front().own_world = true;
+  }
+  // The members of the backup's two clusters cannot change.
+  if (options.mixed || chosen.size() > 1 || (seed_run.backup && seed_run.members) ||
+      (chosen.size() == 1 && chosen.front().own_world == nullptr)) {
     return run_mixed(options);
   }
   seed_run.faults = !options.mix.draw.calm;
@@ -297,7 +290,7 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
   command.add_flag("--stops", cluster.seed_run.stops,
                    "processes are told to stop and started again");
   for (const Workload& workload : kWorkloads) {
-    command.add_flag(workload.flag, cluster.seed_run.*workload.chosen, workload.help);
+    command.add_flag(workload.flag, cluster.workloads[workload.flag], workload.help);
   }
   for (const Workload& workload : kWorkloads) {
     if (!workload.features.empty()) {
@@ -305,7 +298,6 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
     }
   }
   mixed->excludes("--quotas");
-  command.add_flag("--bans", cluster.bans, "the mixed world, with bans")->excludes("--quotas");
   command.add_flag("--keep")->description("has no effect; accepted for older scripts");
   command.add_option("--bug,--plant", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
 }

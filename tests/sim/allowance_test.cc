@@ -1,42 +1,67 @@
 // The allowance (protocol 6.15) in whole clusters: the bound, what a change of leader costs, and
-// that the checkers notice when one of its rules is removed.
+// that the checkers notice when it is used too early. Stories catch its other injected bugs.
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include <doctest/doctest.h>
 
-#include "sim/cluster/campaign.h"
 #include "sim/cluster/world.h"
-#include "tests/sim/caught.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
 namespace brigade::sim::allowance_test {
 
-constexpr Duration kLasts = base::seconds(20);
+// Light keys keep the allowance open, and one key runs empty. Leaders either crash or rotate.
+Totals after_changes_of_leader(std::uint64_t seed, bool crashes) {
+  constexpr Duration kTurn = base::seconds(5);
+  constexpr int kTurns = 4;
+  const wire::StoreCodec codec;
+  World world({.machines = 4,
+               .founders = 3,
+               .shards = 1,
+               .seed = seed,
+               .bms_term = base::seconds(crashes ? 0 : 4),
+               .check_every = base::seconds(2),
+               .faults = {.disk_max = base::milliseconds(seed % 2 == 0 ? 60 : 3)}},
+              codec);
+  bucket::LimitSpec limit;
+  limit.name = "slow";
+  limit.per_key = true;
+  limit.set_rate({.amount = Tokens::whole(100), .period = base::seconds(60)});
+  limit.burst = Tokens::whole(100);
+  world.declare(limit);
+  const TimePoint begin = world.now() + base::seconds(4);
+  for (int key = 0; key < 12; ++key) {
+    world.load({.limit = limit.name,
+                .key = std::to_string(key),
+                .per_second = key == 0 ? 10 : 1.2,
+                .around = true,
+                .from = begin,
+                .until = begin + kTurns * kTurn});
+  }
+  for (int turn = 1; turn <= kTurns; ++turn) {
+    REQUIRE_MESSAGE(world.run(begin + turn * kTurn), world.broken());
+    if (crashes) {
+      world.crash_leader(node::ShardId(0));
+    }
+  }
+  return world.totals();
+}
 
 TEST_CASE("keys that spend from allowances stay within their limits while leaders crash") {
-  std::uint64_t deductions = 0;
   for (const std::uint64_t seed : seeds(1, 3)) {
     CAPTURE(seed);
-    const auto verdict =
-        try_cluster({.seed = seed, .faults = true, .allowance = true, .lasts = kLasts});
-    CHECK_MESSAGE(verdict.held, verdict.broken);
-    CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
-    deductions += verdict.totals.deductions;
+    CHECK(after_changes_of_leader(seed, true).deductions >= 2);
   }
-  CHECK(deductions >= 5);
 }
 
 TEST_CASE("planned changes of leader deduct no allowance and cost no key a token") {
-  const auto verdict =
-      try_cluster({.allowance = true, .lasts = kLasts, .bms_term = base::seconds(2)});
-  CHECK_MESSAGE(verdict.held, verdict.broken);
-  CHECK(verdict.totals.elections >= 3);
-  CHECK(verdict.totals.allowances >= 10);
-  CHECK(verdict.totals.deductions == 0);
-  CHECK(verdict.totals.worst_loss < Tokens::whole(1).scaled(1, 10));
+  const Totals totals = after_changes_of_leader(1, false);
+  CHECK(totals.elections >= 3);
+  CHECK(totals.allowances >= 3);
+  CHECK(totals.deductions == 0);
+  CHECK(totals.worst_loss < Tokens::whole(1).scaled(1, 10));
 }
 
 // After `waits` keys have waited for the log, the leader is cut off. One more key waits, which may
@@ -82,16 +107,6 @@ TEST_CASE("an allowance that is used before it is committed is caught") {
     found = found || !holds_when_an_opening_is_lost(node::Bug::kAllowanceUncommitted, waits);
   }
   CHECK(found);
-}
-
-TEST_CASE("the other injected bugs of the allowance are caught") {
-  for (const char* name : {"allowance-exceeded", "allowance-not-deducted", "allowance-closed-early",
-                           "allowance-beside-change", "allowance-swept", "debt-unlogged"}) {
-    CAPTURE(name);
-    const auto bug = bug_named(name);
-    REQUIRE(bug);
-    CHECK(caught({.faults = true, .allowance = true, .bug = *bug, .lasts = kLasts}));
-  }
 }
 
 }  // namespace brigade::sim::allowance_test

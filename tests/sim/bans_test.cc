@@ -1,11 +1,12 @@
-// Bans in whole clusters (protocol 12): what counts across nodes and leaders, and that no committed
-// ban is ever passed.
+// Bans in whole clusters (protocol 12): what counts across nodes and leaders.
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 
 #include <doctest/doctest.h>
 
-#include "sim/cluster/ban_clients.h"
+#include "sim/cluster/world.h"
 #include "wire/store_codec.h"
 
 namespace brigade::sim::bans_test {
@@ -17,13 +18,20 @@ constexpr node::ShardId kShard(0);
 struct Banning {
   wire::StoreCodec codec;
   World world;
-  BanClients clients{world};
+  std::map<node::Ticket, node::Decision> decisions;
   TimePoint now = world.now();  // the world's own time stops at its last event
 
   Banning(std::uint32_t after, Duration term, Faults faults = {},
           bucket::Mode mode = bucket::LimitSpec().mode)
       : world({.machines = 4, .founders = 3, .shards = 1, .bms_term = term, .faults = faults},
               codec) {
+    constexpr std::int64_t kNoonMs = 1'773'144'000'000;
+    world.set_wall_clocks(kNoonMs);
+    world.listen([this](const node::Actions& actions) {
+      for (const node::Answer& answer : actions.answers) {
+        decisions[answer.ticket] = answer.decision;
+      }
+    });
     bucket::LimitSpec spec;
     spec.name = "api";
     spec.per_key = true;
@@ -37,13 +45,26 @@ struct Banning {
   }
 
   void run(Duration time) { REQUIRE_MESSAGE(world.run(now += time), world.broken()); }
+  // Asks for a token of the limit's key, or else sends this CL.THROTTLE.
+  node::Ticket send(std::size_t machine,
+                    const std::optional<node::ThrottleRequest>& throttle = {}) {
+    const node::Ticket ticket = world.new_ticket();
+    world.at_node(machine, [&](node::Node& node, Instant at) {
+      if (const auto decision = throttle
+                                    ? node.throttle(*throttle, ticket, at)
+                                    : node.acquire({.limit = "api", .key = "bot"}, ticket, at)) {
+        decisions[ticket] = *decision;
+      }
+    });
+    return ticket;
+  }
   node::Decision ask(std::size_t machine) {
-    const node::Ticket ticket = clients.ask({.machine = machine, .limit = "api", .key = "bot"});
-    for (int i = 0; i < 2000 && !clients.decision(ticket); ++i) {
+    const node::Ticket ticket = send(machine);
+    for (int i = 0; i < 2000 && !decisions.contains(ticket); ++i) {
       run(base::milliseconds(1));
     }
-    REQUIRE(clients.decision(ticket));
-    return *clients.decision(ticket);
+    REQUIRE(decisions.contains(ticket));
+    return decisions.at(ticket);
   }
 };
 
@@ -89,7 +110,7 @@ TEST_CASE("a strict limit tells of no ban that a planned change of leader loses"
   const std::size_t leader = banning.world.leader(kShard).value_or(0);
   banning.world.hang_disk((leader + 1) % 3, base::milliseconds(100));
   banning.world.hang_disk((leader + 2) % 3, base::milliseconds(100));
-  const node::Ticket ticket = banning.clients.ask({.machine = 3, .limit = "api", .key = "bot"});
+  const node::Ticket ticket = banning.send(3);
   banning.run(base::milliseconds(20));
   banning.world.at_node(leader, [](node::Node& node, Instant now) {
     node.replicas().at(kShard)->begin_step_down(false, now);  // behind the uncommitted request
@@ -100,23 +121,21 @@ TEST_CASE("a strict limit tells of no ban that a planned change of leader loses"
   banning.world.at_node(leader, [&](const node::Node& node, Instant) {
     logged = !node.replicas().at(kShard)->store().bans().all().empty();
   });
-  const node::Reason told = banning.clients.decision(ticket).value_or(node::Decision()).why();
+  const node::Reason told = banning.decisions[ticket].why();
   CHECK(told == (logged ? node::Reason::kBanned : node::Reason::kEmpty));
   CHECK(banning.ask(3).why() == node::Reason::kBanned);
 }
 
 TEST_CASE("a bucket that a crash has emptied bans nobody until it can be full again") {
   Banning banning(1, Duration{0});
-  BanClients::Ask ask{.machine = 3, .limit = {}, .key = "polite", .cost = 10};
-  ask.throttle = {.key = {},
-                  .max_burst = 9,
-                  .count = 1,
-                  .ban = {.after = 1, .within = kLasts, .lasts = kLasts}};
+  node::ThrottleRequest throttle{.key = "polite", .max_burst = 9, .count = 1};
+  throttle.quantity = 10;
+  throttle.ban = {.after = 1, .within = kLasts, .lasts = kLasts};
   const auto why = [&] {
-    const node::Ticket ticket = banning.clients.ask(ask);
+    const node::Ticket ticket = banning.send(3, throttle);
     banning.run(base::milliseconds(200));
-    REQUIRE(banning.clients.decision(ticket));
-    return banning.clients.decision(ticket)->why();
+    REQUIRE(banning.decisions.contains(ticket));
+    return banning.decisions.at(ticket).why();
   };
   banning.world.crash_leader(kShard);
   banning.run(base::seconds(5));

@@ -1,26 +1,15 @@
 // Patterns and plans that change in a simulated cluster under load and faults (protocol 4.11).
 #include "tests/node/patterns.h"
 
-#include <cstdint>
-
 #include <doctest/doctest.h>
 
-#include "sim/cluster/campaign.h"
-#include "tests/sim/caught.h"
-#include "tests/sim/seeds.h"
+#include "tests/sim/mixed.h"
 #include "tests/sim/slot_cluster.h"
 
 namespace brigade::sim::patterns_tests {
 
 TEST_CASE("the bound holds while patterns and plans change") {
-  for (const std::uint64_t seed : seeds(1, 4)) {
-    CAPTURE(seed);
-    const auto verdict =
-        try_cluster({.seed = seed, .faults = true, .stops = seed == 3, .patterns = true});
-    CHECK_MESSAGE(verdict.held, verdict.broken);
-    CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
-    CHECK(verdict.totals.admissions > 500);
-  }
+  check_mixed_seeds({"patterns", "plans", "changes", "crashes"});
 }
 
 TEST_CASE("a key has the slots of its pattern after a rotation and after a crash") {
@@ -46,21 +35,34 @@ TEST_CASE("a key has the slots of its pattern after a rotation and after a crash
   CHECK(cluster.fill(key).size() == 2);
 }
 
-TEST_CASE("the injected bugs of patterns are caught") {
-  for (const char* name : {"matched-without-text", "spent-while-regrouping", "key-not-moved",
-                           "moved-from-full", "default-level-left"}) {
-    CAPTURE(name);
-    const auto bug = bug_named(name);
-    REQUIRE(bug);
-    CHECK(caught({.faults = true, .patterns = true, .bug = bug.value_or(node::Bug::kNone)}));
-  }
+// A pattern blocks the key, and the node that is asked has not heard of it yet.
+bool is_blocked_at_a_node_that_lags(bucket::Mode mode, node::Bug bug) {
+  bucket::LimitSpec limit = slot_tests::with_rate(slot_tests::slots("api", 0), 1, 100);
+  limit.per_key = true;
+  limit.mode = mode;
+  limit.queue = {};
+  slot_tests::SlotCluster cluster({limit}, {.bug = bug});
+  limit = node::matching(limit, {{"trial-", node::filling(0, base::seconds(1))}});
+  cluster.world.delay(slot_tests::kOutsider, base::seconds(1));
+  cluster.world.at_node(cluster.leader(), [&](node::Node& node, Instant now) {
+    node.admin(node::PutLimits{.limits = {limit}}, cluster.world.new_ticket(), now);
+  });
+  cluster.run(base::milliseconds(200));
+  cluster.world.at_node(slot_tests::kOutsider, [](const node::Node& node, Instant) {
+    REQUIRE(node.limits().at("api").spec.match.empty());
+  });
+  cluster.world.delay(slot_tests::kOutsider, Duration::zero());
+  const node::Ticket request = cluster.ask(slot_tests::Part{.limit = "api", .key = "trial-a"});
+  cluster.run(base::seconds(2));
+  return cluster.decision(request).verdict == node::Verdict::kNever;
 }
 
-TEST_CASE("a removed quota that drains is caught where quotas are buckets") {
-  SeedRun run{.patterns = true, .version = node::kCustomersVersion};
-  CHECK(try_cluster(run).held);
-  run.bug = node::Bug::kRemovedQuotaDrains;
-  CHECK(caught(run));
+TEST_CASE("a request without its key's text does not pass a new pattern") {
+  for (const bucket::Mode mode : {bucket::Mode::kShared, bucket::Mode::kStrict}) {
+    CAPTURE(mode);
+    CHECK(is_blocked_at_a_node_that_lags(mode, node::Bug::kNone));
+    CHECK_FALSE(is_blocked_at_a_node_that_lags(mode, node::Bug::kMatchedWithoutText));
+  }
 }
 
 }  // namespace brigade::sim::patterns_tests

@@ -1,6 +1,8 @@
 // Exact keys in a simulated cluster with faults, while their plans are changed, blocked, renamed
 // and deleted with their limit (protocol 4.9). Clients take all that they can get.
 #include <array>
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -11,7 +13,6 @@
 
 #include "node/admin/key_plan.h"
 #include "sim/cluster/backup_site.h"
-#include "sim/cluster/checkers/pattern_checker.h"
 #include "tests/sim/seeds.h"
 #include "wire/store_codec.h"
 
@@ -28,6 +29,7 @@ constexpr std::array<Shape, 3> kShapes{{{"quick", 10, bucket::Mode::kShared},
 // The bursts lie close together, so that a small excess shows.
 constexpr std::int64_t kLeastBurst = 96;
 constexpr std::int64_t kMostBurst = 100;
+constexpr std::int64_t kCost = 20;
 constexpr std::array<const char*, 2> kKeys{"acme", "bob"};
 
 bucket::KeyTerms terms(const Shape& shape, std::int64_t burst) {
@@ -62,6 +64,26 @@ struct File {
   }
 };
 
+struct Admission {
+  TimePoint asked;
+  TimePoint answered;
+};
+
+// Requires: they are in the order of their answers.
+bool keeps_bound(const std::vector<Admission>& all, std::int64_t per_second) {
+  for (std::size_t first = 0; first < all.size(); ++first) {
+    std::int64_t cost = 0;
+    for (std::size_t last = first; last < all.size(); ++last) {
+      cost += all[last].asked >= all[first].asked ? kCost : 0;
+      const std::chrono::duration<double> time = all[last].answered - all[first].asked;
+      if (static_cast<double>(cost - kMostBurst) > static_cast<double>(per_second) * time.count()) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
 class Story {
  public:
   Story(std::uint64_t seed, node::Bug bug)
@@ -75,10 +97,9 @@ class Story {
                .faults = {.loss_permille = 10, .double_permille = 20},
                .bug = bug},
               codec_, TimePoint{}, [this](const auto& request, const node::Decision& decision) {
-                if (decision.admitted()) {
-                  ++admissions;
-                  checkers_[request.bucket].admitted(request.asked, site_.now(), request.cost,
-                                                     decision);
+                admissions += decision.admitted() ? 1 : 0;
+                if (decision.admitted() && !decision.exempt) {
+                  spent_[request.bucket].push_back({request.asked, site_.now()});
                 }
               }) {}
 
@@ -90,7 +111,7 @@ class Story {
     site_.repeat(base::milliseconds(100), [this] {
       for (const Shape& shape : kShapes) {
         for (const char* key : kKeys) {
-          site_.ask({.limit = shape.name, .key = key}, Tokens::whole(20));
+          site_.ask({.limit = shape.name, .key = key}, Tokens::whole(kCost));
         }
       }
       return true;
@@ -156,15 +177,9 @@ class Story {
 
   std::string broken() {
     for (const Shape& shape : kShapes) {
-      std::vector<PatternChecker::Span> spans{{{.exempt = true}, TimePoint{}, base::kNever}};
-      for (std::int64_t burst = kLeastBurst; burst <= kMostBurst; ++burst) {
-        spans.push_back({{burst, shape.per_second}, TimePoint{}, base::kNever});
-      }
       for (const char* key : kKeys) {
-        const std::string wrong =
-            checkers_[{.limit = shape.name, .key = key}].broken(spans, base::kNever);
-        if (!wrong.empty()) {
-          return std::string(shape.name) + ", key " + key + ": " + wrong;
+        if (!keeps_bound(spent_[{.limit = shape.name, .key = key}], shape.per_second)) {
+          return std::string(shape.name) + ", key " + key + ": admitted above the bound";
         }
       }
     }
@@ -176,7 +191,7 @@ class Story {
   Prng rng_;
   BackupSite site_;
   File file_;
-  std::map<Bucket, PatternChecker> checkers_;
+  std::map<Bucket, std::vector<Admission>> spent_;
 };
 
 TEST_CASE("the bound holds for keys with a plan through every change") {

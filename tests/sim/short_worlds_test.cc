@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/cluster/campaign.h"
+#include "tests/sim/mixed.h"
 
 namespace brigade::sim::short_worlds_test {
 
@@ -14,12 +15,12 @@ TEST_CASE("every kind of world holds for some seconds") {
                                   {.classes = true, .lasts = kShort},
                                   {.windows = true, .lasts = kShort},
                                   {.charges = true, .lasts = kShort},
-                                  {.quotas = true, .lasts = kShort},
-                                  {.allowance = true, .lasts = kShort}}) {
+                                  {.quotas = true, .lasts = kShort}}) {
     const Verdict verdict = try_cluster(seed_run);
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK(verdict.totals.admitted > Tokens{});
   }
+  check_mixed_seeds({"slow", "hot", "crowds", "crashes"});
 }
 
 }  // namespace brigade::sim::short_worlds_test

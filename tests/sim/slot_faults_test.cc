@@ -5,30 +5,14 @@
 
 #include <doctest/doctest.h>
 
-#include "sim/cluster/campaign.h"
-#include "tests/sim/caught.h"
+#include "tests/sim/mixed.h"
 #include "tests/sim/seeds.h"
 #include "tests/sim/slot_cluster.h"
 
 namespace brigade::sim::slot_tests {
 
-constexpr Duration kSlotWorldLasts = seconds(20);
-
-TEST_CASE("limits keep to their slots and their rates under all faults") {
-  std::uint64_t slot_moves = 0;
-  for (const std::uint64_t seed : seeds(1, 3)) {
-    CAPTURE(seed);
-    const auto verdict = try_cluster({.seed = seed,
-                                      .faults = true,
-                                      .stops = seed == 3,
-                                      .slots = true,
-                                      .lasts = kSlotWorldLasts});
-    CHECK_MESSAGE(verdict.held, verdict.broken);
-    CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
-    CHECK(verdict.totals.admissions > 100);
-    slot_moves += verdict.totals.slot_moves;
-  }
-  CHECK(slot_moves > 0);  // of the adaptive limit
+TEST_CASE("limits keep to their slots and their rates under faults") {
+  check_mixed_seeds({"slots", "waits", "hot", "crashes"});
 }
 
 TEST_CASE("planned changes of leader keep open slots, their names, and the order of waiting") {
@@ -254,19 +238,6 @@ TEST_CASE(
     "a clean stop of all nodes leaves only the open slots taken, and losing those is caught") {
   CHECK(holds_when_all_stop(node::Bug::kNone));
   CHECK_FALSE(holds_when_all_stop(node::Bug::kSlotsLostAtStop));
-}
-
-TEST_CASE("the other injected bugs of slots are caught") {
-  for (const char* name : {"slot-above-limit", "slot-ends-early", "slot-freed-twice",
-                           "slots-not-handed-over", "slots-forgotten", "restart-frees-slots"}) {
-    CAPTURE(name);
-    const auto bug = bug_named(name);
-    REQUIRE(bug);
-    CHECK(caught({.faults = true,
-                  .slots = true,
-                  .bug = bug.value_or(node::Bug::kNone),
-                  .lasts = kSlotWorldLasts}));
-  }
 }
 
 }  // namespace brigade::sim::slot_tests

@@ -26,22 +26,11 @@ TEST_CASE("each window admits its quota once, whatever the clocks of the leaders
     CHECK_MESSAGE(verdict.held, verdict.broken);
     CHECK_MESSAGE(verdict.stalled.empty(), verdict.stalled);
     CHECK(verdict.totals.windows >= 4);
-    CHECK(verdict.totals.listings >= 10);
-    CHECK((seed > 1 || verdict.totals.exact_listings == verdict.totals.listings));
   }
 }
 
 TEST_CASE("a window that begins twice is caught") {
   CHECK(caught({.windows = true, .bug = node::Bug::kWindowAgain}));
-}
-
-TEST_CASE("listed use that differs from what was taken is caught") {
-  for (const node::Bug bug : {node::Bug::kUseFromLog, node::Bug::kUseUncorrected}) {
-    SeedRun run{.faults = false, .windows = true, .bug = bug, .lasts = base::seconds(12)};
-    run.version = bug == node::Bug::kUseUncorrected ? node::kCustomersVersion : run.version;
-    CHECK(caught(run, "lists a use"));
-  }
-  CHECK(caught({.faults = true, .windows = true, .bug = node::Bug::kLossUnannounced}));
 }
 
 TEST_CASE("a change of zone that refills is caught") {

@@ -1,4 +1,4 @@
-// A World with clients and an operator of its own, for the worlds of backups and of patterns.
+// A World with clients and an operator of its own, for the world of backups and for tests.
 // The World is told of no limit, so only its checks of leaders and replicas apply.
 #pragma once
 

@@ -4,14 +4,9 @@
 #include <tuple>
 #include <utility>
 
-#include "sim/cluster/allowance_world.h"
 #include "sim/cluster/backup_world.h"
-#include "sim/cluster/pattern_world.h"
-#include "sim/cluster/plan_loads.h"
 #include "sim/cluster/price_loads.h"
 #include "sim/cluster/recovery.h"
-#include "sim/cluster/slot_world.h"
-#include "sim/cluster/usage_loads.h"
 #include "sim/cluster/zone_loads.h"
 #include "wire/store_codec.h"
 
@@ -306,7 +301,6 @@ std::vector<bucket::LimitSpec> keyed_kinds() {
 void load_own_terms(World& world, TimePoint begin, Duration lasts) {
   for (const bucket::LimitSpec& limit : keyed_kinds()) {
     world.declare(limit);
-    load_plan_key(world, limit, begin, lasts);
     for (std::size_t i = 0; i < kMachines; ++i) {
       for (const char* key : {"alice", "bob"}) {
         world.load({.machine = i,
@@ -384,7 +378,6 @@ void load_windows(World& world, const ClockChange& change, TimePoint begin, Dura
     }
   }
   load_zones(world, begin, lasts);
-  load_usage(world, begin, lasts);
   if (world.run(begin)) {
     world.run_wall_clocks(kDay, change.before_ms);
   }
@@ -406,7 +399,6 @@ void load_quotas(World& world, TimePoint begin, Duration lasts) {
 }
 
 // Every second a key gets other terms, loses them or is blocked; now and then its bucket is reset.
-// Plans change too, and keys move between them.
 void change_terms(World& world, TimePoint begin, Duration lasts) {
   const auto terms = [](std::int64_t rate, std::int64_t burst) {
     return bucket::KeyTerms{.rate = {.amount = Tokens::whole(rate), .period = base::seconds(1)},
@@ -425,7 +417,6 @@ void change_terms(World& world, TimePoint begin, Duration lasts) {
         next->rate = terms(5, 1).rate;
       }
       world.change_key({.limit = limit.name, .key = key}, next);
-      change_plans(world, limit, "bob", turn);
       if (turn % 4 == 3) {
         world.reset({.limit = limit.name, .key = "bob"});
       }
@@ -476,17 +467,8 @@ void change_by_kind(World& world, const SeedRun& seed_run, TimePoint begin) {
 }  // namespace
 
 Verdict try_cluster(const SeedRun& seed_run) {
-  if (seed_run.allowance) {
-    return try_allowances(seed_run);
-  }
   if (seed_run.backup) {
     return try_backup(seed_run);
-  }
-  if (seed_run.patterns) {
-    return try_patterns(seed_run);
-  }
-  if (seed_run.slots) {
-    return try_slots(seed_run);
   }
   const wire::StoreCodec codec;
   const bool checks = seed_run.bug == node::Bug::kNone || seed_run.bug == node::Bug::kChangeMissed;

@@ -12,26 +12,23 @@ namespace brigade::sim {
 struct SeedRun {
   std::uint64_t seed = 1;
   bool faults = false;
-  bool members = false;    // two more join; one founder ends and is removed, another leaves
-  bool reserve = false;    // clients reserve and settle, and ask for several limits at once
-  bool slow = false;       // keys that are logged ahead, of a limit that changes
-  bool changes = false;    // bursts go up and down, limits are deleted and declared anew
-  bool keys = false;       // keys get terms of their own and lose them, buckets are reset
-  bool classes = false;    // requests of three priority classes
-  bool windows = false;    // quotas of calendar windows, under clocks that jump
-  bool charges = false;    // costs that are known afterwards are taken below zero
-  bool quotas = false;     // proxies admit by themselves what they are assigned
-  bool prices = false;     // rates adapt, with factors at random
-  bool stops = false;      // processes are told to stop, some at once, and started again
-  bool allowance = false;  // many slow keys and leader crashes; goes with no other flag but `stops`
-  bool slots = false;      // limits with `in_flight`; likewise
-  bool backup = false;     // a backup is restored into a second cluster; likewise
-  bool patterns = false;   // patterns and their plans change; likewise
+  bool members = false;  // two more join; one founder ends and is removed, another leaves
+  bool reserve = false;  // clients reserve and settle, and ask for several limits at once
+  bool slow = false;     // keys that are logged ahead, of a limit that changes
+  bool changes = false;  // bursts go up and down, limits are deleted and declared anew
+  bool keys = false;     // keys get terms of their own and lose them, buckets are reset
+  bool classes = false;  // requests of three priority classes
+  bool windows = false;  // quotas of calendar windows, under clocks that jump
+  bool charges = false;  // costs that are known afterwards are taken below zero
+  bool quotas = false;   // proxies admit by themselves what they are assigned
+  bool prices = false;   // rates adapt, with factors at random
+  bool stops = false;    // processes are told to stop, some at once, and started again
+  bool backup = false;   // a backup is restored into a second cluster; only with `stops`
   node::Bug bug = node::Bug::kNone;
   Duration lasts = base::seconds(30);
   Duration bms_term = base::seconds(4);                 // leadership moves on after this long
   double overload = 1.2;                                // offered / rate
-  node::ClusterVersion version = node::kNewestVersion;  // with `windows` or `patterns`
+  node::ClusterVersion version = node::kNewestVersion;  // with `windows`
 };
 struct Verdict {
   bool held = false;

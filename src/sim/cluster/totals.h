@@ -51,9 +51,6 @@ struct Totals {
   std::uint64_t allowances = 0;   // that were opened
   std::uint64_t deductions = 0;   // of allowances, by a new leader
   std::uint64_t windows = 0;      // that began, of all limits and shards
-  std::uint64_t slot_moves = 0;   // how often clients saw another number of adapted slots
-  std::uint64_t listings = 0;     // of use by key, that were checked
-  std::uint64_t exact_listings = 0;
   std::map<std::string, Counted> limits;
   std::map<std::string, Counted> classes;  // of requests for one limit that reserved nothing
 };

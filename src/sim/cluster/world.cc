@@ -497,10 +497,7 @@ void World::answered(Machine& machine, const node::Answer& answer) {
       checkers_->spent_by(asked.priority, bucket, asked.price, asked.at);
     } else if (!answer.decision.decided_by) {  // decided here, for the first time or again
       checkers_->admissions().note_taken(bucket, asked.price);
-      checkers_->admissions().note_repeated(bucket, asked.price);
     }
-  } else if (answer.decision.verdict != node::Verdict::kRefused) {
-    checkers_->usage().undecided(bucket, asked.cost);
   }
 }
 

@@ -34,9 +34,6 @@ class Admissions {
   void note_taken(const Bucket& bucket, Tokens cost) { taken_[bucket] += cost; }
   // All that was ever taken of the bucket. Refunds are not subtracted.
   [[nodiscard]] const Tokens& taken(const Bucket& bucket) { return taken_[bucket]; }
-  // An owner answered a request again. It may have taken nothing this time, though taken() has it.
-  void note_repeated(const Bucket& bucket, Tokens cost) { repeated_[bucket] += cost; }
-  [[nodiscard]] Tokens repeated(const Bucket& bucket) { return repeated_[bucket]; }
   // The reference stays valid.
   [[nodiscard]] VirtualQueue& queue(const Bucket& bucket) { return queues_[bucket]; }
 
@@ -50,7 +47,6 @@ class Admissions {
   LoweringChecker& lowerings_;
   std::map<Bucket, VirtualQueue> queues_;
   std::map<Bucket, Tokens> taken_;
-  std::map<Bucket, Tokens> repeated_;
   // What was charged afterwards in this event: it may have been after an admission that is seen
   // later.
   std::map<Bucket, std::pair<TimePoint, Tokens>> charged_now_;

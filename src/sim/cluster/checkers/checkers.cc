@@ -39,14 +39,7 @@ void Checkers::asks_for(const Bucket& bucket) {
 
 void Checkers::sent(const Machine& from, const node::Send& send) {
   leases_.sent(from.id, send);
-  const bool replies = std::holds_alternative<node::DecisionReplies>(send.message);
-  if (replies) {
-    usage_.update();
-  }
   decisions_.sent(from.id, send);
-  if (replies) {
-    usage_.update(&from);
-  }
 }
 
 void Checkers::crashed(const Machine& machine) {
@@ -87,7 +80,6 @@ void Checkers::check() {
     view_.note_stamps();  // a strict reservation counts from the stamp of its entry
   }
   reservations_.update();
-  usage_.update();
   for (const Watched& one : view_.watched()) {
     if (!is_due(one)) {
       continue;
@@ -170,10 +162,6 @@ void Checkers::note_key(const node::KeyChange& change) {
                              ? terms->burst
                              : limits_.find(bucket.limit)->burst;
     lowerings_.note_burst(node::TableId::name_of_key(change.id), burst);
-    if (terms && !terms->plan.empty()) {
-      lowerings_.note_burst(node::TableId::name_of_key(change.id),
-                            limits_.widest_plan(bucket.limit).size);
-    }
   } else if (resets_.insert(change.request).second) {
     // An operator's grant: the bucket starts anew. One that is repeated is none.
     ++scene_.totals().resets;

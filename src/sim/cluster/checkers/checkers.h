@@ -6,7 +6,6 @@
 //   Phi               SpendableTokens, with LeaseTracker
 //   the rules         BoundChecker, LoweringChecker, ClassChecker, WindowChecker, LossChecker
 //   slots             SlotChecker, fed by SlotClients
-//   use by key        UsageChecker, fed by the listings of usage_loads.cc
 //   backups           BackupChecker, which spans two worlds and so is not a member here
 #pragma once
 
@@ -20,7 +19,6 @@
 #include "sim/cluster/checkers/loss_checker.h"
 #include "sim/cluster/checkers/reservation_tracker.h"
 #include "sim/cluster/checkers/slot_checker.h"
-#include "sim/cluster/checkers/usage_checker.h"
 
 namespace brigade::sim {
 
@@ -48,7 +46,6 @@ class Checkers {
   [[nodiscard]] const DecisionTracker& decisions() const { return decisions_; }
   [[nodiscard]] LossChecker& losses() { return losses_; }
   [[nodiscard]] SlotChecker& slots() { return slots_; }
-  [[nodiscard]] UsageChecker& usage() { return usage_; }
 
   // ---- checks ----
 
@@ -87,7 +84,6 @@ class Checkers {
   ClassChecker classes_{scene_, limits_, view_, leases_};
   LossChecker losses_{scene_, limits_, view_, admissions_};
   SlotChecker slots_{scene_};
-  UsageChecker usage_{scene_, admissions_};
   std::vector<Taken> taken_;        // by watched bucket
   std::set<node::KeyHash> resets_;  // the requests that have reset a bucket
   bool strict_ = false;             // some limit is

@@ -250,10 +250,8 @@ void ClusterView::note_strict(const Watched& one, const node::TokenStore& store,
     return;
   }
   const node::LoggedBuckets::Limit* known = store.buckets().find(id.limit, id.key);
-  // A record in a former plan's table is moved before the key spends anything.
   if (config == nullptr || known == nullptr ||
-      bucket::kind_of(config->spec) != bucket::LimitKind::kStrict ||
-      !store.buckets().left_behind(id.limit, id.key, store.meta().stamp).empty()) {
+      bucket::kind_of(config->spec) != bucket::LimitKind::kStrict) {
     applied_ledgers.strict.erase(one.at_home);
     return;
   }

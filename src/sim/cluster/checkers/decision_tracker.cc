@@ -48,9 +48,6 @@ void DecisionTracker::note_reply(node::NodeId to, const node::DecisionReply& rep
   // Its requester may have led in between, and have answered it without a message.
   const bool again = reply.again && !admissions_.queue(bucket).late();
   const bool counts = awaited || (asked.charge && !again);
-  if (std::exchange(asked.answered, true) || again) {
-    admissions_.note_repeated(bucket, asked.cost);
-  }
   if (counts) {
     TimePoint& newest = newest_counted_[{to, bucket}];
     newest = std::max(newest, asked.at);

@@ -31,7 +31,6 @@ class DecisionTracker {
     node::KeyHash id = {};
     TimePoint at;  // of its first send
     bool counted = false;
-    bool answered = false;
   };
   // A strict limit's answer that its requester may still give back.
   struct RefundableAnswer {

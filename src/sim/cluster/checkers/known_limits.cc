@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "bucket/key_policy.h"
 #include "bucket/limit_kind.h"
 #include "node/store/key_limits.h"
 #include "node/types/key_space.h"
@@ -32,28 +31,10 @@ void KnownLimits::change(const bucket::LimitSpec& spec) {
     first_bursts_.emplace(spec.name, known->burst);
   }
   *known = spec;
-  for (const bucket::Plan& plan : spec.plans.list()) {
-    bucket::BucketTerms& widest = widest_plans_[spec.name];
-    widest.rate = std::max(widest.rate, bucket::policy_for(plan.terms, spec).rate);
-    widest.size = std::max(widest.size, plan.terms.burst);
-  }
-  for (const auto& [key, plan] : std::map(plans_)) {
-    if (key.limit == spec.name) {
-      change_key(key, bucket::KeyTerms{.plan = plan});
-    }
-  }
-  for (const bucket::NamedKeyTerms& one : spec.keys) {
-    change_key({.limit = spec.name, .key = one.key}, one.terms);
-  }
 }
 
-void KnownLimits::change_key(const Bucket& bucket, const std::optional<bucket::KeyTerms>& wished) {
+void KnownLimits::change_key(const Bucket& bucket, const std::optional<bucket::KeyTerms>& terms) {
   const bucket::LimitSpec limit = *find(bucket.limit);
-  const bucket::KeyTerms* const terms = wished ? bucket::resolve(*wished, limit) : nullptr;
-  plans_.erase(bucket);
-  if (wished && !wished->plan.empty()) {
-    plans_[bucket] = wished->plan;
-  }
   const auto [own, fresh] = own_specs_.try_emplace(bucket, specs_.size());
   if (fresh) {
     own_ids_.push_back(
@@ -64,20 +45,14 @@ void KnownLimits::change_key(const Bucket& bucket, const std::optional<bucket::K
   bucket::LimitSpec& spec = specs_[own->second];
   first_bursts_.emplace(spec.name, spec.burst);
   const base::Rate before = spec.rate;
-  if (terms == nullptr || !terms->sets_rate()) {
+  if (!terms || !terms->sets_rate()) {
     spec.rate = limit.rate;
     spec.burst = limit.burst;
   } else if (!terms->blocked()) {  // else it drains at its last rate
     spec.set_rate(terms->rate);
     spec.burst = terms->burst;
   }
-  fastest_[spec.name] =
-      std::max({fastest_[spec.name], before, spec.rate, widest_plan(limit.name).rate});
-}
-
-bucket::BucketTerms KnownLimits::widest_plan(const std::string& limit) const {
-  const auto found = widest_plans_.find(limit);
-  return found == widest_plans_.end() ? bucket::BucketTerms{} : found->second;
+  fastest_[spec.name] = std::max({fastest_[spec.name], before, spec.rate});
 }
 
 void KnownLimits::add_key(const Bucket& bucket) {

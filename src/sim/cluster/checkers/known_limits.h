@@ -28,10 +28,10 @@ class KnownLimits {
 
   // Requires: no key has terms of its own yet.
   void declare(bucket::LimitSpec spec);
-  // Requires: a limit of this name is declared.
+  // Requires: a limit of this name is declared. Plans, patterns and `keys` are not followed.
   void change(const bucket::LimitSpec& spec);
-  // Gives a key terms of its own, or a plan. Without terms it has its limit's again.
-  void change_key(const Bucket& bucket, const std::optional<bucket::KeyTerms>& wished);
+  // Gives a key terms of its own. Without terms it has its limit's again.
+  void change_key(const Bucket& bucket, const std::optional<bucket::KeyTerms>& terms);
   // Remembers the key, so that it is found by its hash.
   void add_key(const Bucket& bucket);
 
@@ -57,8 +57,6 @@ class KnownLimits {
   [[nodiscard]] std::optional<base::Tokens> first_burst(std::size_t spec) const;
   // The highest rate that a limit ever had; zero if the limit never changed.
   [[nodiscard]] base::Rate fastest(std::size_t spec) const;
-  // The highest rate and the largest burst that any plan of this limit ever had.
-  [[nodiscard]] bucket::BucketTerms widest_plan(const std::string& limit) const;
 
  private:
   std::uint32_t shards_;
@@ -69,8 +67,6 @@ class KnownLimits {
   std::map<node::KeyHash, Bucket> keys_;
   std::map<std::string, base::Tokens> first_bursts_;
   std::map<std::string, base::Rate> fastest_;
-  std::map<Bucket, std::string> plans_;  // of the keys that have one
-  std::map<std::string, bucket::BucketTerms> widest_plans_;
 };
 
 }  // namespace brigade::sim

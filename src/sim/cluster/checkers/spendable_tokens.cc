@@ -94,9 +94,6 @@ Tokens SpendableTokens::at_owner(const Watched& one) const {
     }
     const node::TokenStore& store = decider.replica->store();
     const std::string limit = store.bucket_of(id).limit;
-    if (!store.buckets().left_behind(limit, id.key, store.meta().stamp).empty()) {
-      continue;  // nothing is decided until its record has come from its former plan's table
-    }
     // The owner cuts what is refundable before it touches the key.
     const Tokens level = level_at(*decider.replica, id, decider.now);
     const Tokens room = limits_.spec(one.spec).burst - owned.lent(id.key) - level;

@@ -10,17 +10,17 @@ bool is_later_date(std::int64_t window, std::int64_t than) {
   return window - than > bucket::kMsPerDay * 2 / 3;
 }
 
-}  // namespace
-
-std::optional<std::int64_t> WindowChecker::logged_in(const node::TokenStore& store,
-                                                     const std::string& limit,
-                                                     const node::KeyHash& key) {
+// The window that the store has of this key; nothing if it has no table.
+std::optional<std::int64_t> logged_in(const node::TokenStore& store, const std::string& limit,
+                                      const node::KeyHash& key) {
   if (const auto* counted = store.counters().counting(limit)) {
     return counted->head.own.present.number;
   }
   const auto* buckets = store.buckets().find(limit, key);
   return buckets != nullptr ? std::optional(buckets->window) : std::nullopt;
 }
+
+}  // namespace
 
 // What is spent of a window that has ended by its owner's clock comes on top of the next quota.
 void WindowChecker::check_admission(const Bucket& bucket, TimePoint asked) {

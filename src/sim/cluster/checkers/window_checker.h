@@ -18,10 +18,6 @@ class WindowChecker {
   WindowChecker(Scene& scene, const KnownLimits& limits) : scene_(scene), limits_(limits) {}
 
   // Checks an admission of this moment.
-  // The window that the store has of this key; nothing if it has no table.
-  [[nodiscard]] static std::optional<std::int64_t> logged_in(const node::TokenStore& store,
-                                                             const std::string& limit,
-                                                             const node::KeyHash& key);
   void check_admission(const Bucket& bucket, TimePoint asked);
   // Notes that a shard applied this entry. After a change of calendar the next window grants
   // nothing.
