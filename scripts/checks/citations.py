@@ -1,5 +1,6 @@
 """Every section or rule that a comment or a page cites ("protocol 3.4", "protocol L2") is in docs/internals/protocol.md, and
-every other page that a comment names is there. So is each exception that the simulator's model names."""
+every other page that a comment names is there. So is each exception that the simulator's model names,
+and each injected bug that the protocol names."""
 import re
 
 from common import ROOT, report, sources
@@ -14,6 +15,16 @@ GAP = r"(?:\s|//|#)+"  # a citation may go on in the next line of its comment
 CITED = re.compile(rf"\b[Pp]rotocol{GAP}({NUMBER}(?:(?:,|{GAP}and|{GAP}to){GAP}{NUMBER})*)")
 NAMED = re.compile(r"(?<![\w./-])((?:[a-z-]+/)*[a-z][a-z-]*\.md)\b")
 UNKNOWN = re.compile(r"\b((?:[Ss]emantics|[Aa]lgorithms) \d[\d.]*\b)")
+BUGS = "src/node/types/injected_bugs.h"
+# The last cell of a rule's row, or the rest of a line from "Without it" on.
+BUG_PLACE = re.compile(r"^\| [A-Z]\d+ \|.*\|([^|\n]*)\|$|\*Without it(.*)", re.M)
+
+
+def unknown_bugs(page, header):
+    """Returns the names of injected bugs that the page has and the header lacks."""
+    known = {re.sub(r"(?<!^)(?=[A-Z])", "-", name).lower() for name in re.findall(r"\bBUG\(k(\w+),", header)}
+    places = " ".join(cell + rest for cell, rest in BUG_PLACE.findall(page))
+    return sorted(set(re.findall(r"`([a-z]+(?:-[a-z]+)+)`", places)) - known)
 
 
 def problems(text, defined, pages):
@@ -37,6 +48,8 @@ def self_test():
                         ("// semantics 3.4", 1), ("// docs/sub/deep.md, sub/deep.md", 0), ("// docs/deep.md, docs/sub/here.md", 2)):
         found = list(problems(text, defined, {"here.md", "sub/deep.md"}))
         assert len(found) == wrong, (text, found)
+    page = "| A1 | `a-rule` | x | `still-here`, `long-gone` |\n*Without it* (`also-gone`): x\nother `plain-text`\n"
+    assert unknown_bugs(page, 'BUG(kStillHere, kPlain, "x")') == ["also-gone", "long-gone"]
 
 
 def violations(root=ROOT):
@@ -50,6 +63,8 @@ def violations(root=ROOT):
         # Links between pages are checked by tests/e2e/docs.
         for offset, problem in problems(text, defined, None if path.suffix == ".md" else pages):
             found.append(f"{path.relative_to(root)}:{text.count(chr(10), 0, offset) + 1}: {problem}")
+    for name in unknown_bugs((root / PAGE).read_text(), (root / BUGS).read_text()):
+        found.append(f"{PAGE}: no injected bug is named {name}: see {BUGS}")
     rows = re.findall(r"^\| `([a-z-]+)` \|", (root / "docs/guarantee.md").read_text(), re.M)
     for path in sorted(root.glob("src/sim/model/*.cc")):
         for row in re.findall(r'\b(?:excused|may_exceed)\(\s*"([^"]*)"|(?<!::)\bmay_forget\(', path.read_text()):

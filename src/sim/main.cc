@@ -218,6 +218,15 @@ void print_marks() {
   }
 }
 
+// One line for each injected bug: name|flags|rule.
+int print_bugs() {
+  for (const brigade::sim::InjectedBug& one : brigade::sim::injected_bugs()) {
+    std::printf("%s|%s|%s\n", one.name.c_str(), one.flags != nullptr ? one.flags : "none",
+                one.rule);
+  }
+  return 0;
+}
+
 struct FewOptions {
   std::uint64_t seed = 1;
   std::int64_t seconds = 100;
@@ -299,7 +308,7 @@ void declare_cluster(CLI::App& command, ClusterOptions& cluster) {
   }
   mixed->excludes("--quotas");
   command.add_flag("--keep")->description("has no effect; accepted for older scripts");
-  command.add_option("--bug,--plant", cluster.bug, "an injected bug: " + brigade::sim::bug_names());
+  command.add_option("--bug,--plant", cluster.bug, "an injected bug that `brigade-sim bugs` lists");
 }
 
 }  // namespace
@@ -310,6 +319,7 @@ int main(int argc, char** argv) {
   ClusterOptions cluster;
   CLI::App* command = app.add_subcommand("cluster", "a whole cluster, W checked after every event");
   declare_cluster(*command, cluster);
+  app.add_subcommand("bugs", "the injected bugs of a cluster: name|flags of its world|rule");
   FewOptions few;
   CLI::App* few_command =
       app.add_subcommand("few", "limits of few tokens beside one bucket without delay");
@@ -353,6 +363,7 @@ int main(int argc, char** argv) {
                    : app.got_subcommand("policies")   ? brigade::sim::run(policies)
                    : app.got_subcommand("adaptive")   ? run(adaptive)
                    : app.got_subcommand("prediction") ? brigade::sim::run(prediction)
+                   : app.got_subcommand("bugs")       ? print_bugs()
                    : traffic_command->parsed()        ? brigade::sim::run(traffic)
                    : raft_command->parsed()           ? brigade::sim::run(raft)
                                                       : run_cluster(cluster);

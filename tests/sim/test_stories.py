@@ -74,14 +74,15 @@ def test_every_story_is_played():
 
 
 def test_every_injected_bug_has_a_story_or_a_test():
-    header = (ROOT / "src/node/types/injected_bugs.h").read_text()
-    bugs = set(re.findall(r"(?m)^  (k\w+),", header))
-    table = (ROOT / "src/sim/cluster/bug_names.cc").read_text()
-    bug_by_name = dict(re.findall(r'"([\w-]+)",\s+node::Bug::(\w+)', table))
-    assert bugs > set(bug_by_name.values())
+    listing = subprocess.run([SIM, "bugs"], capture_output=True, text=True, check=True).stdout
+    bugs = {line.split("|")[0] for line in listing.splitlines()}
+    stories = {path.stem for path in BUG_STORIES}
+    assert bugs > stories
 
     tests = "".join(path.read_text() for path in ROOT.glob("tests/**/*_test.cc"))
-    names = {path.stem for path in BUG_STORIES} | set(re.findall(r'"([\w-]+)"', tests))
-    tested = set(re.findall(r"Bug::(\w+)", tests)) | {bug_by_name.get(name) for name in names}
-    untested = sorted(bugs - tested)
+    untested = sorted(
+        name
+        for name in bugs - stories
+        if not re.search(rf'"{name}"|Bug::k{name.title().replace("-", "")}\b', tests)
+    )
     assert not untested, f"no story or test names {untested}"

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "sim/cluster/world.h"
 
@@ -38,6 +39,14 @@ struct Verdict {
 };
 Verdict try_cluster(const SeedRun& seed_run);
 
+// A row of node/types/injected_bugs.h.
+struct InjectedBug {
+  node::Bug bug;
+  std::string name;
+  const char* flags;  // of the world that gives it its chance; null: only a directed test does
+  const char* rule;
+};
+const std::vector<InjectedBug>& injected_bugs();
 // The injected bug of this name; nullopt when there is none.
 std::optional<node::Bug> bug_named(const std::string& name);
 // The names of all of them, separated by commas.
