@@ -127,7 +127,9 @@ constexpr auto last(gossip::BootstrapObstacle) {
 
 class Sampler {
  public:
-  explicit Sampler(std::uint64_t seed) : rng_(seed) {}
+  // `left_out`: so many of eight fields keep their defaults. Not every such value decodes.
+  explicit Sampler(std::uint64_t seed, std::uint64_t left_out = 0)
+      : rng_(seed), left_out_(left_out) {}
 
   template <class T>
   T make() {
@@ -334,6 +336,7 @@ class Sampler {
       entry.id = at;
     }
   }
+  void fill(raft::InstallSnapshot& value) { fill(value.snapshot); }
   void fill(node::Ledger& value) {
     node::Ledger::Shares shares;
     for (std::uint64_t size = rng_.below(4); size > 0; --size) {
@@ -350,7 +353,8 @@ class Sampler {
     node::Pool pool = make<node::Pool>();
     pool.rate = rng_.chance(1, 2) ? -pool.rate : pool.rate;
     pool.size = rng_.chance(1, 2) ? -pool.size : pool.size;
-    value = node::Ledger(make<base::Rate>(), make<base::Tokens>(), pool, std::move(shares));
+    const auto rate = make<base::Rate>();  // compilers differ in the order of arguments
+    value = node::Ledger(rate, make<base::Tokens>(), pool, std::move(shares));
   }
   void fill(bucket::Plans& value) { value = bucket::Plans(make<std::vector<bucket::Plan>>()); }
   void fill(bucket::Patterns& value) {
@@ -450,9 +454,11 @@ class Sampler {
   }
 
   // ---- any other struct ----
+  bool leaves_out() { return left_out_ > 0 && rng_.chance(left_out_, 8); }
   template <class T>
   void fill_fields(T& value) {
-    std::apply([this](auto&... field) { (this->fill(field), ...); }, fields(value));
+    std::apply([this](auto&... field) { ((this->leaves_out() ? void() : this->fill(field)), ...); },
+               fields(value));
   }
   template <class T>
     requires std::is_aggregate_v<T>
@@ -461,6 +467,7 @@ class Sampler {
   }
 
   base::Prng rng_;
+  std::uint64_t left_out_;
 };
 
 }  // namespace brigade::wire
