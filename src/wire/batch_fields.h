@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <concepts>
 #include <vector>
 
 #include "node/types/messages.h"
@@ -27,10 +26,43 @@ inline std::size_t find_limit(const std::vector<const node::DecisionRequest*>& l
   return static_cast<std::size_t>(std::find_if(from, limits.end(), same) - limits.begin());
 }
 
+// Without what the batch's list of limits has.
+void fields(auto io, Is<node::DecisionRequest> auto& ask) {
+  FIELD(Ticket, ask.ticket);
+  BITS(Key, ask.ledger.key);
+  FIELD(Cost, ask.cost, held);
+  BITS(Id, ask.id);
+  STRUCT_IF_ANY(FormerId, ask.former_id);
+  FIELD(Shard, ask.shard);
+  FIELD(OnlyCounts, ask.only_counts);
+  FIELD(Peek, ask.peek);
+  FIELD(Reserve, ask.reserve);
+  FIELD(Charge, ask.charge);
+  FIELD(Attempt, ask.attempt.number);
+  FIELD(Strict, ask.strict);
+  FIELD(Round, ask.round.number);
+  FIELD(Term, ask.round.term);
+  FIELD(AttemptAge, ask.attempt_age, span);
+  FIELD(Sent, ask.sent, span);
+  STRUCT_IF_ANY(Call, ask.call);
+  if constexpr (io.kWrites) {
+    OPTIONAL(Report, *ask.report);
+  } else if (io.at.hasReport()) {
+    node::UseReport report;
+    STRUCT(Report, report);
+    ask.report.set(report);
+  }
+  FIELD_IF_ANY(Priority, ask.priority);
+  FIELD_IF_ANY(KeyText, ask.key_text, key_text);
+  STRUCT_IF_ANY(Ban, ask.ban);
+  OPTIONAL(Advance, ask.advance);
+  STRUCT_IF(Slot, ask.slot, ask.slot.wanted);
+}
+
 template <class Builder>
-void put(EncodeOptions options, Builder to, const node::DecisionRequests& message) {
+void fields(Writing<Builder> io, const node::DecisionRequests& message) {
   std::vector<const node::DecisionRequest*> limits;
-  auto asks = to.initAsks(size_of(message.all));
+  auto asks = io.at.initAsks(size_of(message.all));
   for (unsigned i = 0; i < asks.size(); ++i) {
     const node::DecisionRequest& ask = message.all[i];
     const std::size_t limit = find_limit(limits, ask);
@@ -38,138 +70,76 @@ void put(EncodeOptions options, Builder to, const node::DecisionRequests& messag
       limits.push_back(&ask);
     }
     auto one = asks[i];
-    one.setTicket(ask.ticket);
-    one.setKeyHigh(ask.ledger.key.high);
-    one.setKeyLow(ask.ledger.key.low);
-    one.setCost(ask.cost.micro());
-    put_hash(one, ask.id);
-    put_former_id(one, ask.former_id);
     one.setLimit(static_cast<std::uint32_t>(limit));
-    one.setShard(ask.shard.value());
-    one.setOnlyCounts(ask.only_counts);
-    one.setPeek(ask.peek);
-    one.setReserve(ask.reserve);
-    one.setCharge(ask.charge);
-    one.setAttempt(ask.attempt.number);
-    one.setStrict(ask.strict);
-    one.setRound(ask.round.number);
-    one.setTerm(ask.round.term);
-    one.setAttemptAge(ask.attempt_age.count());
-    one.setSent(ask.sent.count());
-    put_call(one, ask.call);
-    put_use_report(one, *ask.report);
-    if (!ask.priority.empty()) {
-      one.setPriority(text(ask.priority));
-    }
-    if (!ask.key_text.empty()) {
-      one.setKeyText(blob(ask.key_text));
-    }
-    if (ask.ban != node::BanAsk()) {
-      put(options, one.initBan(), ask.ban);
-    }
-    if (ask.advance) {
-      put(options, one.initAdvance(), *ask.advance);
-    }
-    if (ask.slot.wanted) {
-      put(options, one.initSlot(), ask.slot);
-    }
+    fields(writing(one), ask);
   }
-  auto list = to.initLimits(size_of(limits));
+  auto list = io.at.initLimits(size_of(limits));
   for (unsigned i = 0; i < list.size(); ++i) {
     auto limit = list[i];
     limit.setName(text(limits[i]->ledger.limit));
-    put_implicit(options, limit, limits[i]->implicit);
+    implicit_fields(writing(limit), limits[i]->implicit);
     limit.setSeedGeneration(limits[i]->seed_generation);
     limit.setSender(limits[i]->attempt.sender);
   }
 }
 
 template <class Reader>
-void get(Reader from, node::DecisionRequests& message, Checks& checks) {
+void fields(Reading<Reader> io, node::DecisionRequests& message) {
   struct Limit {
     std::string name;
     std::shared_ptr<const bucket::LimitSpec> implicit;
     std::uint64_t seed_generation = 0;
     std::uint64_t sender = 0;
   };
+  Checks& checks = io.checks;
   std::vector<Limit> limits;
-  for (const auto limit : from.getLimits()) {
+  for (const auto limit : io.at.getLimits()) {
     if (!checks.ok() || limit.getName().size() > kAskedNameMax ||
         limits.size() >= node::DecisionRequests::kMost) {
       checks.refuse("a batch's limits are too many or too long");
       return;
     }
     limits.push_back({.name = to_text(limit.getName()),
-                      .implicit = get_implicit(limit, checks),
                       .seed_generation = limit.getSeedGeneration(),
                       .sender = limit.getSender()});
+    implicit_fields(reading(limit, checks), limits.back().implicit);
   }
-  checks.expect(from.getAsks().size() <= node::DecisionRequests::kMost, "a batch is too long");
-  for (const auto one : from.getAsks()) {
+  const auto asks = io.at.getAsks();
+  checks.expect(asks.size() <= node::DecisionRequests::kMost, "a batch is too long");
+  for (const auto one : asks) {
     checks.expect(one.getLimit() < limits.size(), "an ask names no limit of its batch");
     if (!checks.ok()) {
       return;
     }
     const Limit& limit = limits[one.getLimit()];
     node::DecisionRequest& ask = message.all.emplace_back();
-    ask.shard = base::ShardId(one.getShard());
-    ask.ticket = one.getTicket();
-    ask.ledger = {.limit = limit.name, .key = {.high = one.getKeyHigh(), .low = one.getKeyLow()}};
-    ask.cost = checks.held(one.getCost());
-    ask.priority = to_text(one.getPriority());
-    ask.only_counts = one.getOnlyCounts();
-    ask.peek = one.getPeek();
-    ask.id = get_hash(one);
+    ask.ledger.limit = limit.name;
     ask.implicit = limit.implicit;
     ask.seed_generation = limit.seed_generation;
-    ask.reserve = one.getReserve();
-    ask.charge = one.getCharge();
-    ask.attempt = {.sender = limit.sender, .number = one.getAttempt()};
-    ask.strict = one.getStrict();
-    ask.round = {.number = one.getRound(), .term = one.getTerm()};
-    ask.attempt_age = checks.span(one.getAttemptAge());
-    ask.sent = checks.span(one.getSent());
-    ask.call = get_call(one);
-    ask.report.set(get_use_report(one, checks));
-    ask.former_id = get_former_id(one);
-    ask.key_text = to_blob(one.getKeyText());
-    checks.expect(ask.key_text.size() <= bucket::kKeyMax, "the text of a key is too long");
-    if (one.hasBan()) {
-      get(one.getBan(), ask.ban, checks);
-    }
-    if (one.hasAdvance()) {
-      ask.advance.set(get_advance_ask(one.getAdvance(), checks));
-    }
-    if (one.hasSlot()) {
-      get(one.getSlot(), ask.slot, checks);
-    }
+    ask.attempt.sender = limit.sender;
+    fields(reading(one, checks), ask);
   }
 }
 
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::DecisionReplies& message) {
-  put_each(options, to.initTolds(size_of(message.all)), message.all);
+// LIST takes a batch as it takes a vector, but refuses one that is too long before reading it.
+template <class One>
+unsigned size_of(const node::Batch<One>& batch) {
+  return size_of(batch.all);
 }
-template <class Reader>
-void get(Reader from, node::DecisionReplies& message, Checks& checks) {
-  checks.expect(from.getTolds().size() <= node::DecisionRequests::kMost, "a batch is too long");
+template <class List, class One>
+void write_list(List list, const node::Batch<One>& batch) {
+  write_list(list, batch.all);
+}
+template <class List, class One>
+void read_list(List list, node::Batch<One>& batch, Checks& checks) {
+  checks.expect(list.size() <= node::Batch<One>::kMost, "a batch is too long");
   if (checks.ok()) {
-    get_each(from.getTolds(), message.all, checks);
+    read_list(list, batch.all, checks);
   }
 }
 
-// These take the list itself.
-template <class Reader, class One>
-  requires std::same_as<One, node::DeputyRequest> || std::same_as<One, node::DeputyReply>
-void get(Reader from, node::Batch<One>& message, Checks& checks) {
-  checks.expect(from.size() <= node::Batch<One>::kMost, "a batch is too long");
-  if (checks.ok()) {
-    get_each(from, message.all, checks);
-  }
-}
-template <class Reader>
-void get(Reader from, node::AdvanceRecall& message, Checks& checks) {
-  get_each(from, message.keys, checks);
+void fields(auto io, Is<node::DecisionReplies> auto& message) {
+  LIST(Tolds, message);
 }
 
 }  // namespace brigade::wire

@@ -3,6 +3,7 @@
 // the end.
 #pragma once
 
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -10,6 +11,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "base/tokens.h"
+#include "bucket/key_terms.h"
 
 namespace brigade::wire {
 
@@ -19,6 +21,8 @@ constexpr std::size_t kItemsMax = std::size_t{1} << 17U;
 constexpr base::Duration kSpanMax = base::seconds(std::int64_t{100} * 366 * 86'400);
 // Terms and indices of logs: nobody gets so far, and there is always a next one.
 constexpr std::uint64_t kOrdinalMax = std::uint64_t{1} << 60U;
+// The year 10000. The number of a window enters the arithmetic of dates.
+constexpr std::int64_t kWindowNumberMax = 253'402'300'800'000;
 
 class Checks {
  public:
@@ -52,6 +56,8 @@ class Checks {
     expect(micro >= 0, "an amount is negative");
     return tokens(micro < 0 ? 0 : micro);
   }
+  // A running sum, which only its type bounds.
+  static base::Tokens total(std::int64_t micro) { return base::Tokens::micro(micro); }
   base::Rate rate(std::int64_t nano) {
     const bool fits = nano >= -base::Rate::kMaxNano && nano <= base::Rate::kMaxNano;
     expect(fits, "a rate is out of range");
@@ -62,16 +68,55 @@ class Checks {
     expect(fits, "a rate is out of range");
     return base::Rate::with_parts(rate(nano).nano_per_second(), fits ? parts : 0);
   }
+  // A rate that is never negative.
+  base::Rate demand(std::int64_t nano) {
+    expect(nano >= 0, "a rate is negative");
+    return rate(nano);
+  }
   // A time of 0 .. kSpanMax.
   base::Duration span(std::int64_t ns) {
     const bool fits = ns >= 0 && ns <= kSpanMax.count();
     expect(fits, "a time is out of range");
     return base::Duration(fits ? ns : 0);
   }
+  base::TimePoint instant(std::int64_t ns) { return base::TimePoint(span(ns)); }
   // A time of at least 0 that is only told on; Duration::max() says never.
   base::Duration wait(std::int64_t ns) {
     expect(ns >= 0, "a time is out of range");
     return base::Duration(ns < 0 ? 0 : ns);
+  }
+  // The number of a window, or a wall time from which one is computed.
+  std::int64_t window_number(std::int64_t number) {
+    expect(number >= 0 && number < kWindowNumberMax, "a window is out of range");
+    return ok() ? number : 0;
+  }
+  std::int64_t window_edge(std::int64_t wall_ms) {
+    expect(wall_ms > -kWindowNumberMax && wall_ms < kWindowNumberMax, "a window is out of range");
+    return ok() ? wall_ms : 0;
+  }
+  // Bounded, so that the difference of two cannot overflow.
+  std::int64_t ban_time(std::int64_t wall_ms) {
+    constexpr std::int64_t kFarthest = std::int64_t{1} << 62U;
+    expect(wall_ms > -kFarthest && wall_ms < kFarthest, "the time of a ban is out of range");
+    return ok() ? wall_ms : 0;
+  }
+  // An earlier wall time is read as 0.
+  static std::int64_t since_1970(std::int64_t wall_ms) { return wall_ms < 0 ? 0 : wall_ms; }
+  // Its user checks what the number means. NaN stops here, because it equals nothing.
+  double finite(double number) {
+    expect(std::isfinite(number), "a number is not finite");
+    return std::isfinite(number) ? number : 0;
+  }
+  // A rate, a sum or a fraction: sums of many stay finite.
+  double measured(double number) {
+    const bool fits = number >= 0 && number <= 1e24;
+    expect(fits, "a measurement is out of range");
+    return fits ? number : 0;
+  }
+  template <class Data>
+  Data key_text(Data text) {
+    expect(text.size() <= bucket::kKeyMax, "the text of a key is too long");
+    return ok() ? text : Data();
   }
   std::uint64_t ordinal(std::uint64_t number) {
     expect(number <= kOrdinalMax, "a term or index is out of range");

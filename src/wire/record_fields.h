@@ -10,363 +10,190 @@
 
 namespace brigade::wire {
 
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::MetaRecord& record) {
-  to.setStamp(record.stamp.count());
-  to.setConfigVersion(record.config_version.value());
-  put(options, to.initSwept(), record.swept);
-  to.setLastDeletion(record.last_deletion.value());
-  to.setVersion(record.version);
-  to.setCallsForgotten(record.calls_forgotten.count());
-  if (record.restore != node::RestoreState{} || record.seed != node::KeySeed{}) {
-    put(options, to.initRestore(), record.restore);
-    put(options, to.initSeed(), record.seed);
+void fields(auto io, Is<node::MetaRecord> auto& record) {
+  FIELD(Stamp, record.stamp, span);
+  FIELD(ConfigVersion, record.config_version);
+  STRUCT(Swept, record.swept);
+  FIELD(LastDeletion, record.last_deletion);
+  FIELD(Version, record.version);
+  FIELD(CallsForgotten, record.calls_forgotten, span);
+  if (io.kReads || !is_default(record.restore) || !is_default(record.seed)) {
+    STRUCT(Restore, record.restore);
+    STRUCT(Seed, record.seed);
   }
-}
-template <class Reader>
-void get(Reader from, node::MetaRecord& record, Checks& checks) {
-  record.stamp = checks.span(from.getStamp());
-  record.config_version = node::Version(from.getConfigVersion());
-  get(from.getSwept(), record.swept, checks);
-  record.last_deletion = node::Version(from.getLastDeletion());
-  record.version = from.getVersion();
-  get(from.getRestore(), record.restore, checks);
-  get(from.getSeed(), record.seed, checks);
-  record.calls_forgotten = checks.span(from.getCallsForgotten());
 }
 
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::ConfigRecord& record) {
-  put(options, to.initSpec(), record.spec);
-  if (record.spent_by_all) {
-    to.initSpentByAll().setTokens(record.spent_by_all->micro());
-  }
-  to.setVersion(record.version.value());
-}
-template <class Reader>
-void get(Reader from, node::ConfigRecord& record, Checks& checks) {
-  get(from.getSpec(), record.spec, checks);
-  if (from.hasSpentByAll()) {
-    record.spent_by_all = checks.held(from.getSpentByAll().getTokens());
-  }
-  record.version = node::Version(from.getVersion());
+// The struct of `spentByAll`.
+void fields(auto io, Is<base::Tokens> auto& spent) {
+  FIELD(Tokens, spent, held);
 }
 
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::KeyRecord& record) {
-  put(options, to.initId(), record.id);
-  to.setKey(text(record.key));
-  if (record.declared) {
-    put(options, to.initDeclared(), *record.declared);
-  }
-  if (node::is_old_override(record.by_hand)) {
-    put(options, to.initByHand(), record.by_hand.front());
-  } else if (!record.by_hand.empty()) {
-    put_each(options, to.initLayers(size_of(record.by_hand)), record.by_hand);
-  }
-  to.setVersion(record.version.value());
-}
-template <class Reader>
-void get(Reader from, node::KeyRecord& record, Checks& checks) {
-  get(from.getId(), record.id, checks);
-  record.key = to_text(from.getKey());
-  if (from.hasDeclared()) {
-    get(from.getDeclared(), record.declared.emplace(), checks);
-  }
-  if (const auto old = from.getByHand(); old.hasTerms()) {
-    get(old, record.by_hand.emplace_back(), checks);
-  }
-  get_layers(from.getLayers(), record.by_hand, checks);
-  record.version = node::Version(from.getVersion());
+void fields(auto io, Is<node::ConfigRecord> auto& record) {
+  STRUCT(Spec, record.spec);
+  OPTIONAL(SpentByAll, record.spent_by_all);
+  FIELD(Version, record.version);
 }
 
-template <class Builder>
-void put(EncodeOptions, Builder to, const node::SessionRecord& record) {
-  to.setAccount(record.account.value());
-  to.setNode(record.node.value());
-  put_boot(to, record.boot);
-  to.setStart(record.start);
-  to.setAttempt(record.attempt);
-  to.setLinger(record.linger.count());
+void fields(auto io, Is<node::KeyRecord> auto& record) {
+  STRUCT(Id, record.id);
+  FIELD(Key, record.key);
+  OPTIONAL(Declared, record.declared);
+  if constexpr (io.kReads) {
+    if (const auto old = io.at.getByHand(); old.hasTerms()) {
+      fields(reading(old, io.checks), record.by_hand.emplace_back());
+    }
+    LIST(Layers, record.by_hand);
+    expect_terms(io, record.by_hand);
+  } else if (node::is_old_override(record.by_hand)) {
+    STRUCT(ByHand, record.by_hand.front());
+  } else {
+    LIST_IF_ANY(Layers, record.by_hand);
+  }
+  FIELD(Version, record.version);
 }
-template <class Reader>
-void get(Reader from, node::SessionRecord& record, Checks& checks) {
-  record.account = node::Account(from.getAccount());
-  record.node = base::NodeId(from.getNode());
-  record.boot = get_boot(from);
-  record.start = from.getStart();
-  record.attempt = from.getAttempt();
-  record.linger = checks.span(from.getLinger());
+
+void fields(auto io, Is<node::SessionRecord> auto& record) {
+  FIELD(Account, record.account);
+  FIELD(Node, record.node);
+  BITS(Boot, record.boot);
+  FIELD(Start, record.start);
+  FIELD(Attempt, record.attempt);
+  FIELD(Linger, record.linger, span);
 }
 
 // ---- ledgers ----
-using AccountShare = std::pair<node::Account, node::Share>;
-template <class Builder>
-void put(EncodeOptions, Builder to, const std::pair<const node::Account, node::Share>& entry) {
-  const node::Share& share = entry.second;
-  to.setAccount(entry.first.value());
-  to.setRate(share.rate.nano_per_second());
-  to.setSize(share.size.micro());
-  to.setGranted(share.granted.micro());
-  to.setEpoch(share.epoch.value());
+template <class AccountShare>
+  requires Is<typename AccountShare::second_type, node::Share>
+void fields(auto io, AccountShare& entry) {
+  auto& [account, share] = entry;
+  FIELD(Account, account);
+  FIELD(Rate, share.rate, rate);
+  FIELD(Size, share.size, tokens);
+  FIELD(Granted, share.granted, tokens);
+  FIELD(Epoch, share.epoch);
+  FLAG(Shrinking, share.shrinking);
   if (share.shrinking) {
-    to.setShrinking(true);
-    to.setShrinkingRate(share.shrinking->rate.nano_per_second());
-    to.setShrinkingSize(share.shrinking->size.micro());
-  }
-}
-template <class Reader>
-void get(Reader from, AccountShare& entry, Checks& checks) {
-  node::Share& share = entry.second;
-  entry.first = node::Account(from.getAccount());
-  share.rate = checks.rate(from.getRate());
-  share.size = checks.tokens(from.getSize());
-  share.granted = checks.tokens(from.getGranted());
-  share.epoch = node::Epoch(from.getEpoch());
-  if (from.getShrinking()) {
-    share.shrinking = node::Shrinking{.rate = checks.rate(from.getShrinkingRate()),
-                                      .size = checks.tokens(from.getShrinkingSize())};
+    FIELD(ShrinkingRate, share.shrinking->rate, rate);
+    FIELD(ShrinkingSize, share.shrinking->size, tokens);
   }
 }
 
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::LedgerRecord& record) {
-  const node::Ledger& ledger = record.ledger;
-  put(options, to.initId(), record.id);
-  to.setRate(ledger.rate().nano_per_second());
-  to.setBurst(ledger.burst().micro());
-  to.setPoolRate(ledger.pool().rate.nano_per_second());
-  to.setPoolSize(ledger.pool().size.micro());
-  to.setPoolLevel(ledger.pool().level.micro());
-  to.setPoolRefilled(ledger.pool().refilled.count());
-  to.setPoolOwed(ledger.pool().owed.micro());
-  put_each(options, to.initShares(size_of(ledger.shares())), ledger.shares());
-}
 // Whether the parts sum up to the limit is for Ledger::consistent to say.
-template <class Reader>
-void get(Reader from, node::LedgerRecord& record, Checks& checks) {
-  get(from.getId(), record.id, checks);
-  std::vector<AccountShare> entries;
-  get_each(from.getShares(), entries, checks);
-  node::Ledger::Shares shares(entries.begin(), entries.end());
-  checks.expect(shares.size() == entries.size(), "an account has two shares");
-  record.ledger = node::Ledger(checks.rate(from.getRate()), checks.tokens(from.getBurst()),
-                               node::Pool{.rate = checks.rate(from.getPoolRate()),
-                                          .size = checks.tokens(from.getPoolSize()),
-                                          .level = checks.tokens(from.getPoolLevel()),
-                                          .refilled = checks.span(from.getPoolRefilled()),
-                                          .owed = checks.held(from.getPoolOwed())},
-                               std::move(shares));
+void fields(auto io, Is<node::LedgerRecord> auto& record) {
+  base::Rate rate = record.ledger.rate();
+  base::Tokens burst = record.ledger.burst();
+  node::Pool pool = record.ledger.pool();
+  STRUCT(Id, record.id);
+  FIELD(Rate, rate, rate);
+  FIELD(Burst, burst, tokens);
+  FIELD(PoolRate, pool.rate, rate);
+  FIELD(PoolSize, pool.size, tokens);
+  FIELD(PoolLevel, pool.level, tokens);
+  FIELD(PoolRefilled, pool.refilled, span);
+  FIELD(PoolOwed, pool.owed, held);
+  if constexpr (io.kWrites) {
+    LIST(Shares, record.ledger.shares());
+  } else {
+    std::vector<std::pair<node::Account, node::Share>> entries;
+    LIST(Shares, entries);
+    node::Ledger::Shares shares(entries.begin(), entries.end());
+    EXPECT(shares.size() == entries.size(), "an account has two shares");
+    record.ledger = node::Ledger(rate, burst, pool, std::move(shares));
+  }
 }
 
 // ---- strict limits ----
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::StrictRefundsRecord& record) {
-  put(options, to.initId(), record.id);
-  to.setOlderFrom(record.older.from.count());
-  to.setOlder(record.older.amount.micro());
-  to.setNewerFrom(record.newer.from.count());
-  to.setNewer(record.newer.amount.micro());
-}
-template <class Reader>
-void get(Reader from, node::StrictRefundsRecord& record, Checks& checks) {
-  get(from.getId(), record.id, checks);
-  record.older = {.from = checks.span(from.getOlderFrom()), .amount = checks.held(from.getOlder())};
-  record.newer = {.from = checks.span(from.getNewerFrom()), .amount = checks.held(from.getNewer())};
+void fields(auto io, Is<node::StrictRefundsRecord> auto& record) {
+  STRUCT(Id, record.id);
+  FIELD(OlderFrom, record.older.from, span);
+  FIELD(Older, record.older.amount, held);
+  FIELD(NewerFrom, record.newer.from, span);
+  FIELD(Newer, record.newer.amount, held);
 }
 
-template <class Builder>
-void put(EncodeOptions, Builder to, const node::StrictIdRecord& record) {
-  put_hash(to, record.id);
-  to.setApplied(record.applied.count());
-  to.setRemaining(record.remaining.micro());
-  to.setRefused(record.refused);
-  to.setOverdraft(record.overdraft.micro());
-  put_drawn(record.drawn, [&] { return to.initDrawn(); });
-  to.setCall(record.call);
-  to.setCost(record.cost.micro());
-  put_call_end(to, record.end);
-  put_numbers(record.told.numbers, [&](unsigned size) { return to.initTold(size); });
-}
-template <class Reader>
-void get(Reader from, node::StrictIdRecord& record, Checks& checks) {
-  record.id = get_hash(from);
-  record.applied = checks.span(from.getApplied());
-  record.remaining = checks.tokens(from.getRemaining());
-  record.refused = from.getRefused();
-  record.overdraft = checks.held(from.getOverdraft());
-  record.drawn = get_drawn(from.getDrawn(), checks);
-  record.call = from.getCall();
-  record.cost = checks.held(from.getCost());
-  record.end = get_call_end(from, checks);
-  get_numbers(from.getTold(), record.told.numbers, checks);
+void fields(auto io, Is<node::StrictIdRecord> auto& record) {
+  BITS(Id, record.id);
+  FIELD(Applied, record.applied, span);
+  FIELD(Remaining, record.remaining, tokens);
+  FIELD(Refused, record.refused);
+  FIELD(Overdraft, record.overdraft, held);
+  STRUCT_IF_ANY(Drawn, record.drawn);
+  FIELD(Call, record.call);
+  FIELD(Cost, record.cost, held);
+  STRUCT_IF_ANY(End, record.end);
+  LIST_IF_ANY(Told, record.told.numbers);
 }
 
 // ---- buckets that an owner decides ----
-template <class Builder>
-void put(EncodeOptions, Builder to, const node::BucketsRecord& record) {
-  const bucket::KeyBuckets::Base& base = record.base;
-  to.setLimit(text(record.limit));
-  to.setPerKey(record.per_key);
-  to.setImplicit(record.implicit);
-  to.setAhead(record.ahead);
-  to.setUnseenOwed(record.unseen_owed.micro());
-  to.setWindow(record.window);
-  to.setAllowance(record.allowance.micro());
-  to.setMixedUntil(record.mixed_until);
-  to.setRate(base.terms.rate.nano_per_second());
-  to.setRateParts(base.terms.rate.parts());
-  to.setSize(base.terms.size.micro());
-  to.setMeter(base.meter.whole);
-  to.setMeterFraction(base.meter.fraction);
-  to.setMeterAt(base.meter.at.time_since_epoch().count());
-  to.setFreshFullAt(base.fresh.full_at);
-  to.setFreshOwed(base.fresh.owed);
-  to.setMostSpent(base.most_spent);
-}
 // Whether its readings make sense is for KeyBuckets::consistent to say.
-template <class Reader>
-void get(Reader from, node::BucketsRecord& record, Checks& checks) {
-  bucket::KeyBuckets::Base& base = record.base;
-  record.limit = to_text(from.getLimit());
-  record.per_key = from.getPerKey();
-  record.implicit = from.getImplicit();
-  record.ahead = from.getAhead();
-  record.unseen_owed = checks.held(from.getUnseenOwed());
-  record.window = from.getWindow();
-  record.allowance = checks.held(from.getAllowance());
-  record.mixed_until = from.getMixedUntil();
-  base.terms = {.rate = checks.rate(from.getRate(), from.getRateParts()),
-                .size = checks.held(from.getSize())};
-  base.meter = {.whole = from.getMeter(),
-                .fraction = from.getMeterFraction(),
-                .at = base::TimePoint(checks.span(from.getMeterAt()))};
-  base.fresh = {.full_at = from.getFreshFullAt(), .owed = from.getFreshOwed()};
-  base.most_spent = from.getMostSpent();
+void fields(auto io, Is<node::BucketsRecord> auto& record) {
+  FIELD(Limit, record.limit);
+  FIELD(PerKey, record.per_key);
+  FIELD(Implicit, record.implicit);
+  FIELD(Ahead, record.ahead);
+  FIELD(UnseenOwed, record.unseen_owed, held);
+  FIELD(Window, record.window);
+  FIELD(Allowance, record.allowance, held);
+  FIELD(MixedUntil, record.mixed_until);
+  EXACT_RATE(Rate, record.base.terms.rate);
+  FIELD(Size, record.base.terms.size, held);
+  FIELD(Meter, record.base.meter.whole);
+  FIELD(MeterFraction, record.base.meter.fraction);
+  FIELD(MeterAt, record.base.meter.at, instant);
+  FIELD(FreshFullAt, record.base.fresh.full_at);
+  FIELD(FreshOwed, record.base.fresh.owed);
+  FIELD(MostSpent, record.base.most_spent);
 }
 
-template <class Builder>
-void put_balance(Builder to, const node::BucketRecord& record) {
-  to.setFullAt(record.balance.full_at);
-  to.setOwed(record.balance.owed);
-  if constexpr (requires { to.getPeriod(); }) {
-    put_tally(to, record.tally);
+void balance_fields(auto io, Is<node::BucketRecord> auto& record) {
+  FIELD(FullAt, record.balance.full_at);
+  FIELD(Owed, record.balance.owed);
+  if constexpr (requires { io.at.getPeriod(); }) {
+    fields(io, record.tally);
+    EXPECT(record.tally.period != 0, "a tally has no period");
   }
 }
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::BucketRecord& record) {
-  put(options, to.initId(), record.id);
-  put_balance(to, record);
-}
-template <class Reader>
-void get(Reader from, node::BucketRecord& record, Checks& checks) {
-  get(from.getId(), record.id, checks);
-  record.balance = {.full_at = from.getFullAt(), .owed = from.getOwed()};
-  if constexpr (requires { from.getPeriod(); }) {
-    record.tally = get_tally(from, checks);
-    checks.expect(record.tally.period != 0, "a tally has no period");
-  }
+
+void fields(auto io, Is<node::BucketRecord> auto& record) {
+  STRUCT(Id, record.id);
+  balance_fields(io, record);
 }
 
 // ---- nodes ----
-template <class Builder>
-void put(EncodeOptions, Builder to, const node::NodeRecord& record) {
-  to.setNode(record.node.value());
-  to.setGeneration(record.generation);
-  to.setRemoved(record.removed);
-}
-template <class Reader>
-void get(Reader from, node::NodeRecord& record, Checks&) {
-  record.node = base::NodeId(from.getNode());
-  record.generation = from.getGeneration();
-  record.removed = from.getRemoved();
+void fields(auto io, Is<node::NodeRecord> auto& record) {
+  FIELD(Node, record.node);
+  FIELD(Generation, record.generation);
+  FIELD(Removed, record.removed);
 }
 
 // ---- StateRecord ----
-template <class Builder>
-struct RecordPut {
-  EncodeOptions options;
-  Builder to;
-  void operator()(const node::MetaRecord& r) { put(options, to.initMeta(), r); }
-  void operator()(const node::ConfigRecord& r) { put(options, to.initConfig(), r); }
-  void operator()(std::monostate) { to.setUnusedTombstone(); }
-  void operator()(const node::SessionRecord& r) { put(options, to.initSession(), r); }
-  void operator()(const node::LedgerRecord& r) { put(options, to.initLedger(), r); }
-  void operator()(const node::StrictRefundsRecord& r) { put(options, to.initStrictRefunds(), r); }
-  void operator()(const node::StrictIdRecord& r) { put(options, to.initStrictId(), r); }
-  void operator()(const node::SetOverride& r) { put(options, to.initOverride(), r); }
-  void operator()(const node::NodeRecord& r) { put(options, to.initNode(), r); }
-  void operator()(const node::Reservation& r) { put(options, to.initReservation(), r); }
-  void operator()(const node::BucketsRecord& r) { put(options, to.initBuckets(), r); }
-  void operator()(const node::BucketRecord& r) {
-    r.tally.period == 0 ? put(options, to.initBucket(), r)
-                        : put(options, to.initCountedBucket(), r);
+void fields(auto io, Is<node::StateRecord> auto& record) {
+  CASE(Meta, record, node::MetaRecord);
+  CASE(Config, record, node::ConfigRecord);
+  CASE(UnusedTombstone, record, std::monostate);
+  CASE(Session, record, node::SessionRecord);
+  CASE(Ledger, record, node::LedgerRecord);
+  CASE(StrictRefunds, record, node::StrictRefundsRecord);
+  CASE(StrictId, record, node::StrictIdRecord);
+  CASE(Override, record, node::SetOverride);
+  CASE(Node, record, node::NodeRecord);
+  CASE(Reservation, record, node::Reservation);
+  CASE(Buckets, record, node::BucketsRecord);
+  // A bucket with a tally is written as a counted one.
+  if (const auto* one = std::get_if<node::BucketRecord>(&record); !one || one->tally.period == 0) {
+    CASE(Bucket, record, node::BucketRecord);
   }
-  void operator()(const node::UsageTableRecord& r) { put(options, to.initUsageTable(), r); }
-  void operator()(const node::UsageRecord& r) { put(options, to.initUsage(), r); }
-  void operator()(const node::CounterTableRecord& r) { put(options, to.initCounterTable(), r); }
-  void operator()(const node::CounterPage& r) { put(options, to.initCounterPage(), r); }
-  void operator()(const node::Notice& r) { put(options, to.initNotice(), r); }
-  void operator()(const node::KeyRecord& r) { put(options, to.initKey(), r); }
-  void operator()(const node::SlotMark& r) { put(options, to.initSlotMark(), r); }
-  void operator()(const node::LearnedSlots& r) { put(options, to.initLearnedSlots(), r); }
-  void operator()(const node::BanRecord& r) { put(options, to.initBan(), r); }
-};
-template <class Builder>
-void put(EncodeOptions options, Builder to, const node::StateRecord& record) {
-  std::visit(RecordPut<Builder>{options, to}, record);
-}
-template <class Reader>
-void get(Reader from, node::StateRecord& record, Checks& checks) {
-  using Schema = typename Reader::Reads;
-  switch (from.which()) {
-    case Schema::META:
-      return get(from.getMeta(), record.emplace<node::MetaRecord>(), checks);
-    case Schema::CONFIG:
-      return get(from.getConfig(), record.emplace<node::ConfigRecord>(), checks);
-    case Schema::UNUSED_TOMBSTONE:
-      record.emplace<std::monostate>();
-      return;
-    case Schema::SESSION:
-      return get(from.getSession(), record.emplace<node::SessionRecord>(), checks);
-    case Schema::LEDGER:
-      return get(from.getLedger(), record.emplace<node::LedgerRecord>(), checks);
-    case Schema::STRICT_REFUNDS:
-      return get(from.getStrictRefunds(), record.emplace<node::StrictRefundsRecord>(), checks);
-    case Schema::STRICT_ID:
-      return get(from.getStrictId(), record.emplace<node::StrictIdRecord>(), checks);
-    case Schema::OVERRIDE:
-      return get(from.getOverride(), record.emplace<node::SetOverride>(), checks);
-    case Schema::NODE:
-      return get(from.getNode(), record.emplace<node::NodeRecord>(), checks);
-    case Schema::RESERVATION:
-      return get(from.getReservation(), record.emplace<node::Reservation>(), checks);
-    case Schema::BUCKETS:
-      return get(from.getBuckets(), record.emplace<node::BucketsRecord>(), checks);
-    case Schema::BUCKET:
-      return get(from.getBucket(), record.emplace<node::BucketRecord>(), checks);
-    case Schema::COUNTED_BUCKET:
-      return get(from.getCountedBucket(), record.emplace<node::BucketRecord>(), checks);
-    case Schema::USAGE_TABLE:
-      return get(from.getUsageTable(), record.emplace<node::UsageTableRecord>(), checks);
-    case Schema::USAGE:
-      return get(from.getUsage(), record.emplace<node::UsageRecord>(), checks);
-    case Schema::COUNTER_TABLE:
-      return get(from.getCounterTable(), record.emplace<node::CounterTableRecord>(), checks);
-    case Schema::NOTICE:
-      return get(from.getNotice(), record.emplace<node::Notice>(), checks);
-    case Schema::COUNTER_PAGE:
-      return get(from.getCounterPage(), record.emplace<node::CounterPage>(), checks);
-    case Schema::KEY:
-      return get(from.getKey(), record.emplace<node::KeyRecord>(), checks);
-    case Schema::SLOT_MARK:
-      return get(from.getSlotMark(), record.emplace<node::SlotMark>(), checks);
-    case Schema::LEARNED_SLOTS:
-      return get(from.getLearnedSlots(), record.emplace<node::LearnedSlots>(), checks);
-    case Schema::BAN:
-      return get(from.getBan(), record.emplace<node::BanRecord>(), checks);
-  }
-  checks.refuse_unknown("record", from.which());
+  CASE(CountedBucket, record, node::BucketRecord);
+  CASE(UsageTable, record, node::UsageTableRecord);
+  CASE(Usage, record, node::UsageRecord);
+  CASE(CounterTable, record, node::CounterTableRecord);
+  CASE(CounterPage, record, node::CounterPage);
+  CASE(Notice, record, node::Notice);
+  CASE(Key, record, node::KeyRecord);
+  CASE(SlotMark, record, node::SlotMark);
+  CASE(LearnedSlots, record, node::LearnedSlots);
+  CASE(Ban, record, node::BanRecord);
+  unknown_case(io, "record");
 }
 
 }  // namespace brigade::wire

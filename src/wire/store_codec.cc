@@ -20,7 +20,7 @@ class BucketMessage {
  public:
   explicit BucketMessage(const node::BucketRecord& first)
       : limit_(first.id.limit), record_(init(message_.initRoot<schema::StateRecord>())) {
-    put(EncodeOptions(), record_, first);
+    fields(writing(record_), first);
     id_ = record_.getId();
   }
 
@@ -29,7 +29,7 @@ class BucketMessage {
   std::string encode(const node::BucketRecord& record) {
     id_.setKeyHigh(record.id.key.high);
     id_.setKeyLow(record.id.key.low);
-    put_balance(record_, record);
+    balance_fields(writing(record_), record);
     return to_bytes(message_, Packing::kPacked);
   }
 

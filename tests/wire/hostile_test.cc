@@ -212,6 +212,9 @@ TEST_SUITE("wire/hostile") {
     const node::DecisionReplies tolds{
         .all = std::vector<node::DecisionReply>(node::DecisionReplies::kMost + 1)};
     CHECK(says(error_of(encode(node::PeerMessage(tolds))), "a batch is too long"));
+    const node::DeputyRequests passed_on{
+        .all = std::vector<node::DeputyRequest>(node::DeputyRequests::kMost + 1)};
+    CHECK(says(error_of(encode(node::PeerMessage(passed_on))), "a batch is too long"));
   }
 
   TEST_CASE("a wait may be for ever") {
