@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from typing import Any
 
 from ._calls import Call, end_calls
+from ._django_visits import Visit, watch_async_views
 from ._http import HttpLimit
 from ._outcomes import outcome_of_error
 
@@ -24,21 +25,25 @@ class RateLimit(HttpLimit):
         self._get_response = get_response
         self._response = importlib.import_module("django.http").HttpResponse
         importlib.import_module("django.core.signals").request_finished.connect(_end_dropped)
+        watch_async_views()
 
     def __call__(self, request: Any) -> Any:
         verdict = self._judge(request, request.path_info)
         if verdict.status:
             return self._response(verdict.body, status=verdict.status, content_type=verdict.content_type, headers=verdict.headers)
         request.brigade_calls = verdict.calls
+        visit = Visit()
         try:
-            response = self._get_response(request)
+            response = visit.respond(self._get_response, request)
+            for call in verdict.calls:
+                call.status = response.status_code
+            if visit.has_left:
+                raise asyncio.CancelledError
         except BaseException as error:
             end_calls(verdict.calls, error)
             raise
         for name, value in verdict.headers.items():
             response.headers[name] = value
-        for call in verdict.calls:
-            call.status = response.status_code
         if verdict.calls and response.streaming:
             _end_at_close(response, verdict.calls)
             _end_at_close(request, verdict.calls)  # Django closes it with the response that it finally sends

@@ -59,6 +59,9 @@ class RateLimit(HttpLimit):
     async def _serve(self, calls, scope, receive, send):
         """The calls end with the response's last byte, before any background task. If the visitor leaves, they end when the
         handler does."""
+        from starlette.requests import ClientDisconnect
+        has_begun = False
+
         def tell(name, value):
             for call in calls:
                 setattr(call, name, value)
@@ -74,7 +77,9 @@ class RateLimit(HttpLimit):
             return message
 
         async def watched_send(message):
+            nonlocal has_begun
             if message["type"] == "http.response.start":
+                has_begun = True
                 tell("status", message["status"])
             try:
                 await send(message)
@@ -88,6 +93,8 @@ class RateLimit(HttpLimit):
         try:
             await self.app(scope, watched_receive, watched_send)
         except BaseException as error:
+            if isinstance(error, ClientDisconnect) and not has_begun:
+                tell("status", 400)  # as FastAPI answers when it reads the body itself
             end(error)
             raise
         finally:

@@ -9,26 +9,23 @@ import wsgiref.util
 
 import brigade.fastapi
 import brigade.flask
-import django.conf
-import django.core.asgi
-import django.http
-import django.urls
 import fastapi
 import flask
-from brigade import AsyncClient, Client
+from brigade import AsyncClient, Client, Limit
+from starlette.requests import ClientDisconnect
 
 NODE = os.environ["TEST_NODE"]
 PATIENT = {"timeout_ms": 60_000}
 
 
-def shop(client, key):
+def shop(client, **options):
     app = fastapi.FastAPI()
 
     @app.post("/")
     async def echo(request: fastapi.Request):
         return fastapi.Response(await request.body())
 
-    app.add_middleware(brigade.fastapi.RateLimit, client=client, limit="two", key=key)
+    app.add_middleware(brigade.fastapi.RateLimit, client=client, **options)
     return app
 
 
@@ -57,45 +54,23 @@ class FastApiTest(unittest.TestCase):
             return await anext(request.stream())
 
         for key in (whole, first_part):
-            app, name = shop(AsyncClient(NODE, **PATIENT), key), key.__name__.encode()
+            app, name = shop(AsyncClient(NODE, **PATIENT), limit="two", key=key), key.__name__.encode()
             self.assertEqual([asyncio.run(post(app, name, b" b", b" c")) for _ in range(3)],
                              [[200, name + b" b c"]] * 2 + [[429, b"too many requests\n"]])
 
     def test_a_visitor_may_leave_while_the_key_function_reads(self):
-        app = shop(AsyncClient(NODE, **PATIENT), lambda request: request.body())
+        app = shop(AsyncClient(NODE, **PATIENT), limit="two", key=lambda request: request.body())
         self.assertEqual(asyncio.run(post(app, b"half", ends=False)), [])
 
+    def test_the_estimate_is_free_if_the_visitor_leaves_while_the_body_is_read(self):
+        async def left():
+            async with AsyncClient(NODE, **PATIENT) as client:
+                app = shop(client, limits=[Limit("shared", lambda _: "half", cost=5, used=lambda request: request.state.used)])
+                with self.assertRaises(ClientDisconnect):
+                    await post(app, b"half", ends=False)
+                return (await client.peek("shared", "half")).remaining
 
-def holding_back(get_response):
-    """A Django middleware that has the response when the visitor leaves."""
-    async def hold(request):
-        await get_response(request)
-        request.scope["answered"].set()
-        await asyncio.Event().wait()
-    return hold
-
-
-holding_back.sync_capable, holding_back.async_capable = False, True
-urlpatterns = [django.urls.path("", lambda _: django.http.StreamingHttpResponse(["word"]))]
-
-
-class DjangoTest(unittest.TestCase):
-    def test_a_stream_that_is_dropped_unread_frees_its_slot(self):
-        async def visit(app):
-            incoming, answered = [{"type": "http.request"}], asyncio.Event()
-
-            async def receive():
-                return incoming.pop() if incoming else await answered.wait() and {"type": "http.disconnect"}
-
-            await app({"type": "http", "method": "GET", "path": "/", "headers": [], "answered": answered}, receive, None)
-
-        gc.disable()
-        self.addCleanup(gc.enable)
-        with Client(NODE, **PATIENT) as client:
-            django.conf.settings.configure(ROOT_URLCONF=__name__, MIDDLEWARE=[f"{__name__}.holding_back", "brigade.django.RateLimit"],
-                                           BRIGADE={"client": client, "limit": "slots", "key": lambda _: "dropped"})
-            asyncio.run(visit(django.core.asgi.get_asgi_application()))
-            self.assertTrue(client.peek("slots", "dropped").admitted)
+        self.assertEqual(asyncio.run(left()), 10)
 
 
 class AsyncClientTest(unittest.TestCase):

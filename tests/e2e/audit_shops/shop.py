@@ -33,8 +33,7 @@ class Work:
         os.write(1, f"{self.query['call']}\n".encode())
 
     def tell(self, step):
-        # Under ASGI, Django drops the response to a visitor who has left. No middleware then sees its status.
-        if "used" in self.query or (framework == "django-asgi" and self.query["end"] == "reject"):
+        if "used" in self.query:
             used = told[self.query["call"]] = step * int(self.query.get("used", 0))
             os.write(1, f"{self.query['call']} {used}\n".encode())
 

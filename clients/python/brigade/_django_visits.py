@@ -1,0 +1,73 @@
+"""Takes an admitted request to its view and back, although its visitor leaves.
+
+Under ASGI, Django then cancels the request wherever it is. A middleware could tell neither whether the view ran, nor its status.
+So the cancellation is held back from all but an async view, which gets it as usual.
+"""
+
+import asyncio
+import contextvars
+import functools
+from collections.abc import Callable
+from typing import Any
+
+from asgiref.sync import async_to_sync, iscoroutinefunction, sync_to_async
+from django.core.handlers.asgi import ASGIHandler
+
+
+class Visit:
+    def __init__(self) -> None:
+        self.has_left = False
+        self._view: asyncio.Task[Any] | None = None  # while an async view runs
+
+    def respond(self, get_response: Callable[[Any], Any], request: Any) -> Any:
+        """If the visitor has left, the caller must raise CancelledError, or Django would stream to nobody."""
+        if not hasattr(request, "scope") or hasattr(request, "brigade_visit"):  # WSGI, or behind another of our middlewares
+            return get_response(request)
+        request.brigade_visit = self
+        return async_to_sync(self._shield)(get_response, request)
+
+    async def _shield(self, get_response: Callable[[Any], Any], request: Any) -> Any:
+        async def respond() -> tuple[Any, contextvars.Context]:
+            return await sync_to_async(get_response)(request), contextvars.copy_context()
+
+        task = asyncio.create_task(respond())
+        while not task.done():
+            try:
+                await asyncio.wait([task])
+            except asyncio.CancelledError:
+                self.has_left = True
+                self._cancel_view()
+        response, context = task.result()
+        for variable, value in context.items():  # for the middlewares before ours
+            variable.set(value)
+        return response
+
+    async def run_view(self, view: Callable[[], Any]) -> Any:
+        self._view = asyncio.current_task()
+        if self.has_left:
+            asyncio.get_running_loop().call_soon(self._cancel_view)
+        try:
+            return await view()
+        finally:
+            self._view = None
+
+    def _cancel_view(self) -> None:
+        if self._view:
+            self._view.cancel()
+
+
+@functools.cache
+def watch_async_views() -> None:
+    """process_view() would be too early: those of later middlewares, such as the CSRF check, come between it and the view."""
+    make_view_atomic = ASGIHandler.make_view_atomic
+
+    def make_view(handler: Any, callback: Any) -> Any:
+        view = make_view_atomic(handler, callback)
+
+        async def watched(request: Any, /, *args: Any, **kwargs: Any) -> Any:
+            visit = getattr(request, "brigade_visit", None) or Visit()
+            return await visit.run_view(lambda: view(request, *args, **kwargs))
+
+        return watched if iscoroutinefunction(view) else view
+
+    ASGIHandler.make_view_atomic = make_view
